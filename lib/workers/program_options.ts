@@ -147,6 +147,8 @@ export interface ProgramPlan {
   readonly copy?: CopyIdentity;
   /** Runs before each worker is started. If it rejects, that start has failed. */
   readonly beforeStart?: (killed: AbortSignal) => Promise<StartVariables>;
+  /** Called whenever a worker passes a check. */
+  readonly onHealthy?: () => void;
   /** Programs that must be ready before it starts. */
   readonly after: readonly string[];
   /** Its singleton group, if any. */

@@ -240,7 +240,7 @@ export class AppInstaller {
     const { application } = deployment.release;
     const directory = await this.install(deployment, signal);
     await this.#plans.checkVolumes(deployment.release, directory);
-    await this.#plans.setup.beforeMigration(deployment.release);
+    await this.#plans.setup.forgetIfUnchanged(deployment.release);
     if (deployment.release.image) {
       await this.#plans.images.prepare(deployment.release, signal);
       await this.#plans.images.seed(deployment.release, signal, this.#state.running?.release);

@@ -202,6 +202,7 @@ export class AppPlans {
     return {
       ...withImageConfig(release, plan),
       supervision: this.setup.supervisionOf(release, plan),
+      ...plan.tcp && { onHealthy: () => this.setup.noteReady(release, plan.name) },
       ...plan.tcp?.primary !== undefined && this.#copy(),
       ...override && { override },
       ...plan.static &&

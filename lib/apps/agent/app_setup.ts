@@ -4,6 +4,7 @@ import { maySetUp } from "../config/mod.ts";
 import { FIRST_START_MS } from "../limits.ts";
 import type { ReleaseContents } from "../records.ts";
 import {
+  awaitSetup,
   beginSetup,
   kindOf,
   named,
@@ -22,6 +23,8 @@ export class AppSetup {
   readonly #images: AppImages;
   /** The release of the last first start. It keeps its timeout, as a change restarts workers. */
   #releaseId: string | undefined;
+  /** Its programs with `tcp` that have yet to be ready. */
+  #unready = new Set<string>();
 
   constructor(ground: AgentGround, images: AppImages) {
     this.#ground = ground;
@@ -37,22 +40,31 @@ export class AppSetup {
     const { disk } = this.#ground.volumes;
     for (const place of placesOf(release)) {
       if (named(running?.application.volumes, place.name) !== undefined) continue;
-      const state = await setupStateOf(disk, place);
-      if (state === "done") continue;
+      if (await disk.readSetup(place) === undefined) continue;
+      const { programs } = release.application;
       this.#releaseId = release.id;
+      this.#unready = new Set(Object.keys(programs).filter((name) => programs[name]?.["tcp"]));
+      const state = await setupStateOf(disk, place);
       if (state === "new") {
         await this.#images.seedVolume(release, place.name, signal);
         await beginSetup(disk, place);
-      } else this.#reportUnfinished(release, place);
+      } else if (state === "unfinished") this.#reportUnfinished(release, place);
     }
   }
 
-  /** Keeps what `migrate` writes from being blamed on an earlier start that changed nothing. */
-  async beforeMigration(release: ReleaseContents): Promise<void> {
+  /** Keeps what others write from being blamed on a start that changed nothing. */
+  async forgetIfUnchanged(release: ReleaseContents): Promise<void> {
     const { disk } = this.#ground.volumes;
     for (const place of placesOf(release)) {
-      if (await setupStateOf(disk, place) === "new") await disk.writeSetup(place, "");
+      if (await setupStateOf(disk, place) === "new") await awaitSetup(disk, place);
     }
+  }
+
+  /** A database that is ready may get clients' data, even if its release then fails its trial. */
+  noteReady(release: ReleaseContents, program: string): void {
+    if (release.id !== this.#releaseId || !this.#unready.delete(program)) return;
+    // The end of the trial tries again.
+    if (this.#unready.size === 0) this.finish(release).catch(() => {});
   }
 
   /** Records that a release's programs have started. */

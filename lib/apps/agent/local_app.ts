@@ -152,7 +152,10 @@ export class LocalApp {
     this.#active = [...before, ...after];
     const become = () => this.#ground.workers.become(this.name, plans, { trial, signal, sites });
     this.#coming = deployment && plans[0] ? this.#plans.placed(deployment) : [];
-    await this.relays.during(deployment?.release, become).finally(() => {
+    await this.relays.during(deployment?.release, become).catch(async (error) => {
+      if (runsHere) await this.#plans.setup.forgetIfUnchanged(deployment.release).catch(() => {});
+      throw error;
+    }).finally(() => {
       this.#active = before;
       this.#coming = [];
     });

@@ -11,16 +11,27 @@ import type { VolumeDisk } from "./volume_disk.ts";
 /** A volume is `new` until a first start changes its files, and `done` once a start succeeds. */
 export type SetupState = "new" | "unfinished" | "done";
 
-/** A volume that was imported, restored or created by version 0.6.0 is `done`. */
+/** Precedes the recorded fingerprint while any change must be the work of a first start. */
+const STARTED = "started ";
+
+/** A volume is also `done` if its files came from elsewhere, or if version 0.6.0 created it. */
 export async function setupStateOf(disk: VolumeDisk, place: VolumePlace): Promise<SetupState> {
   const before = await disk.readSetup(place);
   if (before === undefined) return "done";
-  return before === "" || before === await fingerprintOf(disk, place) ? "new" : "unfinished";
+  const isEmpty = await disk.isEmpty(place).catch(() => false);
+  if (isEmpty || before.endsWith(await fingerprintOf(disk, place))) return "new";
+  return before.startsWith(STARTED) ? "unfinished" : "done";
+}
+
+/** Records what a new volume holds, so that no start is blamed for the files that others add. */
+export async function awaitSetup(disk: VolumeDisk, place: VolumePlace): Promise<void> {
+  if (await disk.readSetup(place) === undefined) return;
+  await disk.writeSetup(place, await fingerprintOf(disk, place));
 }
 
 /** Records durably what a new volume holds, so that even a power failure leaves it `unfinished`. */
 export async function beginSetup(disk: VolumeDisk, place: VolumePlace): Promise<void> {
-  await disk.writeSetup(place, await fingerprintOf(disk, place));
+  await disk.writeSetup(place, STARTED + await fingerprintOf(disk, place));
 }
 
 /**
@@ -33,16 +44,16 @@ export function needsWholeSetup({ image, programs }: Application): boolean {
 
 /** The message that refuses an unfinished volume. */
 export function unfinishedRefusal({ app, name }: VolumePlace, member: string): string {
-  return `The volume ${name} has the files of a first start that did not succeed. To start afresh, ` +
-    `run muster volume delete ${app}/${name}; to use them, muster volume adopt ${app}/${name} ` +
-    member;
+  return `The first start on the volume ${name} did not succeed. To use its files, run muster ` +
+    `volume adopt ${app}/${name} ${member}; if you need none of them, muster volume delete ` +
+    `${app}/${name}`;
 }
 
 /** The message for programs that start on one. */
 export function unfinishedWarning({ app, name }: VolumePlace, member: string): string {
   return `The volume ${name} on ${member} has the files of a first start that did not succeed, ` +
-    `so its setup may be incomplete. To start afresh, run muster undeploy ${app} and muster ` +
-    `volume delete ${app}/${name}`;
+    `so its setup may be incomplete. If you need none of them, run muster undeploy ${app} and ` +
+    `muster volume delete ${app}/${name}`;
 }
 
 /** A digest of the names, sizes and times of a volume's files, the shallowest first. */

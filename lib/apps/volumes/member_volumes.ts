@@ -2,6 +2,7 @@ import { ClusterError, type NodeId, Semaphore } from "../../core/mod.ts";
 import { copyOf } from "../copies/mod.ts";
 import type { Application } from "../config/mod.ts";
 import type { VolumeRecord, VolumeRecords } from "../records.ts";
+import { awaitSetup } from "./first_start.ts";
 import { linkVolume } from "./links.ts";
 import type { VolumePlace } from "./messages.ts";
 import { isCopyOf, isCopyOn, kindOf, named, pathOf } from "./rules.ts";
@@ -93,7 +94,10 @@ export class MemberVolumes {
     if (seed !== undefined) await fill?.(seed.path);
     await changes.run(async () => {
       const hasFiles = seed !== undefined && (await disk.files.list(seed.path)).length > 0;
-      if (hasFiles && await isNew()) await disk.replaceIfEmpty(place, seed.path);
+      if (hasFiles && await isNew()) {
+        await disk.replaceIfEmpty(place, seed.path);
+        await awaitSetup(disk, place);
+      }
       if (!await isNew()) await disk.markSeeded(place);
     });
   }

@@ -97,9 +97,9 @@ export class RunningProgram {
     const { ports } = host.node;
     const input = (input: ProgramInput) => {
       this.#machine.input(input);
-      if (input.type === "checked" && input.failure) {
-        this.#noteSlowStart(input.worker, input.failure);
-      }
+      if (input.type !== "checked") return;
+      if (input.failure === undefined) this.plan.onHealthy?.();
+      else this.#noteSlowStart(input.worker, input.failure);
     };
     const isTaken = (number: number) =>
       host.versionsOf(plan.name).some((other) =>

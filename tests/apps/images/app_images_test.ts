@@ -40,7 +40,7 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
       room: () => room,
       inodeRoom: () => inodes,
       async rename(from, to) {
-        beforeRename(to);
+        if (!to.endsWith(".setup")) beforeRename(to);
         await SYSTEM_FILES.rename(from, to);
       },
     }, `${folder}/data`);

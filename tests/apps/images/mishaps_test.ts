@@ -39,9 +39,11 @@ Deno.test("an image's mishaps are explained, and can be put right", {
       const main = { listen: 80, minHealthyMs: 0, ...program };
       return host.deploy(app, { image: { archive: "image.tar" }, programs: { main }, ...fields });
     };
-    const setUp = (app: string, SETUP: string, port: object = { tcp: { port: freePort() } }) =>
+    const tcp = () => ({ tcp: { port: freePort() } });
+    const setUp = (app: string, SETUP: string, port: object = tcp(), fields: object = {}) =>
       deploy(app, { command: "database", env: { SETUP }, ...port }, {
         volumes: { data: { path: "/data" } },
+        ...fields,
       });
 
     await t.step("a database does not go live on half of its setup", async () => {
@@ -65,6 +67,23 @@ Deno.test("an image's mishaps are explained, and can be put right", {
       assertMatch(await setUp("wiki", "", web), /may\s+be\s+incomplete/);
     });
 
+    await t.step("a volume that may have real data is not refused", async () => {
+      await assertRejects(() => setUp("loaded", "exit 7", tcp(), { migrate: "touch /data/rows" }));
+      await setUp("loaded", "");
+
+      await assertRejects(() => setUp("copied", ""));
+      await namespace.run(`touch ${data}/volumes/copied/data/data/tables/system`);
+      await setUp("copied", "");
+
+      const served = { ...tcp(), minHealthyMs: 60_000 };
+      const crash = "httpd -p $PORT; until [ -e /data/crash ]; do sleep 0.1; done; exit 7";
+      const failed = assertRejects(() => setUp("served", crash, served), Error, "code 7");
+      await host.shown("ps", /served\/main.*(ready)/);
+      await namespace.run(`touch ${data}/volumes/served/data/data/crash`);
+      await failed;
+      await setUp("served", "");
+    });
+
     const http = { port: freePort(), bind: "127.0.0.1" };
     await t.step("the node's port is named, or gives way to `listen`", async () => {
       const port = Number(host.node.address.split(":")[1]);
@@ -84,7 +103,9 @@ Deno.test("an image's mishaps are explained, and can be put right", {
       await get("fill");
       await host.shown("status --json", /(hog\/main has written \d+% of it)/);
       assertEquals(await host.shell("db", "echo ok >/tmp/file; cat /tmp/file"), "ok\n");
+      await host.muster("restart db/main --node ada");
       await host.muster("restart hog/main --node ada");
       assertMatch(await get("size"), /overlay +128 /);
+      await host.shown("status --json", /(db\/main started while the disk)/);
     });
   }));
