@@ -132,7 +132,7 @@ export const METRICS: readonly MetricKind[] = [
   {
     name: "muster_started_after_crash",
     type: "gauge",
-    help: "1 if the node's previous run did not close its data directory",
+    help: "Whether the node's previous run did not close its data directory",
   },
   { name: "muster_disk_size_bytes", type: "gauge", help: "Size of the data directory's disk" },
   {
@@ -345,7 +345,7 @@ export const METRICS: readonly MetricKind[] = [
   {
     name: "muster_program_layer_in_memory",
     type: "gauge",
-    help: "1 while a program keeps the small layer that it got on a disk that is no longer full",
+    help: "Whether a program keeps the small layer that it got on a disk that is no longer full",
     labels: ["program"],
   },
   {
