@@ -80,7 +80,8 @@ export function lossObstacle(copies: readonly CopyView[], node: NodeId): string 
   if (own.role === "primary" && !others.some(({ canTakeOver }) => canTakeOver)) {
     return "no other copy can take over";
   }
-  if (!own.isReady || others.length >= 2) return undefined;
+  const isInUse = own.isReady || own.role === "primary";
+  if (!isInUse || others.length >= 2) return undefined;
   const lacking = copies.filter(({ isReady }) => !isReady).map(({ member }) => member.name);
   const cause = lacking.length === 0 ? "" : ` (not ready: ${lacking.join(", ")})`;
   return `only one ready copy would remain${cause}, which can stop writes`;

@@ -91,7 +91,7 @@ function effectOnCopies(
 ): FailureEffect | null {
   const ready = members.flatMap((member) => {
     const copy = holders.includes(member.id) ? reportOf(member, program)?.copy : undefined;
-    return copy?.isReady ? { ...copy, node: member.id } : [];
+    return copy?.isReady || copy?.isPrimary ? { ...copy, node: member.id } : [];
   });
   const own = ready.find(({ node }) => node === id);
   if (own === undefined) return losesQuorum && ready.length < holders.length ? "stops" : null;

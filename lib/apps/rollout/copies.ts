@@ -109,6 +109,8 @@ function turnOf(rollout: Rollout, copies: readonly CopyView[]): CopiesTurn {
     copies.some(({ member }) => member.id === each.id) ? { ...each, state } : each
   );
   const found = copies.filter(({ isReady }) => !isReady && rollout.from !== null);
-  const unready = [...rollout.unready ?? [], ...found.map(({ member }) => member.id)];
+  // What keeps a primary unready, such as too many clients, follows the role to any other copy.
+  const excused = primaryOf(found) ? members : found.map(({ member }) => member);
+  const unready = [...new Set([...rollout.unready ?? [], ...excused.map(({ id }) => id)])];
   return { type: "switch", rollout: { ...rollout, members, unready } };
 }

@@ -29,11 +29,18 @@ export async function awaitCopies(
   clock: Clock,
   before: readonly MemberProgram[],
 ): Promise<void> {
-  if (!before.some(({ copy }) => copy?.isPrimary && copy.isReady)) return;
-  const ready = before.filter(({ copy }) => copy?.isReady);
+  const primary = before.find(({ copy }) => copy?.isPrimary)?.copy;
+  if (primary === undefined || !before.some(({ copy }) => copy?.isReady)) return;
+  // An unready primary may still serve its clients, and the cause may follow it to its successor.
+  const excused = (each: MemberProgram): MemberProgram =>
+    each.copy?.isPrimary && !primary.isReady
+      ? { ...each, copy: { ...each.copy, isReady: true } }
+      : each;
+  const ready = before.map(excused).filter(({ copy }) => copy?.isReady);
   const giveUpAt = clock.now() + COPIES_RETURN_MS;
   while (true) {
-    const copies = (await clusterPrograms(access)).programs.filter(({ program, copy }) =>
+    const { programs } = await clusterPrograms(access);
+    const copies = programs.map(excused).filter(({ program, copy }) =>
       before.some((each) => each.program === program) &&
       (copy?.isReady || ready.some((each) => each.copy?.id === copy?.id))
     );

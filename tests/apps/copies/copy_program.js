@@ -1,5 +1,5 @@
 // A copy that replicates nothing. It is the primary while the file $CONTROL/primary has its number.
-import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import http from "node:http";
 import net from "node:net";
 import process from "node:process";
@@ -8,6 +8,10 @@ const { CONTROL, MUSTER_COPY, MUSTER_COPY_ID, MUSTER_FIRST_COPY, PORT, API_PORT 
 const read = (name) => readFileSync(`${CONTROL}/${name}`, "utf8");
 
 appendFileSync(`${CONTROL}/starts`, `${MUSTER_COPY}${MUSTER_FIRST_COPY ? "!" : ""} `);
+if (existsSync(`${CONTROL}/slow`)) {
+  await new Promise((resolve) => setTimeout(resolve, 1_000));
+  appendFileSync(`${CONTROL}/starts`, "up ");
+}
 writeFileSync("data/.muster-position", `byte ${MUSTER_COPY}`);
 http.createServer((_request, response) => {
   response.writeHead(read("primary").includes(MUSTER_COPY) ? 200 : 503);

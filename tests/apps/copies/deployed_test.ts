@@ -162,14 +162,26 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertEquals(takeStarts(), "1 3 2");
     });
 
+    await test.step("a restart waits for each standby, also beside an unready primary", async () => {
+      write("unready", "2");
+      await retried(async () =>
+        assertMatch(await muster("ps"), /unready/)
+      );
+      write("slow", "");
+      await muster("restart db/main");
+      assertMatch(takeStarts(), /^1 up 3 up 2/);
+      Deno.removeSync(`${folder}/slow`);
+      write("unready", "");
+      await shows(/3 of 3 copies ready/);
+      takeStarts();
+    });
+
     await test.step("a failover is reported, also if the master was on the primary's host", async () => {
       const events = async (): Promise<{ message: string }[]> =>
         JSON.parse(await muster("status --json")).attention.events;
       assertEquals(await events(), []);
       // The next master never gets a report from the old primary.
-      await retried(() =>
-        muster("transfer bob")
-      );
+      await retried(() => muster("transfer bob"));
       Deno.kill(nodes.bob!.pid, "SIGSTOP");
       try {
         write("primary", "3");

@@ -1,6 +1,6 @@
-import { assert, assertEquals, assertThrows } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
 import fc from "fast-check";
-import { type CopiedVolume, copyId, isAhead } from "../../../lib/apps/copies/mod.ts";
+import { type CopiedVolume, copyId, isAhead, lossObstacle } from "../../../lib/apps/copies/mod.ts";
 import { readApplication } from "../../../lib/apps/config/mod.ts";
 import { movesWithFiles } from "../../../lib/apps/master/copy_requests.ts";
 import { newRecord } from "../../../lib/apps/master/starts.ts";
@@ -43,7 +43,7 @@ Deno.test("a file with copies is refused with the rule that it breaks", () => {
 });
 
 /** Each copy has a word for its state, with `+` once it has switched. */
-function turnOf(description: string, waitedMs: number, more = {}): string {
+function turnFor(description: string, waitedMs: number, more = {}) {
   const states = description.split(" ");
   const placed = states.map((_, at) => ({
     number: at + 1,
@@ -69,8 +69,8 @@ function turnOf(description: string, waitedMs: number, more = {}): string {
     const state = states[Number(id)]!.replace("+", "");
     const copy = {
       id: copyId(data, placed[Number(id)]!),
-      isPrimary: state === "primary",
-      isReady: state !== "unready",
+      isPrimary: state.endsWith("primary"),
+      isReady: !state.startsWith("unready"),
       canTakeOver: state === "successor",
     };
     if (state === "unreported") return { isPresent: true } as MemberStatus;
@@ -81,7 +81,11 @@ function turnOf(description: string, waitedMs: number, more = {}): string {
     } as unknown as MemberStatus;
   };
   const record = { ...newRecord("db"), releases, volumes: { data } };
-  const turn = copiesTurn(record, rollout, { member, waitedMs });
+  return copiesTurn(record, rollout, { member, waitedMs });
+}
+
+function turnOf(description: string, waitedMs: number, more = {}): string {
+  const turn = turnFor(description, waitedMs, more);
   if (turn?.type !== "switch") return turn?.type ?? "done";
   return turn.rollout.members.filter(({ state }) => state.endsWith("ing")).map(({ id }) => id)
     .join();
@@ -108,6 +112,23 @@ Deno.test("a rollout stops a copy only when the others can do without it", () =>
   for (const { copies, soon, late, ...more } of rows) {
     assertEquals([turnOf(copies, 0, more), turnOf(copies, 3_600_000, more)], [soon, late], copies);
   }
+});
+
+Deno.test("a rollout is not blamed when the next primary is as unready as the last", () => {
+  for (const [former, expected] of [["unready-primary", "done"], ["primary", "unproven"]]) {
+    const turn = turnFor(`${former} successor+ ready+`, 0);
+    assert(turn?.type === "switch");
+    const { unready } = turn.rollout;
+    assertEquals(turnOf("ready+ unready-primary+ successor+", 3_600_000, { unready }), expected);
+  }
+});
+
+Deno.test("an unready primary is not given up while only one other copy is ready", () => {
+  const ada = { member: { id: "1", name: "ada" }, role: "primary", isReady: false };
+  const bob = { member: { id: "2" }, role: "standby", isReady: true, canTakeOver: true };
+  const cat = { member: { id: "3" }, role: "standby", isReady: true };
+  assertMatch(lossObstacle([ada, bob] as never, "1") ?? "", /only one ready copy/);
+  assertEquals(lossObstacle([ada, bob, cat] as never, "1"), undefined);
 });
 
 Deno.test("a move copies files only from the last primary, and not while a copy is added", () => {
