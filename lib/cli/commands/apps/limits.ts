@@ -45,5 +45,5 @@ export const COPIES_WAIT_MS = 24 * 3_600_000;
 export const UNTAG_MS = 5_000;
 /** Paths of a project that are compared with its image: listing them takes a few seconds. */
 export const CONTEXT_PATHS = 100_000;
-/** A larger environment file is taken to have values, without being read into memory. */
+/** Bytes of an environment file that is read: a larger one is taken to have values. */
 export const BLANK_ENV_BYTES = 16_384;
