@@ -24,6 +24,7 @@ from layout import (
     call_patroni,
     copy_status,
     local_url,
+    log,
     request,
     write_file,
 )
@@ -274,8 +275,13 @@ def _repeat(task: Callable[[], None], pause_seconds: float) -> None:
 
     def run() -> None:
         while True:
-            with suppress(*TRANSIENT_ERRORS):
+            try:
                 task()
+            except TRANSIENT_ERRORS:
+                pass
+            except Exception as error:
+                # Without its thread, a check would keep its last result for ever.
+                log(f"{task.__name__} has failed: {error!r}")
             time.sleep(pause_seconds)
 
     threading.Thread(target=run, daemon=True).start()
