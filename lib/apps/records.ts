@@ -79,6 +79,8 @@ export interface Rollout
   readonly migrateOn?: readonly NodeId[] | undefined;
   /** The members whose copy of a volume was unready before it switched. It may stay so. */
   readonly unready?: readonly NodeId[];
+  /** Set if the primary was one of them. A cause such as too many clients follows that role. */
+  readonly hadUnreadyPrimary?: true;
   /** Set by a restore or a forced cluster, which may have lost `migration`. */
   readonly isInterrupted?: true;
   /** Set once an operator has canceled it. */

@@ -65,7 +65,8 @@ export function copiesTurn(
   const judged = having(after).filter(({ role, member }) =>
     (role === "primary" || role === "standby") && (isEarly || !rollout.unready?.includes(member.id))
   );
-  const unready = judged.find(({ isReady }) => !isReady);
+  const excused = rollout.hadUnreadyPrimary && !isEarly ? primary : undefined;
+  const unready = judged.find((copy) => !copy.isReady && copy !== excused);
   const hasStandby = copies.some((copy) => copy !== primary && copy.isReady);
   let obstacle = unready && copyText(unready);
   if (primary === undefined && judged.length > 0) obstacle ??= "there is no primary";
@@ -79,17 +80,18 @@ export function copiesTurn(
   return { type: "unproven", reason: `After ${Math.round(limitMs / 1_000)} s, ${obstacle}` };
 }
 
-/** A rollout that has just failed, in which the ready copies wait for their turn to go back. */
+/** A rollout that has just failed, in which the copies in use wait for their turn to go back. */
 export function sparingCopies(
   record: AppRecord,
   before: Rollout,
   failed: Rollout,
   observed: CopiesObserved,
 ): Rollout {
-  const mayBeReady = copiesOf(record, observed).filter((copy) => copy.isReady || copy.isUnreported);
+  const mayBeInUse = copiesOf(record, observed)
+    .filter((copy) => copy.isReady || copy.isUnreported || copy.role === "primary");
   const spared = before.members
     .filter(({ id, state }) =>
-      state === "switched" && mayBeReady.some(({ member }) => member.id === id)
+      state === "switched" && mayBeInUse.some(({ member }) => member.id === id)
     );
   const members = failed.members.map((each) => spared.find(({ id }) => id === each.id) ?? each);
   return { ...failed, members };
@@ -109,8 +111,12 @@ function turnOf(rollout: Rollout, copies: readonly CopyView[]): CopiesTurn {
     copies.some(({ member }) => member.id === each.id) ? { ...each, state } : each
   );
   const found = copies.filter(({ isReady }) => !isReady && rollout.from !== null);
-  // What keeps a primary unready, such as too many clients, follows the role to any other copy.
-  const excused = primaryOf(found) ? members : found.map(({ member }) => member);
-  const unready = [...new Set([...rollout.unready ?? [], ...excused.map(({ id }) => id)])];
-  return { type: "switch", rollout: { ...rollout, members, unready } };
+  const unready = [...rollout.unready ?? [], ...found.map(({ member }) => member.id)];
+  const next: Rollout = {
+    ...rollout,
+    members,
+    unready,
+    ...primaryOf(found) && { hadUnreadyPrimary: true },
+  };
+  return { type: "switch", rollout: next };
 }

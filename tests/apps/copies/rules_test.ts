@@ -6,7 +6,7 @@ import { movesWithFiles } from "../../../lib/apps/master/copy_requests.ts";
 import { newRecord } from "../../../lib/apps/master/starts.ts";
 import type { CopyView } from "../../../lib/apps/protocol/mod.ts";
 import type { Release, Rollout } from "../../../lib/apps/records.ts";
-import { copiesTurn } from "../../../lib/apps/rollout/copies.ts";
+import { copiesTurn, sparingCopies } from "../../../lib/apps/rollout/copies.ts";
 import type { MemberStatus } from "../../../lib/apps/rollout/mod.ts";
 import { PrimaryRoutes } from "../../../lib/web/proxy/primary_routes.ts";
 import type { RelayEnd } from "../../../lib/web/proxy/splice.ts";
@@ -43,7 +43,7 @@ Deno.test("a file with copies is refused with the rule that it breaks", () => {
 });
 
 /** Each copy has a word for its state, with `+` once it has switched. */
-function turnFor(description: string, waitedMs: number, more = {}) {
+function sceneOf(description: string, more = {}) {
   const states = description.split(" ");
   const placed = states.map((_, at) => ({
     number: at + 1,
@@ -81,6 +81,11 @@ function turnFor(description: string, waitedMs: number, more = {}) {
     } as unknown as MemberStatus;
   };
   const record = { ...newRecord("db"), releases, volumes: { data } };
+  return { record, rollout, member };
+}
+
+function turnFor(description: string, waitedMs: number, more = {}) {
+  const { record, rollout, member } = sceneOf(description, more);
   return copiesTurn(record, rollout, { member, waitedMs });
 }
 
@@ -118,9 +123,17 @@ Deno.test("a rollout is not blamed when the next primary is as unready as the la
   for (const [former, expected] of [["unready-primary", "done"], ["primary", "unproven"]]) {
     const turn = turnFor(`${former} successor+ ready+`, 0);
     assert(turn?.type === "switch");
-    const { unready } = turn.rollout;
-    assertEquals(turnOf("ready+ unready-primary+ successor+", 3_600_000, { unready }), expected);
+    const { members: _members, ...more } = turn.rollout;
+    assertEquals(turnOf("ready+ unready-primary+ successor+", 3_600_000, more), expected);
+    assertEquals(turnOf("unready+ unready+ unready+", 3_600_000, more), "unproven");
   }
+});
+
+Deno.test("an unready primary waits for its turn to go back", () => {
+  const { record, rollout, member } = sceneOf("unready-primary+ successor+ unready+");
+  const members = rollout.members.map((each) => ({ ...each, state: "reverting" as const }));
+  const spared = sparingCopies(record, rollout, { ...rollout, members }, { member, waitedMs: 0 });
+  assertEquals(spared.members.map(({ state }) => state), ["switched", "switched", "reverting"]);
 });
 
 Deno.test("an unready primary is not given up while only one other copy is ready", () => {
