@@ -294,6 +294,9 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     host.write("shop/.env", "KEY=secret");
     await shop.refuses({ dockerfile: "Dockerfile" }, /image contains \.env/, "--builder", podman);
     host.write("shop/.dockerignore", ".env");
+    host.write("shop/.containerignore", "unrelated");
+    await shop.refuses({ dockerfile: "Dockerfile" }, /in \.containerignore/, "--builder", podman);
+    Deno.removeSync(`${host.folder}/shop/.containerignore`);
     // A wrapper may print something itself, which would corrupt an archive in a pipe.
     Deno.writeTextFileSync(podman, script.replace(/case .*/, "echo Starting podman"));
     await shop.deploy({ dockerfile: "Dockerfile" }, "--builder", podman);

@@ -19,6 +19,8 @@ export interface ImageProject {
   readonly ignored: string;
   /** The text of its `.dockerignore`. */
   readonly dockerignore: string;
+  /** The name of a file that some builders obey instead, if there is one. */
+  readonly otherIgnoreFile?: string | undefined;
   /** The text of its Dockerfile, unless the image came as an archive. */
   readonly dockerfile: string | undefined;
   readonly signal: AbortSignal;
@@ -68,33 +70,37 @@ export async function checkExcludedFiles(
   if (leaked.length > 0) {
     throw new ClusterError(
       "BAD_REQUEST",
-      `the image ${describe(leaked)}, or to deploy an environment file, add !PATH to .musterignore`,
+      `the image ${describe(leaked, project)}, or to deploy an environment file, ` +
+        "add !PATH to .musterignore",
     );
   }
   return [
-    ...found.length > 0 ? [`The image ${describe(found)}`] : [],
+    ...found.length > 0 ? [`The image ${describe(found, project)}`] : [],
     ...isComplete
       ? []
       : [`Only ${CONTEXT_PATHS} paths were checked for files like .env in the image`],
   ];
 }
 
-function describe(exclusions: readonly Exclusion[]): string {
+function describe(exclusions: readonly Exclusion[], { otherIgnoreFile }: ImageProject): string {
   const names = exclusions.map(({ path }) => path).sort().slice(0, LEFT_OUT_NAMES).join(", ");
   const more = exclusions.length - LEFT_OUT_NAMES;
   return `contains ${names}${more > 0 ? ` and ${more} more` : ""}, and goes to the members and ` +
-    "into backups: list each in .dockerignore";
+    `into backups: list each in .dockerignore${
+      otherIgnoreFile ? ` and in ${otherIgnoreFile}` : ""
+    }`;
 }
 
 /** Whether a path that is in the image has the user's own values, and got there by accident. */
 async function isLeak(path: string, project: ImageProject): Promise<boolean> {
-  const { dockerfile, dockerignore, ignored } = project;
+  const { dockerfile, dockerignore, otherIgnoreFile, ignored } = project;
   if (dockerfile === undefined || copiesByName(dockerfile, path)) return false;
   // The error advises this line, which the usual rules disregard below an ignored directory.
   const isAllowed = ignored.split(/\r?\n/).includes(`!${path}`);
   if (isAllowed || IN_DEPENDENCY.test(path)) return false;
   // If the builder never saw the file, then a base image or a `RUN` has made an equal one.
-  return !await isHiddenFromBuilder(dockerignore, path) && !await isBlank(path, project);
+  const isHidden = otherIgnoreFile === undefined && await isHiddenFromBuilder(dockerignore, path);
+  return !isHidden && !await isBlank(path, project);
 }
 
 /** Unlike in a `.gitignore`, every pattern starts at the root, and the last match always wins. */

@@ -59,7 +59,17 @@ export async function openLocalImage(
     const ignored = files.info(ignoreFile) ? await context.readFile(ignoreFile, () => {}) : "";
     const dockerfile = source.dockerfile && await Deno.readTextFile(given);
     const dockerignore = await Deno.readTextFile(`${directory}/.dockerignore`).catch(() => "");
-    const project = { files, directory, ignored, dockerignore, dockerfile, signal: session.signal };
+    const otherIgnoreFile = [`${name}.dockerignore`, `${name}.containerignore`, ".containerignore"]
+      .find((each) => files.info(resolve(directory, each)));
+    const project = {
+      files,
+      directory,
+      ignored,
+      dockerignore,
+      otherIgnoreFile,
+      dockerfile,
+      signal: session.signal,
+    };
     session.warn(await checkExcludedFiles(archive, project));
     return archive;
   } catch (cause) {
