@@ -24,5 +24,11 @@
 export { type ArchivedImage, openArchive } from "./archive.ts";
 export { type ImageGround, PullService } from "./pull_service.ts";
 export { relayImageRequest } from "./relay.ts";
-export { decompressed, readTar } from "./unpack/mod.ts";
+export {
+  decompressed,
+  readTar,
+  type TarEntry,
+  type TarHeader,
+  type TarKind,
+} from "./unpack/mod.ts";
 export { type ImageLayers, UnpackedLayers } from "./unpacked_layers.ts";
