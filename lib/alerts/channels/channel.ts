@@ -34,7 +34,7 @@ export function parseChannel(
 ): Channel {
   const text = unwrapped(given.url);
   const url = parseUrl(text);
-  // Whoever names a format knows the receiver better than its URL does.
+  // A user who names a format knows the receiver better than its URL does.
   const obstacle = given.kind === "heartbeat"
     ? heartbeatObstacle(url)
     : given.kind === undefined && messageObstacle(url);
