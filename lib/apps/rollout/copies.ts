@@ -74,7 +74,10 @@ export function copiesTurn(
     obstacle ??= "no other copy can take over from the primary";
   }
   if (obstacle === undefined) return turn;
-  const limitMs = COPY_FAILOVER_MS + program.plan.supervision.startTimeoutMs;
+  // A primary that the release has broken may be what keeps the reverted copies unready.
+  const revertsUnready = isBack && next?.isReady === false;
+  const startMs = revertsUnready ? 0 : program.plan.supervision.startTimeoutMs;
+  const limitMs = COPY_FAILOVER_MS + startMs;
   if (observed.waitedMs < limitMs) return WAIT;
   if (isBack) return turn;
   return { type: "unproven", reason: `After ${Math.round(limitMs / 1_000)} s, ${obstacle}` };

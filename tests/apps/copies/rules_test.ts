@@ -2,6 +2,7 @@ import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import { type CopiedVolume, copyId, isAhead, lossObstacle } from "../../../lib/apps/copies/mod.ts";
 import { readApplication } from "../../../lib/apps/config/mod.ts";
+import { COPY_FAILOVER_MS } from "../../../lib/apps/limits.ts";
 import { movesWithFiles } from "../../../lib/apps/master/copy_requests.ts";
 import { newRecord } from "../../../lib/apps/master/starts.ts";
 import type { CopyView } from "../../../lib/apps/protocol/mod.ts";
@@ -134,6 +135,9 @@ Deno.test("an unready primary waits for its turn to go back", () => {
   const members = rollout.members.map((each) => ({ ...each, state: "reverting" as const }));
   const spared = sparingCopies(record, rollout, { ...rollout, members }, { member, waitedMs: 0 });
   assertEquals(spared.members.map(({ state }) => state), ["switched", "switched", "reverting"]);
+  // It may be what keeps the others unready, so it waits no longer than a failover takes.
+  const turnAfter = (ms: number) => turnOf("unready-primary+ ready ready", ms, { step: "revert" });
+  assertEquals([turnAfter(0), turnAfter(COPY_FAILOVER_MS)], ["wait", "0"]);
 });
 
 Deno.test("an unready primary is not given up while only one other copy is ready", () => {
