@@ -126,7 +126,7 @@ export const OPERATIONS: Record<string, Scenario> = {
     }
     await lab.type("muster postgres update solo --copies 3; muster postgres switchover solo");
     assertEquals(await sql("SELECT count(*) FROM moves; SHOW max_connections"), "2\n90");
-    await lab.type("muster undeploy solo");
+    await lab.type("muster undeploy solo; muster volume delete solo/data");
   },
 
   /** The removed primary is only cut off, and its client goes on writing to it. */
