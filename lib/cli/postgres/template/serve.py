@@ -44,6 +44,8 @@ RETRY_SECONDS = 2
 STUCK_SECONDS = 60
 # As long as the node waits for this program.
 STOP_SECONDS = 120
+# A stuck recovery can ignore the request to stop, and killing a standby loses nothing.
+STUCK_STOP_SECONDS = 10
 
 Result = TypeVar("Result")
 
@@ -132,6 +134,7 @@ def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
     patroni = subprocess.Popen(command, env=environment, stderr=subprocess.PIPE)
     threading.Thread(target=forward, args=[patroni.stderr], daemon=True).start()
     monitor.activity = None
+    stop_seconds = STOP_SECONDS
     try:
         seen: set[str] = set()
         stuck_seconds = 0
@@ -151,11 +154,12 @@ def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
             if not progress <= seen:
                 seen = progress | (seen if len(seen) < 1_000 else set())
                 stuck_seconds = 0
+        stop_seconds = STUCK_STOP_SECONDS
     finally:
         monitor.activity = "it is stopping"
         patroni.terminate()
         with suppress(subprocess.TimeoutExpired):
-            patroni.wait(STOP_SECONDS)
+            patroni.wait(stop_seconds)
         patroni.kill()
         kill_servers()
 
