@@ -158,10 +158,21 @@ def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
     finally:
         monitor.activity = "it is stopping"
         patroni.terminate()
-        with suppress(subprocess.TimeoutExpired):
+        try:
             patroni.wait(stop_seconds)
-        patroni.kill()
+        except subprocess.TimeoutExpired:
+            kill_with_children(patroni.pid)
         kill_servers()
+
+
+def kill_with_children(pid: int) -> None:
+    """A `pg_rewind` that outlived Patroni would write into the files of the next clone."""
+    parent = psutil.Process(pid)
+    # While it is suspended, it starts no further child.
+    parent.suspend()
+    for process in [*parent.children(recursive=True), parent]:
+        with suppress(psutil.NoSuchProcess):
+            process.kill()
 
 
 def is_repairing(patroni: int) -> bool:
