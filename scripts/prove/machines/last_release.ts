@@ -14,11 +14,10 @@ import { installRelease, packageFor, type Variant } from "./packages.ts";
 import { until } from "./shell.ts";
 import { underDirectLoad, visit, visitOnce, webProgram, writeShop } from "./site.ts";
 
-const WWW = "www.example.org";
-const API = "api.example.org";
-const PROGRAMS = {
-  web: webProgram({ port: 443, tls: "auto", hosts: [WWW] }),
-  api: { ...webProgram({ port: 443, tls: "auto", hosts: [API], forward: true }), replicas: 2 },
+/** The scenarios share a DNS server, so each needs its own names. */
+const DOMAINS: Record<PackagedRelease, string> = {
+  "0.5.0": "earlier.example.org",
+  released: "example.org",
 };
 
 /** The builds that follow each release. Version 0.5.0 leaves a removed server's token valid. */
@@ -33,8 +32,14 @@ export async function proveRelease(lab: Lab, release: PackagedRelease): Promise<
   const servers = [ada, grace, alan];
   const laptop = await lab.laptop();
   await laptop.skipNpx();
-  const { site, certsSetup } = await httpsSite(laptop, grace, [WWW, API]);
-  await writeShop(laptop.machine, { programs: PROGRAMS });
+  const www = `www.${DOMAINS[release]}`;
+  const api = `api.${DOMAINS[release]}`;
+  const { site, certsSetup } = await httpsSite(laptop, grace, [www, api]);
+  const programs = {
+    web: webProgram({ port: 443, tls: "auto", hosts: [www] }),
+    api: { ...webProgram({ port: 443, tls: "auto", hosts: [api], forward: true }), replicas: 2 },
+  };
+  await writeShop(laptop.machine, { programs });
   const released = await packageFor(laptop, release);
   const oldMuster = await installRelease(laptop, release);
   const old = (words: string): Promise<string> => laptop.run(`${oldMuster} ${words}`);
