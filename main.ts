@@ -3,9 +3,13 @@ import type { EarlySignals } from "./lib/cli/process/mod.ts";
 if (import.meta.main) {
   // A compiled binary can run no other module, so it starts itself for its child processes.
   Object.assign(globalThis, { [Symbol.for("muster.main")]: Deno.execPath() });
-  if (Deno.args[0] === "internal-http-proxy") await (await import("./lib/web/mod.ts")).runProxy();
+  if (Deno.args[0] === "internal-http-proxy") {
+    await (await import("./lib/hosting/web/mod.ts")).runProxy();
+  }
   if (Deno.args[0] === "internal-backup-copies") {
-    await (await import("./lib/backups/member/copies/mod.ts")).runCopies(Deno.args.slice(1));
+    await (await import("./lib/hosting/backups/member/copies/mod.ts")).runCopies(
+      Deno.args.slice(1),
+    );
   }
   const early = listen();
   const { main } = await import("./lib/cli/mod.ts");

@@ -32,15 +32,15 @@ import {
   parseTypedAddress,
   type Ports,
   rethrowWithoutSecrets,
-} from "./core/mod.ts";
-import { environmentVariable, IS_DENO, systemPorts } from "./io/mod.ts";
+} from "./base/core/mod.ts";
+import { environmentVariable, IS_DENO, systemPorts } from "./base/io/mod.ts";
 import {
   type ClusterClient,
   connectAs,
   type ConnectOptions,
   tokenOf,
   withSchemas,
-} from "./client/mod.ts";
+} from "./messaging/client/mod.ts";
 import { connect as connectClient } from "./connect/mod.ts";
 import {
   completeOptions,
@@ -53,11 +53,11 @@ import {
   startNode,
   startSecuredNode,
 } from "./node/mod.ts";
-import type { EventListener } from "./wire/mod.ts";
-import type { CommandBody, KeyValue, RequestId } from "./state/access/mod.ts";
-import type { Engine } from "./state/mod.ts";
-import type { StateChoice } from "./etcd/mod.ts";
-import { tokenText } from "./security/rules/mod.ts";
+import type { EventListener } from "./base/wire/mod.ts";
+import type { CommandBody, KeyValue, RequestId } from "./cluster/state/access/mod.ts";
+import type { Engine } from "./cluster/state/mod.ts";
+import type { StateChoice } from "./messaging/etcd/mod.ts";
+import { tokenText } from "./cluster/security/rules/mod.ts";
 
 // Everything that a client or a worker uses. `connect` below adds the JSON Schema validator.
 export * from "./connect/mod.ts";
@@ -75,7 +75,7 @@ export type {
   StopSignal,
   WorkerProtocol,
 } from "./node/mod.ts";
-export type { StateChoice } from "./etcd/mod.ts";
+export type { StateChoice } from "./messaging/etcd/mod.ts";
 
 /** A member of a cluster, as `join` returns it. */
 export interface Node extends NodeInterface {}
@@ -219,7 +219,7 @@ async function joinWith(options: JoinOptions): Promise<Node> {
   if (!isSecuredNode(ports.store, wantsSecurity, nodeOptions)) {
     return await startNode(ports, nodeOptions, onEvent, undefined, further);
   }
-  const { securedPorts } = await import("./io/tls/mod.ts");
+  const { securedPorts } = await import("./base/io/tls/mod.ts");
   const start = {
     secured: securedPorts(),
     founds: secure === true,
@@ -255,7 +255,7 @@ function checkTogether(options: JoinOptions, nodeOptions: NodeOptions): void {
 }
 
 async function portsWithFolder(data: string, onEvent?: EventListener): Promise<Ports> {
-  const { openDataFolder } = await import("./io/disk/mod.ts");
+  const { openDataFolder } = await import("./base/io/disk/mod.ts");
   const waits = (message: string) => onEvent?.({ event: "warning", code: "STORE_FAILED", message });
   return { ...systemPorts(), store: await openDataFolder(data, { waits }) };
 }
@@ -264,20 +264,20 @@ async function portsWithFolder(data: string, onEvent?: EventListener): Promise<P
 async function engineFor(
   state: string | StateChoice,
 ): Promise<(() => Promise<Engine>) | undefined> {
-  const { engineOnEtcd, readEtcdAccess } = await import("./etcd/mod.ts");
-  const { readFile } = await import("./io/disk/mod.ts");
+  const { engineOnEtcd, readEtcdAccess } = await import("./messaging/etcd/mod.ts");
+  const { readFile } = await import("./base/io/disk/mod.ts");
   const choice = typeof state === "string" ? { url: state } : state;
   const found = await readEtcdAccess(choice, readFile);
   if (found === undefined) return undefined;
-  const { HttpEtcdClient } = await import("./io/etcd/mod.ts");
+  const { HttpEtcdClient } = await import("./base/io/etcd/mod.ts");
   return (listener?: EventListener) =>
     engineOnEtcd(new HttpEtcdClient(found.access), systemPorts(), found.prefix, listener);
 }
 
 async function tracingOf(text: string): Promise<FurtherPart[]> {
-  const { readTracePlan, tracingParts } = await import("./tracing/mod.ts");
+  const { readTracePlan, tracingParts } = await import("./monitoring/tracing/mod.ts");
   const plan = readTracePlan(text);
-  const { postJson } = await import("./io/http/mod.ts");
+  const { postJson } = await import("./base/io/http/mod.ts");
   const read = (variable: string) =>
     Deno.permissions.querySync({ name: "env", variable }).state === "granted"
       ? Deno.env.get(variable)
@@ -286,20 +286,20 @@ async function tracingOf(text: string): Promise<FurtherPart[]> {
 }
 
 async function resourcesOf(urls: unknown, allowsVolatile: boolean): Promise<FurtherPart> {
-  const { resourcesPart } = await import("./transactions/resources/mod.ts");
-  const { openSqlPool } = await import("./io/databases/mod.ts");
+  const { resourcesPart } = await import("./messaging/transactions/resources/mod.ts");
+  const { openSqlPool } = await import("./base/io/databases/mod.ts");
   return await resourcesPart(urls, allowsVolatile, await secretReader(), openSqlPool);
 }
 
 async function queuesOf(url: string): Promise<FurtherPart> {
-  const { postgresQueuesPart } = await import("./queues/postgres/mod.ts");
-  const { openSqlPool } = await import("./io/databases/mod.ts");
+  const { postgresQueuesPart } = await import("./messaging/queues/postgres/mod.ts");
+  const { openSqlPool } = await import("./base/io/databases/mod.ts");
   return await postgresQueuesPart(url, await secretReader(), openSqlPool, systemPorts().clock);
 }
 
 /** Reads environment variables, and hides them from the programs that the node runs. */
 async function secretReader(): Promise<(variable: string) => string | undefined> {
-  const { hideFromPrograms } = await import("./io/processes/mod.ts");
+  const { hideFromPrograms } = await import("./base/io/processes/mod.ts");
   return (variable: string): string | undefined => {
     hideFromPrograms(variable);
     return environmentVariable(variable);
@@ -309,8 +309,8 @@ async function secretReader(): Promise<(variable: string) => string | undefined>
 async function httpOf(text: string, names: readonly string[]): Promise<FurtherPart> {
   const { HttpPart, readHttpPlan } = await import("./http/mod.ts");
   const plan = readHttpPlan(text, names);
-  const { listenForHttp: listen } = await import("./io/http/mod.ts");
-  const secured = async () => (await import("./io/tls/mod.ts")).securedPorts();
+  const { listenForHttp: listen } = await import("./base/io/http/mod.ts");
+  const secured = async () => (await import("./base/io/tls/mod.ts")).securedPorts();
   const connect = connectAs(systemPorts, secured);
   return (below, node) => new HttpPart(node, below, plan, { listen, connect });
 }

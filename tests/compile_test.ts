@@ -2,13 +2,13 @@ import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { TextLineStream } from "@std/streams/text-line-stream";
 import { createHash } from "node:crypto";
 import { commitOfTree } from "../scripts/package/bundle.ts";
-import { VERSION } from "../lib/core/mod.ts";
+import { VERSION } from "../lib/base/core/mod.ts";
 import { Child } from "./cli/child.ts";
 import { onTerminal, WHY_NOT } from "./cli/terminal.ts";
 import { assertServesConsole } from "./support/console_assets.ts";
 import { killProcess } from "./support/kill_process.ts";
 import { builtModules, NPM_INSTALL } from "./support/npm_package.ts";
-import { answerOfPackagedProxy } from "./web/packaged_proxy.ts";
+import { answerOfPackagedProxy } from "./hosting/web/packaged_proxy.ts";
 
 const TOP = new URL("../", import.meta.url);
 /** The exit code of scripts/package/compile.ts when the runtime to embed is not to be had. */

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import CONFIG from "../deno.json" with { type: "json" };
-import { CODES } from "../lib/core/mod.ts";
+import { CODES } from "../lib/base/core/mod.ts";
 
 const TOP = new URL("../", import.meta.url);
 const read = (path: string) => Deno.readTextFileSync(new URL(path, TOP));

@@ -1,6 +1,19 @@
-import { assertEquals } from "@std/assert";
-import { allLoadedWith, circularFiles, COMPOSITION_ROOTS, loadedWith } from "./tidy/layers.ts";
-import rules from "./tidy/lint_plugin.ts";
+import { assert, assertArrayIncludes, assertEquals } from "@std/assert";
+import { CRITICAL_DIRECTORIES } from "../scripts/dev/mutate/folders.ts";
+import {
+  allLoadedWith,
+  allowedImports,
+  circularFiles,
+  COMPOSITION_ROOTS,
+  FILE_GROUPS,
+  IMPURE_FILES,
+  loadedWith,
+  MAY_IMPORT,
+  PURE_PATHS,
+  staleImportRules,
+  withoutLayer,
+} from "./tidy/layers.ts";
+import rules, { NAMED_FILES } from "./tidy/lint_plugin.ts";
 import {
   doorFaults,
   doorTableFaults,
@@ -24,7 +37,16 @@ const TREE = readTree(TOP, [
 const PROGRAM = TREE.filter(({ path }) =>
   path.endsWith(".ts") && (path === "main.ts" || path.startsWith("lib/"))
 );
-const OUR_CODE = TREE.filter(({ path }) => path.endsWith(".ts") && !path.startsWith("lib/std/"));
+const OUR_CODE = TREE.filter(({ path }) =>
+  path.endsWith(".ts") && !path.startsWith("lib/base/std/")
+);
+
+/** The paths that begin with a prefix. Fails if there is none, since a rule would then be void. */
+function filesUnder(prefix: string): string[] {
+  const paths = TREE.map(({ path }) => path).filter((path) => path.startsWith(prefix));
+  assert(paths.length > 0, `${prefix} matches no file`);
+  return paths;
+}
 
 /** A file that a person might plant. */
 function plant(path: string, text: string): SourceFile {
@@ -42,12 +64,40 @@ function lintFaults({ path, text }: SourceFile): string[] {
 }
 
 Deno.test("the tree is there to be read", () => {
-  assertEquals(PROGRAM.some(({ path }) => path === "lib/core/limits.ts"), true);
+  assertEquals(PROGRAM.some(({ path }) => path === "lib/base/core/limits.ts"), true);
 });
 
 Deno.test("each file keeps the linter's rules of the tree, with no exception", () => {
-  const ours = OUR_CODE.filter(({ path }) => !path.startsWith("lib/std/"));
+  const ours = OUR_CODE.filter(({ path }) => !path.startsWith("lib/base/std/"));
   assertEquals(ours.flatMap(lintFaults), []);
+});
+
+Deno.test("every path that a rule names matches a file", () => {
+  const named = [
+    ...PURE_PATHS,
+    ...IMPURE_FILES,
+    ...COMPOSITION_ROOTS,
+    ...FILE_GROUPS,
+    ...NAMED_FILES,
+  ];
+  for (const prefix of named) filesUnder(prefix);
+  for (const directory of CRITICAL_DIRECTORIES) filesUnder(`lib/${directory}/`);
+});
+
+Deno.test("every entry of MAY_IMPORT is needed, and names a row above its own", () => {
+  assertEquals(staleImportRules(PROGRAM), []);
+  const withoutImports = staleImportRules([plant("lib/base/transport/a.ts", "")]);
+  assertArrayIncludes(withoutImports, ["wire has no files", "transport does not import wire"]);
+  const rows = Object.keys(MAY_IMPORT);
+  for (const [index, row] of rows.entries()) {
+    assertEquals(allowedImports(row).filter((name) => rows.indexOf(name) >= index), [], row);
+  }
+});
+
+Deno.test("a layer cannot import a higher one, whatever MAY_IMPORT allows", () => {
+  assertEquals(lintFaults(plantImport("lib/base/state/a.ts", "../../cluster/consensus/mod.ts")), [
+    "lib/base/state/a.ts: imports: consensus is above the layer base",
+  ]);
 });
 
 Deno.test("no file imports itself, by however many steps", () => {
@@ -71,37 +121,49 @@ Deno.test("a node starts without what it may never use: no database, no checksum
 
 Deno.test("what runs programs is loaded with the first of them, and not by a node without any", () => {
   const node = ["lib/cli/mod.ts", "lib/cli/commands/node_command.ts", "lib/mod.ts"];
-  const ofPrograms = (path: string) => /^lib\/workers\/\w+\//.test(path);
-  assertEquals([...allLoadedWith(node, PROGRAM)].filter(ofPrograms), []);
+  const ofPrograms = filesUnder("lib/hosting/workers/").filter((path) =>
+    /workers\/\w+\//.test(path)
+  );
+  assertEquals([...allLoadedWith(node, PROGRAM)].filter((path) => ofPrograms.includes(path)), []);
   const serving = allLoadedWith(["lib/cli/commands/serve_command.ts"], PROGRAM);
-  assertEquals(serving.has("lib/workers/programs/programs.ts"), true);
+  assertEquals(serving.has("lib/hosting/workers/programs/programs.ts"), true);
 });
 
 Deno.test("a node loads the code that manages queues, transactions and events only on first use", () => {
   const loaded = allLoadedWith(["lib/cli/mod.ts", "lib/cli/commands/node_command.ts"], PROGRAM);
   const lazy = [
-    "lib/pubsub/subscribers.ts",
-    "lib/queues/embedded/master_term.ts",
-    "lib/transactions/client/sql_branch.ts",
-    "lib/transactions/hosted_branch.ts",
-    "lib/transactions/master.ts",
+    "lib/messaging/pubsub/subscribers.ts",
+    "lib/messaging/queues/embedded/master_term.ts",
+    "lib/messaging/transactions/client/sql_branch.ts",
+    "lib/messaging/transactions/hosted_branch.ts",
+    "lib/messaging/transactions/master.ts",
   ];
   assertEquals(lazy.filter((path) => !PROGRAM.some((file) => file.path === path)), []);
   assertEquals(lazy.filter((path) => loaded.has(path)), []);
 });
 
 Deno.test("an idle member with deploys loads no HTTP server", () => {
-  const roots = ["agent", "master", "exec", "etcd/gateway"].map((name) =>
-    `lib/apps/${name}/mod.ts`
+  const roots = ["agent", "master", "exec", "patroni_store/gateway"].map((name) =>
+    `lib/hosting/apps/${name}/mod.ts`
   );
   assertEquals(allLoadedWith(roots, PROGRAM).has("node:http"), false);
 });
 
 Deno.test("a command loads a client, and nothing of what only a node does", () => {
   const command = ["lib/cli/mod.ts", "lib/cli/commands/members_command.ts"];
-  const ofNodes =
-    /^lib\/(?:admin|bootstrap|consensus|membership|node|workers)\/|^lib\/state\/\w+\.ts/;
-  assertEquals([...allLoadedWith(command, PROGRAM)].filter((path) => ofNodes.test(path)), []);
+  const directories = [
+    "cluster/admin",
+    "cluster/bootstrap",
+    "cluster/consensus",
+    "cluster/membership",
+    "hosting/workers",
+    "node",
+  ];
+  const ofNodes = [
+    ...directories.flatMap((directory) => filesUnder(`lib/${directory}/`)),
+    ...filesUnder("lib/cluster/state/").filter((path) => /state\/\w+\.ts/.test(path)),
+  ];
+  assertEquals([...allLoadedWith(command, PROGRAM)].filter((path) => ofNodes.includes(path)), []);
 });
 
 Deno.test("files of types alone are not loaded", () => {
@@ -133,8 +195,8 @@ Deno.test("an export without a doc is found, and overloads share one", () => {
     "",
     "export const silent = 1;",
   ].join("\n");
-  assertEquals(lintFaults(plant("lib/core/greet.ts", planted)), [
-    "lib/core/greet.ts: export-docs: silent has no doc",
+  assertEquals(lintFaults(plant("lib/base/core/greet.ts", planted)), [
+    "lib/base/core/greet.ts: export-docs: silent has no doc",
   ]);
 });
 
@@ -145,36 +207,36 @@ Deno.test("the top of the tree holds only what belongs there", () => {
 
 Deno.test("an import against the direction is found", async (t) => {
   const broken: [from: string, specifier: string][] = [
-    ["lib/core/a.ts", "../wire/mod.ts"],
-    ["lib/wire/a.ts", "../transport/mod.ts"],
-    ["lib/transport/a.ts", "../rpc/mod.ts"],
-    ["lib/rpc/a.ts", "../membership/mod.ts"],
-    ["lib/membership/a.ts", "../consensus/mod.ts"],
-    ["lib/membership/swim/a.ts", "../mod.ts"],
-    ["lib/consensus/a.ts", "../state/mod.ts"],
-    ["lib/consensus/raft/a.ts", "../../membership/swim/mod.ts"],
-    ["lib/state/a.ts", "../services/mod.ts"],
-    ["lib/bootstrap/a.ts", "../services/mod.ts"],
-    ["lib/services/a.ts", "../io/mod.ts"],
-    ["lib/client/a.ts", "../membership/mod.ts"],
-    ["lib/rehearsal/a.ts", "../consensus/mod.ts"],
-    ["lib/io/a.ts", "../transport/mod.ts"],
-    ["lib/io/a.ts", "../node/mod.ts"],
-    ["lib/node/a.ts", "../io/mod.ts"],
+    ["lib/base/core/a.ts", "../wire/mod.ts"],
+    ["lib/base/wire/a.ts", "../transport/mod.ts"],
+    ["lib/base/transport/a.ts", "../rpc/mod.ts"],
+    ["lib/base/rpc/a.ts", "../../cluster/membership/mod.ts"],
+    ["lib/cluster/membership/a.ts", "../consensus/mod.ts"],
+    ["lib/cluster/membership/swim/a.ts", "../mod.ts"],
+    ["lib/cluster/consensus/a.ts", "../state/mod.ts"],
+    ["lib/cluster/consensus/raft/a.ts", "../../membership/swim/mod.ts"],
+    ["lib/cluster/state/a.ts", "../services/mod.ts"],
+    ["lib/cluster/bootstrap/a.ts", "../services/mod.ts"],
+    ["lib/cluster/services/a.ts", "../../base/io/mod.ts"],
+    ["lib/messaging/client/a.ts", "../../cluster/membership/mod.ts"],
+    ["lib/cluster/rehearsal/a.ts", "../consensus/mod.ts"],
+    ["lib/base/io/a.ts", "../transport/mod.ts"],
+    ["lib/base/io/a.ts", "../../node/mod.ts"],
+    ["lib/node/a.ts", "../base/io/mod.ts"],
     ["lib/node/a.ts", "../cli/mod.ts"],
-    ["lib/cli/a.ts", "../io/mod.ts"],
-    ["lib/cli/a.ts", "../consensus/mod.ts"],
+    ["lib/cli/a.ts", "../base/io/mod.ts"],
+    ["lib/cli/a.ts", "../cluster/consensus/mod.ts"],
     ["lib/cli/a.ts", "../../main.ts"],
     ["lib/mod.ts", "./cli/mod.ts"],
-    ["lib/node/a.ts", "../core/ids.ts"],
-    ["lib/consensus/a.ts", "./raft/log.ts"],
+    ["lib/node/a.ts", "../base/core/ids.ts"],
+    ["lib/cluster/consensus/a.ts", "./raft/log.ts"],
     ["lib/cli/a.ts", "./terminal/table.ts"],
     ["lib/cli/commands/a.ts", "../terminal/table.ts"],
-    ["lib/state/store/a.ts", "node:crypto"],
-    ["lib/rpc/pending_calls.ts", "node:crypto"],
-    ["lib/wire/a.ts", "npm:hono"],
-    ["lib/membership/swim/a.ts", "@std/uuid/v7"],
-    ["lib/elsewhere/a.ts", "../core/mod.ts"],
+    ["lib/cluster/state/store/a.ts", "node:crypto"],
+    ["lib/base/rpc/pending_calls.ts", "node:crypto"],
+    ["lib/base/wire/a.ts", "npm:hono"],
+    ["lib/cluster/membership/swim/a.ts", "@std/uuid/v7"],
+    ["lib/elsewhere/a.ts", "../base/core/mod.ts"],
   ];
   for (const [from, specifier] of broken) {
     await t.step(`${from} imports ${specifier}`, () => {
@@ -185,22 +247,22 @@ Deno.test("an import against the direction is found", async (t) => {
 
 Deno.test("an import along the direction is let through", async (t) => {
   const sound: [from: string, specifier: string][] = [
-    ["lib/core/a.ts", "./b.ts"],
-    ["lib/wire/a.ts", "../core/mod.ts"],
-    ["lib/membership/a.ts", "./swim/mod.ts"],
-    ["lib/membership/swim/a.ts", "../../core/mod.ts"],
-    ["lib/consensus/a.ts", "../membership/mod.ts"],
-    ["lib/state/a.ts", "../consensus/mod.ts"],
-    ["lib/services/a.ts", "../state/mod.ts"],
-    ["lib/rehearsal/a.ts", "../membership/swim/mod.ts"],
-    ["lib/io/a.ts", "../wire/mod.ts"],
-    ["lib/io/a.ts", "node:net"],
-    ["lib/node/a.ts", "../bootstrap/mod.ts"],
+    ["lib/base/core/a.ts", "./b.ts"],
+    ["lib/base/wire/a.ts", "../core/mod.ts"],
+    ["lib/cluster/membership/a.ts", "./swim/mod.ts"],
+    ["lib/cluster/membership/swim/a.ts", "../../../base/core/mod.ts"],
+    ["lib/cluster/consensus/a.ts", "../membership/mod.ts"],
+    ["lib/cluster/state/a.ts", "../consensus/mod.ts"],
+    ["lib/cluster/services/a.ts", "../state/mod.ts"],
+    ["lib/cluster/rehearsal/a.ts", "../membership/swim/mod.ts"],
+    ["lib/base/io/a.ts", "../wire/mod.ts"],
+    ["lib/base/io/a.ts", "node:net"],
+    ["lib/node/a.ts", "../cluster/bootstrap/mod.ts"],
     ["lib/cli/commands/a.ts", "../flags.ts"],
     ["lib/cli/a.ts", "@std/cli/parse-args"],
     ...[...COMPOSITION_ROOTS].map((root): [string, string] => [
       root,
-      `${root === "main.ts" ? "./lib" : root === "lib/mod.ts" ? "." : ".."}/io/mod.ts`,
+      `./${"../".repeat(root.split("/").length - 1)}lib/base/io/mod.ts`,
     ]),
   ];
   for (const [from, specifier] of sound) {
@@ -212,17 +274,17 @@ Deno.test("an import along the direction is let through", async (t) => {
 
 Deno.test("files in a circle are found, and not those that lead to it or away from it", () => {
   const planted = [
-    plantImport("lib/core/a.ts", "./b.ts"),
-    plantImport("lib/core/b.ts", "./c.ts"),
-    plantImport("lib/core/c.ts", "./b.ts"),
-    plantImport("lib/core/d.ts", "./c.ts"),
-    plant("lib/core/e.ts", ""),
+    plantImport("lib/base/core/a.ts", "./b.ts"),
+    plantImport("lib/base/core/b.ts", "./c.ts"),
+    plantImport("lib/base/core/c.ts", "./b.ts"),
+    plantImport("lib/base/core/d.ts", "./c.ts"),
+    plant("lib/base/core/e.ts", ""),
   ];
   planted[2] = plant(
-    "lib/core/c.ts",
+    "lib/base/core/c.ts",
     'import type { B } from "./b.ts";\nexport * from "./e.ts";\n',
   );
-  assertEquals(circularFiles(planted), ["lib/core/b.ts", "lib/core/c.ts"]);
+  assertEquals(circularFiles(planted), ["lib/base/core/b.ts", "lib/base/core/c.ts"]);
 });
 
 Deno.test("every form of import is read, and none that stands in a comment or a string", () => {
@@ -239,7 +301,7 @@ Deno.test("every form of import is read, and none that stands in a comment or a 
     'const j = `import j from "./j.ts"`;',
   ].join("\n");
   assertEquals(
-    importsOf(plant("lib/core/x.ts", text)),
+    importsOf(plant("lib/base/core/x.ts", text)),
     ["a", "b", "c", "d", "e", "f", "g"].map((name) => `./${name}.ts`),
   );
 });
@@ -268,7 +330,7 @@ Deno.test("a pure folder that reaches for the world is found", async (t) => {
   ];
   for (const text of broken) {
     await t.step(text, () => {
-      assertEquals(lintFaults(plant("lib/state/store/a.ts", text)).length, 1);
+      assertEquals(lintFaults(plant("lib/cluster/state/store/a.ts", text)).length, 1);
     });
   }
 });
@@ -276,38 +338,42 @@ Deno.test("a pure folder that reaches for the world is found", async (t) => {
 Deno.test("a pure folder may speak of the world, and a shell may use it", () => {
   const spoken = '// Date.now() and async\nconst a = "Deno.pid";\nthis.process(a);\n' +
     "b.performance = 1;\nconst c = { Date: 1, fetch() {} };\nfunction d(process: number) {}";
-  assertEquals(lintFaults(plant("lib/state/store/a.ts", spoken)), []);
-  assertEquals(lintFaults(plant("lib/io/a.ts", "const a = Date.now();")), []);
+  assertEquals(lintFaults(plant("lib/cluster/state/store/a.ts", spoken)), []);
+  assertEquals(lintFaults(plant("lib/base/io/a.ts", "const a = Date.now();")), []);
 });
 
 Deno.test("a name of a file or an export that breaks the rule is found", () => {
   for (
-    const path of ["lib/core/camelCase.ts", "lib/core/kebab-case.ts", "lib/core/string_utils.ts"]
+    const path of [
+      "lib/base/core/camelCase.ts",
+      "lib/base/core/kebab-case.ts",
+      "lib/base/core/string_utils.ts",
+    ]
   ) {
     assertEquals(nameFaults(path).length, 1, path);
   }
   assertEquals(nameFaults("lib/helpers/a.ts").length, 1);
-  assertEquals(nameFaults("lib/core/frame_decoder.ts"), []);
+  assertEquals(nameFaults("lib/base/core/frame_decoder.ts"), []);
   assertEquals(lintFaults(plant("tests/a.ts", "export class LinkManager {}")).length, 1);
   assertEquals(lintFaults(plant("tests/a.ts", "export class LinkOwner {}")), []);
 });
 
 Deno.test("a listener of its own on a signal is found", () => {
   const listening = 'signal?.addEventListener("abort", end);';
-  assertEquals(lintFaults(plant("lib/client/a.ts", listening)).length, 1);
-  assertEquals(lintFaults(plant("lib/core/on_abort.ts", listening)), []);
+  assertEquals(lintFaults(plant("lib/messaging/client/a.ts", listening)).length, 1);
+  assertEquals(lintFaults(plant("lib/base/core/on_abort.ts", listening)), []);
   const others = 'signal.addEventListener(name, end);\nsocket.addEventListener("close", end);';
-  assertEquals(lintFaults(plant("lib/client/a.ts", others)), []);
+  assertEquals(lintFaults(plant("lib/messaging/client/a.ts", others)), []);
 });
 
 Deno.test("a dependency that is filled in after construction is found", () => {
   const found: [path: string, text: string, faults: number][] = [
-    ["lib/rpc/a.ts", "class A { allows = () => true; }", 1],
-    ["lib/rpc/a.ts", "class A { transact!: B; }", 1],
-    ["lib/rpc/a.ts", "class A { constructor(b) { b.registry.allows = c; } }", 1],
+    ["lib/base/rpc/a.ts", "class A { allows = () => true; }", 1],
+    ["lib/base/rpc/a.ts", "class A { transact!: B; }", 1],
+    ["lib/base/rpc/a.ts", "class A { constructor(b) { b.registry.allows = c; } }", 1],
     ["lib/node/compose.ts", "acceptor.gatekeeper = reception;", 1],
-    ["lib/rpc/a.ts", "class A { readonly b = () => 1; #c = () => 1; count = 0; }", 0],
-    ["lib/rpc/a.ts", "class A { constructor(b) { this.b = b; } c(d) { d.e = 1; } }", 0],
+    ["lib/base/rpc/a.ts", "class A { readonly b = () => 1; #c = () => 1; count = 0; }", 0],
+    ["lib/base/rpc/a.ts", "class A { constructor(b) { this.b = b; } c(d) { d.e = 1; } }", 0],
   ];
   for (const [path, text, faults] of found) {
     assertEquals(lintFaults(plant(path, text)).length, faults, text);
@@ -343,10 +409,13 @@ Deno.test("unfinished work, a machine's path and a registry's host are found", (
 });
 
 Deno.test("a folder without a door, or with a door that says nothing, is found", () => {
-  assertEquals(doorFaults([plant("lib/wire/frame.ts", "")]), ["lib/wire: has no mod.ts"]);
-  assertEquals(doorFaults([plant("lib/wire/mod.ts", 'export * from "./frame.ts";')]).length, 1);
+  assertEquals(doorFaults([plant("lib/base/wire/frame.ts", "")]), ["lib/base/wire: has no mod.ts"]);
   assertEquals(
-    doorFaults([plant("lib/wire/mod.ts", "/**\n * Frames.\n *\n * @module\n */\n")]),
+    doorFaults([plant("lib/base/wire/mod.ts", 'export * from "./frame.ts";')]).length,
+    1,
+  );
+  assertEquals(
+    doorFaults([plant("lib/base/wire/mod.ts", "/**\n * Frames.\n *\n * @module\n */\n")]),
     [],
   );
 });
@@ -361,7 +430,9 @@ Deno.test("a stray file at the top of the tree is found", () => {
 Deno.test("the map names every folder of the program, and only files that there are", () => {
   const map = Deno.readTextFileSync(new URL("lib/README.md", TOP));
   const folders = new Set(
-    PROGRAM.map(({ path }) => /^lib\/([^/]+)\//.exec(path)?.[1]).filter((name) => name !== "std"),
+    PROGRAM.map(({ path }) => /^lib\/([^/]+)\//.exec(withoutLayer(path))?.[1]).filter((name) =>
+      name !== "std"
+    ),
   );
   const isNamed = (name: string | undefined) => name === undefined || map.includes(`\`${name}\``);
   assertEquals([...folders].filter((name) => !isNamed(name)), []);
@@ -377,9 +448,9 @@ Deno.test("doors name the files that there are, and all of them where they say w
 Deno.test("a door that names no file, or leaves one out, is found", () => {
   const doc =
     "/**\n * Frames.\n *\n * | owns | file |\n * | a | `gone.ts` |\n *\n * @module\n */\n";
-  const planted = [plant("lib/wire/mod.ts", doc), plant("lib/wire/frame.ts", "")];
+  const planted = [plant("lib/base/wire/mod.ts", doc), plant("lib/base/wire/frame.ts", "")];
   assertEquals(doorTableFaults(planted), [
-    "lib/wire/mod.ts: there is no gone.ts",
-    "lib/wire/mod.ts: does not say what lib/wire/frame.ts is for",
+    "lib/base/wire/mod.ts: there is no gone.ts",
+    "lib/base/wire/mod.ts: does not say what lib/base/wire/frame.ts is for",
   ]);
 });

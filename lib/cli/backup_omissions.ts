@@ -1,4 +1,4 @@
-import { isJsonObject, type Json, type JsonObject } from "../core/mod.ts";
+import { isJsonObject, type Json, type JsonObject } from "../base/core/mod.ts";
 import { secretLines } from "./output/secret_names.ts";
 import { sanitize } from "./terminal/mod.ts";
 

@@ -1,5 +1,5 @@
-import type { Ports } from "../core/mod.ts";
-import { EARLY_TIMERS, SystemClock, systemPorts } from "../io/mod.ts";
+import type { Ports } from "../base/core/mod.ts";
+import { EARLY_TIMERS, SystemClock, systemPorts } from "../base/io/mod.ts";
 import { type EarlySignals, onEndSignal } from "./process/mod.ts";
 import type { CommandContext } from "./context.ts";
 import {
@@ -71,13 +71,14 @@ export function systemContext(early?: EarlySignals): CommandContext {
     standardStreams,
     progress: (work) => new ProgressLine(progressTerminal(), performance, work),
     ports: () => ports ??= { ...systemPorts(clock), retainsModules: IS_BUNDLE },
-    securedPorts: async (relay) => (await import("../io/tls/mod.ts")).securedPorts(relay),
+    securedPorts: async (relay) => (await import("../base/io/tls/mod.ts")).securedPorts(relay),
     connectEtcd: async () => {
-      const { HttpEtcdClient } = await import("../io/etcd/mod.ts");
+      const { HttpEtcdClient } = await import("../base/io/etcd/mod.ts");
       return (access) => new HttpEtcdClient(access);
     },
-    openSqlPool: async (...args) => (await import("../io/databases/mod.ts")).openSqlPool(...args),
-    postJson: async () => (await import("../io/http/mod.ts")).postJson,
+    openSqlPool: async (...args) =>
+      (await import("../base/io/databases/mod.ts")).openSqlPool(...args),
+    postJson: async () => (await import("../base/io/http/mod.ts")).postJson,
     openDataFolder: async (folder, wait) => (await disk()).openDataFolder(folder, wait),
     makeDataFolder: async (folder, fill) => (await disk()).makeDataFolder(folder, fill),
     replaceFile: async (...args) => (await disk()).replaceFile(...args),
@@ -99,18 +100,18 @@ export function systemContext(early?: EarlySignals): CommandContext {
     },
     releaseSignals: () => early?.take()[0],
     isOnTerminal: [Deno.stdin, Deno.stdout, Deno.stderr].some((stream) => stream.isTerminal()),
-    listenForHttp: async () => (await import("../io/http/mod.ts")).listenForHttp,
+    listenForHttp: async () => (await import("../base/io/http/mod.ts")).listenForHttp,
     runtime: [`deno ${Deno.version.deno}`, Deno.build.target],
     childPrograms: async () => {
-      const { checkMayRun, startChildProgram } = await import("../io/processes/mod.ts");
+      const { checkMayRun, startChildProgram } = await import("../base/io/processes/mod.ts");
       return { checkMayRun, startProgram: startChildProgram };
     },
   };
 }
 
 /** Loaded lazily, because a node without a data directory never needs it. */
-function disk(): Promise<typeof import("../io/disk/mod.ts")> {
-  return import("../io/disk/mod.ts");
+function disk(): Promise<typeof import("../base/io/disk/mod.ts")> {
+  return import("../base/io/disk/mod.ts");
 }
 
 /** `undefined` if there is no terminal or it reports no size. */

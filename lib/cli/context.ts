@@ -6,11 +6,11 @@ import type {
   OpenSqlPool,
   Ports,
   Store,
-} from "../core/mod.ts";
+} from "../base/core/mod.ts";
 import type { HttpWorld } from "../http/mod.ts";
 import type { SecuredPorts } from "../node/mod.ts";
-import type { ConnectEtcd } from "../etcd/mod.ts";
-import type { PostJson } from "../tracing/mod.ts";
+import type { ConnectEtcd } from "../messaging/etcd/mod.ts";
+import type { PostJson } from "../monitoring/tracing/mod.ts";
 import type { SignalChoice } from "./process/mod.ts";
 import type { LostLines, ProgressLine, StandardStreams, Terminal } from "./terminal/mod.ts";
 

@@ -1,4 +1,4 @@
-import { ACCESS_CODES, CannotRun, ClusterError } from "../core/mod.ts";
+import { ACCESS_CODES, CannotRun, ClusterError } from "../base/core/mod.ts";
 
 /** The exit codes. Scripts may rely on them. */
 export const EXIT = {

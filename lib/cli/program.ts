@@ -1,4 +1,4 @@
-import { ClusterError } from "../core/mod.ts";
+import { ClusterError } from "../base/core/mod.ts";
 import { flagsOf, withAccess, withAddresses } from "./access/cluster_access.ts";
 import type { Command } from "./command.ts";
 import { CATALOG, COMMANDS, nodeCommand } from "./commands/mod.ts";

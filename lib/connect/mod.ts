@@ -5,8 +5,14 @@
  *
  * @module
  */
-import { ClusterError, CODES, rethrowWithoutSecrets } from "../core/mod.ts";
-import { clientPorts, environmentVariable, IS_DENO, readFile, SystemClock } from "../io/mod.ts";
+import { ClusterError, CODES, rethrowWithoutSecrets } from "../base/core/mod.ts";
+import {
+  clientPorts,
+  environmentVariable,
+  IS_DENO,
+  readFile,
+  SystemClock,
+} from "../base/io/mod.ts";
 import {
   type ClusterClient,
   type ConnectOptions,
@@ -14,11 +20,11 @@ import {
   connectTo,
   portsWithToken,
   tokenOf,
-} from "../client/mod.ts";
-import { type Handlers, runWorker, type WorkerOptions } from "../client/serving/mod.ts";
+} from "../messaging/client/mod.ts";
+import { type Handlers, runWorker, type WorkerOptions } from "../messaging/client/serving/mod.ts";
 
 // Clients and calls.
-export type { ClusterClient, ConnectOptions } from "../client/mod.ts";
+export type { ClusterClient, ConnectOptions } from "../messaging/client/mod.ts";
 export type {
   Handler,
   Handlers,
@@ -26,7 +32,7 @@ export type {
   OfferOptions,
   ServingWorker,
   WorkerOptions,
-} from "../client/serving/mod.ts";
+} from "../messaging/client/serving/mod.ts";
 export type {
   CacheOptions,
   CallContext,
@@ -39,11 +45,11 @@ export type {
   ServiceFeatures,
   ServiceHandler,
   StreamOptions,
-} from "../rpc/mod.ts";
-export type { Stream, StreamLimits } from "../streams/mod.ts";
+} from "../base/rpc/mod.ts";
+export type { Stream, StreamLimits } from "../base/streams/mod.ts";
 
 // Members and cluster events.
-export type { ClusterEvent } from "../client/mod.ts";
+export type { ClusterEvent } from "../messaging/client/mod.ts";
 export type {
   EventListener,
   MemberChange,
@@ -56,7 +62,7 @@ export type {
   TrafficView,
   WorkerState,
   WorkerView,
-} from "../wire/mod.ts";
+} from "../base/wire/mod.ts";
 
 // The shared state: keys, watches, leases and locks.
 export type {
@@ -70,7 +76,7 @@ export type {
   LockOptions,
   ReadKeyOptions,
   WatchBatch,
-} from "../state/access/mod.ts";
+} from "../cluster/state/access/mod.ts";
 
 // Publish and subscribe.
 export type {
@@ -80,7 +86,7 @@ export type {
   Subscription,
   TopicEvent,
   TopicHandler,
-} from "../pubsub/client/mod.ts";
+} from "../messaging/pubsub/client/mod.ts";
 
 // Job queues and schedules.
 export type {
@@ -94,7 +100,7 @@ export type {
   StepOptions,
   WaitOptions,
   WorkOptions,
-} from "../queues/client/mod.ts";
+} from "../messaging/queues/client/mod.ts";
 export type {
   ChildOutcome,
   DeadReason,
@@ -121,7 +127,7 @@ export type {
   StepError,
   StepPage,
   StepRecord,
-} from "../queues/protocol/mod.ts";
+} from "../messaging/queues/protocol/mod.ts";
 
 // Distributed transactions.
 export type {
@@ -129,22 +135,22 @@ export type {
   TransactionAccess,
   TransactOptions,
   TransactResult,
-} from "../transactions/client/mod.ts";
+} from "../messaging/transactions/client/mod.ts";
 export {
   savepointConnection,
   type SavepointPool,
   savepointPool,
-} from "../transactions/client/mod.ts";
+} from "../messaging/transactions/client/mod.ts";
 export type {
   EnlistOptions,
   IsolationLevel,
   ParticipantHooks,
   TransactionalOptions,
-} from "../rpc/mod.ts";
-export type { SqlResult, SqlSession } from "../core/mod.ts";
+} from "../base/rpc/mod.ts";
+export type { SqlResult, SqlSession } from "../base/core/mod.ts";
 
 // Typed contracts.
-export { defineContract, typeOnly } from "../contracts/mod.ts";
+export { defineContract, typeOnly } from "../messaging/contracts/mod.ts";
 export type {
   Contract,
   InputOf,
@@ -162,11 +168,11 @@ export type {
   TypedSubscribeOptions,
   TypedSubscription,
   TypedTransaction,
-} from "../contracts/mod.ts";
+} from "../messaging/contracts/mod.ts";
 
 // Errors.
 export { ClusterError, CODES };
-export type { ErrorCode, ErrorData } from "../core/mod.ts";
+export type { ErrorCode, ErrorData } from "../base/core/mod.ts";
 
 // Plain values.
 export type {
@@ -177,7 +183,7 @@ export type {
   Millis,
   NodeId,
   Sendable,
-} from "../core/mod.ts";
+} from "../base/core/mod.ts";
 
 // Commands of the shared state and their outcomes, for `KvClient.apply` and `transaction`. Not
 // stable: a later version may add kinds and fields.
@@ -223,7 +229,7 @@ export type {
   SessionResult,
   Transaction,
   TransactionResult,
-} from "../state/access/mod.ts";
+} from "../cluster/state/access/mod.ts";
 
 /**
  * Connects to a cluster as a client, without becoming a member.
@@ -249,12 +255,12 @@ async function connectWith(options: string | ConnectOptions): Promise<ClusterCli
     environment: environmentVariable,
     readFile: IS_DENO
       ? readFile
-      : async (path) => (await import("../io/nodejs/mod.ts")).readFile(path),
+      : async (path) => (await import("../base/io/nodejs/mod.ts")).readFile(path),
   });
   let ports = clientPorts();
   if (token !== undefined) {
     const shown = tokenOf(token, "admin", "client");
-    const { factsOf, tlsNetwork } = await import("../io/tls/client/mod.ts");
+    const { factsOf, tlsNetwork } = await import("../base/io/tls/client/mod.ts");
     ports = await portsWithToken({ cryptography: { factsOf }, network: tlsNetwork }, ports, shown);
   }
   return await connectTo(ports, addresses, timeoutMs, requestTimeoutMs);
@@ -268,6 +274,6 @@ async function connectWith(options: string | ConnectOptions): Promise<ClusterCli
  * @throws {TypeError} when a handler is not a function, or `serve` was called before.
  */
 export async function serve(handlers: Handlers, options?: WorkerOptions): Promise<void> {
-  const { WorkerStreams } = await import("../io/nodejs/mod.ts");
+  const { WorkerStreams } = await import("../base/io/nodejs/mod.ts");
   await runWorker(new SystemClock(), new WorkerStreams(), handlers, options);
 }

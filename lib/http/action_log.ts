@@ -1,6 +1,6 @@
 import type { MiddlewareHandler } from "npm:hono@5.0.3";
-import { isJsonObject, type Millis } from "../core/mod.ts";
-import type { EventSink, NodeEvent } from "../wire/mod.ts";
+import { isJsonObject, type Millis } from "../base/core/mod.ts";
+import type { EventSink, NodeEvent } from "../base/wire/mod.ts";
 import { routesWhere } from "./operation_routes.ts";
 
 /** What operators do, as opposed to the routine requests of producers and consumers. */

@@ -1,6 +1,6 @@
-import { describeEvent, MemberNames } from "../client/events/mod.ts";
-import type { Clock, JsonObject } from "../core/mod.ts";
-import { type NodeEvent, quotesApplication, withoutProducerIds } from "../wire/mod.ts";
+import { describeEvent, MemberNames } from "../messaging/client/events/mod.ts";
+import type { Clock, JsonObject } from "../base/core/mod.ts";
+import { type NodeEvent, quotesApplication, withoutProducerIds } from "../base/wire/mod.ts";
 import { BulkActions } from "./action_log.ts";
 import type { LiveFeeds } from "./live_feeds.ts";
 

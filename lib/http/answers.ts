@@ -1,4 +1,4 @@
-import { type ClusterError, type ErrorCode, isInDoubt } from "../core/mod.ts";
+import { type ClusterError, type ErrorCode, isInDoubt } from "../base/core/mod.ts";
 
 /** Statuses that invite a retry. */
 const PASSING: ReadonlySet<number> = new Set([429, 503]);

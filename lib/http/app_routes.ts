@@ -1,6 +1,6 @@
 import type { Hono } from "npm:hono@5.0.3/tiny";
-import { APPS_SERVICE, parseAppRequest } from "../apps/protocol/mod.ts";
-import { type Clock, ClusterError, isJsonObject, type Json } from "../core/mod.ts";
+import { APPS_SERVICE, parseAppRequest } from "../hosting/apps/protocol/mod.ts";
+import { type Clock, ClusterError, isJsonObject, type Json } from "../base/core/mod.ts";
 import { jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
 import { API, APP_ROUTES, requestOf } from "./operation_routes.ts";

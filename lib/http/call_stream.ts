@@ -1,6 +1,6 @@
-import { type Clock, type Json, onAbort, type Timer } from "../core/mod.ts";
-import { readFed, type Stream } from "../streams/mod.ts";
-import { failureOf } from "../wire/mod.ts";
+import { type Clock, type Json, onAbort, type Timer } from "../base/core/mod.ts";
+import { readFed, type Stream } from "../base/streams/mod.ts";
+import { failureOf } from "../base/wire/mod.ts";
 import { STREAM_QUIET_MS } from "./limits.ts";
 import { acceptsSse, sseEvent, streamedAnswer } from "./streamed_answer.ts";
 

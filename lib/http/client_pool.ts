@@ -1,7 +1,13 @@
-import type { Client } from "../client/mod.ts";
-import { CALL_TIMEOUT_MS, type Clock, ClusterError, type Millis, type Timer } from "../core/mod.ts";
+import type { Client } from "../messaging/client/mod.ts";
+import {
+  CALL_TIMEOUT_MS,
+  type Clock,
+  ClusterError,
+  type Millis,
+  type Timer,
+} from "../base/core/mod.ts";
 import { HTTP_SPARE_TOKENS, HTTP_TOKENS, TOKEN_IDLE_MS } from "./limits.ts";
-import type { SurveyAccess } from "../client/surveys/mod.ts";
+import type { SurveyAccess } from "../messaging/client/surveys/mod.ts";
 
 /** Connects to this node, with a token or without. */
 export type ConnectAs = (token: string | undefined) => Promise<Client>;

@@ -1,4 +1,4 @@
-import type { JsonObject } from "../core/mod.ts";
+import type { JsonObject } from "../base/core/mod.ts";
 import { EVENTS_KEPT } from "./limits.ts";
 
 /** An event, with an ID that a reader can resume from. */

@@ -1,9 +1,9 @@
 import type { Context, Next } from "npm:hono@5.0.3";
 import { Hono } from "npm:hono@5.0.3/tiny";
-import type { Client } from "../client/mod.ts";
-import { type MembersDocument, membersDocument } from "../client/surveys/mod.ts";
-import { type Clock, ClusterError, messageOf, VERSION } from "../core/mod.ts";
-import { type EventSink, readMembersView } from "../wire/mod.ts";
+import type { Client } from "../messaging/client/mod.ts";
+import { type MembersDocument, membersDocument } from "../messaging/client/surveys/mod.ts";
+import { type Clock, ClusterError, messageOf, VERSION } from "../base/core/mod.ts";
+import { type EventSink, readMembersView } from "../base/wire/mod.ts";
 import { logActions } from "./action_log.ts";
 import { addAppRoutes } from "./app_routes.ts";
 import { addLogRoutes } from "./log_routes.ts";
@@ -23,7 +23,7 @@ import { laneOf, RequestLanes } from "./request_lanes.ts";
 import { scrapeTargets } from "./scrape_targets.ts";
 import { addViewRoutes, type ViewSources } from "./view_routes.ts";
 import { jsonLinesOf, jsonOf, restOf } from "./request_body.ts";
-import { openStream, type Stream } from "../streams/mod.ts";
+import { openStream, type Stream } from "../base/streams/mod.ts";
 import { streamAnswer } from "./call_stream.ts";
 import { addTopicRoutes } from "./topic_routes.ts";
 

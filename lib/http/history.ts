@@ -3,9 +3,9 @@ import {
   type NumbersView,
   type SurveyAccess,
   type WebNumbers,
-} from "../client/surveys/mod.ts";
-import type { Clock, Millis, Timer } from "../core/mod.ts";
-import type { MetricSample } from "../wire/mod.ts";
+} from "../messaging/client/surveys/mod.ts";
+import type { Clock, Millis, Timer } from "../base/core/mod.ts";
+import type { MetricSample } from "../base/wire/mod.ts";
 import {
   HISTORY_APPS,
   HISTORY_MEMBER_MS,

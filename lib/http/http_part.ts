@@ -9,12 +9,12 @@ import {
   messageOf,
   type NodeId,
   parseTypedAddress,
-} from "../core/mod.ts";
-import type { Client } from "../client/mod.ts";
-import { prometheusText } from "../metrics/prometheus/mod.ts";
-import type { AccessPolicy, HostNode, Part } from "../part/mod.ts";
-import type { MemberCalls } from "../rpc/mod.ts";
-import type { MembersView } from "../wire/mod.ts";
+} from "../base/core/mod.ts";
+import type { Client } from "../messaging/client/mod.ts";
+import { prometheusText } from "../monitoring/metrics/prometheus/mod.ts";
+import type { AccessPolicy, HostNode, Part } from "../base/part/mod.ts";
+import type { MemberCalls } from "../base/rpc/mod.ts";
+import type { MembersView } from "../base/wire/mod.ts";
 import { Activity } from "./activity.ts";
 import { ClientPool } from "./client_pool.ts";
 import { EventLog } from "./event_log.ts";

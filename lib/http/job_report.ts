@@ -1,12 +1,12 @@
-import { type Json, utf8Bytes } from "../core/mod.ts";
+import { type Json, utf8Bytes } from "../base/core/mod.ts";
 import {
   isNote,
   type QueueOp,
   type QueueReply,
   type StepPage,
   type StepRecord,
-} from "../queues/protocol/mod.ts";
-import { type JobReport, readJobReport } from "../queues/report/mod.ts";
+} from "../messaging/queues/protocol/mod.ts";
+import { type JobReport, readJobReport } from "../messaging/queues/report/mod.ts";
 import { REPORT_EVENTS, REPORT_VALUE_CHARACTERS } from "./limits.ts";
 
 /** A job's report without the lists that its events repeat. */

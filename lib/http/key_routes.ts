@@ -1,5 +1,5 @@
 import type { Hono } from "npm:hono@5.0.3/tiny";
-import { askState, entryView } from "../client/mod.ts";
+import { askState, entryView } from "../messaging/client/mod.ts";
 import {
   type Clock,
   ClusterError,
@@ -9,7 +9,7 @@ import {
   type Millis,
   parseDuration,
   WATCH_POLL_MS,
-} from "../core/mod.ts";
+} from "../base/core/mod.ts";
 import {
   type CompareAndSetResult,
   type DeleteResult,
@@ -18,7 +18,7 @@ import {
   type PutResult,
   type ReadRequest,
   type TransactionResult,
-} from "../state/access/mod.ts";
+} from "../cluster/state/access/mod.ts";
 import { answer, jsonAnswer } from "./answers.ts";
 import type { Caller } from "./client_pool.ts";
 import { booleanField, integerField, taking } from "./query_fields.ts";

@@ -1,5 +1,5 @@
 import type { Hono } from "npm:hono@5.0.3/tiny";
-import { nearestOf } from "../core/mod.ts";
+import { nearestOf } from "../base/core/mod.ts";
 import { answer, jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
 

@@ -1,6 +1,6 @@
-import type { Client } from "../client/mod.ts";
-import { ClusterNumbers, membersDocument } from "../client/surveys/mod.ts";
-import { type Clock, ClusterError, type JsonObject, type Timer } from "../core/mod.ts";
+import type { Client } from "../messaging/client/mod.ts";
+import { ClusterNumbers, membersDocument } from "../messaging/client/surveys/mod.ts";
+import { type Clock, ClusterError, type JsonObject, type Timer } from "../base/core/mod.ts";
 import { type Caller, callerOf } from "./client_pool.ts";
 import type { EventLog, KeptEvent } from "./event_log.ts";
 import { HTTP_STREAMS, MEMBERS_PAUSE_MS, NUMBERS_MS, STREAM_WAITING_BYTES } from "./limits.ts";

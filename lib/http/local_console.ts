@@ -1,5 +1,5 @@
-import { WatchEvents } from "../client/events/mod.ts";
-import type { Client, FailoverClient } from "../client/mod.ts";
+import { WatchEvents } from "../messaging/client/events/mod.ts";
+import type { Client, FailoverClient } from "../messaging/client/mod.ts";
 import {
   ACCESS_CODES,
   CALL_TIMEOUT_MS,
@@ -8,9 +8,9 @@ import {
   isJsonObject,
   type Ports,
   sleep,
-} from "../core/mod.ts";
-import { prometheusText } from "../metrics/prometheus/mod.ts";
-import type { NodeEvent } from "../wire/mod.ts";
+} from "../base/core/mod.ts";
+import { prometheusText } from "../monitoring/metrics/prometheus/mod.ts";
+import type { NodeEvent } from "../base/wire/mod.ts";
 import { Activity } from "./activity.ts";
 import { errorAnswer, jsonAnswer } from "./answers.ts";
 import { callerOf } from "./client_pool.ts";

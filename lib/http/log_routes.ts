@@ -1,7 +1,7 @@
 import type { Hono } from "npm:hono@5.0.3/tiny";
-import { type Clock, ClusterError, messageOf } from "../core/mod.ts";
-import { LOG_PAGE_LINES, parseLogTime } from "../logs/mod.ts";
-import { LogSearch } from "../logs/search/mod.ts";
+import { type Clock, ClusterError, messageOf } from "../base/core/mod.ts";
+import { LOG_PAGE_LINES, parseLogTime } from "../hosting/logs/mod.ts";
+import { LogSearch } from "../hosting/logs/search/mod.ts";
 import { jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
 import { booleanField, integerField, taking } from "./query_fields.ts";

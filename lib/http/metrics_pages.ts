@@ -1,7 +1,7 @@
-import type { Client } from "../client/mod.ts";
-import type { Clock, Millis } from "../core/mod.ts";
-import { METRICS_SERVICE } from "../metrics/mod.ts";
-import { PROMETHEUS_TYPE } from "../metrics/prometheus/mod.ts";
+import type { Client } from "../messaging/client/mod.ts";
+import type { Clock, Millis } from "../base/core/mod.ts";
+import { METRICS_SERVICE } from "../monitoring/metrics/mod.ts";
+import { PROMETHEUS_TYPE } from "../monitoring/metrics/prometheus/mod.ts";
 import { answer } from "./answers.ts";
 import { METRICS_KEPT_MS } from "./limits.ts";
 

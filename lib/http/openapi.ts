@@ -1,6 +1,6 @@
-import { type JsonObject, VERSION } from "../core/mod.ts";
+import { type JsonObject, VERSION } from "../base/core/mod.ts";
 import { LOG_PARAMETERS } from "./log_routes.ts";
-import { describeRights, fieldsOf } from "../core/shapes/mod.ts";
+import { describeRights, fieldsOf } from "../base/core/shapes/mod.ts";
 import { APP_ROUTES, PUBLISH, PUT_JOB, type Route, ROUTES, SUBSCRIBE } from "./operation_routes.ts";
 
 const PATH_PARAMETER = /[:*](\w+)/g;

@@ -1,14 +1,14 @@
-import { APP_OPERATIONS } from "../apps/protocol/mod.ts";
-import { ClusterError } from "../core/mod.ts";
-import { reply } from "../core/shapes/mod.ts";
-import { EVENT_OPERATIONS } from "../pubsub/mod.ts";
+import { APP_OPERATIONS } from "../hosting/apps/protocol/mod.ts";
+import { ClusterError } from "../base/core/mod.ts";
+import { reply } from "../base/core/shapes/mod.ts";
+import { EVENT_OPERATIONS } from "../messaging/pubsub/mod.ts";
 import {
   jobBody,
   jobWith,
   QUEUE_OPERATIONS,
   queueName,
   type QueueOperation,
-} from "../queues/protocol/mod.ts";
+} from "../messaging/queues/protocol/mod.ts";
 
 /** What the paths of operations are relative to. */
 export const API = "/api/v1";

@@ -1,6 +1,6 @@
 import { html } from "npm:hono@5.0.3/html";
-import type { MembersDocument } from "../client/surveys/mod.ts";
-import type { MemberView } from "../wire/mod.ts";
+import type { MembersDocument } from "../messaging/client/surveys/mod.ts";
+import type { MemberView } from "../base/wire/mod.ts";
 import { answer } from "./answers.ts";
 import page from "./page/page.html" with { type: "text" };
 import { ASSETS } from "./page_assets.ts";

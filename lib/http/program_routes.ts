@@ -9,7 +9,7 @@ import {
   outcomesOf,
   programsNamed,
   UnknownProgram,
-} from "../client/surveys/mod.ts";
+} from "../messaging/client/surveys/mod.ts";
 import {
   CALL_TIMEOUT_MAX_MS,
   type Clock,
@@ -17,7 +17,7 @@ import {
   type ErrorCode,
   isJsonObject,
   type Json,
-} from "../core/mod.ts";
+} from "../base/core/mod.ts";
 import { errorAnswer, jsonAnswer } from "./answers.ts";
 import type { Caller } from "./client_pool.ts";
 import type { WithCaller } from "./key_routes.ts";

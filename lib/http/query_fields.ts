@@ -6,7 +6,7 @@ import {
   messageOf,
   nearestOf,
   parseDuration,
-} from "../core/mod.ts";
+} from "../base/core/mod.ts";
 import { quoted } from "./request_guard.ts";
 
 /** Characters of a field's name that are compared with the known ones. */

@@ -9,8 +9,8 @@ import {
   messageOf,
   parsePeriod,
   readListing,
-} from "../core/mod.ts";
-import { fieldsOf } from "../core/shapes/mod.ts";
+} from "../base/core/mod.ts";
+import { fieldsOf } from "../base/core/shapes/mod.ts";
 import {
   type EnqueuedJob,
   MAX_WAIT_MS,
@@ -19,7 +19,7 @@ import {
   type QueueOp,
   type QueueReply,
   waitOf,
-} from "../queues/protocol/mod.ts";
+} from "../messaging/queues/protocol/mod.ts";
 import { jsonAnswer } from "./answers.ts";
 import { briefReport } from "./job_report.ts";
 import type { WithCaller } from "./key_routes.ts";

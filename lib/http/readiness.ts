@@ -1,8 +1,8 @@
-import { quorumReadMs } from "../client/surveys/mod.ts";
-import type { Leadership } from "../consensus/mod.ts";
-import { ClusterError, type Millis } from "../core/mod.ts";
-import type { HostNode } from "../part/mod.ts";
-import type { SharedState } from "../state/mod.ts";
+import { quorumReadMs } from "../messaging/client/surveys/mod.ts";
+import type { Leadership } from "../cluster/consensus/mod.ts";
+import { ClusterError, type Millis } from "../base/core/mod.ts";
+import type { HostNode } from "../base/part/mod.ts";
+import type { SharedState } from "../cluster/state/mod.ts";
 import { READY_KEPT_MS } from "./limits.ts";
 
 /** The node's parts that the readiness check uses. */

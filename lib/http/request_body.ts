@@ -1,4 +1,4 @@
-import { type Clock, ClusterError, type Json, lossIn, messageOf } from "../core/mod.ts";
+import { type Clock, ClusterError, type Json, lossIn, messageOf } from "../base/core/mod.ts";
 import { HTTP_BODY_BYTES, HTTP_BODY_MS } from "./limits.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { ClusterError } from "../core/mod.ts";
+import { ClusterError } from "../base/core/mod.ts";
 
 /** Characters of input that an error quotes. */
 const QUOTED = 100;

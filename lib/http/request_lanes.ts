@@ -1,4 +1,4 @@
-import { ClusterError } from "../core/mod.ts";
+import { ClusterError } from "../base/core/mod.ts";
 import { HTTP_POLLS, HTTP_REQUESTS, POLL_BODY_BYTES } from "./limits.ts";
 import { routesWhere } from "./operation_routes.ts";
 

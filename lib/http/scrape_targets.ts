@@ -1,4 +1,4 @@
-import type { MemberView } from "../wire/mod.ts";
+import type { MemberView } from "../base/wire/mod.ts";
 
 /** One entry of Prometheus's HTTP service discovery. */
 export interface ScrapeTarget {

@@ -1,6 +1,6 @@
-import type { Client } from "../client/mod.ts";
-import { CALL_TIMEOUT_MS, type Clock, ClusterError, sleep } from "../core/mod.ts";
-import { readMembersView } from "../wire/mod.ts";
+import type { Client } from "../messaging/client/mod.ts";
+import { CALL_TIMEOUT_MS, type Clock, ClusterError, sleep } from "../base/core/mod.ts";
+import { readMembersView } from "../base/wire/mod.ts";
 import { CONSOLE_MASTER_CHECK_MS, CONSOLE_SWITCHES } from "./limits.ts";
 
 /**

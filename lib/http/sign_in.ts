@@ -1,4 +1,4 @@
-import { onAbort } from "../core/mod.ts";
+import { onAbort } from "../base/core/mod.ts";
 import { SIGN_IN_SECRET_BYTES } from "./limits.ts";
 
 /**

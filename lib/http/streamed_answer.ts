@@ -1,4 +1,4 @@
-import type { Clock, Millis, Timer } from "../core/mod.ts";
+import type { Clock, Millis, Timer } from "../base/core/mod.ts";
 import { answer } from "./answers.ts";
 import { STREAM_QUIET_MS } from "./limits.ts";
 

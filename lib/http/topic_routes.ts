@@ -1,8 +1,8 @@
 import type { Hono } from "npm:hono@5.0.3/tiny";
-import { type Clock, onAbort } from "../core/mod.ts";
-import { type Feed, openFeed } from "../pubsub/client/mod.ts";
-import { PUBLISH_SERVICE } from "../rpc/mod.ts";
-import { failureOf } from "../wire/mod.ts";
+import { type Clock, onAbort } from "../base/core/mod.ts";
+import { type Feed, openFeed } from "../messaging/pubsub/client/mod.ts";
+import { PUBLISH_SERVICE } from "../base/rpc/mod.ts";
+import { failureOf } from "../base/wire/mod.ts";
 import { jsonAnswer } from "./answers.ts";
 import type { WithCaller } from "./key_routes.ts";
 import { API, PUBLISH, type Route, SUBSCRIBE } from "./operation_routes.ts";

@@ -1,4 +1,8 @@
-import { hostShares, type NumbersView, type ProgramNumbers } from "../client/surveys/mod.ts";
+import {
+  hostShares,
+  type NumbersView,
+  type ProgramNumbers,
+} from "../messaging/client/surveys/mod.ts";
 import { HISTORY_USAGES } from "./limits.ts";
 
 /** What has a history of CPU and memory. */

@@ -10,9 +10,9 @@ import {
   serviceDocument,
   servicesOf,
   silentView,
-} from "../client/surveys/mod.ts";
-import { type Clock, ClusterError, type JsonObject, VERSION } from "../core/mod.ts";
-import { ProblemSurvey } from "../problems/mod.ts";
+} from "../messaging/client/surveys/mod.ts";
+import { type Clock, ClusterError, type JsonObject, VERSION } from "../base/core/mod.ts";
+import { ProblemSurvey } from "../monitoring/problems/mod.ts";
 import { answer, jsonAnswer } from "./answers.ts";
 import type { EventLog } from "./event_log.ts";
 import type { History } from "./history.ts";

@@ -1,8 +1,8 @@
-import { appAllows, isAppPrincipal, type ProxyIdentity } from "../apps/mod.ts";
-import type { AppCertificates } from "../certificates/mod.ts";
-import { ClusterError } from "../core/mod.ts";
-import type { AccessPolicy, Part } from "../part/mod.ts";
-import type { AppSecrets } from "../secrets/mod.ts";
+import { appAllows, isAppPrincipal, type ProxyIdentity } from "../hosting/apps/mod.ts";
+import type { AppCertificates } from "../hosting/certificates/mod.ts";
+import { ClusterError } from "../base/core/mod.ts";
+import type { AccessPolicy, Part } from "../base/part/mod.ts";
+import type { AppSecrets } from "../hosting/secrets/mod.ts";
 
 /** What being secured, or not, contributes to a node. */
 export interface NodeSecurity {

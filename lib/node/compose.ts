@@ -7,13 +7,13 @@ import {
   nodeInfo,
   relayedRequests,
   type RequestTarget,
-} from "../admin/mod.ts";
-import { APP_FIELDS_0_6_GATE, APP_FIELDS_GATE, APP_TABLE, Apps } from "../apps/mod.ts";
-import { Bootstrap, OtherClusters, Reception } from "../bootstrap/mod.ts";
-import { type Leadership, VoterNames } from "../consensus/mod.ts";
-import { MembershipService } from "../membership/mod.ts";
-import { MetricsService } from "../metrics/mod.ts";
-import type { AccessPolicy, HostNode, Part } from "../part/mod.ts";
+} from "../cluster/admin/mod.ts";
+import { APP_FIELDS_0_6_GATE, APP_FIELDS_GATE, APP_TABLE, Apps } from "../hosting/apps/mod.ts";
+import { Bootstrap, OtherClusters, Reception } from "../cluster/bootstrap/mod.ts";
+import { type Leadership, VoterNames } from "../cluster/consensus/mod.ts";
+import { MembershipService } from "../cluster/membership/mod.ts";
+import { MetricsService } from "../monitoring/metrics/mod.ts";
+import type { AccessPolicy, HostNode, Part } from "../base/part/mod.ts";
 import {
   COMPENSATION_GATE,
   DEQUEUE_GATE,
@@ -23,8 +23,8 @@ import {
   Queues,
   REPLIES_GATE,
   WORKFLOWS_GATE,
-} from "../queues/mod.ts";
-import { type CallTracer, Rpc } from "../rpc/mod.ts";
+} from "../messaging/queues/mod.ts";
+import { type CallTracer, Rpc } from "../base/rpc/mod.ts";
 import {
   Policies,
   POLICY_KIND,
@@ -35,7 +35,7 @@ import {
   ROUTE_TABLE,
   ServiceCalls,
   ServiceStats,
-} from "../services/mod.ts";
+} from "../cluster/services/mod.ts";
 import {
   embeddedEngine,
   type Engine,
@@ -45,8 +45,8 @@ import {
   ROLE_ACTIONS_GATE,
   type SharedState,
   type TableKind,
-} from "../state/mod.ts";
-import { HOLD_TABLE } from "../state/store/mod.ts";
+} from "../cluster/state/mod.ts";
+import { HOLD_TABLE } from "../cluster/state/store/mod.ts";
 import {
   Acceptor,
   type Backends,
@@ -57,16 +57,20 @@ import {
   type QueueStore,
   RateLimitedWarnings,
   Router,
-} from "../transport/mod.ts";
-import { Tutorial } from "../tutorial/mod.ts";
-import { type LockingPart, type ReadPlans, Workers } from "../workers/mod.ts";
-import { GROUP_LOCK_PREFIX } from "../wire/mod.ts";
+} from "../base/transport/mod.ts";
+import { Tutorial } from "../cluster/tutorial/mod.ts";
+import { type LockingPart, type ReadPlans, Workers } from "../hosting/workers/mod.ts";
+import { GROUP_LOCK_PREFIX } from "../base/wire/mod.ts";
 import { composeAccess, type NodeSecurity } from "./access.ts";
 import { clientEviction, isDeployedGroup } from "./group_locks.ts";
 import type { Lifecycle } from "./lifecycle.ts";
-import { TRANSACTION_TABLE, Transactions, type TransactionSettings } from "../transactions/mod.ts";
-import { PubSub } from "../pubsub/mod.ts";
-import { FeaturesPart } from "../middleware/mod.ts";
+import {
+  TRANSACTION_TABLE,
+  Transactions,
+  type TransactionSettings,
+} from "../messaging/transactions/mod.ts";
+import { PubSub } from "../messaging/pubsub/mod.ts";
+import { FeaturesPart } from "../messaging/middleware/mod.ts";
 
 /** The replicated tables that every node has, in addition to the four built into the state. */
 export const OWN_TABLES: readonly TableKind[] = [

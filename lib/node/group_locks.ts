@@ -7,11 +7,11 @@
  *
  * @module
  */
-import { APP_TABLE, type AppTable } from "../apps/mod.ts";
-import { CALL_TIMEOUT_MS, type Json, type NodeId } from "../core/mod.ts";
-import type { MemberCalls } from "../rpc/mod.ts";
-import { type EvictClaims, LOCKS_SERVICE, type SharedState } from "../state/mod.ts";
-import { type LeaseView, readLocks } from "../wire/mod.ts";
+import { APP_TABLE, type AppTable } from "../hosting/apps/mod.ts";
+import { CALL_TIMEOUT_MS, type Json, type NodeId } from "../base/core/mod.ts";
+import type { MemberCalls } from "../base/rpc/mod.ts";
+import { type EvictClaims, LOCKS_SERVICE, type SharedState } from "../cluster/state/mod.ts";
+import { type LeaseView, readLocks } from "../base/wire/mod.ts";
 
 /** Starts the principal of a token of the kind `admin`, the only kind that can have `operate`. */
 const PRIVILEGED_PRINCIPAL = "client:a";

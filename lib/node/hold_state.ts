@@ -1,13 +1,13 @@
-import { APP_TABLE, type AppTable, withoutOldMembers } from "../apps/mod.ts";
-import { QUEUE_TABLE, type QueueTable } from "../queues/table/mod.ts";
-import { invariant } from "../core/mod.ts";
+import { APP_TABLE, type AppTable, withoutOldMembers } from "../hosting/apps/mod.ts";
+import { QUEUE_TABLE, type QueueTable } from "../messaging/queues/table/mod.ts";
+import { invariant } from "../base/core/mod.ts";
 import {
   HOLD_TABLE,
   type HoldItem,
   type HoldMark,
   lockOf,
   type State,
-} from "../state/store/mod.ts";
+} from "../cluster/state/store/mod.ts";
 
 /** Makes a backup's state that of a held cluster. It precedes `advance`, which pauses queues. */
 export function holdState(state: State, wallTime: number): void {

@@ -8,12 +8,17 @@ import {
   sleep,
   type Store,
   type Timer,
-} from "../core/mod.ts";
-import { Events, Leave, type LeaveParts } from "../admin/mod.ts";
-import { type Bootstrap, checkJoining, type KeptIdentity, readIdentity } from "../bootstrap/mod.ts";
-import type { Leadership } from "../consensus/mod.ts";
-import type { MembershipService } from "../membership/mod.ts";
-import type { ClusterIdentity, HostNode, Part, Phase } from "../part/mod.ts";
+} from "../base/core/mod.ts";
+import { Events, Leave, type LeaveParts } from "../cluster/admin/mod.ts";
+import {
+  type Bootstrap,
+  checkJoining,
+  type KeptIdentity,
+  readIdentity,
+} from "../cluster/bootstrap/mod.ts";
+import type { Leadership } from "../cluster/consensus/mod.ts";
+import type { MembershipService } from "../cluster/membership/mod.ts";
+import type { ClusterIdentity, HostNode, Part, Phase } from "../base/part/mod.ts";
 import {
   type Acceptor,
   type Backends,
@@ -21,7 +26,7 @@ import {
   type NodeIdentity,
   onceFree,
   OwnAddress,
-} from "../transport/mod.ts";
+} from "../base/transport/mod.ts";
 import { type CompleteOptions, completeOptions, type NodeOptions } from "./options.ts";
 import type { Stopped } from "./node.ts";
 

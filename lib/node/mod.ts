@@ -54,13 +54,18 @@ export type {
   ServiceFeatures,
   ServiceHandler,
   StreamOptions,
-} from "../rpc/mod.ts";
-export type { Stream, StreamLimits } from "../streams/mod.ts";
-export type { BackedUpState, RestoredNode } from "../bootstrap/mod.ts";
-export type { StopSignal } from "../core/mod.ts";
-export type { MemberState, ProfileName } from "../membership/swim/mod.ts";
-export type { FoundedSecurity, SecuredPorts } from "../security/mod.ts";
-export type { HttpOptions, ProgramOptions, ServedProgram, WorkerProtocol } from "../workers/mod.ts";
-export type { ProgramView, TrafficView, WorkerState, WorkerView } from "../wire/mod.ts";
-export { identityIn } from "../bootstrap/mod.ts";
-export type { ParticipantHooks, TransactionalOptions } from "../rpc/mod.ts";
+} from "../base/rpc/mod.ts";
+export type { Stream, StreamLimits } from "../base/streams/mod.ts";
+export type { BackedUpState, RestoredNode } from "../cluster/bootstrap/mod.ts";
+export type { StopSignal } from "../base/core/mod.ts";
+export type { MemberState, ProfileName } from "../cluster/membership/swim/mod.ts";
+export type { FoundedSecurity, SecuredPorts } from "../cluster/security/mod.ts";
+export type {
+  HttpOptions,
+  ProgramOptions,
+  ServedProgram,
+  WorkerProtocol,
+} from "../hosting/workers/mod.ts";
+export type { ProgramView, TrafficView, WorkerState, WorkerView } from "../base/wire/mod.ts";
+export { identityIn } from "../cluster/bootstrap/mod.ts";
+export type { ParticipantHooks, TransactionalOptions } from "../base/rpc/mod.ts";

@@ -1,4 +1,11 @@
-import type { ClusterError, ClusterId, Json, JsonObject, Millis, NodeId } from "../core/mod.ts";
+import type {
+  ClusterError,
+  ClusterId,
+  Json,
+  JsonObject,
+  Millis,
+  NodeId,
+} from "../base/core/mod.ts";
 import type {
   CallContext,
   CallOptions,
@@ -7,14 +14,14 @@ import type {
   QueryAnswer,
   QueryOptions,
   StreamOptions,
-} from "../rpc/mod.ts";
-import type { QueueAccess } from "../queues/client/mod.ts";
-import type { KvClient, Lease, Lock, LockOptions } from "../state/mod.ts";
-import type { ProgramOptions, ServedProgram } from "../workers/mod.ts";
-import type { EventListener, MembersView, MemberView, NodeEvent } from "../wire/mod.ts";
-import type { Stream } from "../streams/mod.ts";
-import type { TransactionAccess } from "../transactions/client/mod.ts";
-import type { EventAccess } from "../pubsub/client/mod.ts";
+} from "../base/rpc/mod.ts";
+import type { QueueAccess } from "../messaging/queues/client/mod.ts";
+import type { KvClient, Lease, Lock, LockOptions } from "../cluster/state/mod.ts";
+import type { ProgramOptions, ServedProgram } from "../hosting/workers/mod.ts";
+import type { EventListener, MembersView, MemberView, NodeEvent } from "../base/wire/mod.ts";
+import type { Stream } from "../base/streams/mod.ts";
+import type { TransactionAccess } from "../messaging/transactions/client/mod.ts";
+import type { EventAccess } from "../messaging/pubsub/client/mod.ts";
 
 /** Why a node is no longer a member. */
 export interface Stopped {

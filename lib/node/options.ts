@@ -11,11 +11,11 @@ import {
   isLoopback,
   isWildcard,
   type Millis,
-} from "../core/mod.ts";
-import { checkDrainTimeout } from "../admin/mod.ts";
-import { EXPECTED_NODES } from "../bootstrap/mod.ts";
-import { hostToBind } from "../transport/mod.ts";
-import { OBSERVER_TAG, type ProfileName, PROFILES } from "../membership/swim/mod.ts";
+} from "../base/core/mod.ts";
+import { checkDrainTimeout } from "../cluster/admin/mod.ts";
+import { EXPECTED_NODES } from "../cluster/bootstrap/mod.ts";
+import { hostToBind } from "../base/transport/mod.ts";
+import { OBSERVER_TAG, type ProfileName, PROFILES } from "../cluster/membership/swim/mod.ts";
 
 /** How a node is started. */
 export interface NodeOptions {

@@ -1,10 +1,10 @@
-import type { Ports, Store } from "../core/mod.ts";
+import type { Ports, Store } from "../base/core/mod.ts";
 import {
   type BackedUpState,
   Restore,
   type RestoredNode,
   restoreState as restore,
-} from "../bootstrap/mod.ts";
+} from "../cluster/bootstrap/mod.ts";
 import { OWN_TABLES } from "./compose.ts";
 import { holdState } from "./hold_state.ts";
 

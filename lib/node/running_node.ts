@@ -10,9 +10,9 @@ import {
   type Ports,
   RequestYielder,
   type Timer,
-} from "../core/mod.ts";
-import { checkDrainTimeout, removeMember, statusOf } from "../admin/mod.ts";
-import { GIVE_UP_MS } from "../bootstrap/mod.ts";
+} from "../base/core/mod.ts";
+import { checkDrainTimeout, removeMember, statusOf } from "../cluster/admin/mod.ts";
+import { GIVE_UP_MS } from "../cluster/bootstrap/mod.ts";
 import {
   type CallContext,
   type CallOptions,
@@ -23,30 +23,37 @@ import {
   type QueryOptions,
   type ServiceHandler,
   type StreamOptions,
-} from "../rpc/mod.ts";
-import type { AskOptions, Engine, KvClient, Lease, Lock, LockOptions } from "../state/mod.ts";
-import type { Queue, Schedule } from "../queues/client/mod.ts";
-import type { QueueInfo, ScheduleInfo } from "../queues/protocol/mod.ts";
-import { MemoryStore } from "../consensus/mod.ts";
-import type { ProgramOptions, ServedProgram } from "../workers/mod.ts";
+} from "../base/rpc/mod.ts";
+import type {
+  AskOptions,
+  Engine,
+  KvClient,
+  Lease,
+  Lock,
+  LockOptions,
+} from "../cluster/state/mod.ts";
+import type { Queue, Schedule } from "../messaging/queues/client/mod.ts";
+import type { QueueInfo, ScheduleInfo } from "../messaging/queues/protocol/mod.ts";
+import { MemoryStore } from "../cluster/consensus/mod.ts";
+import type { ProgramOptions, ServedProgram } from "../hosting/workers/mod.ts";
 import { unsecured } from "./access.ts";
 import { compose, type Composition, type NodeParts } from "./compose.ts";
 import { Lifecycle } from "./lifecycle.ts";
 import type { NodeOptions } from "./options.ts";
 import type { LeaveOptions, Node, Stopped } from "./node.ts";
-import type { EventListener, MembersView, MemberView, NodeEvent } from "../wire/mod.ts";
-import { openStream, type Stream } from "../streams/mod.ts";
+import type { EventListener, MembersView, MemberView, NodeEvent } from "../base/wire/mod.ts";
+import { openStream, type Stream } from "../base/streams/mod.ts";
 import type {
   DistributedTransaction,
   TransactOptions,
   TransactResult,
-} from "../transactions/client/mod.ts";
+} from "../messaging/transactions/client/mod.ts";
 import type {
   PublishOptions,
   SubscribeOptions,
   Subscription,
   TopicHandler,
-} from "../pubsub/client/mod.ts";
+} from "../messaging/pubsub/client/mod.ts";
 
 /** A node's optional parts. */
 export interface FurtherParts extends Omit<Composition, "target" | "engine" | "security"> {

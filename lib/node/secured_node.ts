@@ -1,12 +1,12 @@
-import { APP_STORE_TABLE } from "../apps/mod.ts";
-import type { Backups as BackupsPart } from "../backups/mod.ts";
-import type { Certificates as CertificatesPart } from "../certificates/mod.ts";
-import type { Ports, Store } from "../core/mod.ts";
-import type { Secrets as SecretsPart } from "../secrets/mod.ts";
-import type { FoundedSecurity, SecuredPorts, SecurityWish } from "../security/mod.ts";
-import { isSecured, wasSecured } from "../bootstrap/mod.ts";
-import { checkListens, onceFree } from "../transport/mod.ts";
-import type { EventListener } from "../wire/mod.ts";
+import { APP_STORE_TABLE } from "../hosting/apps/mod.ts";
+import type { Backups as BackupsPart } from "../hosting/backups/mod.ts";
+import type { Certificates as CertificatesPart } from "../hosting/certificates/mod.ts";
+import type { Ports, Store } from "../base/core/mod.ts";
+import type { Secrets as SecretsPart } from "../hosting/secrets/mod.ts";
+import type { FoundedSecurity, SecuredPorts, SecurityWish } from "../cluster/security/mod.ts";
+import { isSecured, wasSecured } from "../cluster/bootstrap/mod.ts";
+import { checkListens, onceFree } from "../base/transport/mod.ts";
+import type { EventListener } from "../base/wire/mod.ts";
 import type { Node } from "./node.ts";
 import { completeOptions, type NodeOptions } from "./options.ts";
 import { type FurtherParts, startComposedNode } from "./running_node.ts";
@@ -37,11 +37,11 @@ export async function startSecuredNode(
   signal?: AbortSignal,
   { more = [], tables = [], startEngine }: FurtherParts = {},
 ): Promise<Node> {
-  const { prepareSecurity, Security, SECURITY_TABLE } = await import("../security/mod.ts");
-  const { RESERVE_GATE, Secrets, SECRETS_TABLE } = await import("../secrets/mod.ts");
-  const { CERTIFICATE_TABLE, Certificates } = await import("../certificates/mod.ts");
-  const { Backups, BACKUPS_TABLE } = await import("../backups/mod.ts");
-  const { Alerts, ALERTS_TABLE } = await import("../alerts/mod.ts");
+  const { prepareSecurity, Security, SECURITY_TABLE } = await import("../cluster/security/mod.ts");
+  const { RESERVE_GATE, Secrets, SECRETS_TABLE } = await import("../hosting/secrets/mod.ts");
+  const { CERTIFICATE_TABLE, Certificates } = await import("../hosting/certificates/mod.ts");
+  const { Backups, BACKUPS_TABLE } = await import("../hosting/backups/mod.ts");
+  const { Alerts, ALERTS_TABLE } = await import("../monitoring/alerts/mod.ts");
   const { secured, founded, founding, ...wish } = start;
   const prepare = async () => {
     // Admission uses up the token, so first check that the node can listen. It will be secured, so

@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { withSchemas } from "../client/mod.ts";
+import { withSchemas } from "../messaging/client/mod.ts";
 import { type ClusterClient, connect } from "../connect/mod.ts";
 import { musterCommand } from "./muster_command.ts";
 

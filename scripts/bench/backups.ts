@@ -8,7 +8,7 @@ import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
-import { BACKUPS_SERVICE, type BackupStatus } from "../../lib/backups/protocol/mod.ts";
+import { BACKUPS_SERVICE, type BackupStatus } from "../../lib/hosting/backups/protocol/mod.ts";
 import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { NEEDS_BUBBLEWRAP } from "../../tests/support/bubblewrap.ts";
 import { outputOf } from "../../tests/support/npm_package.ts";

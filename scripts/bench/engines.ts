@@ -1,7 +1,7 @@
-import type { EtcdClient } from "../../lib/etcd/protocol/mod.ts";
-import { SystemClock, SystemIds, SystemRandom } from "../../lib/io/mod.ts";
-import { HttpEtcdClient } from "../../lib/io/etcd/mod.ts";
-import { EtcdEngine } from "../../lib/etcd/engine/mod.ts";
+import type { EtcdClient } from "../../lib/base/etcd_protocol/mod.ts";
+import { SystemClock, SystemIds, SystemRandom } from "../../lib/base/io/mod.ts";
+import { HttpEtcdClient } from "../../lib/base/io/etcd/mod.ts";
+import { EtcdEngine } from "../../lib/messaging/etcd/engine/mod.ts";
 import { ETCD_VERSION, EtcdServer } from "../../tests/support/etcd_server.ts";
 import { median, medianSample, quantile } from "./statistics.ts";
 import { loadWrites, type Put, type WriteSample } from "./write_load.ts";

@@ -1,4 +1,4 @@
-import { parseAddress } from "../../lib/core/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
 
 /** What every HTTP/2 connection begins with (RFC 9113 §3.4). */
 const PREFACE = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";

@@ -1,5 +1,5 @@
 import { installedCommand, installedMain } from "../package/installed.ts";
-import { processorMsSince, processorTimes } from "../prove/process_use.ts";
+import { processorMsSince, processorTimes } from "../prove/support/process_use.ts";
 import { Process } from "./contender.ts";
 import { residentBytes } from "./resident_bytes.ts";
 import { median } from "./statistics.ts";

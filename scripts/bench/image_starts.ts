@@ -3,9 +3,9 @@
  *
  * @module
  */
-import type { ImageRoot, ProgramStart } from "../../lib/core/mod.ts";
-import { SystemProcesses } from "../../lib/io/processes/mod.ts";
-import { unpackerIn } from "../../tests/apps/images/unpacker.ts";
+import type { ImageRoot, ProgramStart } from "../../lib/base/core/mod.ts";
+import { SystemProcesses } from "../../lib/base/io/processes/mod.ts";
+import { unpackerIn } from "../../tests/hosting/apps/images/unpacker.ts";
 import { freePort } from "../../tests/support/free_ports.ts";
 import { busyboxLayer, ociArchive } from "../../tests/support/images.ts";
 import { outputOf } from "../../tests/support/npm_package.ts";

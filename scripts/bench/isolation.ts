@@ -5,7 +5,7 @@
  * @module
  */
 import { assert } from "@std/assert";
-import { SystemProcesses } from "../../lib/io/processes/mod.ts";
+import { SystemProcesses } from "../../lib/base/io/processes/mod.ts";
 import { connect } from "../../lib/mod.ts";
 import { NEEDS_BUBBLEWRAP } from "../../tests/support/bubblewrap.ts";
 import { freePorts } from "../../tests/support/free_ports.ts";

@@ -4,8 +4,8 @@
  *
  * @module
  */
-import { LOG_FILE_BYTES } from "../../lib/logs/mod.ts";
-import { formatLine } from "../../lib/logs/store/line_format.ts";
+import { LOG_FILE_BYTES } from "../../lib/hosting/logs/mod.ts";
+import { formatLine } from "../../lib/hosting/logs/store/line_format.ts";
 import { installedCommand, installedMain } from "../package/installed.ts";
 import { type Member, start, underWrites } from "./deploy.ts";
 import { median } from "./statistics.ts";

@@ -4,11 +4,11 @@
  * @module
  */
 import { setTimeout as delay } from "node:timers/promises";
-import type { SqlConnection, SqlPool } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import type { SqlConnection, SqlPool } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import type { CallOptions, ClusterClient } from "../../lib/mod.ts";
-import { SqlBranch } from "../../lib/transactions/client/sql_branch.ts";
-import { branchId, tailOf, TX_TIMEOUT_MS } from "../../lib/transactions/protocol/mod.ts";
+import { SqlBranch } from "../../lib/messaging/transactions/client/sql_branch.ts";
+import { branchId, tailOf, TX_TIMEOUT_MS } from "../../lib/messaging/transactions/protocol/mod.ts";
 
 /** Transactions in flight. */
 export const CLIENTS = 16;

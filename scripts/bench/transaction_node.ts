@@ -5,7 +5,7 @@
  * @module
  */
 import { join, type JoinOptions } from "../../lib/mod.ts";
-import { SqlBranch } from "../../lib/transactions/client/sql_branch.ts";
+import { SqlBranch } from "../../lib/messaging/transactions/client/sql_branch.ts";
 
 const node = await join(JSON.parse(Deno.args[0] as string) as JoinOptions);
 for (const name of ["orders", "stock"]) {

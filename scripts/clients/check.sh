@@ -12,9 +12,9 @@ cd "$(dirname "$0")" || exit
 toolchain=$(cd ../.. && pwd)/.toolchain
 PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
-workers=../prove/queue_workers
-sites=../prove/web_sites
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/real_apps ../prove/stream_source.py ../../tests/xatmi ../../tests/contracts ../../tests/testing ../templates ../../lib/cli/postgres/template ../prove/postgres)
+workers=../prove/support/queue_workers
+sites=../prove/support/web_sites
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/real_apps ../prove/streams/stream_source.py ../../tests/xatmi ../../tests/messaging/contracts ../../tests/testing ../templates ../../lib/hosting/postgres ../prove/postgres)
 failed=0
 
 run() {
@@ -58,12 +58,12 @@ check_python() {
   run ruff format --check "${ruff_arguments[@]}"
   run mypy --strict --no-error-summary --cache-dir "$toolchain/mypy" python/muster ../examples/shop/*.py ../templates/python/*.py
   run mypy --strict --no-error-summary --ignore-missing-imports --no-site-packages \
-    --disable-error-code import --cache-dir "$toolchain/mypy" ../../lib/cli/postgres/template/*.py
+    --disable-error-code import --cache-dir "$toolchain/mypy" ../../lib/hosting/postgres/*.py
   # Its `type: ignore` comments show that wrong uses of pydantic models are errors.
   local packages=("$toolchain"/python/lib/python3.??/site-packages)
   if [ -d "${packages[0]}" ] || [ "${CI:-}" = true ]; then
     MYPYPATH=python PYTHONPATH=${packages[0]} run mypy --strict --no-error-summary \
-      --cache-dir "$toolchain/mypy" ../../tests/contracts/*.py
+      --cache-dir "$toolchain/mypy" ../../tests/messaging/contracts/*.py
   fi
 }
 

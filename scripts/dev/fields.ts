@@ -6,12 +6,12 @@
  *
  * @module
  */
-import { APPLICATION_FIELDS, servicesSchemaText } from "../../lib/apps/config/mod.ts";
+import { APPLICATION_FIELDS, servicesSchemaText } from "../../lib/hosting/apps/config/mod.ts";
 import {
   describeDefault,
   type ListedField,
   listFields,
-} from "../../lib/workers/configuration/mod.ts";
+} from "../../lib/hosting/workers/configuration/mod.ts";
 import { markdownTable, withGenerated } from "./markdown_table.ts";
 
 const PAGE = new URL("../../docs/reference/services-json.md", import.meta.url);

@@ -6,13 +6,13 @@
  *
  * @module
  */
-import { ALERT_OPERATIONS } from "../../lib/alerts/protocol/mod.ts";
-import { BACKUP_OPERATIONS } from "../../lib/backups/protocol/mod.ts";
-import { describeRights, fieldsOf, type ServiceOperation } from "../../lib/core/shapes/mod.ts";
+import { ALERT_OPERATIONS } from "../../lib/monitoring/alerts/protocol/mod.ts";
+import { BACKUP_OPERATIONS } from "../../lib/hosting/backups/protocol/mod.ts";
+import { describeRights, fieldsOf, type ServiceOperation } from "../../lib/base/core/shapes/mod.ts";
 import { JOB_REPORT, PUT_JOB, QUEUE_ROUTES } from "../../lib/http/operation_routes.ts";
-import { EVENT_OPERATIONS } from "../../lib/pubsub/mod.ts";
-import { QUEUE_OPERATIONS, type QueueOp } from "../../lib/queues/protocol/mod.ts";
-import { TX_OPERATIONS } from "../../lib/transactions/protocol/mod.ts";
+import { EVENT_OPERATIONS } from "../../lib/messaging/pubsub/mod.ts";
+import { QUEUE_OPERATIONS, type QueueOp } from "../../lib/messaging/queues/protocol/mod.ts";
+import { TX_OPERATIONS } from "../../lib/messaging/transactions/protocol/mod.ts";
 import { markdownTable, withGenerated } from "./markdown_table.ts";
 
 const TOP = new URL("../../", import.meta.url);

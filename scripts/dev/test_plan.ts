@@ -12,31 +12,31 @@ const NEEDS_OWN_ISOLATE = /globalThis|sanitize(Ops|Resources)|memoryUsage|collec
 
 /** Slow tests that mostly wait for real timeouts. They run one at a time, beside the others. */
 export const WAITING_TESTS: readonly string[] = [
-  "etcd/engine/trouble_test.ts",
+  "messaging/etcd/engine/trouble_test.ts",
   "hostile/foreign_speech_test.ts",
-  "io/etcd/endpoints_test.ts",
-  "io/etcd/http_client_test.ts",
+  "base/io/etcd/endpoints_test.ts",
+  "base/io/etcd/http_client_test.ts",
   "mutate/folder_judge_test.ts",
   "process/failover_test.ts",
   "process/floor_test.ts",
   "process/older_folder_test.ts",
   "process/silent_member_test.ts",
-  "queues/postgres/failover_test.ts",
-  "queues/postgres/lost_link_test.ts",
-  "security/secured_cluster_test.ts",
-  "transactions/recovery_test.ts",
-  "transactions/sessions_test.ts",
-  "transport/client_silence_test.ts",
-  "workers/unreadable_replies_test.ts",
+  "messaging/queues/postgres/failover_test.ts",
+  "messaging/queues/postgres/lost_link_test.ts",
+  "cluster/security/secured_cluster_test.ts",
+  "messaging/transactions/recovery_test.ts",
+  "messaging/transactions/sessions_test.ts",
+  "base/transport/client_silence_test.ts",
+  "hosting/workers/unreadable_replies_test.ts",
 ].map((path) => `tests/${path}`);
 
 /** These follow them. They also wait, but start too many processes to run beside `PAUSE_TESTS`. */
 export const LATER_WAITING_TESTS: readonly string[] = [
-  "apps/deploy_processes_test.ts",
+  "hosting/apps/deploy_processes_test.ts",
   "faults/certificates_test.ts",
-  "transactions/bank_test.ts",
-  "transactions/crash_test.ts",
-  "workers/direct/direct_test.ts",
+  "messaging/transactions/bank_test.ts",
+  "messaging/transactions/crash_test.ts",
+  "hosting/workers/direct/direct_test.ts",
   "xatmi/installed_test.ts",
 ].map((path) => `tests/${path}`);
 
@@ -46,12 +46,12 @@ export const LATER_WAITING_TESTS: readonly string[] = [
  * holds the descriptors of all until its `exec`. So these run one at a time, in another process.
  */
 export const SERIAL_TESTS: readonly string[] = [
-  "io/tcp_network_life_test.ts",
-  "io/tcp_network_test.ts",
-  "io/tls/tls_network_test.ts",
+  "base/io/tcp_network_life_test.ts",
+  "base/io/tcp_network_test.ts",
+  "base/io/tls/tls_network_test.ts",
   "node/start_test.ts",
-  "web/proxy_server_test.ts",
-  "workers/ordinary_programs_test.ts",
+  "hosting/web/proxy_server_test.ts",
+  "hosting/workers/ordinary_programs_test.ts",
 ].map((path) => `tests/${path}`);
 
 /** Slow tests that limit real pauses. They run first, before the tests that keep the cores busy. */
@@ -60,16 +60,16 @@ export const PAUSE_TESTS: readonly string[] = ["tests/faults/silent_faults_test.
 /** Slow tests on virtual time. No delay can fail them, so they run at a low priority. */
 export const SIMULATED_TESTS: readonly string[] = [
   "sim/",
-  "apps/group_rollout_test.ts",
-  "apps/placement_faults_test.ts",
-  "apps/placement_test.ts",
-  "apps/rollout_faults_test.ts",
-  "consensus/raft/simulation_test.ts",
-  "membership/swim/",
-  "queues/table/",
-  "queues/workflows_test.ts",
-  "workers/supervision/simulation_test.ts",
-  "workers/switching/simulation_test.ts",
+  "hosting/apps/group_rollout_test.ts",
+  "hosting/apps/placement_faults_test.ts",
+  "hosting/apps/placement_test.ts",
+  "hosting/apps/rollout_faults_test.ts",
+  "cluster/consensus/raft/simulation_test.ts",
+  "cluster/membership/swim/",
+  "messaging/queues/table/",
+  "messaging/queues/workflows_test.ts",
+  "hosting/workers/supervision/simulation_test.ts",
+  "hosting/workers/switching/simulation_test.ts",
 ].map((path) => `tests/${path}`);
 
 /** The test files in a directory and below it, sorted. */

@@ -69,7 +69,7 @@ export async function deferStartupImports(folder: string): Promise<void> {
 
 /** Puts the proxy's code into a bundle as a string: see `PROXY_CODE` in `proxy_entry.ts`. */
 export async function embedProxy(folder: string): Promise<void> {
-  const line = JSON.stringify(await runBundler("lib/web/proxy/mod.ts"));
+  const line = JSON.stringify(await runBundler("lib/hosting/web/proxy/mod.ts"));
   const embedded = `var PROXY_CODE = ${JSON.stringify(line)};`;
   await editChunks(folder, "the proxy", (text) => text.replace(NO_PROXY_CODE, () => embedded));
 }

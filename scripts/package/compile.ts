@@ -8,7 +8,7 @@
  * @module
  */
 import { ProgressLine, progressTerminal } from "../../lib/cli/terminal/mod.ts";
-import { replaceFileBy } from "../../lib/io/disk/mod.ts";
+import { replaceFileBy } from "../../lib/base/io/disk/mod.ts";
 import { bundleProgram, commitOfTree } from "./bundle.ts";
 import { embedProjects } from "./embed_projects.ts";
 import FLAGS from "./npm/deno_flags.json" with { type: "json" };

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { VERSION } from "../../lib/core/mod.ts";
+import { VERSION } from "../../lib/base/core/mod.ts";
 import { binaryName, type Target, TARGETS } from "./targets.ts";
 
 const HELP = `Writes the Homebrew formula of a release to the standard output.

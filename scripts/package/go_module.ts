@@ -6,7 +6,7 @@
  * @module
  */
 import { cp, readdir } from "node:fs/promises";
-import { VERSION } from "../../lib/core/mod.ts";
+import { VERSION } from "../../lib/base/core/mod.ts";
 import { TOP } from "./bundle.ts";
 
 /** Go looks for the versions of a module in a subdirectory under this prefix. */

@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { VERSION } from "../../lib/core/mod.ts";
+import { VERSION } from "../../lib/base/core/mod.ts";
 import { readArguments } from "../dev/read_arguments.ts";
 import { editChunks, TOP } from "./bundle.ts";
 import { ENTRIES } from "./entries.ts";

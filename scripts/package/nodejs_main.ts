@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { withSchemas } from "../../lib/client/mod.ts";
+import { withSchemas } from "../../lib/messaging/client/mod.ts";
 import {
   type ClusterClient,
   ClusterError,

@@ -12,7 +12,7 @@ import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import type { ProjectFiles } from "../../lib/cli/init/mod.ts";
-import { VERSION } from "../../lib/core/mod.ts";
+import { VERSION } from "../../lib/base/core/mod.ts";
 import { TOP } from "./bundle.ts";
 import { ENTRIES } from "./entries.ts";
 

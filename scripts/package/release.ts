@@ -6,7 +6,7 @@
  */
 import { existsSync } from "node:fs";
 import { architectureOf, ARCHITECTURES } from "../../lib/cli/package/mod.ts";
-import { messageOf, VERSION } from "../../lib/core/mod.ts";
+import { messageOf, VERSION } from "../../lib/base/core/mod.ts";
 import { formulaOf } from "./formula.ts";
 import { GO_TAG, goModulePath, packForGo } from "./go_module.ts";
 import { packForJsr } from "./jsr.ts";

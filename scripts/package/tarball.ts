@@ -9,7 +9,7 @@ import {
   assemblePackage,
   packageName,
 } from "../../lib/cli/package/mod.ts";
-import { messageOf } from "../../lib/core/mod.ts";
+import { messageOf } from "../../lib/base/core/mod.ts";
 import { readArguments } from "../dev/read_arguments.ts";
 import { cachedServerBundle } from "./server_bundle.ts";
 

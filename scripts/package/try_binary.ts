@@ -6,7 +6,7 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { Child } from "../../tests/cli/child.ts";
-import { VERSION } from "../../lib/core/mod.ts";
+import { VERSION } from "../../lib/base/core/mod.ts";
 import { binaryName, ownTarget } from "./targets.ts";
 
 const FOUND = ["--clusterip", "127.0.0.1:1", "--makeMasterOnError"];

@@ -12,16 +12,16 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { cpSync, statfsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { Semaphore } from "../../lib/core/mod.ts";
-import { MailServer } from "../../tests/alerts/mail_server.ts";
-import { SECRET, Webhook } from "../../tests/alerts/webhook.ts";
+import { Semaphore } from "../../lib/base/core/mod.ts";
+import { MailServer } from "../../tests/monitoring/alerts/mail_server.ts";
+import { SECRET, Webhook } from "../../tests/monitoring/alerts/webhook.ts";
 import { createCheapRepository } from "../../tests/support/cheap_repository.ts";
 import { EtcdServer } from "../../tests/support/etcd_server.ts";
 import { eventually } from "../../tests/support/eventually.ts";
 import { onSmallDisk } from "../../tests/support/full_disk.ts";
 import { SecuredCluster } from "../../tests/support/secured_cluster.ts";
 import { installedMain } from "../package/installed.ts";
-import { CLIENT_HOST, NetworkLab } from "./network_lab.ts";
+import { CLIENT_HOST, NetworkLab } from "./support/network_lab.ts";
 
 const NAMES = ["ada", "grace", "alan"];
 const DISK_BYTES = 512 * 2 ** 20;

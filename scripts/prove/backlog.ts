@@ -9,7 +9,7 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import { SNAPSHOT_BYTES } from "../../lib/consensus/limits.ts";
+import { SNAPSHOT_BYTES } from "../../lib/cluster/consensus/limits.ts";
 import type { Job, Queue } from "../../lib/mod.ts";
 import {
   DurableCluster,
@@ -19,8 +19,8 @@ import {
   processLauncher,
   stepLine,
   type StepReport,
-} from "./durable_cluster.ts";
-import { flagNumber } from "./table.ts";
+} from "./support/durable_cluster.ts";
+import { flagNumber } from "./support/table.ts";
 
 const PATIENT = { timeoutMs: 60_000 };
 

@@ -30,7 +30,7 @@ import { cut, freeze, fullMember, fullRepository, hang, stuck } from "./backups/
 import { Site } from "./backups/site.ts";
 import { sqlite } from "./backups/sqlite.ts";
 import { trees } from "./backups/trees.ts";
-import { NetworkLab } from "./network_lab.ts";
+import { NetworkLab } from "./support/network_lab.ts";
 
 const SCENARIOS: ((site: Site, step?: string) => Promise<void>)[] = [
   ...[trees, sqlite, killTool, killMember, killMaster, killRestore],

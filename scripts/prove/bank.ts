@@ -24,12 +24,12 @@ import {
   FAULTS,
   type Step,
   TRANSACTION_MS,
-} from "./bank_cluster.ts";
-import { OnePhaseJobs } from "./bank_one_phase.ts";
-import { NetworkLab } from "./network_lab.ts";
-import { whenReady } from "./secured_voters.ts";
-import { SilentFaults } from "./silent_faults.ts";
-import { flagNumber } from "./table.ts";
+} from "./bank/bank_cluster.ts";
+import { OnePhaseJobs } from "./bank/bank_one_phase.ts";
+import { NetworkLab } from "./support/network_lab.ts";
+import { whenReady } from "./support/secured_voters.ts";
+import { SilentFaults } from "./support/silent_faults.ts";
+import { flagNumber } from "./support/table.ts";
 
 const CLIENTS = 16;
 const ACCOUNTS = 200;

@@ -14,12 +14,12 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { parseArgs } from "@std/cli/parse-args";
-import { buildGoProgram } from "../../tests/transactions/programs.ts";
+import { buildGoProgram } from "../../tests/messaging/transactions/programs.ts";
 import { audit, awaitRecovery, createJobQueue, Load } from "./bank.ts";
 import { QueueLoad } from "./bank_failover/queue_load.ts";
 import { ReplicatedBank } from "./bank_failover/replicated_bank.ts";
-import { OnePhaseJobs } from "./bank_one_phase.ts";
-import { isInLab, NetworkLab } from "./network_lab.ts";
+import { OnePhaseJobs } from "./bank/bank_one_phase.ts";
+import { isInLab, NetworkLab } from "./support/network_lab.ts";
 import { DatabaseLab } from "./postgres/database_lab.ts";
 import { failOver, FAILOVERS } from "./postgres/failovers.ts";
 

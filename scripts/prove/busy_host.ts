@@ -20,10 +20,10 @@ import type { ClusterClient } from "../../lib/mod.ts";
 import { DiskStalls } from "../../tests/chaos/disk_stalls.ts";
 import { LAST_RELEASE, mainOf } from "../../tests/support/release.ts";
 import { HOST_LOADS, LOAD_MS, loadHost, probe, SETTLE_MS } from "../bench/host_load.ts";
-import { DeployedShop, secondsUntil } from "./deployed_shop.ts";
-import { ExclusiveWork } from "./exclusive_work.ts";
-import { VOTER_NAMES } from "./secured_voters.ts";
-import { flagNumber } from "./table.ts";
+import { DeployedShop, secondsUntil } from "./support/deployed_shop.ts";
+import { ExclusiveWork } from "./busy_host/exclusive_work.ts";
+import { VOTER_NAMES } from "./support/secured_voters.ts";
+import { flagNumber } from "./support/table.ts";
 
 /** Too short for a handover. */
 const SHORT_FAULT_MS = 4_000;

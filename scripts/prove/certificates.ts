@@ -13,9 +13,9 @@
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { fileURLToPath } from "node:url";
-import type { CertificateView } from "../../lib/certificates/mod.ts";
-import { CLIENT_HOST, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
-import { TestCa } from "./test_ca.ts";
+import type { CertificateView } from "../../lib/hosting/certificates/mod.ts";
+import { CLIENT_HOST, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
+import { TestCa } from "./support/test_ca.ts";
 
 const NAME = "shop.example.com";
 const [ADA, GRACE, ALAN] = MEMBER_HOSTS;

@@ -29,15 +29,15 @@
  * `tests/linearizability/checker.ts` can check such a file. For Jepsen's checkers and Porcupine,
  * see `scripts/dev/maelstrom/README.md`.
  */
-import { parseAddress, randomBelow, randomBetween, SeededRandom } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { parseAddress, randomBelow, randomBetween, SeededRandom } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { AgreeingCluster, pause } from "../../tests/chaos/agreeing_cluster.ts";
 import { DiskStalls } from "../../tests/chaos/disk_stalls.ts";
 import { Harm } from "../../tests/chaos/harm.ts";
 import { type HistoryLine, Workload } from "../../tests/chaos/workload.ts";
 import { checkHistory } from "../../tests/linearizability/checker.ts";
 import type { ProcessNode } from "../../tests/support/process_cluster.ts";
-import { flagNumber } from "./table.ts";
+import { flagNumber } from "./support/table.ts";
 
 const NODES = 5;
 /** The clients go on to new keys: to judge a key takes the longer, the longer its history. */

@@ -10,7 +10,7 @@ import { assert, assertEquals } from "@std/assert";
 import { TextLineStream } from "@std/streams/text-line-stream";
 import { chromium } from "playwright-core";
 import { connect } from "../../lib/mod.ts";
-import type { JobPage } from "../../lib/queues/protocol/mod.ts";
+import type { JobPage } from "../../lib/messaging/queues/protocol/mod.ts";
 
 const BATCH = 1_000;
 const STALL_MS = 1_000;

@@ -11,14 +11,18 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals } from "@std/assert";
-import { CRON_LEASE_MS } from "../../lib/apps/cron/limits.ts";
-import { readRecord } from "../../lib/apps/cron/run_record.ts";
-import { cronName, type JobInfo, type ScheduleInfo } from "../../lib/queues/protocol/mod.ts";
+import { CRON_LEASE_MS } from "../../lib/hosting/apps/cron/limits.ts";
+import { readRecord } from "../../lib/hosting/apps/cron/run_record.ts";
+import {
+  cronName,
+  type JobInfo,
+  type ScheduleInfo,
+} from "../../lib/messaging/queues/protocol/mod.ts";
 import { DatabaseServer } from "../../tests/support/database_server.ts";
 import { isAlive } from "../../tests/support/is_alive.ts";
-import { DeployedShop, secondsUntil } from "./deployed_shop.ts";
-import { DATABASE_HOSTS, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
-import { VOTER_NAMES } from "./secured_voters.ts";
+import { DeployedShop, secondsUntil } from "./support/deployed_shop.ts";
+import { DATABASE_HOSTS, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
+import { VOTER_NAMES } from "./support/secured_voters.ts";
 
 /**
  * Adds its start to the file `$1`, and whether a process of another run still holds the lock. It

@@ -9,10 +9,10 @@
  * It fails if a node gives up joining, is still considered dead after `--seconds`, disagrees about
  * the members or the master, misses the death, or cannot leave.
  */
-import { connectClient } from "./connect_client.ts";
-import { CrowdNode } from "./crowd_node.ts";
-import { useOf } from "./process_use.ts";
-import { flagNumber, median } from "./table.ts";
+import { connectClient } from "./crowd/connect_client.ts";
+import { CrowdNode } from "./crowd/crowd_node.ts";
+import { useOf } from "./support/process_use.ts";
+import { flagNumber, median } from "./support/table.ts";
 
 /** Bounds what a slip of the finger starts: a node takes 60 MB. */
 const NODES_MAX = 120;

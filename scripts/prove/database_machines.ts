@@ -15,11 +15,11 @@
  */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
-import { primaryOf } from "../../lib/apps/copies/mod.ts";
-import type { CopyView } from "../../lib/apps/protocol/mod.ts";
-import type { RunReport } from "../../lib/backups/protocol/mod.ts";
-import { MailServer } from "../../tests/alerts/mail_server.ts";
-import { Webhook } from "../../tests/alerts/webhook.ts";
+import { primaryOf } from "../../lib/hosting/apps/copies/mod.ts";
+import type { CopyView } from "../../lib/hosting/apps/protocol/mod.ts";
+import type { RunReport } from "../../lib/hosting/backups/protocol/mod.ts";
+import { MailServer } from "../../tests/monitoring/alerts/mail_server.ts";
+import { Webhook } from "../../tests/monitoring/alerts/webhook.ts";
 import { DJANGO_PACKAGES, Rows, writeProject } from "./machines/django.ts";
 import { buildBundle } from "./machines/images.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
@@ -30,7 +30,7 @@ import { packageFor, type Variant } from "./machines/packages.ts";
 import { followReadme, placeOrders } from "./machines/readme.ts";
 import { until } from "./machines/shell.ts";
 import type { Site } from "./machines/site.ts";
-import { CLIENT_HOST, isInLab } from "./network_lab.ts";
+import { CLIENT_HOST, isInLab } from "./support/network_lab.ts";
 
 /** Longer than a problem takes to be sent. */
 const ALERT_MS = 90_000;

@@ -14,13 +14,13 @@
 import { cpSync } from "node:fs";
 import { dirname } from "node:path";
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import type { AppView } from "../../lib/apps/protocol/mod.ts";
+import type { AppView } from "../../lib/hosting/apps/protocol/mod.ts";
 import { installedCommand, installedMain } from "../package/installed.ts";
-import { HostNodes, typeOn, until, WAIT_MS } from "./host_nodes.ts";
-import { EXAMPLES, HOME, IsolatedHost } from "./isolated_host.ts";
-import { MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
-import { Balancer } from "./web_sites/balancer.ts";
-import { Load } from "./web_sites/load.ts";
+import { HostNodes, typeOn, until, WAIT_MS } from "./support/host_nodes.ts";
+import { EXAMPLES, HOME, IsolatedHost } from "./support/isolated_host.ts";
+import { MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
+import { Balancer } from "./support/web_sites/balancer.ts";
+import { Load } from "./support/web_sites/load.ts";
 
 const SCENARIOS = { update, bad, off, reboot, cut, master };
 const isShort = Deno.args.includes("--short");

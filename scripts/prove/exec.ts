@@ -10,10 +10,10 @@ import { createHash, randomBytes } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals } from "@std/assert";
 import { isAlive } from "../../tests/support/is_alive.ts";
-import { DeployedShop, secondsUntil } from "./deployed_shop.ts";
-import { CLIENT_HOST, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
-import { useOf } from "./process_use.ts";
-import { flagNumber } from "./table.ts";
+import { DeployedShop, secondsUntil } from "./support/deployed_shop.ts";
+import { CLIENT_HOST, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
+import { useOf } from "./support/process_use.ts";
+import { flagNumber } from "./support/table.ts";
 
 const MIB = 2 ** 20;
 /** The most that a node or the caller may grow. */

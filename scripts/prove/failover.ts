@@ -15,11 +15,11 @@
  *
  * Takes about seven minutes. Exits with 1 if a guarantee is violated.
  */
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { connect } from "../../lib/mod.ts";
 import type { ProcessNode } from "../../tests/support/process_cluster.ts";
 import { AgreeingCluster, pause } from "../../tests/chaos/agreeing_cluster.ts";
-import { flagNumber, median, row, TABLE_HEAD } from "./table.ts";
+import { flagNumber, median, row, TABLE_HEAD } from "./support/table.ts";
 
 /** Milliseconds of heavy writes before a kill: several heartbeats, which double the timeout. */
 const HEAVY_MS = 1_000;

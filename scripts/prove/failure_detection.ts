@@ -8,7 +8,7 @@
  * The times are only reported.
  */
 import { ProcessCluster, type ProcessNode } from "../../tests/support/process_cluster.ts";
-import { flagNumber, row, TABLE_HEAD } from "./table.ts";
+import { flagNumber, row, TABLE_HEAD } from "./support/table.ts";
 
 const NODES = 5;
 

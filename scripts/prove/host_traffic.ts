@@ -14,10 +14,10 @@ import { connect, type Socket } from "node:net";
 import { Readable, Writable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { DeployedShop } from "./deployed_shop.ts";
-import { MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
-import { childrenOf, useOf } from "./process_use.ts";
-import { flagNumber } from "./table.ts";
+import { DeployedShop } from "./support/deployed_shop.ts";
+import { MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
+import { childrenOf, useOf } from "./support/process_use.ts";
+import { flagNumber } from "./support/table.ts";
 
 const MIB = 2 ** 20;
 /** The most that a node, a proxy or the tunnel may grow. */

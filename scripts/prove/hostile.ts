@@ -8,13 +8,13 @@
  * connections at once. No put may fail or take over 0.5 s, and no member may become suspect.
  */
 import { connect } from "node:net";
-import { parseAddress } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
-import { Client } from "../../lib/client/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
 import { StateClient } from "../../tests/chaos/state_client.ts";
 import { ProcessCluster, type ProcessNode } from "../../tests/support/process_cluster.ts";
-import { hostileShapes } from "./hostile_shapes.ts";
-import { flagNumber, row, TABLE_HEAD } from "./table.ts";
+import { hostileShapes } from "./hostile/hostile_shapes.ts";
+import { flagNumber, row, TABLE_HEAD } from "./support/table.ts";
 
 const PUT_INTERVAL_MS = 50;
 const RESETS_A_SECOND = 100;

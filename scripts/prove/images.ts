@@ -19,7 +19,7 @@ import { proveUnfitHost } from "./images/unfit_host.ts";
 import { proveWeb } from "./images/web.ts";
 import { buildBundle } from "./machines/images.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
-import { isInLab } from "./network_lab.ts";
+import { isInLab } from "./support/network_lab.ts";
 
 const SCENARIOS: Record<string, (fleet: Fleet) => Promise<void>> = {
   "offline": proveOffline,

@@ -14,9 +14,9 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ETCD_VERSION } from "../../tests/support/etcd_server.ts";
 import { medianSample } from "../bench/statistics.ts";
 import { layOut, whole } from "../bench/table.ts";
-import { processLauncher } from "./durable_cluster.ts";
-import { type KeyStore, startEtcd, startMuster } from "./key_stores.ts";
-import { flagNumber } from "./table.ts";
+import { processLauncher } from "./support/durable_cluster.ts";
+import { type KeyStore, startEtcd, startMuster } from "./large_state/key_stores.ts";
+import { flagNumber } from "./support/table.ts";
 
 const keys = flagNumber("keys", 300_000);
 const rounds = flagNumber("rounds", 5);

@@ -9,12 +9,12 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { diskRoom } from "../../lib/io/disk/disk_space.ts";
+import { diskRoom } from "../../lib/base/io/disk/disk_space.ts";
 import { run } from "../../tests/cli/harness.ts";
 import { onSmallDisk } from "../../tests/support/full_disk.ts";
 import { residentBytes } from "../bench/resident_bytes.ts";
-import { enterLoopbackNetwork } from "./network_lab.ts";
-import { SecuredVoters, VOTER_NAMES } from "./secured_voters.ts";
+import { enterLoopbackNetwork } from "./support/network_lab.ts";
+import { SecuredVoters, VOTER_NAMES } from "./support/secured_voters.ts";
 
 /**
  * A node keeps 256 MiB free, and the other two allocate a reserve each. The logs run out of the

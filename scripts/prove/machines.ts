@@ -30,7 +30,7 @@ import { proveRecovery } from "./machines/recovery.ts";
 import { TokenWatch } from "./machines/token_watch.ts";
 import { proveUnit } from "./machines/unit.ts";
 import { proveUpgradeAndRecover } from "./machines/upgrade_and_recover.ts";
-import { isInLab } from "./network_lab.ts";
+import { isInLab } from "./support/network_lab.ts";
 
 /** The longest come first. */
 const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {

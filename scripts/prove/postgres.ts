@@ -15,7 +15,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { parseArgs } from "@std/cli/parse-args";
 import { mainOf } from "../../tests/support/release.ts";
-import { NetworkLab } from "./network_lab.ts";
+import { NetworkLab } from "./support/network_lab.ts";
 import { DatabaseLab, type Scenario } from "./postgres/database_lab.ts";
 import { FAULTS, withoutSynchronousMode } from "./postgres/faults.ts";
 import { HEALTH, upgrade } from "./postgres/health.ts";

@@ -15,11 +15,11 @@ import { assert, assertEquals } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterClient, ClusterError, JobInfo, Queue } from "../../lib/mod.ts";
 import { DatabaseServer } from "../../tests/support/database_server.ts";
-import { DATABASE_HOSTS, NetworkLab } from "./network_lab.ts";
-import { Fleet } from "./queue_workers/fleet.ts";
-import { whenReady } from "./secured_voters.ts";
-import { SilentFaults } from "./silent_faults.ts";
-import { flagNumber } from "./table.ts";
+import { DATABASE_HOSTS, NetworkLab } from "./support/network_lab.ts";
+import { Fleet } from "./support/queue_workers/fleet.ts";
+import { whenReady } from "./support/secured_voters.ts";
+import { SilentFaults } from "./support/silent_faults.ts";
+import { flagNumber } from "./support/table.ts";
 
 const lab = Deno.args.includes("--silent") ? await NetworkLab.enter() : undefined;
 const seconds = Deno.args.includes("--short") ? 0 : flagNumber("seconds", 300);

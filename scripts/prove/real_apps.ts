@@ -25,9 +25,9 @@
  */
 import { existsSync } from "node:fs";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { HostNodes, untilHealthy } from "./host_nodes.ts";
-import { IsolatedHost } from "./isolated_host.ts";
-import { isInLab, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
+import { HostNodes, untilHealthy } from "./support/host_nodes.ts";
+import { IsolatedHost } from "./support/isolated_host.ts";
+import { isInLab, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
 import { django } from "./real_apps/django.ts";
 import { gitea } from "./real_apps/gitea.ts";
 import { proveHostLoss } from "./real_apps/host_loss.ts";

@@ -16,9 +16,9 @@
  * @module
  */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
-import { HostNodes, until } from "./host_nodes.ts";
+import { HostNodes, until } from "./support/host_nodes.ts";
 import { sh } from "./machines/shell.ts";
-import { CLIENT_HOST, isInLab, NetworkLab } from "./network_lab.ts";
+import { CLIENT_HOST, isInLab, NetworkLab } from "./support/network_lab.ts";
 import { installBackupPackages, installPackages, PACKAGES_PATH } from "./real_apps/packages.ts";
 import { Visitors } from "./real_apps/visitors.ts";
 import { Generation, type ResticVersion } from "./recovery/generation.ts";
@@ -31,7 +31,7 @@ import {
   sharedMount,
 } from "./recovery/repositories.ts";
 import { deployPostgres, Workload } from "./recovery/workload.ts";
-import { TestCa } from "./test_ca.ts";
+import { TestCa } from "./support/test_ca.ts";
 
 const PARTS = [rehearsal, mount, sftp, s3, mistakes];
 const parts = PARTS.filter(({ name }) => Deno.args.length === 0 || Deno.args.includes(name));

@@ -15,7 +15,7 @@ import type { Json } from "../../lib/mod.ts";
 import { MAIN } from "../../tests/cli/child.ts";
 import { ClientProgram } from "../../tests/clients/client_program.ts";
 import { flowHandler } from "../../tests/clients/library/workflow_driver.mjs";
-import { until } from "../../tests/queues/postgres/checks.ts";
+import { until } from "../../tests/messaging/queues/postgres/checks.ts";
 import { inFolder } from "../../tests/support/in_folder.ts";
 import { outputOf } from "../../tests/support/npm_package.ts";
 import { mainOf, type Release } from "../../tests/support/release.ts";

@@ -6,12 +6,12 @@
  *
  * @module
  */
-import { type Json, parseAddress, SNAPSHOT_ENTRIES } from "../../lib/core/mod.ts";
-import { TRAILING_ENTRIES } from "../../lib/consensus/raft/limits.ts";
-import { openDataFolder } from "../../lib/io/disk/mod.ts";
-import { SystemIds, systemPorts } from "../../lib/io/mod.ts";
-import { Client } from "../../lib/client/mod.ts";
-import { State } from "../../lib/state/store/mod.ts";
+import { type Json, parseAddress, SNAPSHOT_ENTRIES } from "../../lib/base/core/mod.ts";
+import { TRAILING_ENTRIES } from "../../lib/cluster/consensus/raft/limits.ts";
+import { openDataFolder } from "../../lib/base/io/disk/mod.ts";
+import { SystemIds, systemPorts } from "../../lib/base/io/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
+import { State } from "../../lib/cluster/state/store/mod.ts";
 
 const ENTRIES = Number(Deno.args[0] ?? 1_000_000);
 const KEYS = Number(Deno.args[1] ?? 10_000);

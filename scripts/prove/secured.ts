@@ -9,16 +9,16 @@
  * minutes. Exits with 1 if a guarantee is violated.
  */
 import tls from "node:tls";
-import { parseAddress } from "../../lib/core/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
 import { MUSTER_NODE } from "../bench/calls.ts";
 import { Process } from "../bench/contender.ts";
 import { measureStart } from "../bench/idle.ts";
 import { residentBytes } from "../bench/resident_bytes.ts";
-import { pause, SecuredCluster, type SecuredMember, security } from "./secured_cluster.ts";
-import { IDLE_LINKS } from "./secured_stranger.ts";
-import { flagNumber, median, row, TABLE_HEAD } from "./table.ts";
+import { pause, SecuredCluster, type SecuredMember, security } from "./support/secured_cluster.ts";
+import { IDLE_LINKS } from "./support/secured_stranger.ts";
+import { flagNumber, median, row, TABLE_HEAD } from "./support/table.ts";
 
-const STRANGER = "scripts/prove/secured_stranger.ts";
+const STRANGER = "scripts/prove/support/secured_stranger.ts";
 const PUT_INTERVAL_MS = 50;
 const CERTIFICATE_LIFE_MS = 3_000;
 /** Milliseconds after which nothing of a stranger should be left: a handshake may take five. */

@@ -8,9 +8,9 @@
  * they run, and none may run twice. Takes two minutes. Exits with 1 if a guarantee is violated.
  */
 import { run } from "../../tests/support/process_cluster.ts";
-import { CallLoad, type LoadReport } from "./call_load.ts";
-import { pause, ServingCluster } from "./serving_cluster.ts";
-import { flagNumber } from "./table.ts";
+import { CallLoad, type LoadReport } from "./serving/call_load.ts";
+import { pause, ServingCluster } from "./serving/serving_cluster.ts";
+import { flagNumber } from "./support/table.ts";
 
 const NAMES = ["ada", "bob", "eve"];
 /** Milliseconds between two deaths, so that each finds everything at work again. */

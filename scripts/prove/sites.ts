@@ -19,12 +19,12 @@ import { chromium } from "playwright-core";
 import { examplesOf } from "../../tests/manual/examples.ts";
 import { outputOf } from "../../tests/support/npm_package.ts";
 import { ProcessCluster, type ProcessNode } from "../../tests/support/process_cluster.ts";
-import { ask } from "../../tests/web/http_peers.ts";
+import { ask } from "../../tests/hosting/web/http_peers.ts";
 import { programPath } from "../bench/peers.ts";
 import { installedCommand, installedMain } from "../package/installed.ts";
-import { until } from "./host_nodes.ts";
-import { CLIENT_HOST, isInLab, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
-import { TestCa } from "./test_ca.ts";
+import { until } from "./support/host_nodes.ts";
+import { CLIENT_HOST, isInLab, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
+import { TestCa } from "./support/test_ca.ts";
 
 const SHOP = "shop.example.com";
 const API = `require("http").createServer(({ url }, response) => response.end("api " + url))

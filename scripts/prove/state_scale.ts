@@ -4,8 +4,8 @@
  *
  *     deno run --allow-all scripts/prove/state_scale.ts [--keys 100000] [--watches 10000] [--leases 1000]
  */
-import { State, Watches } from "../../lib/state/store/mod.ts";
-import { flagNumber } from "./table.ts";
+import { State, Watches } from "../../lib/cluster/state/store/mod.ts";
+import { flagNumber } from "./support/table.ts";
 
 const keys = flagNumber("keys", 100_000);
 const watchCount = flagNumber("watches", 10_000);

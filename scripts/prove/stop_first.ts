@@ -14,10 +14,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { run } from "../../tests/cli/harness.ts";
 import { outputOf } from "../../tests/support/npm_package.ts";
-import { enterLoopbackNetwork, isInLab } from "./network_lab.ts";
+import { enterLoopbackNetwork, isInLab } from "./support/network_lab.ts";
 import { installGitea, PACKAGES_PATH } from "./real_apps/packages.ts";
-import { SecuredVoters, whenReady } from "./secured_voters.ts";
-import { Load } from "./web_sites/load.ts";
+import { SecuredVoters, whenReady } from "./support/secured_voters.ts";
+import { Load } from "./support/web_sites/load.ts";
 
 const ADDRESS = { hostname: "127.0.0.1", port: 3000 };
 const ISSUES = "/api/v1/repos/ada/notes/issues";

@@ -9,11 +9,11 @@
 import { crc32 } from "node:zlib";
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { type ClusterClient, ClusterError, connect, type JoinOptions } from "../../lib/mod.ts";
-import { CHUNK_BYTES, WINDOW_BYTES } from "../../lib/streams/mod.ts";
+import { CHUNK_BYTES, WINDOW_BYTES } from "../../lib/base/streams/mod.ts";
 import { Process } from "../bench/contender.ts";
-import { useOf } from "./process_use.ts";
-import { pause } from "./secured_cluster.ts";
-import { flagNumber, median } from "./table.ts";
+import { useOf } from "./support/process_use.ts";
+import { pause } from "./support/secured_cluster.ts";
+import { flagNumber, median } from "./support/table.ts";
 
 const MIB = 1_048_576;
 const BYTES = 32_768;
@@ -43,7 +43,7 @@ type Member = { pid: number; address: string; tokens: Record<string, string> };
 export async function proveStreams(plan: StreamPlan): Promise<StreamFigures> {
   await using stack = new AsyncDisposableStack();
   const start = async (options: JoinOptions): Promise<Member> => {
-    const args = ["--allow-run", "scripts/prove/stream_member.ts", JSON.stringify(options)];
+    const args = ["--allow-run", "scripts/prove/streams/stream_member.ts", JSON.stringify(options)];
     const process = stack.use(new Process(args));
     return { pid: process.pid, ...JSON.parse(await process.lineLike(/^\{/)) };
   };

@@ -15,7 +15,7 @@ import {
   type ProcessNode,
   runProgram,
 } from "../../tests/support/process_cluster.ts";
-import { flagNumber } from "./table.ts";
+import { flagNumber } from "./support/table.ts";
 
 /** Milliseconds between two requests of one kind. */
 const PAUSE_MS = 10;

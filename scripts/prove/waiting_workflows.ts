@@ -14,10 +14,10 @@ import { assert, assertEquals } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Queue, QueueInfo, QueueWorker } from "../../lib/mod.ts";
 import { memoryOf } from "./backlog.ts";
-import { DurableCluster, observe, processLauncher, stepLine } from "./durable_cluster.ts";
-import { Pauses } from "./pauses.ts";
-import { whenReady } from "./secured_voters.ts";
-import { flagNumber } from "./table.ts";
+import { DurableCluster, observe, processLauncher, stepLine } from "./support/durable_cluster.ts";
+import { Pauses } from "./waiting_workflows/pauses.ts";
+import { whenReady } from "./support/secured_voters.ts";
+import { flagNumber } from "./support/table.ts";
 
 const count = flagNumber("workflows", 1_000_000);
 const BATCH = 500;

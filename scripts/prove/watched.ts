@@ -17,12 +17,12 @@
  *
  * @module
  */
-import { Client } from "../../lib/client/mod.ts";
-import { parseAddress } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { Process } from "../bench/contender.ts";
-import { processorMsSince, processorTimes, useOf } from "./process_use.ts";
-import { flagNumber, median } from "./table.ts";
+import { processorMsSince, processorTimes, useOf } from "./support/process_use.ts";
+import { flagNumber, median } from "./support/table.ts";
 
 /** Milliseconds between two handfuls of calls, and how many calls that is. */
 const [TICK_MS, HANDFUL] = [2, 40];
@@ -53,7 +53,7 @@ class CalledNode {
   }
 
   static async start(): Promise<CalledNode> {
-    const process = new Process(["scripts/prove/watched_node.ts"]);
+    const process = new Process(["scripts/prove/watched/watched_node.ts"]);
     const [, address = "", page = ""] = (await process.lineLike(/^ready /)).split(" ");
     const client = await Client.connect(systemPorts(), [parseAddress(address)]);
     return new CalledNode(process, client, page);
@@ -111,7 +111,7 @@ const rounds = flagNumber("rounds", 8);
 
 await using ada = await CalledNode.start();
 await using bob = await CalledNode.start();
-await using crowd = new Process(["scripts/prove/watcher.ts"]);
+await using crowd = new Process(["scripts/prove/watched/watcher.ts"]);
 for (const node of [ada, bob]) node.pin(0);
 for (const pid of [crowd.pid, Deno.pid]) pin(pid, 1);
 

@@ -17,11 +17,11 @@ import { ClusterError, connect, type ProgramView } from "../../lib/mod.ts";
 import { run } from "../../tests/cli/harness.ts";
 import { outputOf } from "../../tests/support/npm_package.ts";
 import { ProcessCluster } from "../../tests/support/process_cluster.ts";
-import { CLIENT_HOST, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
-import { SecuredVoters, VOTER_NAMES, whenReady } from "./secured_voters.ts";
-import { Balancer } from "./web_sites/balancer.ts";
-import { Load } from "./web_sites/load.ts";
-import { installExpress, Site } from "./web_sites/sites.ts";
+import { CLIENT_HOST, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
+import { SecuredVoters, VOTER_NAMES, whenReady } from "./support/secured_voters.ts";
+import { Balancer } from "./support/web_sites/balancer.ts";
+import { Load } from "./support/web_sites/load.ts";
+import { installExpress, Site } from "./support/web_sites/sites.ts";
 
 const SCENARIOS = { reload, scale, bad, restart, health, crash, proxy, saturate, silent, consumer };
 const isShort = Deno.args.includes("--short");

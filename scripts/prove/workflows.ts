@@ -14,11 +14,11 @@ import { assertEquals } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterClient, ClusterError } from "../../lib/mod.ts";
 import { DatabaseServer } from "../../tests/support/database_server.ts";
-import { DATABASE_HOSTS, NetworkLab } from "./network_lab.ts";
-import { Fleet } from "./queue_workers/fleet.ts";
-import { whenReady } from "./secured_voters.ts";
-import { SilentFaults } from "./silent_faults.ts";
-import { flagNumber } from "./table.ts";
+import { DATABASE_HOSTS, NetworkLab } from "./support/network_lab.ts";
+import { Fleet } from "./support/queue_workers/fleet.ts";
+import { whenReady } from "./support/secured_voters.ts";
+import { SilentFaults } from "./support/silent_faults.ts";
+import { flagNumber } from "./support/table.ts";
 
 const lab = Deno.args.includes("--silent") ? await NetworkLab.enter() : undefined;
 const count = flagNumber("workflows", 10_000);
@@ -31,7 +31,7 @@ const FAULT_PAUSE_MS = isSingle ? 20_000 : 2_000;
 const RESULT_MS = 600_000;
 /** Workflows in flight: each holds a request for its result. */
 const WINDOW = 500;
-const WORKER = new URL("./queue_workers/workflow_worker.ts", import.meta.url).pathname;
+const WORKER = new URL("./support/queue_workers/workflow_worker.ts", import.meta.url).pathname;
 
 await using database = Deno.args.includes("--postgres")
   ? await DatabaseServer.start("postgres")

@@ -17,7 +17,7 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { DatabaseServer } from "../../tests/support/database_server.ts";
-import { until } from "../../tests/transactions/support.ts";
+import { until } from "../../tests/messaging/transactions/support.ts";
 import {
   buildClerks,
   entriesOf,
@@ -27,9 +27,9 @@ import {
   untilRuns,
 } from "../../tests/xatmi/clerks.ts";
 import { shell } from "../../tests/xatmi/shell.ts";
-import { DATABASE_HOSTS, MEMBER_HOSTS, NetworkLab } from "./network_lab.ts";
-import { SecuredVoters } from "./secured_voters.ts";
-import { flagNumber } from "./table.ts";
+import { DATABASE_HOSTS, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
+import { SecuredVoters } from "./support/secured_voters.ts";
+import { flagNumber } from "./support/table.ts";
 import { proveFailover } from "./xatmi_bank/failover.ts";
 import { proveOnPostgresql } from "./xatmi_bank/postgresql.ts";
 import { audit, createQueues, programOf, Transfers } from "./xatmi_bank/transfers.ts";

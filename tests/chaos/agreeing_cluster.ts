@@ -1,7 +1,7 @@
-import { parseAddress } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
-import { Client } from "../../lib/client/mod.ts";
-import type { MembersView } from "../../lib/wire/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
+import type { MembersView } from "../../lib/base/wire/mod.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
 import type { DiskStalls } from "./disk_stalls.ts";
 import { RelayedNetwork } from "./relayed_network.ts";

@@ -1,5 +1,5 @@
-import type { Json } from "../../lib/core/mod.ts";
-import { EmbeddedEngine, type KvClient, kvClientOf } from "../../lib/state/mod.ts";
+import type { Json } from "../../lib/base/core/mod.ts";
+import { EmbeddedEngine, type KvClient, kvClientOf } from "../../lib/cluster/state/mod.ts";
 import { scriptedRoute } from "../support/scripted_route.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
-import { ClusterError, type Json } from "../../lib/core/mod.ts";
-import type { KvClient } from "../../lib/state/mod.ts";
+import { ClusterError, type Json } from "../../lib/base/core/mod.ts";
+import type { KvClient } from "../../lib/cluster/state/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { askedKeyValue } from "./asked_key_value.ts";
 

@@ -1,4 +1,4 @@
-import { type Random, randomBelow, randomBetween, sample } from "../../lib/core/mod.ts";
+import { type Random, randomBelow, randomBetween, sample } from "../../lib/base/core/mod.ts";
 import type { ProcessNode } from "../support/process_cluster.ts";
 import { type AgreeingCluster, pause } from "./agreeing_cluster.ts";
 import { DISK_STALL_MS, type DiskStalls } from "./disk_stalls.ts";

@@ -5,8 +5,8 @@ import {
   type Json,
   type Millis,
   type Ports,
-} from "../../lib/core/mod.ts";
-import { type ClusterClient, connectTo } from "../../lib/client/mod.ts";
+} from "../../lib/base/core/mod.ts";
+import { type ClusterClient, connectTo } from "../../lib/messaging/client/mod.ts";
 
 /**
  * Uses the shared state as a program does: through a client that goes on by itself when its member

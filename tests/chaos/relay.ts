@@ -1,7 +1,7 @@
-import { isJsonObject } from "../../lib/core/mod.ts";
-import { FrameDecoder } from "../../lib/wire/mod.ts";
+import { isJsonObject } from "../../lib/base/core/mod.ts";
+import { FrameDecoder } from "../../lib/base/wire/mod.ts";
 import { freePort } from "../support/free_ports.ts";
-import { feed } from "../wire/feed.ts";
+import { feed } from "../base/wire/feed.ts";
 
 /** Bytes that are read at once. */
 const READ_BYTES = 65_536;

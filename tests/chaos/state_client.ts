@@ -4,10 +4,10 @@ import {
   type Json,
   type JsonObject,
   type Millis,
-} from "../../lib/core/mod.ts";
-import type { Client } from "../../lib/client/mod.ts";
-import { KEY_VALUE_SERVICE } from "../../lib/state/mod.ts";
-import type { Command, Outcome } from "../../lib/state/store/mod.ts";
+} from "../../lib/base/core/mod.ts";
+import type { Client } from "../../lib/messaging/client/mod.ts";
+import { KEY_VALUE_SERVICE } from "../../lib/cluster/state/mod.ts";
+import type { Command, Outcome } from "../../lib/cluster/state/store/mod.ts";
 
 /** Longer than a member tries to find a master, so that its own answer comes first. */
 const CALL_MS = 5_000;

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { ClusterError, isJsonObject, type Json } from "../../lib/core/mod.ts";
+import { ClusterError, isJsonObject, type Json } from "../../lib/base/core/mod.ts";
 import { askedKeyValue } from "./asked_key_value.ts";
 
 Deno.test("a watch from now on tells what changed while its first master went", async () => {

@@ -7,9 +7,9 @@ import {
   randomBelow,
   randomBetween,
   sample,
-} from "../../lib/core/mod.ts";
-import { Client } from "../../lib/client/mod.ts";
-import type { KvClient } from "../../lib/state/mod.ts";
+} from "../../lib/base/core/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
+import type { KvClient } from "../../lib/cluster/state/mod.ts";
 import { ProgramClient } from "./program_client.ts";
 import { StateClient } from "./state_client.ts";
 

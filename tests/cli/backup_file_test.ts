@@ -1,7 +1,7 @@
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { crc32 } from "node:zlib";
-import { BackupReader } from "../../lib/state/backup_file/mod.ts";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { BackupReader } from "../../lib/cluster/state/backup_file/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 
 const CHUNKS = [{ keys: ["a"] }, { keys: ["b"] }, { keys: ["c"] }];
 type Line = Record<string, unknown>;

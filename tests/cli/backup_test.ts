@@ -1,9 +1,9 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { formatAddress } from "../../lib/core/mod.ts";
-import { openDataFolder } from "../../lib/io/disk/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { formatAddress } from "../../lib/base/core/mod.ts";
+import { openDataFolder } from "../../lib/base/io/disk/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
-import { welcomeMessage } from "../../lib/transport/handshake.ts";
+import { welcomeMessage } from "../../lib/base/transport/handshake.ts";
 import { eventually } from "../support/eventually.ts";
 import { found, joinThrough, NOBODY, run, startProgram } from "./harness.ts";
 import { inFolder } from "../support/in_folder.ts";

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { DeployWorld } from "../apps/deploy_world.ts";
+import { DeployWorld } from "../hosting/apps/deploy_world.ts";
 
 Deno.test("commands wait for a node that is slow to greet them, but not forever", async () => {
   using world = await DeployWorld.of([["--deploys"]]);

@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { Node } from "../../lib/mod.ts";
-import { stripAnsiCode } from "../../lib/std/fmt/colors.ts";
+import { stripAnsiCode } from "../../lib/base/std/fmt/colors.ts";
 import { found, joinThrough, run, startProgram } from "./harness.ts";
 
 function watchersOf(node: Node): number {

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { get } from "node:http";
-import { type Link, type Network, parseAddress, retry } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { type Link, type Network, parseAddress, retry } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
 import { eventually } from "../support/eventually.ts";

@@ -1,5 +1,5 @@
 /** Starts a program as `lock` does, says which, and ends in the way that its argument names. */
-import { startChildProgram } from "../../lib/io/processes/mod.ts";
+import { startChildProgram } from "../../lib/base/io/processes/mod.ts";
 
 const [way = ""] = Deno.args;
 const quiet = "> /dev/null 2>&1";

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { ClusterError, type ErrorCode, VERSION } from "../../lib/core/mod.ts";
+import { ClusterError, type ErrorCode, VERSION } from "../../lib/base/core/mod.ts";
 import { exitCodeOf, UsageError } from "../../lib/cli/exit_code.ts";
 import manifest from "../../deno.json" with { type: "json" };
 import { found, NOBODY, run } from "./harness.ts";

@@ -1,4 +1,4 @@
-import { assertRun, DeployWorld } from "../apps/deploy_world.ts";
+import { assertRun, DeployWorld } from "../hosting/apps/deploy_world.ts";
 import { DESK } from "./simulated_machines.ts";
 
 Deno.test("a feature that was never used can be looked at while a voter is down", async (t) => {

@@ -4,14 +4,14 @@ import {
   readFile,
   replaceFile,
   streamFile,
-} from "../../lib/io/disk/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
-import type { Ports } from "../../lib/core/mod.ts";
-import { listenForHttp, postJson } from "../../lib/io/http/mod.ts";
-import { HttpEtcdClient } from "../../lib/io/etcd/mod.ts";
+} from "../../lib/base/io/disk/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
+import type { Ports } from "../../lib/base/core/mod.ts";
+import { listenForHttp, postJson } from "../../lib/base/io/http/mod.ts";
+import { HttpEtcdClient } from "../../lib/base/io/etcd/mod.ts";
 import { type Node, type NodeOptions, startNode } from "../../lib/node/mod.ts";
-import { checkMayRun, startChildProgram } from "../../lib/io/processes/mod.ts";
-import { securedPorts } from "../../lib/io/tls/mod.ts";
+import { checkMayRun, startChildProgram } from "../../lib/base/io/processes/mod.ts";
+import { securedPorts } from "../../lib/base/io/tls/mod.ts";
 import type { CommandContext } from "../../lib/cli/context.ts";
 import { ProgressLine } from "../../lib/cli/terminal/mod.ts";
 import { runProgram } from "../../lib/cli/program.ts";

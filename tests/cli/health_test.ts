@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { VERSION } from "../../lib/core/mod.ts";
+import { VERSION } from "../../lib/base/core/mod.ts";
 import { freePort } from "../support/free_ports.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
 import { Child, PROGRAM } from "./child.ts";

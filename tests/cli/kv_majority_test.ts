@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { parseAddress } from "../../lib/core/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
 import { type Node, startNode } from "../../lib/node/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { KillablePorts } from "../support/killable_ports.ts";

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { NodeLog } from "../../lib/cli/startup/node_log.ts";
-import type { MemberView, NodeEvent } from "../../lib/wire/mod.ts";
+import type { MemberView, NodeEvent } from "../../lib/base/wire/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 import { Paper } from "./paper.ts";
 

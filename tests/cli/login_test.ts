@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import type { CommandContext } from "../../lib/cli/context.ts";
 import { lookUpVoters, voterAddresses } from "../../lib/cli/access/voter_addresses.ts";
-import type { MembersView } from "../../lib/wire/mod.ts";
+import type { MembersView } from "../../lib/base/wire/mod.ts";
 import { Street } from "../support/street.ts";
 import { filesIn } from "./played_machine.ts";
 import { membersAnswer } from "./played_member.ts";

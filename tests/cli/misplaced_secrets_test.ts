@@ -6,7 +6,7 @@ import {
   assertThrows,
 } from "@std/assert";
 import fc from "fast-check";
-import { withoutSecrets } from "../../lib/core/mod.ts";
+import { withoutSecrets } from "../../lib/base/core/mod.ts";
 import { connect, join } from "../../lib/mod.ts";
 import { Client } from "../../scripts/clients/muster.mjs";
 import { deadAddress } from "../support/local_cluster.ts";

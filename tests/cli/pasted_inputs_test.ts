@@ -5,16 +5,16 @@ import {
   foreignSyntaxWarnings,
   readApplication,
   registryLoginFault,
-} from "../../lib/apps/config/mod.ts";
-import { parseLogin } from "../../lib/apps/images/skopeo.ts";
-import { DOUBTFUL_ADDRESSES, repositoryKind } from "../../lib/backups/protocol/mod.ts";
+} from "../../lib/hosting/apps/config/mod.ts";
+import { parseLogin } from "../../lib/hosting/apps/images/skopeo.ts";
+import { DOUBTFUL_ADDRESSES, repositoryKind } from "../../lib/hosting/backups/protocol/mod.ts";
 import { secretWarnings } from "../../lib/cli/arguments/secret_warnings.ts";
 import { checkDestination } from "../../lib/cli/ssh/destination.ts";
-import { adviceFor, parseEnvFile, parseTypedAddress } from "../../lib/core/mod.ts";
-import { dialectOf } from "../../lib/io/databases/url.ts";
-import { loginWarnings } from "../../lib/secrets/login_warnings.ts";
-import { readLogins } from "../../lib/web/logins.ts";
-import { assertRun, DAEMON, DeployWorld } from "../apps/deploy_world.ts";
+import { adviceFor, parseEnvFile, parseTypedAddress } from "../../lib/base/core/mod.ts";
+import { dialectOf } from "../../lib/base/io/databases/url.ts";
+import { loginWarnings } from "../../lib/hosting/secrets/login_warnings.ts";
+import { readLogins } from "../../lib/hosting/web/logins.ts";
+import { assertRun, DAEMON, DeployWorld } from "../hosting/apps/deploy_world.ts";
 import { runWith } from "./played_member.ts";
 import { DESK } from "./simulated_machines.ts";
 

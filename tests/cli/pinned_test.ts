@@ -1,8 +1,8 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { FailoverClient } from "../../lib/client/mod.ts";
+import { FailoverClient } from "../../lib/messaging/client/mod.ts";
 import { type Node, startNode } from "../../lib/node/mod.ts";
-import { parseAddress } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { freePort } from "../support/free_ports.ts";
 import { KillablePorts } from "../support/killable_ports.ts";

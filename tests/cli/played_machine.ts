@@ -1,4 +1,4 @@
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import type { CommandContext } from "../../lib/cli/context.ts";
 
 /**

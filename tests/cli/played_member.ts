@@ -1,4 +1,4 @@
-import type { Message } from "../../lib/core/mod.ts";
+import type { Message } from "../../lib/base/core/mod.ts";
 import type { FakeLink } from "../support/fake_link.ts";
 import { type House, idOf, Street } from "../support/street.ts";
 import { type Run, type RunningProgram, startProgram, type Surroundings } from "./harness.ts";

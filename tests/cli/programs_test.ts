@@ -3,7 +3,7 @@ import type { Node } from "../../lib/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { found, joinThrough, run, startProgram } from "./harness.ts";
 
-const WORKER = new URL("../workers/odd_worker.ts", import.meta.url).pathname;
+const WORKER = new URL("../hosting/workers/odd_worker.ts", import.meta.url).pathname;
 const ODD = { command: [Deno.execPath(), "run", "--quiet", "--no-check", WORKER] };
 
 /** Two members that serve the same, and the flags that lead to one of them. */

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { parseAddress } from "../../lib/core/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
 import { durableCluster, type DurableNode } from "../support/durable_node.ts";
 import { startProgram } from "./harness.ts";
 

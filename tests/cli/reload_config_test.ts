@@ -2,11 +2,11 @@ import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/as
 import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { deadAddress } from "../support/local_cluster.ts";
 import { found, run, startProgram } from "./harness.ts";
-import type { Message } from "../../lib/core/mod.ts";
+import type { Message } from "../../lib/base/core/mod.ts";
 import { idOf } from "../support/street.ts";
 import { answering, membersAnswer, refusal, runWith } from "./played_member.ts";
 
-const WORKER = new URL("../workers/odd_worker.ts", import.meta.url).pathname;
+const WORKER = new URL("../hosting/workers/odd_worker.ts", import.meta.url).pathname;
 const COMMAND = [Deno.execPath(), "run", "--quiet", "--no-check", WORKER];
 const FAILING = ["sh", "-c", "echo first >&2; echo last >&2; exit 3"];
 

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import type { JsonObject } from "../../lib/core/mod.ts";
-import { openDataFolder } from "../../lib/io/disk/mod.ts";
+import type { JsonObject } from "../../lib/base/core/mod.ts";
+import { openDataFolder } from "../../lib/base/io/disk/mod.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { run, startProgram } from "./harness.ts";
 

@@ -3,7 +3,7 @@ import { deadAddress, failureOf } from "../support/local_cluster.ts";
 import { eventually } from "../support/eventually.ts";
 import { found, run, startProgram } from "./harness.ts";
 
-const WORKER = new URL("../workers/odd_worker.ts", import.meta.url).pathname;
+const WORKER = new URL("../hosting/workers/odd_worker.ts", import.meta.url).pathname;
 const COMMAND = [Deno.execPath(), "run", "--quiet", "--no-check", WORKER];
 
 Deno.test("serve waits for a cluster, joins it without a vote, serves, and leaves in order", async () => {

@@ -6,7 +6,7 @@ import type {
   Ports,
   Processes,
   ProgramStart,
-} from "../../lib/core/mod.ts";
+} from "../../lib/base/core/mod.ts";
 import {
   type HostProcess,
   portsOf,
@@ -15,7 +15,7 @@ import {
   SimDisk,
 } from "../support/simulation/mod.ts";
 import type { CommandContext } from "../../lib/cli/context.ts";
-import { MemoryFileSystem } from "../apps/files/memory_file_system.ts";
+import { MemoryFileSystem } from "../hosting/apps/files/memory_file_system.ts";
 import { NodeWorld } from "../sim/node_world.ts";
 import { PaperCertificates } from "../sim/paper_certificates.ts";
 import { SecuredNetwork } from "../sim/secured_network.ts";
@@ -28,11 +28,11 @@ import "../../lib/cli/startup/given_programs.ts";
 import "../../lib/cli/startup/secured_start.ts";
 import "../../lib/cli/access/shown_token.ts";
 import "../../lib/cli/startup/state_choice.ts";
-import "../../lib/metrics/own_numbers.ts";
-import "../../lib/secrets/mod.ts";
-import "../../lib/certificates/mod.ts";
-import "../../lib/security/mod.ts";
-import "../../lib/workers/programs/mod.ts";
+import "../../lib/monitoring/metrics/own_numbers.ts";
+import "../../lib/hosting/secrets/mod.ts";
+import "../../lib/hosting/certificates/mod.ts";
+import "../../lib/cluster/security/mod.ts";
+import "../../lib/hosting/workers/programs/mod.ts";
 import { WALL_EPOCH_MS } from "../support/simulation/host_world.ts";
 import "../support/preloaded.ts";
 

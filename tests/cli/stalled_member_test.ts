@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch } from "@std/assert";
-import { DeployWorld } from "../apps/deploy_world.ts";
+import { DeployWorld } from "../hosting/apps/deploy_world.ts";
 
 Deno.test("a stalled disk or CPU is named, and a revoked token stays out meanwhile", async () => {
   using world = await DeployWorld.of([[], [], []]);

@@ -1,7 +1,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import FLAGS from "../../scripts/package/npm/deno_flags.json" with { type: "json" };
 
-const DISK = new URL("../../lib/io/disk/mod.ts", import.meta.url);
+const DISK = new URL("../../lib/base/io/disk/mod.ts", import.meta.url);
 const COPY = `import { readFile, replaceFile } from "${DISK}";
   await using file = await replaceFile(Deno.args[1]);
   await file.write(await readFile(Deno.args[0]));

@@ -7,7 +7,7 @@ import {
   variableHint,
   withVariableHint,
 } from "../../lib/cli/arguments/unread_variables.ts";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 
 const FLAGS = [
   { name: "token", value: "T", summary: "" },

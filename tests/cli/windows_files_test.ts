@@ -4,8 +4,8 @@ import { LocalFiles } from "../../lib/cli/commands/apps/local_files.ts";
 import type { CommandContext } from "../../lib/cli/context.ts";
 import { decodeText } from "../../lib/cli/init/from/decode_text.ts";
 import { ProgressLine } from "../../lib/cli/terminal/mod.ts";
-import { ClusterError, parseEnvFile, randomBelow, SeededRandom } from "../../lib/core/mod.ts";
-import { readFile, systemPorts } from "../../lib/io/mod.ts";
+import { ClusterError, parseEnvFile, randomBelow, SeededRandom } from "../../lib/base/core/mod.ts";
+import { readFile, systemPorts } from "../../lib/base/io/mod.ts";
 import { inFolder } from "../support/in_folder.ts";
 
 /** A file after Windows PowerShell's `>>`. */

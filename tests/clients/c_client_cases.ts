@@ -1,9 +1,9 @@
 /** What `library/driver.c` must do as a client, on a secured cluster too, and as a worker. */
 import { assertEquals } from "@std/assert";
 import type { Json, JsonObject, Node } from "../../lib/mod.ts";
-import { progressWhen } from "../streams/stream_cases.ts";
+import { progressWhen } from "../base/streams/stream_cases.ts";
 import { failureOf } from "../support/local_cluster.ts";
-import { hooks, until } from "../transactions/support.ts";
+import { hooks, until } from "../messaging/transactions/support.ts";
 
 /** Runs one function of the library. */
 export type Run = (what: string, given?: Json[], options?: Record<string, Json>) => Promise<Json>;

@@ -1,12 +1,12 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { X509Certificate } from "node:crypto";
-import { newAuthority, newKeyPair, signMember } from "../../lib/io/tls/authority.ts";
-import { pinOf, publicKeyOf } from "../../lib/io/tls/public_key.ts";
+import { newAuthority, newKeyPair, signMember } from "../../lib/base/io/tls/authority.ts";
+import { pinOf, publicKeyOf } from "../../lib/base/io/tls/public_key.ts";
 import type { Json, JsonObject, Node } from "../../lib/mod.ts";
-import { handleAll } from "../streams/stream_cases.ts";
+import { handleAll } from "../base/streams/stream_cases.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
-import { until } from "../transactions/support.ts";
+import { until } from "../messaging/transactions/support.ts";
 import { C_CASES, codeOf, hold, type Run } from "./c_client_cases.ts";
 import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
 import { ClientProgram } from "./client_program.ts";

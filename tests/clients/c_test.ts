@@ -4,7 +4,7 @@ import fc from "fast-check";
 import type { Json } from "../../lib/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
-import { watchForcedPath } from "../workers/direct/forced_path.ts";
+import { watchForcedPath } from "../hosting/workers/direct/forced_path.ts";
 import { testWith } from "./conformance.ts";
 import { type Ability, CLIENTS, LIBRARY } from "./language.ts";
 import { NEEDS, WORKER_CASES } from "./worker_cases.ts";

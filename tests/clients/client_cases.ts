@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { FRAME_BYTES } from "../../lib/core/mod.ts";
+import { FRAME_BYTES } from "../../lib/base/core/mod.ts";
 import { type ClusterError, join, type Json, type JsonObject, type Node } from "../../lib/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { deadAddress, failureOf, LocalCluster } from "../support/local_cluster.ts";

@@ -1,7 +1,7 @@
 import { inFolder } from "../support/in_folder.ts";
 import { isInstalled } from "../support/is_installed.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
-import { watchForcedPath } from "../workers/direct/forced_path.ts";
+import { watchForcedPath } from "../hosting/workers/direct/forced_path.ts";
 import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
 import { ClientProgram } from "./client_program.ts";
 import type { Language } from "./language.ts";

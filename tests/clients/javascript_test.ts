@@ -1,6 +1,6 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
-import { until } from "../transactions/support.ts";
+import { until } from "../messaging/transactions/support.ts";
 import { isThere, testLanguage } from "./conformance.ts";
 import { PROGRAMS } from "./language.ts";
 

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
-import { type JsonObject, parseAddress } from "../../lib/core/mod.ts";
-import { FrameDecoder } from "../../lib/wire/mod.ts";
+import { type JsonObject, parseAddress } from "../../lib/base/core/mod.ts";
+import { FrameDecoder } from "../../lib/base/wire/mod.ts";
 
 /** Forwards connections to a node, and can cut one in place of delivering an answer. */
 export async function lossyProxy(

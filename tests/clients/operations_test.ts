@@ -1,7 +1,7 @@
 // The queue operations that libraries send are recorded and checked in `queue_cases.ts`.
 import { assertEquals } from "@std/assert";
-import { EVENT_OPERATIONS } from "../../lib/pubsub/mod.ts";
-import { TX_OPERATIONS } from "../../lib/transactions/protocol/mod.ts";
+import { EVENT_OPERATIONS } from "../../lib/messaging/pubsub/mod.ts";
+import { TX_OPERATIONS } from "../../lib/messaging/transactions/protocol/mod.ts";
 import { CLIENTS } from "./language.ts";
 
 /** What only operators do, with `muster tx`. */

@@ -25,7 +25,7 @@ import {
   type QueueOp,
   type QueueRequest,
   takesRequestId,
-} from "../../lib/queues/protocol/mod.ts";
+} from "../../lib/messaging/queues/protocol/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import type { ClientProgram } from "./client_program.ts";

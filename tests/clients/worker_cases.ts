@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { FRAME_BYTES } from "../../lib/core/mod.ts";
+import { FRAME_BYTES } from "../../lib/base/core/mod.ts";
 import type { Json, JsonObject } from "../../lib/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { checkCallsAhead } from "./calls_ahead.ts";

@@ -1,7 +1,7 @@
 import type { Json, Node, NodeEvent, ServedProgram } from "../../lib/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
-import { IS_PATH_FORCED } from "../workers/direct/forced_path.ts";
+import { IS_PATH_FORCED } from "../hosting/workers/direct/forced_path.ts";
 import { type ClientOptions, ClientProgram } from "./client_program.ts";
 import { GO } from "./go_language.ts";
 import type { Language } from "./language.ts";

@@ -2,7 +2,7 @@
 import { assertMatch } from "@std/assert";
 import { isThere, testWith } from "../clients/conformance.ts";
 import { outputOf } from "../support/npm_package.ts";
-import { SQL_NEEDS } from "../transactions/programs.ts";
+import { SQL_NEEDS } from "../messaging/transactions/programs.ts";
 
 const PROVE = new URL("../../scripts/prove/", import.meta.url).pathname;
 const HAS_NAMESPACES = isThere("unshare") &&

@@ -1,11 +1,11 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
-import type { JsonObject } from "../../lib/core/mod.ts";
-import { CALLS_PER_CLIENT } from "../../lib/rpc/limits.ts";
-import { GUESTS_PER_LINK } from "../../lib/tutorial/limits.ts";
-import { until } from "../io/until.ts";
-import { frame, join } from "../wire/feed.ts";
-import { writeUntilStuck } from "../wire/stuck_writer.ts";
-import { WireClient } from "../wire/wire_client.ts";
+import type { JsonObject } from "../../lib/base/core/mod.ts";
+import { CALLS_PER_CLIENT } from "../../lib/base/rpc/limits.ts";
+import { GUESTS_PER_LINK } from "../../lib/cluster/tutorial/limits.ts";
+import { until } from "../base/io/until.ts";
+import { frame, join } from "../base/wire/feed.ts";
+import { writeUntilStuck } from "../base/wire/stuck_writer.ts";
+import { WireClient } from "../base/wire/wire_client.ts";
 import { NodeUnderAttack } from "./node_under_attack.ts";
 
 /**

@@ -1,5 +1,5 @@
-import type { JsonObject } from "../../lib/core/mod.ts";
-import { frame, join } from "../wire/feed.ts";
+import type { JsonObject } from "../../lib/base/core/mod.ts";
+import { frame, join } from "../base/wire/feed.ts";
 
 const TEXT = new TextEncoder();
 const STRANGE_ID = "01939fd0-0000-7000-8000-00000000000b";

@@ -5,13 +5,13 @@ import {
   type JsonObject,
   randomBelow,
   SeededRandom,
-} from "../../lib/core/mod.ts";
-import { frame, join } from "../wire/feed.ts";
-import { WireClient } from "../wire/wire_client.ts";
+} from "../../lib/base/core/mod.ts";
+import { frame, join } from "../base/wire/feed.ts";
+import { WireClient } from "../base/wire/wire_client.ts";
 import { registeredParts } from "../support/registered_parts.ts";
 import { NodeUnderAttack } from "./node_under_attack.ts";
 
-const TRANSCRIPT = Deno.readTextFileSync(new URL("../wire/transcript.txt", import.meta.url));
+const TRANSCRIPT = Deno.readTextFileSync(new URL("../base/wire/transcript.txt", import.meta.url));
 const CONNECTIONS = 150;
 const STRANGER = {
   id: "01939fd0-0000-7000-8000-00000000000d",

@@ -1,9 +1,9 @@
 import { assertEquals } from "@std/assert";
-import { type JsonObject, parseAddress } from "../../lib/core/mod.ts";
-import { systemPorts, type TcpLimits, TcpNetwork } from "../../lib/io/mod.ts";
+import { type JsonObject, parseAddress } from "../../lib/base/core/mod.ts";
+import { systemPorts, type TcpLimits, TcpNetwork } from "../../lib/base/io/mod.ts";
 import { type Node, startNode } from "../../lib/node/mod.ts";
-import { until } from "../io/until.ts";
-import { WireClient } from "../wire/wire_client.ts";
+import { until } from "../base/io/until.ts";
+import { WireClient } from "../base/wire/wire_client.ts";
 import { SkewedClock } from "./skewed_clock.ts";
 
 /** A real node with a polite client, to see whether what others do to it is felt. */

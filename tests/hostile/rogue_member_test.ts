@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
-import { FRAME_BYTES, type JsonObject } from "../../lib/core/mod.ts";
-import { REQUESTS_PER_LINK } from "../../lib/admin/limits.ts";
-import { frame, join } from "../wire/feed.ts";
-import { WireClient } from "../wire/wire_client.ts";
+import { FRAME_BYTES, type JsonObject } from "../../lib/base/core/mod.ts";
+import { REQUESTS_PER_LINK } from "../../lib/cluster/admin/limits.ts";
+import { frame, join } from "../base/wire/feed.ts";
+import { WireClient } from "../base/wire/wire_client.ts";
 import { NodeUnderAttack } from "./node_under_attack.ts";
 
 const ROGUE = { id: "01939fd0-0000-7000-8000-00000000000b", name: "eve" };

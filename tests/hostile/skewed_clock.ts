@@ -1,4 +1,4 @@
-import type { Clock, Millis, Timer } from "../../lib/core/mod.ts";
+import type { Clock, Millis, Timer } from "../../lib/base/core/mod.ts";
 
 interface Waiting {
   readonly due: Millis;

@@ -1,10 +1,10 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import { HANDSHAKE_MS, parseAddress } from "../../lib/core/mod.ts";
-import { KEEP_ALIVE_MS, LINES_IDLE_MS, LINK_IDLE_MS } from "../../lib/transport/limits.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { HANDSHAKE_MS, parseAddress } from "../../lib/base/core/mod.ts";
+import { KEEP_ALIVE_MS, LINES_IDLE_MS, LINK_IDLE_MS } from "../../lib/base/transport/limits.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
-import { frame, join } from "../wire/feed.ts";
-import { WireClient } from "../wire/wire_client.ts";
+import { frame, join } from "../base/wire/feed.ts";
+import { WireClient } from "../base/wire/wire_client.ts";
 import { NodeUnderAttack } from "./node_under_attack.ts";
 
 Deno.test("frames that come byte by byte are frames", async () => {

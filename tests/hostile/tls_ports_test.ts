@@ -4,26 +4,32 @@ import { once } from "node:events";
 import * as net from "node:net";
 import { Duplex } from "node:stream";
 import * as tls from "node:tls";
-import { type Link, type Random, randomBelow, SeededRandom } from "../../lib/core/mod.ts";
-import { SystemClock, SystemIds, TcpNetwork } from "../../lib/io/mod.ts";
-import { SystemProcesses } from "../../lib/io/processes/mod.ts";
-import { TlsSecuring } from "../../lib/io/tls/mod.ts";
-import { createProxy } from "../../lib/web/mod.ts";
-import { PeerPort } from "../../lib/web/peers/peer_port.ts";
-import { PeerTls } from "../../lib/web/peers/peer_tls.ts";
+import { type Link, type Random, randomBelow, SeededRandom } from "../../lib/base/core/mod.ts";
+import { SystemClock, SystemIds, TcpNetwork } from "../../lib/base/io/mod.ts";
+import { SystemProcesses } from "../../lib/base/io/processes/mod.ts";
+import { TlsSecuring } from "../../lib/base/io/tls/mod.ts";
+import { createProxy } from "../../lib/hosting/web/mod.ts";
+import { PeerPort } from "../../lib/hosting/web/peers/peer_port.ts";
+import { PeerTls } from "../../lib/hosting/web/peers/peer_tls.ts";
 import {
   clientHello,
   FAILING_HANDSHAKES,
   sendHandshake,
-} from "../../scripts/prove/failing_handshakes.ts";
-import { Recorder } from "../io/recorder.ts";
+} from "../../scripts/prove/support/failing_handshakes.ts";
+import { Recorder } from "../base/io/recorder.ts";
 import { eventually } from "../support/eventually.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { memberCredentials, testAuthority, TestSecurity } from "../support/secured_members.ts";
-import { startWorker, writeCertificate } from "../web/http_peers.ts";
-import { FRAME, frame, FrameClient, headersFrame, Http2Client } from "../web/http2_peers.ts";
-import { proxyCertificate } from "../web/linked_peers.ts";
-import { test } from "../web/local_proxy.ts";
+import { startWorker, writeCertificate } from "../hosting/web/http_peers.ts";
+import {
+  FRAME,
+  frame,
+  FrameClient,
+  headersFrame,
+  Http2Client,
+} from "../hosting/web/http2_peers.ts";
+import { proxyCertificate } from "../hosting/web/linked_peers.ts";
+import { test } from "../hosting/web/local_proxy.ts";
 
 const host = "127.0.0.1";
 const SEEDS = 200;

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
-import { parseAddress } from "../../lib/core/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
-import { stripAnsiCode } from "../../lib/std/fmt/colors.ts";
+import { stripAnsiCode } from "../../lib/base/std/fmt/colors.ts";
 import { NOBODY, run as runCommand, type Surroundings } from "../cli/harness.ts";
 import { httpOfNode } from "../support/http_node.ts";
 import { KillablePorts } from "../support/killable_ports.ts";

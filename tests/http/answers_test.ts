@@ -1,6 +1,6 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import type { MembersDocument } from "../../lib/client/surveys/mod.ts";
-import { ClusterError, type ErrorCode, OUTCOME_UNKNOWN } from "../../lib/core/mod.ts";
+import type { MembersDocument } from "../../lib/messaging/client/surveys/mod.ts";
+import { ClusterError, type ErrorCode, OUTCOME_UNKNOWN } from "../../lib/base/core/mod.ts";
 import { errorAnswer } from "../../lib/http/answers.ts";
 import { readHttpPlan } from "../../lib/http/http_part.ts";
 import { pageAnswer } from "../../lib/http/page_files.ts";

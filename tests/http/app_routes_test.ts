@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import type { AppView } from "../../lib/apps/protocol/mod.ts";
+import type { AppView } from "../../lib/hosting/apps/protocol/mod.ts";
 import { MARKUP, withReleases } from "./deployed_app.ts";
 
 Deno.test("viewers see applications over HTTP, and only an admin rolls one back", () =>

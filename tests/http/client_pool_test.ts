@@ -5,8 +5,8 @@ import {
   assertRejects,
   assertStrictEquals,
 } from "@std/assert";
-import type { Client } from "../../lib/client/mod.ts";
-import { ClusterError } from "../../lib/core/mod.ts";
+import type { Client } from "../../lib/messaging/client/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { ClientPool } from "../../lib/http/client_pool.ts";
 import { HTTP_TOKENS, TOKEN_IDLE_MS } from "../../lib/http/limits.ts";
 import { ManualClock } from "../support/manual_clock.ts";

@@ -1,9 +1,9 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import fc from "fast-check";
-import { Client } from "../../lib/client/mod.ts";
-import { ClusterError, type Json, type JsonObject } from "../../lib/core/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
+import { ClusterError, type Json, type JsonObject } from "../../lib/base/core/mod.ts";
 import { ASSETS } from "../../lib/http/page_assets.ts";
-import { workerRange } from "../../lib/workers/configuration/mod.ts";
+import { workerRange } from "../../lib/hosting/workers/configuration/mod.ts";
 import { run } from "../cli/harness.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 

@@ -6,11 +6,11 @@ import {
   assertRejects,
   equal,
 } from "@std/assert";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { type ScrapeTarget, scrapeTargets } from "../../lib/http/scrape_targets.ts";
-import type { MemberView } from "../../lib/wire/mod.ts";
+import type { MemberView } from "../../lib/base/wire/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { found, joinThrough, NOBODY, run } from "../cli/harness.ts";
 import { freePorts } from "../support/free_ports.ts";
 import { httpOfNode } from "../support/http_node.ts";

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { connect } from "node:http2";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { httpOfNode } from "../support/http_node.ts";
 

@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { HttpPart } from "../../lib/http/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 

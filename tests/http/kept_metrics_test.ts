@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import type { Client } from "../../lib/client/mod.ts";
-import { ClusterError } from "../../lib/core/mod.ts";
+import type { Client } from "../../lib/messaging/client/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { ClientPool } from "../../lib/http/client_pool.ts";
 import { Gateway } from "../../lib/http/gateway.ts";
 import { METRICS_KEPT_MS } from "../../lib/http/limits.ts";

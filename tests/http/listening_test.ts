@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch } from "@std/assert";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { httpOfNode } from "../support/http_node.ts";
 

@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import type { Client } from "../../lib/client/mod.ts";
+import type { Client } from "../../lib/messaging/client/mod.ts";
 import type { Caller } from "../../lib/http/client_pool.ts";
 import { EventLog } from "../../lib/http/event_log.ts";
 import { MEMBERS_PAUSE_MS, NUMBERS_MS, STREAM_WAITING_BYTES } from "../../lib/http/limits.ts";

@@ -1,6 +1,6 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import type { Client } from "../../lib/client/mod.ts";
-import { ClusterError } from "../../lib/core/mod.ts";
+import type { Client } from "../../lib/messaging/client/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { METRICS_KEPT_MS } from "../../lib/http/limits.ts";
 import { MetricsPages } from "../../lib/http/metrics_pages.ts";
 import { ManualClock } from "../support/manual_clock.ts";

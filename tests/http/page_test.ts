@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { type Browser, chromium, type Page } from "playwright-core";
-import { parseAddress } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { join } from "../../lib/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { NOBODY, run, startProgram } from "../cli/harness.ts";

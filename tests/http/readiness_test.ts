@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { READY_KEPT_MS } from "../../lib/http/limits.ts";
 import { Readiness } from "../../lib/http/readiness.ts";
 import { ManualClock } from "../support/manual_clock.ts";

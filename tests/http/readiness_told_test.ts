@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { Gateway } from "../../lib/http/gateway.ts";
 import { HTTP_REQUESTS, LIVE_LAG_MS } from "../../lib/http/limits.ts";
 import { ManualClock } from "../support/manual_clock.ts";

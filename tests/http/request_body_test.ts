@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { HTTP_BODY_BYTES, HTTP_BODY_MS } from "../../lib/http/limits.ts";
 import { jsonOf } from "../../lib/http/request_body.ts";
 import { ManualClock } from "../support/manual_clock.ts";

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { HTTP_STREAMS } from "../../lib/http/limits.ts";
 import { startNode } from "../../lib/node/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { joinThrough, NOBODY, run, startProgram } from "../cli/harness.ts";
 import { EventReader } from "../support/event_reader.ts";
 import { httpOfNode } from "../support/http_node.ts";

@@ -1,4 +1,4 @@
-import { isJsonObject, type Json } from "../../lib/core/mod.ts";
+import { isJsonObject, type Json } from "../../lib/base/core/mod.ts";
 
 /** One operation that a client did on one key. */
 export interface Operation {

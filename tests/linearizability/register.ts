@@ -1,4 +1,4 @@
-import type { Json } from "../../lib/core/mod.ts";
+import type { Json } from "../../lib/base/core/mod.ts";
 import type { Operation } from "./history.ts";
 
 /** The number that stands for an absent key. */

@@ -5,7 +5,7 @@ import {
   randomBelow,
   randomBetween,
   sample,
-} from "../../lib/core/mod.ts";
+} from "../../lib/base/core/mod.ts";
 import { type Body, CODE } from "../../scripts/dev/maelstrom/workloads.ts";
 import type { HistoryLine } from "../chaos/workload.ts";
 import type { FalseMaelstrom } from "./false_maelstrom.ts";

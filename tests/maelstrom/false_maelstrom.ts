@@ -1,5 +1,5 @@
 import { TextLineStream } from "@std/streams/text-line-stream";
-import { type Millis, randomBetween, SeededRandom } from "../../lib/core/mod.ts";
+import { type Millis, randomBetween, SeededRandom } from "../../lib/base/core/mod.ts";
 import { PACKET_TYPE } from "../../scripts/dev/maelstrom/network.ts";
 import { type Body, CODE } from "../../scripts/dev/maelstrom/workloads.ts";
 import { killProcess } from "../support/kill_process.ts";

@@ -1,4 +1,4 @@
-import type { Json } from "../../lib/core/mod.ts";
+import type { Json } from "../../lib/base/core/mod.ts";
 
 /** A transaction on lists, as its client saw it: a line of JSON in a history. */
 export interface TransactionLine {

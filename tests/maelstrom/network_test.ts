@@ -1,5 +1,5 @@
 import { MaelstromNetwork } from "../../scripts/dev/maelstrom/network.ts";
-import { type NetworkUnderTest, testNetworkCompliance } from "../io/network_compliance.ts";
+import { type NetworkUnderTest, testNetworkCompliance } from "../base/io/network_compliance.ts";
 import { NodeWorld } from "../sim/node_world.ts";
 
 /** Simulated milliseconds after which a condition that does not come is a failure. */

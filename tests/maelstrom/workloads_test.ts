@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { ClusterError, type Json } from "../../lib/core/mod.ts";
+import { ClusterError, type Json } from "../../lib/base/core/mod.ts";
 import type { KvClient } from "../../lib/mod.ts";
 import { errorBody, Refusal, Workloads } from "../../scripts/dev/maelstrom/workloads.ts";
 

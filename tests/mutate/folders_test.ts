@@ -2,7 +2,7 @@ import { assert, assertEquals } from "@std/assert";
 import { drawMutants, folderOf } from "../../scripts/dev/mutate/folders.ts";
 
 const LARGE = { path: "lib/node/a.ts", text: "if (a < b) send();\n".repeat(100) };
-const SMALL = { path: "lib/wire/b.ts", text: "if (a < b) send();\n".repeat(5) };
+const SMALL = { path: "lib/base/wire/b.ts", text: "if (a < b) send();\n".repeat(5) };
 
 function draw(seed: number) {
   return drawMutants([LARGE, SMALL], { seed, count: 40, least: 8 });
@@ -21,16 +21,16 @@ Deno.test("one seed draws the same slips, and another draws others", () => {
 
 Deno.test("what is not a code of ours is not mutated", () => {
   const table: [path: string, folder: string | undefined][] = [
-    ["lib/rpc/rpc_server.ts", "rpc"],
+    ["lib/base/rpc/rpc_server.ts", "base/rpc"],
     ["lib/cli/commands/kv_command.ts", "cli"],
-    ["lib/state/store/key_space.ts", "state/store"],
-    ["lib/queues/table/catalog.ts", "queues/table"],
-    ["lib/queues/embedded/embedded_queues.ts", "queues"],
-    ["lib/wire/mod.ts", undefined],
+    ["lib/cluster/state/store/key_space.ts", "cluster/state/store"],
+    ["lib/messaging/queues/table/catalog.ts", "messaging/queues/table"],
+    ["lib/messaging/queues/embedded/embedded_queues.ts", "messaging/queues"],
+    ["lib/base/wire/mod.ts", undefined],
     ["lib/mod.ts", undefined],
-    ["lib/std/cli/parse_args.ts", undefined],
+    ["lib/base/std/cli/parse_args.ts", undefined],
     ["docs/reference/protocol.md", undefined],
-    ["tests/wire/a.ts", undefined],
+    ["tests/base/wire/a.ts", undefined],
   ];
   for (const [path, folder] of table) assertEquals(folderOf(path), folder, path);
 });

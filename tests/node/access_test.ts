@@ -1,9 +1,9 @@
 import { assertEquals } from "@std/assert";
-import type { Need } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
-import { securedPorts } from "../../lib/io/tls/mod.ts";
+import type { Need } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
+import { securedPorts } from "../../lib/base/io/tls/mod.ts";
 import { type FurtherPart, startSecuredNode } from "../../lib/node/mod.ts";
-import type { Rpc } from "../../lib/rpc/mod.ts";
+import type { Rpc } from "../../lib/base/rpc/mod.ts";
 import { StandingNode } from "../support/standing_node.ts";
 
 const CALL: Need = { action: "call", name: "mail" };

@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { openDataFolder } from "../../lib/io/disk/mod.ts";
+import { openDataFolder } from "../../lib/base/io/disk/mod.ts";
 import { join } from "../../lib/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 

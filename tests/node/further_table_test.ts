@@ -1,11 +1,11 @@
 import { assert, assertEquals } from "@std/assert";
-import { isJsonObject, type Json, parseAddress, retry } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
-import { openDataFolder } from "../../lib/io/disk/mod.ts";
+import { isJsonObject, type Json, parseAddress, retry } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
+import { openDataFolder } from "../../lib/base/io/disk/mod.ts";
 import type { FurtherParts, OwnParts } from "../../lib/node/mod.ts";
-import type { Part } from "../../lib/part/mod.ts";
-import type { AgreedTable } from "../../lib/state/mod.ts";
-import { TALLY, type Tally } from "../state/store/tally_table.ts";
+import type { Part } from "../../lib/base/part/mod.ts";
+import type { AgreedTable } from "../../lib/cluster/state/mod.ts";
+import { TALLY, type Tally } from "../cluster/state/store/tally_table.ts";
 import { DurableNode } from "../support/durable_node.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOf } from "../support/local_cluster.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 

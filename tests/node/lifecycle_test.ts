@@ -1,11 +1,11 @@
 import { assertEquals } from "@std/assert";
-import { MemoryStore } from "../../lib/consensus/mod.ts";
-import { ClusterError, type Json, Signal } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { MemoryStore } from "../../lib/cluster/consensus/mod.ts";
+import { ClusterError, type Json, Signal } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { Lifecycle, type LivingParts } from "../../lib/node/mod.ts";
-import type { ClusterIdentity, Part } from "../../lib/part/mod.ts";
-import { DrainingCalls } from "../../lib/rpc/mod.ts";
-import type { NodeEvent } from "../../lib/wire/mod.ts";
+import type { ClusterIdentity, Part } from "../../lib/base/part/mod.ts";
+import { DrainingCalls } from "../../lib/base/rpc/mod.ts";
+import type { NodeEvent } from "../../lib/base/wire/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 import { idOf } from "../support/street.ts";

@@ -1,6 +1,6 @@
 import { assertEquals, assertObjectMatch, assertStringIncludes, assertThrows } from "@std/assert";
-import { ClusterError, NAME_CHARACTERS } from "../../lib/core/mod.ts";
-import { EXPECTED_NODES } from "../../lib/bootstrap/limits.ts";
+import { ClusterError, NAME_CHARACTERS } from "../../lib/base/core/mod.ts";
+import { EXPECTED_NODES } from "../../lib/cluster/bootstrap/limits.ts";
 import { completeOptions, type NodeOptions } from "../../lib/node/options.ts";
 
 Deno.test("without options a node is the tutorial's: port 8001 on loopback, joins at 8001", () => {

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
-import { parseAddress } from "../../lib/core/mod.ts";
-import { openDataFolder } from "../../lib/io/disk/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
+import { openDataFolder } from "../../lib/base/io/disk/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { type Node, startNode } from "../../lib/node/mod.ts";
 import { durableCluster as cluster, DurableNode } from "../support/durable_node.ts";
 import { eventually } from "../support/eventually.ts";

@@ -5,8 +5,8 @@ import {
   type Network,
   type NodeId,
   SeededRandom,
-} from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+} from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import {
   type FirstTokens,
   type Node,
@@ -14,8 +14,8 @@ import {
   startNode,
   startSecuredNode,
 } from "../../lib/node/mod.ts";
-import { embeddedEngine, type Engine } from "../../lib/state/mod.ts";
-import { Connection } from "../../lib/transport/mod.ts";
+import { embeddedEngine, type Engine } from "../../lib/cluster/state/mod.ts";
+import { Connection } from "../../lib/base/transport/mod.ts";
 import { PaperCertificates } from "../sim/paper_certificates.ts";
 import { FakeLink } from "../support/fake_link.ts";
 import { failureOf } from "../support/local_cluster.ts";

@@ -1,8 +1,8 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { GIVE_UP_MS } from "../../lib/bootstrap/mod.ts";
-import { MemoryStore } from "../../lib/consensus/mod.ts";
-import type { Clock } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { GIVE_UP_MS } from "../../lib/cluster/bootstrap/mod.ts";
+import { MemoryStore } from "../../lib/cluster/consensus/mod.ts";
+import type { Clock } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { type Node, startNode, startSecuredNode } from "../../lib/node/mod.ts";
 import { freePort } from "../support/free_ports.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";

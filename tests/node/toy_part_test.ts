@@ -1,10 +1,10 @@
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
-import { ClusterError, parseAddress } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { ClusterError, parseAddress } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
-import type { Part } from "../../lib/part/mod.ts";
-import { Router } from "../../lib/transport/mod.ts";
-import { WireClient } from "../wire/wire_client.ts";
+import type { Part } from "../../lib/base/part/mod.ts";
+import { Router } from "../../lib/base/transport/mod.ts";
+import { WireClient } from "../base/wire/wire_client.ts";
 
 /** A complete part: it counts what it is sent, for the cluster that its node is of. */
 class Toy implements Part {

@@ -1,8 +1,8 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { compose, unsecured } from "../../lib/node/mod.ts";
-import { embeddedEngine } from "../../lib/state/mod.ts";
-import type { NodeEvent } from "../../lib/wire/mod.ts";
+import { embeddedEngine } from "../../lib/cluster/state/mod.ts";
+import type { NodeEvent } from "../../lib/base/wire/mod.ts";
 import { FakeLink } from "../support/fake_link.ts";
 import { StandingNode } from "../support/standing_node.ts";
 import { idOf } from "../support/street.ts";

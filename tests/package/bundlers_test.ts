@@ -6,7 +6,7 @@ import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { installedPackage, outputOf, packageTools } from "../support/npm_package.ts";
 
 /** What a client may contain. Of `state/store` that is only constants and the checks of values. */
-const CLIENT_SOURCES = new RegExp(`^lib/(?:${
+const CLIENT_SOURCES = new RegExp(`^lib/(?:base/|cluster/|messaging/)?(?:${
   [
     "(?:client|connect|contracts|core|std|streams|transport|wire)/",
     "(?:pubsub|queues|transactions)/(?:client|protocol|fanout)/",
@@ -63,10 +63,13 @@ Deno.test("the npm package on Node.js", (test) =>
       const sources = Object.keys(inputs).flatMap((chunk) =>
         Deno.readTextFileSync(`${cwd}/${chunk}`).match(/(?<=^\/\/ )lib\/\S+\.ts$/gm) ?? []
       );
-      assert(sources.includes("lib/io/tls/tls_dialing.ts"), "lazy imports are followed");
+      assert(sources.includes("lib/base/io/tls/tls_dialing.ts"), "lazy imports are followed");
       // The main entry point shares a chunk that names the validator; no bundle has to keep it.
       const others = sources.filter((path) => !CLIENT_SOURCES.test(path));
-      assertEquals(others.filter((path) => !path.startsWith("lib/middleware/schema/")), []);
+      assertEquals(
+        others.filter((path) => !path.startsWith("lib/messaging/middleware/schema/")),
+        [],
+      );
       assert(!(await Deno.readTextFile(`${cwd}/all.js`)).includes("function loadValidator("));
     });
 

@@ -6,7 +6,9 @@ const TOP = new URL("../../", import.meta.url);
 
 Deno.test("tsc finds mistakes against a contract, and says what the manual quotes", async () => {
   const cwd = await Deno.makeTempDir({ dir: await installedPackage() });
-  const cases = await Deno.readTextFile(new URL("tests/contracts/compile_errors.ts", TOP));
+  const cases = await Deno.readTextFile(
+    new URL("tests/messaging/contracts/compile_errors.ts", TOP),
+  );
   const manual = await Deno.readTextFile(new URL("docs/contracts.md", TOP));
   const quoted = [...manual.matchAll(/^(cluster\.call.*)\n((?: {2}.*\n)+)/gm)];
   await Deno.writeTextFile(`${cwd}/cases.mts`, cases.replace("../../lib/mod.ts", "@muster/muster"));

@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
-import { VERSION } from "../../lib/core/mod.ts";
+import { VERSION } from "../../lib/base/core/mod.ts";
 import { GO_TAG, goModulePath, packForGo } from "../../scripts/package/go_module.ts";
 import { testWith } from "../clients/conformance.ts";
 import { deadAddress, LocalCluster } from "../support/local_cluster.ts";

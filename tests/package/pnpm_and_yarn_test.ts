@@ -1,7 +1,7 @@
 /** Installs the npm package with pnpm and Yarn. `npm_test.ts` covers npm. */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { dirname } from "node:path";
-import { VERSION } from "../../lib/core/mod.ts";
+import { VERSION } from "../../lib/base/core/mod.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { outputOf, packageTarball, packageTools } from "../support/npm_package.ts";
 

@@ -44,7 +44,7 @@ Deno.test("a node goes on, and answers everything, when its sources are another 
   await inFolder(async (folder) => {
     copyProgram(folder);
     // The last module that a node preloads.
-    append(`${folder}/lib/metrics/own_numbers.ts`, ANNOUNCE);
+    append(`${folder}/lib/monitoring/metrics/own_numbers.ts`, ANNOUNCE);
     const { node, ask } = await startFrom(folder);
     await node.printed(/^preloaded$/m);
     // As a new version does, of which these two do not fit the old one.
@@ -68,7 +68,7 @@ Deno.test("a node that cannot load the master's code warns, and stops when it ne
   await inFolder(async (folder) => {
     copyProgram(folder);
     for (const file of ["queues/embedded/master.ts", "transactions/roles.ts"]) {
-      Deno.writeTextFileSync(`${folder}/lib/${file}`, OTHER_VERSION);
+      Deno.writeTextFileSync(`${folder}/lib/messaging/${file}`, OTHER_VERSION);
     }
     for (const [feature, command] of [["queues", "queue"], ["transactions", "tx"]] as const) {
       const { node, address, ask } = await startFrom(folder);
@@ -86,7 +86,7 @@ Deno.test("a node that cannot load the master's code warns, and stops when it ne
 Deno.test("a member preloads the master's code for deploys if another accepts them", async () => {
   await inFolder(async (folder) => {
     copyProgram(folder);
-    append(`${folder}/lib/apps/master/mod.ts`, ANNOUNCE);
+    append(`${folder}/lib/hosting/apps/master/mod.ts`, ANNOUNCE);
     const flags = [...FOUND, "--deploys", "--data", `${folder}/data`];
     const host = await startFrom(TOP, flags, "--allow-all");
     const { node } = await startFrom(folder, ["--clusterip", host.address]);

@@ -1,7 +1,7 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { type JsonObject, parseAddress } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
-import { Client } from "../../lib/client/mod.ts";
+import { type JsonObject, parseAddress } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
 import { StateClient } from "../chaos/state_client.ts";
 import { run } from "../cli/harness.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";

@@ -1,8 +1,8 @@
 import { assert, assertEquals } from "@std/assert";
 import { join } from "../../lib/mod.ts";
-import { type Json, parseAddress } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
-import { Client } from "../../lib/client/mod.ts";
+import { type Json, parseAddress } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { failureOf } from "../support/local_cluster.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";

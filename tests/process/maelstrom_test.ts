@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { type Json, type JsonObject, SeededRandom } from "../../lib/core/mod.ts";
+import { type Json, type JsonObject, SeededRandom } from "../../lib/base/core/mod.ts";
 import type { HistoryLine } from "../chaos/workload.ts";
 import { checkHistory, type HistoryVerdict } from "../linearizability/checker.ts";
 import { addElements, appendToLists, readRegister, useRegisters } from "../maelstrom/clients.ts";

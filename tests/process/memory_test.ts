@@ -1,13 +1,13 @@
 import type { TLSSocket } from "node:tls";
 import { assert, assertEquals } from "@std/assert";
-import { parseAddress } from "../../lib/core/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
 import { residentBytes } from "../../scripts/bench/resident_bytes.ts";
-import { SecuredCluster } from "../../scripts/prove/secured_cluster.ts";
-import { greet } from "../../scripts/prove/secured_stranger.ts";
+import { SecuredCluster } from "../../scripts/prove/support/secured_cluster.ts";
+import { greet } from "../../scripts/prove/support/secured_stranger.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
-import { frame, join } from "../wire/feed.ts";
-import { writeUntilStuck } from "../wire/stuck_writer.ts";
-import { WireClient } from "../wire/wire_client.ts";
+import { frame, join } from "../base/wire/feed.ts";
+import { writeUntilStuck } from "../base/wire/stuck_writer.ts";
+import { WireClient } from "../base/wire/wire_client.ts";
 
 /** Bytes by which a node grew while something was done to it. */
 async function growthOf(node: ProcessNode, harm: () => Promise<void>): Promise<number> {

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import type { JsonObject } from "../../lib/core/mod.ts";
+import type { JsonObject } from "../../lib/base/core/mod.ts";
 import { Child, PROGRAM } from "../cli/child.ts";
 import { FIRST, Namespace, SECOND, SIXTH } from "../support/namespace.ts";
 

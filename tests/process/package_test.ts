@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { VERSION } from "../../lib/core/mod.ts";
+import { VERSION } from "../../lib/base/core/mod.ts";
 import { ENTRIES } from "../../scripts/package/entries.ts";
 import { packForJsr } from "../../scripts/package/jsr.ts";
 import { builtModules, outputOf } from "../support/npm_package.ts";
@@ -167,7 +167,7 @@ Deno.test("deno publish sends the package for JSR alone: few files, with types, 
 });
 
 Deno.test("deno test -P runs tests, and deno test alone says that it wants -P", async () => {
-  const some = "tests/core/text_test.ts";
+  const some = "tests/base/core/text_test.ts";
   const granted = await deno(["test", "-P", "--no-check", some], TREE);
   assertEquals(granted.code, 0, granted.err);
   assert(/ok \| \d+ passed/.test(granted.out), granted.out);

@@ -7,7 +7,7 @@ import {
   assertRejects,
 } from "@std/assert";
 import { existsSync } from "node:fs";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { connect } from "../../lib/mod.ts";
 import { run } from "../cli/harness.ts";
 import { eventually } from "../support/eventually.ts";

@@ -30,7 +30,10 @@ class Site extends SecuredCluster {
   async application(): Promise<string> {
     const directory = `${this.folder}/shop`;
     await Deno.mkdir(directory);
-    await Deno.copyFile(new URL("../secrets/telltale.ts", import.meta.url), `${directory}/main.ts`);
+    await Deno.copyFile(
+      new URL("../hosting/secrets/telltale.ts", import.meta.url),
+      `${directory}/main.ts`,
+    );
     const command = [Deno.execPath(), "run", "--no-config", "--allow-env", "main.ts"];
     const programs = {
       vault: { command, secrets: ["PASSWORD", "TLS_KEY"], startTimeoutMs: 60_000 },

@@ -14,7 +14,7 @@ const [ADA, BOB, CAY, STRANGER, BETWEEN] = [1, 2, 3, 4, 5].map((at) => `10.77.1.
 ];
 const MACHINES = [ADA, BOB, CAY, STRANGER, BETWEEN];
 const SUPPORT = new URL("../support/", import.meta.url).pathname;
-const IMPOSTOR = new URL("../security/impostor.ts", import.meta.url).pathname;
+const IMPOSTOR = new URL("../cluster/security/impostor.ts", import.meta.url).pathname;
 const HAS_PYTHON = Deno.build.os === "linux" &&
   await new Deno.Command("python3", { args: ["--version"], stdout: "null" }).output()
     .then(({ success }) => success, () => false);

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import type { JsonObject } from "../../lib/core/mod.ts";
+import type { JsonObject } from "../../lib/base/core/mod.ts";
 import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { eventually } from "../support/eventually.ts";
 import { Child } from "../cli/child.ts";
@@ -9,7 +9,7 @@ import { failureOf } from "../support/local_cluster.ts";
 import { ProcessCluster, type ProcessNode } from "../support/process_cluster.ts";
 import { MAIN } from "../support/main_module.ts";
 
-const WORKER = new URL("../workers/odd_worker.ts", import.meta.url).pathname;
+const WORKER = new URL("../hosting/workers/odd_worker.ts", import.meta.url).pathname;
 
 /** A file of one program that does what each call says. */
 async function servicesFile(): Promise<string> {

@@ -1,9 +1,9 @@
 import { assert, assertEquals } from "@std/assert";
-import { APPLICATION_FIELDS } from "../../lib/apps/config/mod.ts";
-import { VERSION } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { APPLICATION_FIELDS } from "../../lib/hosting/apps/config/mod.ts";
+import { VERSION } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import * as api from "../../lib/mod.ts";
-import { listFields } from "../../lib/workers/configuration/mod.ts";
+import { listFields } from "../../lib/hosting/workers/configuration/mod.ts";
 import { run } from "../cli/harness.ts";
 import { HAS_RELEASES, LAST_RELEASE, mainOf, RELEASES } from "../support/release.ts";
 

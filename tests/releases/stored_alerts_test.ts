@@ -1,10 +1,10 @@
 // The channels, silences, open alerts and waiting messages that release cdff3962 stored.
 import { assert, assertEquals } from "@std/assert";
 import { existsSync } from "node:fs";
-import type { Item } from "../../lib/alerts/ledger/mod.ts";
-import type { AlertsView } from "../../lib/alerts/protocol/mod.ts";
-import { AIOSMTPD, MailServer } from "../alerts/mail_server.ts";
-import { SECRET, Webhook } from "../alerts/webhook.ts";
+import type { Item } from "../../lib/monitoring/alerts/ledger/mod.ts";
+import type { AlertsView } from "../../lib/monitoring/alerts/protocol/mod.ts";
+import { AIOSMTPD, MailServer } from "../monitoring/alerts/mail_server.ts";
+import { SECRET, Webhook } from "../monitoring/alerts/webhook.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { MAIN } from "../support/main_module.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";

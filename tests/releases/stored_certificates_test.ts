@@ -1,8 +1,8 @@
 // An ACME account and its certificates, passed between a release's own code and this version.
 import { assert, assertEquals } from "@std/assert";
-import type { Order } from "../../lib/certificates/types.ts";
-import type { SealRecord } from "../../lib/security/mod.ts";
-import type { SnapshotSection } from "../../lib/state/store/mod.ts";
+import type { Order } from "../../lib/hosting/certificates/types.ts";
+import type { SealRecord } from "../../lib/cluster/security/mod.ts";
+import type { SnapshotSection } from "../../lib/cluster/state/store/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 
@@ -21,7 +21,9 @@ class Masters {
 
   /** Runs one step of a new master. Returns the chain and the key that it would serve. */
   async step(main: string): Promise<unknown[]> {
-    const load = (path: string) => import(new URL(`lib/${path}.ts`, `file://${main}`).href);
+    const directory = main === CURRENT ? "lib/hosting" : "lib";
+    const load = (path: string) =>
+      import(new URL(`${directory}/${path}.ts`, `file://${main}`).href);
     const { CertificateTable } = await load("certificates/certificate_table");
     const { CertificateStore } = await load("certificates/certificate_store");
     const { Orders } = await load("certificates/orders");

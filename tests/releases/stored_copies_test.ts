@@ -1,7 +1,7 @@
 // A volume with copies and its store for Patroni, as release cdff3962 stored and backed them up.
 import { assertEquals, assertMatch } from "@std/assert";
-import type { JsonObject } from "../../lib/core/mod.ts";
-import { NEEDS_RESTIC } from "../backups/backup_site.ts";
+import type { JsonObject } from "../../lib/base/core/mod.ts";
+import { NEEDS_RESTIC } from "../hosting/backups/backup_site.ts";
 import { freeRange } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { MAIN } from "../support/main_module.ts";

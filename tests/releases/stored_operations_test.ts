@@ -1,7 +1,7 @@
 // What release 5bc46062 was the first to store. Workflows' caught errors are with the workflows.
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { MAIN } from "../cli/child.ts";
-import { until } from "../queues/postgres/checks.ts";
+import { until } from "../messaging/queues/postgres/checks.ts";
 import { NEEDS_BUBBLEWRAP } from "../support/bubblewrap.ts";
 import { DatabaseServer, needing } from "../support/database_server.ts";
 import { inFolder } from "../support/in_folder.ts";
@@ -70,7 +70,7 @@ Deno.test({ ...onePhase, ignore: onePhase.ignore || !HAS_RELEASES }, () =>
     await using db = await DatabaseServer.start("postgres");
     await db.query("create table item (id int)");
     const released = await mainOf("5bc46062");
-    const worker = new URL("../transactions/job_worker.mjs", import.meta.url).pathname;
+    const worker = new URL("../messaging/transactions/job_worker.mjs", import.meta.url).pathname;
     const library = `file://${released.replace(/main\.ts$/, "lib/mod.ts")}`;
     const command = [Deno.execPath(), "run", "-qA", worker, library, db.url, "sql"];
     const programs = { sql: { command, startTimeoutMs: SOON.timeoutMs } };

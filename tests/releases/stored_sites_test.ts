@@ -1,9 +1,9 @@
 // The environments, passwords and images that release cdff3962 stored, and its backups of them.
 import { assertEquals, assertMatch } from "@std/assert";
 import { execFileSync } from "node:child_process";
-import { Webhook } from "../alerts/webhook.ts";
-import { NEEDS_IMAGES } from "../apps/images/needs.ts";
-import { NEEDS_RESTIC } from "../backups/backup_site.ts";
+import { Webhook } from "../monitoring/alerts/webhook.ts";
+import { NEEDS_IMAGES } from "../hosting/apps/images/needs.ts";
+import { NEEDS_RESTIC } from "../hosting/backups/backup_site.ts";
 import { freePort } from "../support/free_ports.ts";
 import { busyboxLayer, layer, ociArchive } from "../support/images.ts";
 import { inFolder } from "../support/in_folder.ts";

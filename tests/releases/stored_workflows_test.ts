@@ -2,7 +2,7 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { ClusterClient, Job } from "../../lib/mod.ts";
 import { MAIN } from "../cli/child.ts";
-import { until } from "../queues/postgres/checks.ts";
+import { until } from "../messaging/queues/postgres/checks.ts";
 import { DatabaseServer, needing } from "../support/database_server.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";

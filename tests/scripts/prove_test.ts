@@ -104,14 +104,10 @@ Deno.test("an unknown name is refused, also behind --", async () => {
   assertEquals((await new Deno.Command(Deno.execPath(), { args }).output()).code, 2);
 });
 
-Deno.test("every script in scripts/prove is listed, unless it only measures", () => {
+Deno.test("every file at the top of scripts/prove is a proof or a measurement", () => {
   const directory = new URL("../../scripts/prove/", import.meta.url).pathname;
   const measurements = ["idle.ts", "restart.ts", "state_scale.ts", "watched.ts"];
-  const hasUsage = (name: string) =>
-    new RegExp(`deno run (-A|--allow-all) .*prove/${name}`)
-      .test(Deno.readTextFileSync(directory + name));
-  const scripts = namesIn(directory)
-    .filter((name) => name.endsWith(".sh") || (name.endsWith(".ts") && hasUsage(name)));
+  const scripts = namesIn(directory).filter((name) => name.includes("."));
   const listed = new Set(Object.values(PROOFS).map(({ script }) => script));
   assertEquals(scripts, [...listed, ...measurements].sort());
 });

@@ -5,7 +5,7 @@ import {
   type NodeId,
   type Random,
   randomBelow,
-} from "../../lib/core/mod.ts";
+} from "../../lib/base/core/mod.ts";
 import type { Stopped } from "../../lib/node/mod.ts";
 import { type DiskCopy, type Loss, type SimDisk, SYNC_MS } from "../support/simulation/mod.ts";
 import { countVotersSeenBy, masterSeenBy } from "./belief.ts";

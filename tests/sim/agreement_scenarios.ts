@@ -5,7 +5,7 @@ import {
   randomBetween,
   sample,
   SeededRandom,
-} from "../../lib/core/mod.ts";
+} from "../../lib/base/core/mod.ts";
 import { AgreementCluster } from "./agreement_cluster.ts";
 import { CLIENT_SCENARIOS } from "./client_scenarios.ts";
 import { DISTANCE_SCENARIOS } from "./distance_scenarios.ts";

@@ -3,10 +3,10 @@ import {
   Consensus,
   type ConsensusEffect,
   type ConsensusInput,
-} from "../../lib/consensus/raft/mod.ts";
-import type { Millis, NodeId } from "../../lib/core/mod.ts";
-import { type ApplyResult, State } from "../../lib/state/store/mod.ts";
-import { Checker } from "../consensus/raft/checker.ts";
+} from "../../lib/cluster/consensus/raft/mod.ts";
+import type { Millis, NodeId } from "../../lib/base/core/mod.ts";
+import { type ApplyResult, State } from "../../lib/cluster/state/store/mod.ts";
+import { Checker } from "../cluster/consensus/raft/checker.ts";
 import { committedBy, type FloorWatch } from "./floor_watch.ts";
 import type { HostProcess } from "../support/simulation/mod.ts";
 import { promise } from "./violation.ts";

@@ -1,5 +1,5 @@
-import type { JsonObject, NodeId } from "../../lib/core/mod.ts";
-import { LeaderReport } from "../../lib/admin/leader_report.ts";
+import type { JsonObject, NodeId } from "../../lib/base/core/mod.ts";
+import { LeaderReport } from "../../lib/cluster/admin/leader_report.ts";
 import type { Lifecycle, Node, NodeParts } from "../../lib/node/mod.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { ClusterError, type Json, type Millis } from "../../lib/core/mod.ts";
+import { ClusterError, type Json, type Millis } from "../../lib/base/core/mod.ts";
 import { Violation } from "./violation.ts";
 
 /**

@@ -1,12 +1,12 @@
-import type { Millis } from "../../lib/core/mod.ts";
-import { CallQueue } from "../../lib/rpc/bulkhead.ts";
-import { ServiceRegistry } from "../../lib/rpc/mod.ts";
+import type { Millis } from "../../lib/base/core/mod.ts";
+import { CallQueue } from "../../lib/base/rpc/bulkhead.ts";
+import { ServiceRegistry } from "../../lib/base/rpc/mod.ts";
 import {
   CircuitBreaker,
   MemberChooser,
   RetryBudget,
   ServiceCalls,
-} from "../../lib/services/mod.ts";
+} from "../../lib/cluster/services/mod.ts";
 
 /** A bug that calls may have, and the scenario that has to find it. */
 export interface CallingBug {

@@ -4,7 +4,7 @@ import {
   randomBelow,
   randomBetween,
   sample,
-} from "../../lib/core/mod.ts";
+} from "../../lib/base/core/mod.ts";
 import { CallingWorld, NESTED, type WatchedCall } from "./calling_world.ts";
 import type { SimMember } from "./sim_cluster.ts";
 import { promise } from "./violation.ts";

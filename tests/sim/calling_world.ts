@@ -8,8 +8,8 @@ import {
   randomBetween,
   sample,
   SeededRandom,
-} from "../../lib/core/mod.ts";
-import type { CallContext } from "../../lib/rpc/mod.ts";
+} from "../../lib/base/core/mod.ts";
+import type { CallContext } from "../../lib/base/rpc/mod.ts";
 import { SimCluster, type SimMember } from "./sim_cluster.ts";
 import { promise, Violation } from "./violation.ts";
 

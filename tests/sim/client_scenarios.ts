@@ -1,5 +1,11 @@
-import { type Json, type Millis, randomBelow, randomBetween, sample } from "../../lib/core/mod.ts";
-import { FailoverClient } from "../../lib/client/mod.ts";
+import {
+  type Json,
+  type Millis,
+  randomBelow,
+  randomBetween,
+  sample,
+} from "../../lib/base/core/mod.ts";
+import { FailoverClient } from "../../lib/messaging/client/mod.ts";
 import { restoreState } from "../../lib/node/mod.ts";
 import { AgreementCluster } from "./agreement_cluster.ts";
 import { masterOf, othersOf, type Stage } from "./stage.ts";

@@ -4,7 +4,7 @@ import {
   isJsonObject,
   type Message,
   SeededRandom,
-} from "../../lib/core/mod.ts";
+} from "../../lib/base/core/mod.ts";
 import { type HostProcess, portsOf } from "../support/simulation/mod.ts";
 import { type HistoryLine, Workload, type WorkloadOptions } from "../chaos/workload.ts";
 import { checkHistory } from "../linearizability/checker.ts";

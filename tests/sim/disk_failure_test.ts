@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import type { Stopped } from "../../lib/node/mod.ts";
 import { altered } from "./injected_bugs.ts";
 import { SimCluster } from "./sim_cluster.ts";

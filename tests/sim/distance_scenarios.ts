@@ -1,4 +1,4 @@
-import { ClusterError } from "../../lib/core/mod.ts";
+import { ClusterError } from "../../lib/base/core/mod.ts";
 import { AgreementCluster } from "./agreement_cluster.ts";
 import type { Stage } from "./stage.ts";
 import type { SimCluster } from "./sim_cluster.ts";

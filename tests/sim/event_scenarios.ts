@@ -1,4 +1,4 @@
-import { randomBelow, SeededRandom } from "../../lib/core/mod.ts";
+import { randomBelow, SeededRandom } from "../../lib/base/core/mod.ts";
 import { SimCluster } from "./sim_cluster.ts";
 import { promise } from "./violation.ts";
 

@@ -1,7 +1,7 @@
 import { assertRejects } from "@std/assert";
-import { Fifo, Routes, Sequences } from "../../lib/pubsub/fanout/mod.ts";
-import { Mesh } from "../../lib/pubsub/mesh.ts";
-import { RemoteMember } from "../../lib/pubsub/remote_member.ts";
+import { Fifo, Routes, Sequences } from "../../lib/messaging/pubsub/fanout/mod.ts";
+import { Mesh } from "../../lib/messaging/pubsub/mesh.ts";
+import { RemoteMember } from "../../lib/messaging/pubsub/remote_member.ts";
 import { EVENT_SCENARIOS } from "./event_scenarios.ts";
 import { Violation } from "./violation.ts";
 

@@ -1,5 +1,5 @@
 import { assert } from "@std/assert";
-import { HEAVY_BYTES } from "../../lib/consensus/raft/pace.ts";
+import { HEAVY_BYTES } from "../../lib/cluster/consensus/raft/pace.ts";
 import type { SimLink } from "../support/simulation/sim_link.ts";
 import { SimCluster } from "./sim_cluster.ts";
 

@@ -1,5 +1,5 @@
-import { randomBelow, randomBetween, sample } from "../../lib/core/mod.ts";
-import { UNDIALABLE_MS } from "../../lib/consensus/limits.ts";
+import { randomBelow, randomBetween, sample } from "../../lib/base/core/mod.ts";
+import { UNDIALABLE_MS } from "../../lib/cluster/consensus/limits.ts";
 import { AgreementCluster } from "./agreement_cluster.ts";
 import { copiesSeenBy, masterSeenBy, votersSeenBy } from "./belief.ts";
 import type { SimCluster, SimMember } from "./sim_cluster.ts";

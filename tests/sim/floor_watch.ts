@@ -4,8 +4,8 @@ import {
   type Counts,
   type Entry,
   hasFolder,
-} from "../../lib/consensus/raft/mod.ts";
-import type { NodeId } from "../../lib/core/mod.ts";
+} from "../../lib/cluster/consensus/raft/mod.ts";
+import type { NodeId } from "../../lib/base/core/mod.ts";
 import { promise } from "./violation.ts";
 
 /** What the watch needs of the world. */

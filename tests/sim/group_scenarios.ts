@@ -1,4 +1,4 @@
-import { type Millis, randomBelow, randomBetween } from "../../lib/core/mod.ts";
+import { type Millis, randomBelow, randomBetween } from "../../lib/base/core/mod.ts";
 import { GroupWorld } from "./group_world.ts";
 import { promise } from "./violation.ts";
 

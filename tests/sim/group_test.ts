@@ -1,5 +1,5 @@
 import { assertRejects } from "@std/assert";
-import { RunningProgram } from "../../lib/workers/programs/running_program.ts";
+import { RunningProgram } from "../../lib/hosting/workers/programs/running_program.ts";
 import { GROUP_SCENARIOS, playGroup } from "./group_scenarios.ts";
 import { Violation } from "./violation.ts";
 

@@ -1,4 +1,4 @@
-import { type Millis, type Random, randomBetween, SeededRandom } from "../../lib/core/mod.ts";
+import { type Millis, type Random, randomBetween, SeededRandom } from "../../lib/base/core/mod.ts";
 import type { Script, ScriptWorld } from "../support/simulation/mod.ts";
 import { votersSeenBy } from "./belief.ts";
 import { programsLoaded } from "./serving_world.ts";

@@ -1,4 +1,4 @@
-import { randomBetween, sample } from "../../lib/core/mod.ts";
+import { randomBetween, sample } from "../../lib/base/core/mod.ts";
 import { AgreementCluster } from "./agreement_cluster.ts";
 import type { Stage } from "./stage.ts";
 import type { Loss } from "../support/simulation/mod.ts";

@@ -1,4 +1,4 @@
-import { MemoryStore } from "../../lib/consensus/memory_store.ts";
+import { MemoryStore } from "../../lib/cluster/consensus/memory_store.ts";
 
 /** No disk, and snapshots of the state as often as it takes for others to need them. */
 export class ImpatientMemory extends MemoryStore {

@@ -1,5 +1,5 @@
-import type { Message } from "../../lib/core/mod.ts";
-import type { MemberRecord } from "../../lib/membership/swim/mod.ts";
+import type { Message } from "../../lib/base/core/mod.ts";
+import type { MemberRecord } from "../../lib/cluster/membership/swim/mod.ts";
 import { Violation } from "./violation.ts";
 
 /**

@@ -1,25 +1,25 @@
-import { Divergence } from "../../lib/consensus/divergence.ts";
+import { Divergence } from "../../lib/cluster/consensus/divergence.ts";
 import {
   ConsensusService,
   type Leadership,
   type ReplicatedMachine,
-} from "../../lib/consensus/mod.ts";
+} from "../../lib/cluster/consensus/mod.ts";
 import {
   type AutopilotRules,
   type AutopilotStep,
   Consensus,
   nextStep,
   RULES,
-} from "../../lib/consensus/raft/mod.ts";
-import { Backoff } from "../../lib/consensus/raft/backoff.ts";
-import { Progress } from "../../lib/consensus/raft/progress.ts";
-import type { Json, JsonObject, Store } from "../../lib/core/mod.ts";
-import { Client } from "../../lib/client/mod.ts";
-import { State } from "../../lib/state/store/mod.ts";
+} from "../../lib/cluster/consensus/raft/mod.ts";
+import { Backoff } from "../../lib/cluster/consensus/raft/backoff.ts";
+import { Progress } from "../../lib/cluster/consensus/raft/progress.ts";
+import type { Json, JsonObject, Store } from "../../lib/base/core/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
+import { State } from "../../lib/cluster/state/store/mod.ts";
 import { readInto } from "../support/replicated_state.ts";
-import { KeySpace } from "../../lib/state/store/key_space.ts";
-import { CONSENSUS_TIMING } from "../../lib/consensus/timing.ts";
-import { AutopilotRunner } from "../../lib/consensus/autopilot_runner.ts";
+import { KeySpace } from "../../lib/cluster/state/store/key_space.ts";
+import { CONSENSUS_TIMING } from "../../lib/cluster/consensus/timing.ts";
+import { AutopilotRunner } from "../../lib/cluster/consensus/autopilot_runner.ts";
 import { Lifecycle } from "../../lib/node/lifecycle.ts";
 import type { NodeBug } from "./sim_cluster.ts";
 

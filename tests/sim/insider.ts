@@ -1,6 +1,6 @@
-import type { Link, Message, Millis } from "../../lib/core/mod.ts";
-import { LinkGuard } from "../../lib/security/mod.ts";
-import { helloMessage } from "../../lib/transport/mod.ts";
+import type { Link, Message, Millis } from "../../lib/base/core/mod.ts";
+import { LinkGuard } from "../../lib/cluster/security/mod.ts";
+import { helloMessage } from "../../lib/base/transport/mod.ts";
 import { hostOf, type HostProcess } from "../support/simulation/mod.ts";
 import type { SecuredMember, SecuredWorld } from "./secured_world.ts";
 

@@ -1,5 +1,5 @@
-import { ClusterError, type Millis, type Random, randomBetween } from "../../lib/core/mod.ts";
-import type { Lock } from "../../lib/state/mod.ts";
+import { ClusterError, type Millis, type Random, randomBetween } from "../../lib/base/core/mod.ts";
+import type { Lock } from "../../lib/cluster/state/mod.ts";
 import type { AgreementCluster } from "./agreement_cluster.ts";
 import type { SimMember } from "./sim_cluster.ts";
 import { promise } from "./violation.ts";

@@ -1,7 +1,13 @@
-import { type Millis, type Random, randomBelow, sample, SeededRandom } from "../../lib/core/mod.ts";
-import type { MemberState } from "../../lib/membership/swim/mod.ts";
-import { Rehearsal } from "../../lib/rehearsal/mod.ts";
-import type { Conditions } from "../../lib/simulation/mod.ts";
+import {
+  type Millis,
+  type Random,
+  randomBelow,
+  sample,
+  SeededRandom,
+} from "../../lib/base/core/mod.ts";
+import type { MemberState } from "../../lib/cluster/membership/swim/mod.ts";
+import { Rehearsal } from "../../lib/cluster/rehearsal/mod.ts";
+import type { Conditions } from "../../lib/base/simulation/mod.ts";
 import { promise } from "./violation.ts";
 
 /** Members that lose their power at once, at the most. */

@@ -4,7 +4,7 @@ import {
   randomBelow,
   randomBetween,
   sample,
-} from "../../lib/core/mod.ts";
+} from "../../lib/base/core/mod.ts";
 import type { AgreementCluster } from "./agreement_cluster.ts";
 import type { SimMember } from "./sim_cluster.ts";
 

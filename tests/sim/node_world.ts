@@ -1,5 +1,5 @@
 import { crc32 } from "node:zlib";
-import { type Millis, SeededRandom } from "../../lib/core/mod.ts";
+import { type Millis, SeededRandom } from "../../lib/base/core/mod.ts";
 import { type Conditions, HostWorld } from "../support/simulation/mod.ts";
 
 /**

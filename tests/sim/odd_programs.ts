@@ -1,4 +1,4 @@
-import { type Millis, randomBetween, sample } from "../../lib/core/mod.ts";
+import { type Millis, randomBetween, sample } from "../../lib/base/core/mod.ts";
 import type { Script, Scripts, ScriptWorld } from "../support/simulation/mod.ts";
 import type { CallLedger } from "./call_ledger.ts";
 

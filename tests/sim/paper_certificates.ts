@@ -5,8 +5,8 @@ import type {
   CertificateTimes,
   KeyPair,
   Random,
-} from "../../lib/core/mod.ts";
-import type { Cryptography } from "../../lib/security/mod.ts";
+} from "../../lib/base/core/mod.ts";
+import type { Cryptography } from "../../lib/cluster/security/mod.ts";
 
 /** What a certificate on paper says beside its facts: whose key has signed it. */
 interface Paper extends Omit<CertificateFacts, "isSignedByNext"> {

@@ -1,4 +1,4 @@
-import { messageOf } from "../../lib/core/mod.ts";
+import { messageOf } from "../../lib/base/core/mod.ts";
 import { playRun, type Run } from "./plays.ts";
 
 /** What came of a run: the milliseconds that it simulated, or why it failed. */

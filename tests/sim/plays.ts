@@ -1,4 +1,4 @@
-import { runSeed } from "../consensus/raft/simulation.ts";
+import { runSeed } from "../cluster/consensus/raft/simulation.ts";
 import { AGREEMENT_SCENARIOS, playAgreement } from "./agreement_scenarios.ts";
 import { CALLING_SCENARIOS, playCalling } from "./calling_scenarios.ts";
 import { GROUP_SCENARIOS, playGroup } from "./group_scenarios.ts";

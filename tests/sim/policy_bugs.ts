@@ -1,6 +1,6 @@
-import { ClientSessions } from "../../lib/security/client_sessions.ts";
-import { LeaderCalls } from "../../lib/state/leader_calls.ts";
-import { Connection } from "../../lib/transport/mod.ts";
+import { ClientSessions } from "../../lib/cluster/security/client_sessions.ts";
+import { LeaderCalls } from "../../lib/cluster/state/leader_calls.ts";
+import { Connection } from "../../lib/base/transport/mod.ts";
 
 /** A bug that policies may have, and the scenario that has to find it. */
 export interface PolicyBug {

@@ -1,5 +1,11 @@
-import { type Millis, randomBetween, sample, SeededRandom, sleep } from "../../lib/core/mod.ts";
-import type { Token } from "../../lib/security/mod.ts";
+import {
+  type Millis,
+  randomBetween,
+  sample,
+  SeededRandom,
+  sleep,
+} from "../../lib/base/core/mod.ts";
+import type { Token } from "../../lib/cluster/security/mod.ts";
 import { ACT, Insider } from "./insider.ts";
 import { ROTATION_SCENARIOS } from "./rotation_scenarios.ts";
 import { type SecuredMember, SecuredWorld } from "./secured_world.ts";

@@ -1,5 +1,5 @@
-import { type ClusterClient, connectTo } from "../../lib/client/mod.ts";
-import { type Random, randomBetween } from "../../lib/core/mod.ts";
+import { type ClusterClient, connectTo } from "../../lib/messaging/client/mod.ts";
+import { type Random, randomBetween } from "../../lib/base/core/mod.ts";
 import { hostOf, type HostProcess, portsOf } from "../support/simulation/mod.ts";
 import type { AgreementCluster } from "./agreement_cluster.ts";
 import type { NodeWorld } from "./node_world.ts";

@@ -1,4 +1,4 @@
-import type { ClusterClient } from "../../lib/client/mod.ts";
+import type { ClusterClient } from "../../lib/messaging/client/mod.ts";
 import {
   isInDoubt,
   type Random,
@@ -6,7 +6,7 @@ import {
   sample,
   SeededRandom,
   sleep,
-} from "../../lib/core/mod.ts";
+} from "../../lib/base/core/mod.ts";
 import type { Job, JobEffects, JobInfo } from "../../lib/mod.ts";
 import type { HostProcess } from "../support/simulation/mod.ts";
 import { AgreementCluster } from "./agreement_cluster.ts";

@@ -1,5 +1,5 @@
 import { assertRejects } from "@std/assert";
-import { CLIENT_BUGS, TABLE_BUGS } from "../queues/injected_bugs.ts";
+import { CLIENT_BUGS, TABLE_BUGS } from "../messaging/queues/injected_bugs.ts";
 import { playQueues, QUEUE_SCENARIOS } from "./queue_scenarios.ts";
 import { Violation } from "./violation.ts";
 

@@ -1,4 +1,4 @@
-import { type Random, randomBelow, sample } from "../../lib/core/mod.ts";
+import { type Random, randomBelow, sample } from "../../lib/base/core/mod.ts";
 import type { Scenario, Stage } from "./scenarios.ts";
 import { SimCluster } from "./sim_cluster.ts";
 import { promise } from "./violation.ts";

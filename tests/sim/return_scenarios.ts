@@ -1,4 +1,4 @@
-import { randomBelow } from "../../lib/core/mod.ts";
+import { randomBelow } from "../../lib/base/core/mod.ts";
 import type { Scenario } from "./scenarios.ts";
 import { SimCluster } from "./sim_cluster.ts";
 import { promise } from "./violation.ts";

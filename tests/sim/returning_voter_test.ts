@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { LOG_PIECE_BYTES, RECENT_LOG_BYTES } from "../../lib/consensus/limits.ts";
+import { LOG_PIECE_BYTES, RECENT_LOG_BYTES } from "../../lib/cluster/consensus/limits.ts";
 import { SimCluster } from "./sim_cluster.ts";
 
 Deno.test("a voter that left in order has a vote again when it comes back", async () => {

@@ -6,8 +6,8 @@ import {
   randomBetween,
   SeededRandom,
   sleep,
-} from "../../lib/core/mod.ts";
-import { SECURITY_SERVICE } from "../../lib/security/mod.ts";
+} from "../../lib/base/core/mod.ts";
+import { SECURITY_SERVICE } from "../../lib/cluster/security/mod.ts";
 import { type SecuredMember, SecuredWorld } from "./secured_world.ts";
 import { promise } from "./violation.ts";
 

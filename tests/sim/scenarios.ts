@@ -1,4 +1,4 @@
-import { type Random, randomBelow, sample, SeededRandom } from "../../lib/core/mod.ts";
+import { type Random, randomBelow, sample, SeededRandom } from "../../lib/base/core/mod.ts";
 import { RETURN_SCENARIOS } from "./return_scenarios.ts";
 import { REFUSAL_SCENARIOS } from "./refusal_scenarios.ts";
 import { SimCluster } from "./sim_cluster.ts";

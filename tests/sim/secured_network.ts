@@ -12,8 +12,8 @@ import {
   type NodeId,
   type Standing,
   type Timer,
-} from "../../lib/core/mod.ts";
-import type { Cryptography } from "../../lib/security/mod.ts";
+} from "../../lib/base/core/mod.ts";
+import type { Cryptography } from "../../lib/cluster/security/mod.ts";
 import { type HostProcess, SimNetwork } from "../support/simulation/mod.ts";
 
 /** The message in which each side shows its certificates, in the place of TLS. */

@@ -1,12 +1,17 @@
-import type { Address, Json, Millis, Ports } from "../../lib/core/mod.ts";
-import { Client } from "../../lib/client/mod.ts";
+import type { Address, Json, Millis, Ports } from "../../lib/base/core/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
 import {
   type BackedUpState,
   type Node,
   restoreState,
   startComposedNode,
 } from "../../lib/node/mod.ts";
-import { RESERVE_GATE, Secrets, SECRETS_TABLE, type SecretUsers } from "../../lib/secrets/mod.ts";
+import {
+  RESERVE_GATE,
+  Secrets,
+  SECRETS_TABLE,
+  type SecretUsers,
+} from "../../lib/hosting/secrets/mod.ts";
 import {
   parseToken,
   prepareSecurity,
@@ -17,7 +22,7 @@ import {
   SECURITY_SERVICE,
   SECURITY_TABLE,
   type Token,
-} from "../../lib/security/mod.ts";
+} from "../../lib/cluster/security/mod.ts";
 import {
   hostOf,
   type HostProcess,

@@ -1,5 +1,5 @@
-import { ProgramCalls } from "../../lib/workers/programs/program_calls.ts";
-import { RunningCalls } from "../../lib/workers/supervision/running_calls.ts";
+import { ProgramCalls } from "../../lib/hosting/workers/programs/program_calls.ts";
+import { RunningCalls } from "../../lib/hosting/workers/supervision/running_calls.ts";
 
 /**
  * Bugs that serving by programs may have; the simulator has to find every one of them. Each alters

@@ -1,4 +1,4 @@
-import { type Millis, randomBelow, SeededRandom, shuffle } from "../../lib/core/mod.ts";
+import { type Millis, randomBelow, SeededRandom, shuffle } from "../../lib/base/core/mod.ts";
 import type { ScriptedProcesses } from "../support/simulation/mod.ts";
 import { hasEnded } from "./belief.ts";
 import { machinesOf, ServingWorld } from "./serving_world.ts";

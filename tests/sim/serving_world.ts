@@ -7,10 +7,10 @@ import {
   randomBetween,
   sample,
   SeededRandom,
-} from "../../lib/core/mod.ts";
+} from "../../lib/base/core/mod.ts";
 import type { ProgramOptions, ServedProgram } from "../../lib/node/mod.ts";
-import { readProgram } from "../../lib/workers/configuration/mod.ts";
-import { Programs } from "../../lib/workers/programs/mod.ts";
+import { readProgram } from "../../lib/hosting/workers/configuration/mod.ts";
+import { Programs } from "../../lib/hosting/workers/programs/mod.ts";
 import { CallLedger, type LedgerCall } from "./call_ledger.ts";
 import { type Mood, oddPrograms } from "./odd_programs.ts";
 import { SimCluster, type SimMember } from "./sim_cluster.ts";
@@ -229,7 +229,7 @@ export class ServingWorld {
 
 /** The parts of a node that run programs are loaded with the first: that takes real turns. */
 export async function programsLoaded(): Promise<void> {
-  await import("../../lib/workers/configuration/mod.ts");
-  await import("../../lib/workers/programs/mod.ts");
-  await import("../../lib/workers/programs/mod.ts");
+  await import("../../lib/hosting/workers/configuration/mod.ts");
+  await import("../../lib/hosting/workers/programs/mod.ts");
+  await import("../../lib/hosting/workers/programs/mod.ts");
 }

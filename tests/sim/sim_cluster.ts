@@ -4,11 +4,11 @@ import {
   type Ports,
   SNAPSHOT_ENTRIES,
   type Store,
-} from "../../lib/core/mod.ts";
-import { HANDOVER_MS } from "../../lib/consensus/limits.ts";
-import type { MemberState, ProfileName } from "../../lib/membership/swim/mod.ts";
+} from "../../lib/base/core/mod.ts";
+import { HANDOVER_MS } from "../../lib/cluster/consensus/limits.ts";
+import type { MemberState, ProfileName } from "../../lib/cluster/membership/swim/mod.ts";
 import { type FurtherPart, type Node, startNode } from "../../lib/node/mod.ts";
-import type { NodeEvent } from "../../lib/wire/mod.ts";
+import type { NodeEvent } from "../../lib/base/wire/mod.ts";
 import {
   type Conditions,
   type DiskRecord,

@@ -1,4 +1,4 @@
-import { type Random, sample } from "../../lib/core/mod.ts";
+import { type Random, sample } from "../../lib/base/core/mod.ts";
 import type { AgreementCluster } from "./agreement_cluster.ts";
 import type { RunOptions, SimMember } from "./sim_cluster.ts";
 import { promise } from "./violation.ts";

@@ -1,5 +1,5 @@
-import { clusterHealth } from "../../lib/client/surveys/mod.ts";
-import { randomBetween, sample } from "../../lib/core/mod.ts";
+import { clusterHealth } from "../../lib/messaging/client/surveys/mod.ts";
+import { randomBetween, sample } from "../../lib/base/core/mod.ts";
 import { AgreementCluster } from "./agreement_cluster.ts";
 import { masterSeenBy, whyMaster } from "./belief.ts";
 import type { SimCluster, SimMember } from "./sim_cluster.ts";

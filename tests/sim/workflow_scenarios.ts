@@ -1,5 +1,5 @@
-import type { ClusterClient } from "../../lib/client/mod.ts";
-import { ClusterError, type Json, randomBetween, sleep } from "../../lib/core/mod.ts";
+import type { ClusterClient } from "../../lib/messaging/client/mod.ts";
+import { ClusterError, type Json, randomBetween, sleep } from "../../lib/base/core/mod.ts";
 import type { Job, StepOptions } from "../../lib/mod.ts";
 import type { HostProcess } from "../support/simulation/mod.ts";
 import { AUDITOR, PRODUCER, QueuePrograms, WORKERS, YEAR_MS } from "./queue_programs.ts";

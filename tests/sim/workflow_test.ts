@@ -1,5 +1,5 @@
 import { assertRejects } from "@std/assert";
-import { WORKFLOW_BUGS, WORKFLOW_CLIENT_BUGS } from "../queues/injected_bugs.ts";
+import { WORKFLOW_BUGS, WORKFLOW_CLIENT_BUGS } from "../messaging/queues/injected_bugs.ts";
 import { Violation } from "./violation.ts";
 import { playWorkflows, WORKFLOW_SCENARIOS } from "./workflow_scenarios.ts";
 

@@ -1,5 +1,5 @@
-import type { Network } from "../../lib/core/mod.ts";
-import { Client } from "../../lib/client/mod.ts";
+import type { Network } from "../../lib/base/core/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
 import type { FakeLink } from "./fake_link.ts";
 import { ManualClock } from "./manual_clock.ts";
 

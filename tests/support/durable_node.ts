@@ -1,6 +1,6 @@
 import { assert } from "@std/assert";
-import { parseAddress } from "../../lib/core/mod.ts";
-import { openDataFolder } from "../../lib/io/disk/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
+import { openDataFolder } from "../../lib/base/io/disk/mod.ts";
 import { type FurtherParts, type Node, type NodeOptions, startNode } from "../../lib/node/mod.ts";
 import { eventually } from "./eventually.ts";
 import { freePort } from "./free_ports.ts";

@@ -1,4 +1,4 @@
-import type { Link, LinkFailure, LinkHandler, Message } from "../../lib/core/mod.ts";
+import type { Link, LinkFailure, LinkHandler, Message } from "../../lib/base/core/mod.ts";
 
 /** A link that goes nowhere: it keeps what is sent, and a test plays the other side. */
 export class FakeLink implements Link {

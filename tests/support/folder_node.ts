@@ -1,5 +1,5 @@
 import { assert, assertEquals } from "@std/assert";
-import { parseAddress } from "../../lib/core/mod.ts";
+import { parseAddress } from "../../lib/base/core/mod.ts";
 import { Child, PROGRAM, runProcess } from "../cli/child.ts";
 import { freePort } from "./free_ports.ts";
 

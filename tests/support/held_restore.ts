@@ -1,4 +1,4 @@
-import { Restore } from "../../lib/bootstrap/mod.ts";
+import { Restore } from "../../lib/cluster/bootstrap/mod.ts";
 
 /** Makes the `muster restore FILE` that `command` runs create a held cluster. */
 export async function held<Result>(command: () => Promise<Result>): Promise<Result> {

@@ -1,8 +1,8 @@
-import { connectAs } from "../../lib/client/mod.ts";
+import { connectAs } from "../../lib/messaging/client/mod.ts";
 import { HttpPart } from "../../lib/http/mod.ts";
-import { listenForHttp } from "../../lib/io/http/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
-import { securedPorts } from "../../lib/io/tls/mod.ts";
+import { listenForHttp } from "../../lib/base/io/http/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
+import { securedPorts } from "../../lib/base/io/tls/mod.ts";
 import type { Composition } from "../../lib/node/mod.ts";
 
 /** What makes a node speak HTTP, on a free port. */

@@ -7,7 +7,7 @@ import {
   endMarker,
   padding,
   type WrittenHeader,
-} from "../../lib/apps/images/unpack/tar_writer.ts";
+} from "../../lib/hosting/apps/images/unpack/tar_writer.ts";
 
 const BUSYBOX = "/bin/busybox";
 const OCI = "application/vnd.oci.image";

@@ -1,5 +1,5 @@
-import type { Clock, Link, Listener, Network, Ports, Timer } from "../../lib/core/mod.ts";
-import { systemPorts, TcpLink } from "../../lib/io/mod.ts";
+import type { Clock, Link, Listener, Network, Ports, Timer } from "../../lib/base/core/mod.ts";
+import { systemPorts, TcpLink } from "../../lib/base/io/mod.ts";
 import { afterTest } from "./after_test.ts";
 
 /**

@@ -7,7 +7,7 @@ import {
   type StoredLog,
   type StoredSnapshot,
   whenDurable,
-} from "../../lib/core/mod.ts";
+} from "../../lib/base/core/mod.ts";
 
 /**
  * A store with two switches: one ends it as the death of its process would, one makes its disk

@@ -1,7 +1,7 @@
 import { ClusterError, join, type JoinOptions, type Node } from "../../lib/mod.ts";
-import { type Clock, parseAddress, type Ports } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
-import { Client } from "../../lib/client/mod.ts";
+import { type Clock, parseAddress, type Ports } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
+import { Client } from "../../lib/messaging/client/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
 import { eventually } from "./eventually.ts";
 import { freePort } from "./free_ports.ts";

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../lib/core/mod.ts";
+import type { Clock, Timer } from "../../lib/base/core/mod.ts";
 
 /** A clock that stands until it is told to go on. */
 export class ManualClock implements Clock {

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { tmpdir } from "node:os";
-import { VERSION } from "../../lib/core/mod.ts";
+import { VERSION } from "../../lib/base/core/mod.ts";
 import { packForNpm } from "../../scripts/package/npm.ts";
 import { readTree } from "../tidy/source.ts";
 

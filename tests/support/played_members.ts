@@ -1,4 +1,4 @@
-import { type Message, type Ports, SeededRandom } from "../../lib/core/mod.ts";
+import { type Message, type Ports, SeededRandom } from "../../lib/base/core/mod.ts";
 import type { FakeLink } from "./fake_link.ts";
 import { type House, Street } from "./street.ts";
 

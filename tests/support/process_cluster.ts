@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../lib/core/mod.ts";
+import type { JsonObject } from "../../lib/base/core/mod.ts";
 import { installedCommand } from "../../scripts/package/installed.ts";
 import { killProcess } from "./kill_process.ts";
 import { MAIN } from "./main_module.ts";

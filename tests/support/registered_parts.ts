@@ -1,9 +1,9 @@
-import { systemPorts } from "../../lib/io/mod.ts";
-import { MemoryStore } from "../../lib/consensus/mod.ts";
-import type { RequestTarget } from "../../lib/admin/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
+import { MemoryStore } from "../../lib/cluster/consensus/mod.ts";
+import type { RequestTarget } from "../../lib/cluster/admin/mod.ts";
 import { compose, Lifecycle, unsecured } from "../../lib/node/mod.ts";
-import type { RegisteredService } from "../../lib/rpc/mod.ts";
-import type { RegisteredMessage } from "../../lib/transport/mod.ts";
+import type { RegisteredService } from "../../lib/base/rpc/mod.ts";
+import type { RegisteredMessage } from "../../lib/base/transport/mod.ts";
 
 /** What the parts of a node declare: the messages that they answer, and their system services. */
 export interface RegisteredParts {

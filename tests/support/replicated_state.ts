@@ -1,11 +1,11 @@
-import type { MachineReader, ReplicatedMachine } from "../../lib/consensus/mod.ts";
-import type { Json } from "../../lib/core/mod.ts";
+import type { MachineReader, ReplicatedMachine } from "../../lib/cluster/consensus/mod.ts";
+import type { Json } from "../../lib/base/core/mod.ts";
 import {
   PROTOCOL_1_TABLES,
   SnapshotReader,
   State,
   type TableRegistry,
-} from "../../lib/state/store/mod.ts";
+} from "../../lib/cluster/state/store/mod.ts";
 
 /** The shared state as what a log replicates, without anybody who waits for it to change. */
 export class ReplicatedState implements ReplicatedMachine {

@@ -1,6 +1,6 @@
-import type { ClusterError, Json, Millis, NodeId } from "../../lib/core/mod.ts";
-import { noQuorum, type StateRoute } from "../../lib/state/mod.ts";
-import { cancelled } from "../../lib/rpc/mod.ts";
+import type { ClusterError, Json, Millis, NodeId } from "../../lib/base/core/mod.ts";
+import { noQuorum, type StateRoute } from "../../lib/cluster/state/mod.ts";
+import { cancelled } from "../../lib/base/rpc/mod.ts";
 
 /** What a route of a test has of its own. */
 export type RouteParts = Partial<Omit<StateRoute, "ask" | "noLeader">> & {

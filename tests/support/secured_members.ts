@@ -8,11 +8,11 @@ import type {
   NodeId,
   ShownCertificates,
   Standing,
-} from "../../lib/core/mod.ts";
-import { newAuthority, newKeyPair, signMember } from "../../lib/io/tls/authority.ts";
-import { SystemIds } from "../../lib/io/mod.ts";
-import { factsOf } from "../../lib/io/tls/mod.ts";
-import { judge, memberUri } from "../../lib/security/rules/mod.ts";
+} from "../../lib/base/core/mod.ts";
+import { newAuthority, newKeyPair, signMember } from "../../lib/base/io/tls/authority.ts";
+import { SystemIds } from "../../lib/base/io/mod.ts";
+import { factsOf } from "../../lib/base/io/tls/mod.ts";
+import { judge, memberUri } from "../../lib/cluster/security/rules/mod.ts";
 
 const HOUR_MS = 3_600_000;
 

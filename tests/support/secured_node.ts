@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { openSqlPool } from "../../lib/io/databases/mod.ts";
+import { openSqlPool } from "../../lib/base/io/databases/mod.ts";
 import { type Run, run, type RunningProgram, startProgram } from "../cli/harness.ts";
 import { deadAddress } from "./local_cluster.ts";
 

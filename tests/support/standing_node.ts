@@ -1,6 +1,11 @@
-import { MemoryStore } from "../../lib/consensus/mod.ts";
-import { type Address, type DialHandler, formatAddress, type Ports } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import { MemoryStore } from "../../lib/cluster/consensus/mod.ts";
+import {
+  type Address,
+  type DialHandler,
+  formatAddress,
+  type Ports,
+} from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import {
   compose,
   Lifecycle,

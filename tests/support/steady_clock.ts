@@ -1,5 +1,5 @@
-import type { Clock, Ports, Timer } from "../../lib/core/mod.ts";
-import { systemPorts } from "../../lib/io/mod.ts";
+import type { Clock, Ports, Timer } from "../../lib/base/core/mod.ts";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { afterTest } from "./after_test.ts";
 import { ManualClock } from "./manual_clock.ts";
 

@@ -1,4 +1,4 @@
-import type { Address, DialHandler, LinkFailure, Message, Ports } from "../../lib/core/mod.ts";
+import type { Address, DialHandler, LinkFailure, Message, Ports } from "../../lib/base/core/mod.ts";
 import { ManualClock } from "./manual_clock.ts";
 import { FakeLink } from "./fake_link.ts";
 

@@ -5,7 +5,7 @@ import { testWith } from "../clients/conformance.ts";
 import { CLIENTS, LIBRARY } from "../clients/language.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 import { installedPackage, outputOf } from "../support/npm_package.ts";
-import { until } from "../transactions/support.ts";
+import { until } from "../messaging/transactions/support.ts";
 import { book, type Case, report, ticket, type Trip, trip } from "./fake_program.ts";
 
 const hotel = "Ibis";

@@ -1,44 +1,51 @@
 import { importsOf, loadsOf, type SourceFile } from "./source.ts";
 
-/** The pure machines: sub-folders that import `core` alone. */
-const MACHINES = [
-  "consensus/raft",
-  "membership/swim",
-  "pubsub/fanout",
-  "security/rules",
-  "services/routing",
-  "state/store",
-  "tracing/spans",
-  "workers/supervision",
+/** The layers of `lib`, from the bottom up. Whatever is outside them is an entry point, on top. */
+export const LAYERS: readonly string[] = ["base", "cluster", "messaging", "hosting", "monitoring"];
+
+/** The directories and files that use no I/O, time or randomness. */
+export const PURE_PATHS: readonly string[] = [
+  "lib/base/core/",
+  "lib/base/rpc/pending_calls.ts",
+  "lib/base/simulation/",
+  "lib/base/wire/",
+  "lib/cluster/consensus/raft/",
+  "lib/cluster/membership/swim/",
+  "lib/cluster/rehearsal/",
+  "lib/cluster/security/rules/",
+  "lib/cluster/services/routing/",
+  "lib/cluster/state/store/",
+  "lib/hosting/apps/patroni_store/master/operations.ts",
+  "lib/hosting/apps/placement/",
+  "lib/hosting/apps/rollout/",
+  "lib/hosting/certificates/schedule.ts",
+  "lib/hosting/workers/supervision/",
+  "lib/hosting/workers/switching/",
+  "lib/messaging/etcd/engine/election.ts",
+  "lib/messaging/etcd/engine/errors.ts",
+  "lib/messaging/etcd/engine/key_names.ts",
+  "lib/messaging/etcd/engine/operations.ts",
+  "lib/messaging/etcd/engine/order_compares.ts",
+  "lib/messaging/etcd/engine/plans.ts",
+  "lib/messaging/etcd/engine/replay.ts",
+  "lib/messaging/etcd/engine/stamps.ts",
+  "lib/messaging/etcd/engine/values.ts",
+  "lib/messaging/etcd/engine/watch_feed.ts",
+  "lib/messaging/pubsub/fanout/",
+  "lib/messaging/queues/table/",
+  "lib/messaging/transactions/coordinator/",
+  "lib/messaging/transactions/protocol/",
+  "lib/monitoring/alerts/ledger/",
+  "lib/monitoring/problems/",
+  "lib/monitoring/tracing/spans/",
+  "tests/support/simulation/",
 ];
 
-/** The layers that touch no IO, time or randomness. */
-export const PURE_LAYERS: ReadonlySet<string> = new Set([
-  "apps/placement",
-  "core",
-  "wire",
-  "rehearsal",
-  "simulation",
-  ...MACHINES,
-  "workers/switching",
-]);
-
-/** Pure files of folders that are not: the same rule as for a pure folder. */
-const PURE_FILES: ReadonlySet<string> = new Set([
-  "lib/rpc/pending_calls.ts",
-  "lib/apps/etcd/master/operations.ts",
-  "lib/certificates/schedule.ts",
-  "lib/etcd/engine/election.ts",
-  "lib/etcd/engine/errors.ts",
-  "lib/etcd/engine/key_names.ts",
-  "lib/etcd/engine/operations.ts",
-  "lib/etcd/engine/order_compares.ts",
-  "lib/etcd/engine/plans.ts",
-  "lib/etcd/engine/replay.ts",
-  "lib/etcd/engine/stamps.ts",
-  "lib/etcd/engine/values.ts",
-  "lib/etcd/engine/watch_feed.ts",
-]);
+/** The exceptions within `PURE_PATHS`. */
+export const IMPURE_FILES: readonly string[] = [
+  "lib/monitoring/problems/mod.ts",
+  "lib/monitoring/problems/survey.ts",
+];
 
 /** The only files that choose real sockets, disks and clocks: they alone import `io`. */
 export const COMPOSITION_ROOTS: ReadonlySet<string> = new Set([
@@ -57,186 +64,120 @@ export const FILE_GROUPS: ReadonlySet<string> = new Set(
   ["access", "arguments", "output", "programs", "startup"].map((name) => `lib/cli/${name}`),
 );
 
-// From the bottom up: each row may import what the rows before it may, and those rows themselves.
-const RPC = ["core", "wire", "transport", "streams"];
-const PART = [...RPC, "rpc"];
-const MEMBERSHIP = [...PART, "part"];
-const CONSENSUS = [...MEMBERSHIP, "membership", "membership/swim"];
-const STATE = [...CONSENSUS, "consensus", "consensus/raft"];
-const SERVICES = [...STATE, "state", "state/store"];
-const CAPABILITY = [...SERVICES, "services", "services/routing"];
-const ADMIN = [...CAPABILITY, "security"];
-const NODE = [
-  ...ADMIN,
-  "apps",
-  "alerts",
-  "backups",
-  "secrets",
-  "certificates",
-  ...["workers", "workers/supervision", "pubsub", "queues", "transactions", "metrics", "http"],
-  ...["bootstrap", "client", "admin", "tutorial", "maelstrom", "middleware"],
-];
-
 /**
- * Which layer may import which: a capability imports only those below it. `cli/compose.ts`,
- * `lib/mod.ts` and `main.ts` choose the world that a node runs in, so that they alone import `io`
- * beside.
+ * What each capability may import besides `core` and `std`, separated by spaces. A row names only
+ * rows above it. A subdirectory with its own row counts as a capability.
  */
-export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
-  core: [],
-  wire: ["core"],
-  ...Object.fromEntries(MACHINES.map((machine) => [machine, ["core"]])),
-  "etcd/protocol": ["core"],
-  io: ["core", "wire", "etcd/protocol"],
-  transport: ["core", "wire"],
-  streams: ["core"],
-  rpc: RPC,
-  part: PART,
-  membership: [...MEMBERSHIP, "membership/swim"],
-  consensus: [...CONSENSUS, "consensus/raft"],
-  state: [...STATE, "state/store"],
-  etcd: [...SERVICES, "transactions", "etcd/protocol"],
-  services: [...SERVICES, "services/routing"],
-  security: [...SERVICES, "security/rules"],
-  secrets: [...SERVICES, "security"],
-  certificates: [...SERVICES, "security", "web"],
-  middleware: [...MEMBERSHIP, "pubsub", "pubsub/fanout"],
-  web: ["core"],
-  workers: [
-    ...CAPABILITY,
-    "middleware",
-    "web",
-    "workers/supervision",
-    "workers/switching",
-    "security/rules",
-  ],
-  "workers/switching": ["core", "workers/supervision"],
-  pubsub: [...CAPABILITY, "pubsub/fanout"],
-  queues: [...CAPABILITY, "workers", "pubsub", "pubsub/fanout"],
-  "apps/placement": ["core", "wire"],
-  "apps/config": [...CAPABILITY, "web", "workers", "queues", "apps/placement"],
-  "apps/files": [...CAPABILITY, "web", "workers", "apps/config"],
-  logs: [...MEMBERSHIP, "client"],
-  apps: [
-    ...CAPABILITY,
-    "logs",
-    "workers",
-    "queues",
-    "secrets",
-    "certificates",
-    "web",
-    "apps/config",
-    "apps/files",
-    "apps/placement",
-  ],
-  backups: [
-    ...SERVICES,
-    "security",
-    "secrets",
-    "certificates",
-    "web",
-    "apps",
-    "apps/config",
-    "apps/files",
-  ],
-  alerts: [...SERVICES, "security", "secrets", "client", "problems"],
-  transactions: [...CAPABILITY, "queues"],
-  bootstrap: [...SERVICES, "security"],
-  client: [
-    ...RPC,
-    "rpc",
-    "middleware",
-    "pubsub",
-    "transactions",
-    "queues",
-    "state",
-    "state/store",
-    "security",
-    "security/rules",
-  ],
-  problems: ["core", "wire", "client", "apps", "backups"],
-  admin: ADMIN,
-  metrics: ["core", "wire", "part"],
-  // A client of its own node: that judges what each request may do.
-  http: [...CAPABILITY, "pubsub", "queues", "client", "metrics", "apps", "logs", "problems"],
-  // It is told of calls by those who make and serve them, who know no more than an interface.
-  tracing: ["core", "rpc", "part", "tracing/spans"],
-  tutorial: ["core", "wire", "transport", "membership", "admin"],
-  simulation: ["core"],
-  rehearsal: ["core", "simulation", "membership/swim", "node"],
-  node: NODE,
-  cli: [
-    "alerts",
-    "problems",
-    "backups",
-    "apps",
-    "apps/config",
-    "apps/files",
-    "logs",
-    ...["core", "wire", "client", "node", "state", "workers", "admin", "http", "rehearsal", "door"],
-    "etcd",
-    "secrets",
-    "certificates",
-    "streams",
-    "pubsub",
-    "pubsub/fanout",
-    "tracing",
-    "queues",
-    "transactions",
-    "security/rules",
-    "state/store",
-  ],
-  testing: [...PART, "connect", "client", "pubsub/fanout", "queues", "state"],
-  contracts: [...PART, "state", "pubsub", "pubsub/fanout", "queues", "transactions", "client"],
-  connect: [
-    "contracts",
-    "core",
-    "wire",
-    "streams",
-    "rpc",
-    "state",
-    "pubsub",
-    "queues",
-    "transactions",
-    "client",
-  ],
-  door: [
-    "connect",
-    "web",
-    "pubsub",
-    "core",
-    "transactions",
-    "queues",
-    "wire",
-    "state",
-    "etcd",
-    "node",
-    "client",
-    "http",
-    "tracing",
-    "security/rules",
-  ],
-  main: ["cli", "web", "backups"],
+export const MAY_IMPORT: Readonly<Record<string, string>> = {
+  // base
+  core: "",
+  etcd_protocol: "",
+  simulation: "",
+  streams: "",
+  wire: "",
+  io: "etcd_protocol wire",
+  transport: "wire",
+  rpc: "streams wire transport",
+  part: "wire transport rpc",
+
+  // cluster
+  "consensus/raft": "",
+  "membership/swim": "",
+  membership: "transport rpc part membership/swim",
+  consensus: "wire transport rpc part consensus/raft membership/swim membership",
+  rehearsal: "simulation membership/swim",
+  "security/rules": "",
+  "services/routing": "",
+  "state/store": "",
+  bootstrap: `wire transport rpc part consensus/raft membership/swim membership consensus
+    state/store`,
+  state: "wire transport rpc part membership/swim membership consensus state/store",
+  security: `wire transport rpc part membership/swim membership consensus security/rules state/store
+    state`,
+  services: `streams wire transport rpc part membership/swim membership consensus services/routing
+    state/store state`,
+  admin: "wire transport rpc part membership/swim membership consensus state services",
+  tutorial: "wire transport membership admin",
+
+  // messaging
+  "pubsub/fanout": "",
+  pubsub: "streams transport rpc part membership/swim membership pubsub/fanout",
+  middleware: "rpc part pubsub/fanout pubsub",
+  queues: `transport rpc part membership/swim membership consensus state/store state pubsub/fanout
+    pubsub`,
+  transactions: "wire transport rpc part membership consensus state/store state services queues",
+  client: `streams wire transport rpc security/rules state security pubsub middleware queues
+    transactions`,
+  contracts: "streams rpc state pubsub/fanout pubsub queues transactions client",
+  etcd: `etcd_protocol wire transport rpc part membership/swim membership consensus state/store
+    state transactions`,
+
+  // hosting
+  "apps/placement": "wire",
+  logs: "wire part client",
+  secrets: "rpc part consensus state/store state security",
+  web: "",
+  certificates: "rpc part consensus state/store state security web",
+  "workers/supervision": "",
+  "workers/switching": "workers/supervision",
+  workers: `streams wire transport rpc part security/rules state middleware web workers/supervision
+    workers/switching`,
+  "apps/config": "rpc queues apps/placement web workers",
+  "apps/files": "streams rpc part web apps/config",
+  apps: `streams wire transport rpc part membership/swim membership consensus state/store state
+    queues apps/placement logs secrets web certificates workers apps/config apps/files`,
+  backups: `streams transport rpc part membership/swim membership consensus state/store state
+    security secrets web certificates apps/config apps/files apps`,
+  postgres: "apps/config apps/files",
+
+  // monitoring
+  metrics: "wire part",
+  problems: "wire client apps backups",
+  alerts: "wire rpc part membership consensus state/store state security client secrets problems",
+  "tracing/spans": "",
+  tracing: "rpc part tracing/spans",
+
+  // entry points
+  connect: "streams wire rpc state pubsub queues transactions client contracts",
+  http: "streams wire rpc part consensus state pubsub queues client logs apps metrics problems",
+  node: `streams wire transport rpc part membership/swim membership consensus state/store bootstrap
+    state security services admin tutorial pubsub middleware queues transactions secrets
+    certificates workers apps backups metrics alerts`,
+  cli: `streams wire rehearsal security/rules state/store state pubsub/fanout pubsub queues
+    transactions client etcd logs secrets certificates workers apps/config apps/files apps backups
+    postgres problems alerts tracing http node`,
+  "main.ts": "web backups cli",
+  "mod.ts": "wire security/rules state queues transactions client etcd tracing connect http node",
+  testing: "wire transport rpc state pubsub/fanout queues client connect",
 };
 
-/**
- * The layer that a path belongs to: a folder of `lib/`, a layer of its own in one, `door` for
- * `lib/mod.ts`, `main`.
- */
-export function layerOf(path: string): string | undefined {
-  if (path === "main.ts") return "main";
-  if (path === "lib/mod.ts") return "door";
-  const [, folder, inner] = /^lib\/([^/]+)\/(?:([^/]+)\/)?/.exec(path) ?? [];
-  return `${folder}/${inner}` in MAY_IMPORT ? `${folder}/${inner}` : folder;
+/** The names in a capability's row of `MAY_IMPORT`. */
+export function allowedImports(capability: string): string[] {
+  return MAY_IMPORT[capability]?.match(/\S+/g) ?? [];
+}
+
+/** A path without its layer: `lib/wire/mod.ts` for `lib/base/wire/mod.ts`. */
+export function withoutLayer(path: string): string {
+  const layer = LAYERS[heightOf(path)];
+  return layer === undefined ? path : path.replace(`${layer}/`, "");
+}
+
+/** The index of a path's layer in `LAYERS`. Entry points are one above the last layer. */
+function heightOf(path: string): number {
+  const index = LAYERS.findIndex((layer) => path.startsWith(`lib/${layer}/`));
+  return index === -1 ? LAYERS.length : index;
+}
+
+/** The capability that a file of the program belongs to, by its name in `MAY_IMPORT`. */
+export function capabilityOf(path: string): string {
+  const [top, directory, inner] = withoutLayer(path).split("/");
+  if (top !== "lib" || directory === undefined) return path;
+  return `${directory}/${inner}` in MAY_IMPORT ? `${directory}/${inner}` : directory;
 }
 
 /** Whether a file may touch no IO, time, randomness or event loop. */
 export function isPure(path: string): boolean {
-  return PURE_LAYERS.has(layerOf(path) ?? "") || PURE_FILES.has(path) ||
-    /^lib\/transactions\/(?:protocol|coordinator)\//.test(path) ||
-    /^lib\/problems\/(?!survey|mod)/.test(path) ||
-    path.startsWith("tests/support/simulation/") ||
-    /^lib\/(?:queues\/table|apps\/rollout|alerts\/ledger)\//.test(path);
+  return PURE_PATHS.some((pure) => path.startsWith(pure)) && !IMPURE_FILES.includes(path);
 }
 
 /** The folder of a file. */
@@ -250,34 +191,44 @@ function targetsOf(file: SourceFile): string[] {
     .map((specifier) => new URL(specifier, `file:///${file.path}`).pathname.slice(1));
 }
 
-/** What is wrong with an import of a file of the program: against the direction, or past a door. */
+/** What is wrong with an import in a file of the program. */
 export function importFaults(path: string, specifier: string): string[] {
-  const layer = layerOf(path);
-  if (layer === "std") return [];
-  const allowed = layer === undefined ? undefined : MAY_IMPORT[layer];
-  if (layer === undefined || allowed === undefined) {
-    return [`no layer of the design; give "${layer ?? path}" its place in MAY_IMPORT`];
-  }
+  const capability = capabilityOf(path);
+  if (capability === "std") return [];
+  if (!(capability in MAY_IMPORT)) return [`give "${capability}" a row in MAY_IMPORT`];
   const target = new URL(specifier, `file:///${path}`).pathname.slice(1);
-  const targetLayer = layerOf(target);
-  if (!specifier.startsWith(".") || targetLayer === "std") {
-    return isPure(path) ? [`${layer} is pure, and ${specifier} is not of the program`] : [];
+  const imported = capabilityOf(target);
+  if (!specifier.startsWith(".") || imported === "std") {
+    return isPure(path) ? [`${capability} is pure, and ${specifier} is not of the program`] : [];
   }
-  const isAllowed = targetLayer === layer ||
-    (targetLayer === "io"
-      ? COMPOSITION_ROOTS.has(path)
-      : targetLayer !== undefined && allowed.includes(targetLayer));
+  if (heightOf(target) > heightOf(path)) {
+    return [`${imported} is above the layer ${LAYERS[heightOf(path)]}`];
+  }
+  const isAllowed = [capability, "core", ...allowedImports(capability)].includes(imported) ||
+    (imported === "io" && COMPOSITION_ROOTS.has(path));
   return [
-    ...isAllowed ? [] : [`${layer} may not import ${targetLayer}`],
+    ...isAllowed ? [] : [`${capability} may not import ${imported}`],
     ...isPastDoor(path, target) ? [`enter ${folderOf(target)} by its mod.ts`] : [],
   ];
+}
+
+/** The rows of `MAY_IMPORT` that match no file, and the entries that no import needs. */
+export function staleImportRules(files: readonly SourceFile[]): string[] {
+  const byCapability = Map.groupBy(files, ({ path }) => capabilityOf(path));
+  return Object.keys(MAY_IMPORT).flatMap((capability) => {
+    const own = byCapability.get(capability);
+    if (own === undefined) return [`${capability} has no files`];
+    const used = new Set(own.flatMap(targetsOf).map(capabilityOf));
+    const unused = allowedImports(capability).filter((name) => !used.has(name));
+    return unused.map((name) => `${capability} does not import ${name}`);
+  });
 }
 
 /** A folder is entered by its door, but from inside of it and from the folders that it holds. */
 function isPastDoor(from: string, target: string): boolean {
   if (!target.startsWith("lib/") || target.endsWith("/mod.ts")) return false;
   if (/\.(?:json|html|css|js|svg)$/.test(target)) return false;
-  if (FILE_GROUPS.has(folderOf(target))) return layerOf(from) !== "cli";
+  if (FILE_GROUPS.has(folderOf(target))) return capabilityOf(from) !== "cli";
   return !`${folderOf(from)}/`.startsWith(`${folderOf(target)}/`);
 }
 
@@ -313,6 +264,8 @@ export function allLoadedWith(
   files: readonly SourceFile[],
 ): ReadonlySet<string> {
   const byPath = new Map(files.map((file) => [file.path, file]));
+  const missing = roots.find((root) => !byPath.has(root));
+  if (missing !== undefined) throw new Error(`${missing} does not exist`);
   const seen = new Set(roots);
   for (const path of seen) {
     const file = byPath.get(path);

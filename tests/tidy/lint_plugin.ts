@@ -1,4 +1,4 @@
-import { importFaults, isPure, layerOf } from "./layers.ts";
+import { capabilityOf, importFaults, isPure } from "./layers.ts";
 import { isEmptyName } from "./prose.ts";
 import { visitImports } from "./source.ts";
 
@@ -44,13 +44,13 @@ const COMMENT_COLUMNS = 100;
  * Pure files that may use promises: they wait on a given clock, or declare or play an async port.
  */
 const WAITING_FILES: ReadonlySet<string> = new Set([
-  "lib/core/ending.ts",
-  "lib/core/file_system.ts",
-  "lib/core/listing.ts",
-  "lib/core/processes.ts",
-  "lib/core/retry.ts",
-  "lib/core/semaphore.ts",
-  "lib/core/sql.ts",
+  "lib/base/core/ending.ts",
+  "lib/base/core/file_system.ts",
+  "lib/base/core/listing.ts",
+  "lib/base/core/processes.ts",
+  "lib/base/core/retry.ts",
+  "lib/base/core/semaphore.ts",
+  "lib/base/core/sql.ts",
   "tests/support/simulation/scripted_processes.ts",
 ]);
 const WAITING: ReadonlySet<string> = new Set(["async", "await", "Promise"]);
@@ -58,12 +58,26 @@ const WAITING: ReadonlySet<string> = new Set(["async", "await", "Promise"]);
 /** Files that may break the rule against late wiring. */
 const ASSIGNED_LATE: ReadonlySet<string> = new Set([
   // `Certified.changed` is released API.
-  "lib/security/secured_identity.ts",
+  "lib/cluster/security/secured_identity.ts",
   // These change the state of a connection, a stream or stdout, and not a node's parts.
-  "lib/client/silence_watch.ts",
-  "lib/io/nodejs/worker_streams.ts",
-  "lib/streams/endpoints.ts",
+  "lib/messaging/client/silence_watch.ts",
+  "lib/base/io/nodejs/worker_streams.ts",
+  "lib/base/streams/endpoints.ts",
 ]);
+
+/** The only file that may listen to an abort signal itself. */
+const ON_ABORT = "lib/base/core/on_abort.ts";
+
+/** The files that connect a node's parts. */
+const NODE_WIRING: readonly string[] = ["lib/node/compose.ts", "lib/node/secured_node.ts"];
+
+/** The files that these rules name. A test checks that they exist. */
+export const NAMED_FILES: readonly string[] = [
+  ...WAITING_FILES,
+  ...ASSIGNED_LATE,
+  ON_ABORT,
+  ...NODE_WIRING,
+];
 
 /**
  * The rules of the tree that a file shows by itself, so that an editor shows them, too. The tables
@@ -90,7 +104,7 @@ export default {
     },
     "export-names": {
       create(context) {
-        if (layerOf(pathOf(context)) === "std") return {};
+        if (capabilityOf(pathOf(context)) === "std") return {};
         return visitExports((name, node) => {
           if (isEmptyName(name)) {
             context.report({ node, message: `the export "${name}" names no idea` });
@@ -110,7 +124,7 @@ export default {
     "abort-listeners": {
       create(context) {
         const path = pathOf(context);
-        if (!isOfProgram(path) || path === "lib/core/on_abort.ts") return {};
+        if (!isOfProgram(path) || path === ON_ABORT) return {};
         const message = 'thousands may wait for one signal: listen to it by "onAbort" of core';
         return {
           CallExpression(node) {
@@ -128,7 +142,8 @@ export default {
     "late-wiring": {
       create(context) {
         const path = pathOf(context);
-        const isChecked = isOfProgram(path) && layerOf(path) !== "std" && !ASSIGNED_LATE.has(path);
+        const isChecked = isOfProgram(path) && capabilityOf(path) !== "std" &&
+          !ASSIGNED_LATE.has(path);
         return isChecked ? visitLateWiring(context, path) : {};
       },
     },
@@ -156,7 +171,7 @@ function pathOf(context: Deno.lint.RuleContext): string {
 }
 
 function isOfProgram(path: string): boolean {
-  return path === "main.ts" || (path.startsWith("lib/") && layerOf(path) !== "std");
+  return path === "main.ts" || (path.startsWith("lib/") && capabilityOf(path) !== "std");
 }
 
 /** Visits each name that is declared where it is exported. */
@@ -215,7 +230,7 @@ function wideComments(source: Deno.lint.SourceCode): Deno.lint.Range[] {
 function visitLateWiring(context: Deno.lint.RuleContext, path: string): Deno.lint.LintVisitor {
   const report = (node: Deno.lint.Node) =>
     context.report({ node, message: "pass it to the constructor, and make it readonly" });
-  const assignments = path === "lib/node/compose.ts" || path === "lib/node/secured_node.ts"
+  const assignments = NODE_WIRING.includes(path)
     ? "AssignmentExpression"
     : 'MethodDefinition[kind="constructor"] > FunctionExpression > BlockStatement > ' +
       "ExpressionStatement > AssignmentExpression";
@@ -243,7 +258,7 @@ function visitWorld(
     // A shorthand property is visited twice: as a key, and as a value.
     if (reported.has(node.range[0])) return;
     reported.add(node.range[0]);
-    context.report({ node, message: `${layerOf(path)} is pure and uses "${word}"` });
+    context.report({ node, message: `${capabilityOf(path)} is pure and uses "${word}"` });
   };
   const visitFunction = (node: Deno.lint.Node & { async: boolean }) => {
     if (node.async) report(node, "async");

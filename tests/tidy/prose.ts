@@ -61,7 +61,9 @@ export function wordFaults(file: SourceFile): string[] {
 
 /** Folders of `lib/` without a door, and doors that do not say what is behind them. */
 export function doorFaults(files: readonly SourceFile[]): string[] {
-  const code = files.filter(({ path }) => path.endsWith(".ts") && !path.startsWith("lib/std/"));
+  const code = files.filter(({ path }) =>
+    path.endsWith(".ts") && !path.startsWith("lib/base/std/")
+  );
   const folders = new Set(
     code.filter(({ path }) => path.startsWith("lib/")).map(({ path }) =>
       path.replace(/\/[^/]+$/, "")
@@ -90,7 +92,7 @@ export function topLevelFaults(names: readonly string[], ignored: string): strin
  */
 export function doorTableFaults(files: readonly SourceFile[]): string[] {
   const paths = new Set(files.map(({ path }) => path));
-  const doors = files.filter(({ path }) => /^lib\/(?!std\/).*\/mod\.ts$/.test(path));
+  const doors = files.filter(({ path }) => /^lib\/(?!base\/std\/).*\/mod\.ts$/.test(path));
   return doors.flatMap(({ path, text }) => {
     const folder = path.slice(0, path.lastIndexOf("/") + 1);
     const doc = /^\/\*\*[^]*?\*\//.exec(text)?.[0] ?? "";

@@ -15,10 +15,10 @@ const FILES = findTests("tests");
 
 Deno.test("every test file runs once, alone or in one group", () => {
   assert(FILES.includes("tests/tidy/test_plan_test.ts"));
-  const patches = "tests/core/limits_test.ts";
+  const patches = "tests/base/core/limits_test.ts";
   const { alone, groups } = groupTests(FILES, (file) => file === patches ? "globalThis.a = 1" : "");
   assertEquals([...alone, ...[...groups.values()].flat()].sort(), FILES);
-  assertEquals(alone.filter((file) => file.startsWith("tests/core/")), [patches]);
+  assertEquals(alone.filter((file) => file.startsWith("tests/base/core/")), [patches]);
 });
 
 Deno.test("each listed path names a slow test, and none is both waiting and simulated", () => {

@@ -4,7 +4,7 @@ import type { Json, ProgramOptions } from "../../lib/mod.ts";
 import { tokenFor } from "../clients/secured_node.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
-import { until } from "../transactions/support.ts";
+import { until } from "../messaging/transactions/support.ts";
 
 const PATIENT = { timeoutMs: 30_000 };
 

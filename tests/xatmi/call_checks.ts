@@ -4,7 +4,7 @@ import { ClusterError, type Json } from "../../lib/mod.ts";
 import { tokenFor } from "../clients/secured_node.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
-import { until } from "../transactions/support.ts";
+import { until } from "../messaging/transactions/support.ts";
 import { shell } from "./shell.ts";
 
 export async function checkProcesses(cwd: string, test: Deno.TestContext): Promise<void> {

@@ -9,9 +9,9 @@
  */
 import { assert } from "@std/assert";
 import { type ClusterClient, ClusterError, type Node, type ProgramOptions } from "../../lib/mod.ts";
-import type { TxSummary } from "../../lib/transactions/protocol/mod.ts";
+import type { TxSummary } from "../../lib/messaging/transactions/protocol/mod.ts";
 import { outputOf } from "../support/npm_package.ts";
-import { until } from "../transactions/support.ts";
+import { until } from "../messaging/transactions/support.ts";
 import { shell } from "./shell.ts";
 
 /** The clerks' languages. */

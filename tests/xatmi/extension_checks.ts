@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import type { Node } from "../../lib/mod.ts";
 import { outputOf } from "../support/npm_package.ts";
-import { until } from "../transactions/support.ts";
+import { until } from "../messaging/transactions/support.ts";
 import { FIELD_TABLES } from "./programs.ts";
 import { shell } from "./shell.ts";
 

@@ -7,7 +7,7 @@ import { CLIENTS } from "../clients/language.ts";
 import { DatabaseServer } from "../support/database_server.ts";
 import { outputOf } from "../support/npm_package.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
-import { until } from "../transactions/support.ts";
+import { until } from "../messaging/transactions/support.ts";
 import { FIELD_TABLES, PROGRAMS } from "./programs.ts";
 
 const EXAMPLE = fileURLToPath(new URL("../../scripts/examples/xatmi", import.meta.url));

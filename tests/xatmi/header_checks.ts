@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
-import { until } from "../transactions/support.ts";
+import { until } from "../messaging/transactions/support.ts";
 import { shell } from "./shell.ts";
 
 /** Uses the vendors' short names for its own purposes, and has stand-ins for what 0.3.0 lacked. */

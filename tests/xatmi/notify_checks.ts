@@ -5,7 +5,7 @@ import { LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
-import { until } from "../transactions/support.ts";
+import { until } from "../messaging/transactions/support.ts";
 import { FIELD_TABLES } from "./programs.ts";
 import { shell } from "./shell.ts";
 

@@ -3,7 +3,7 @@ import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Node } from "../../lib/mod.ts";
 import { DATABASE_PASSWORD, DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
-import { hooks, until } from "../transactions/support.ts";
+import { hooks, until } from "../messaging/transactions/support.ts";
 import { auditing, Books, type Step } from "./books.ts";
 import {
   assertHazard,

@@ -1,12 +1,12 @@
 /** The steps of `installed_test.ts` for the ways in which work joins a transaction. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { connect, type ServedProgram } from "../../lib/mod.ts";
-import { whenReady } from "../../scripts/prove/secured_voters.ts";
+import { whenReady } from "../../scripts/prove/support/secured_voters.ts";
 import { DatabaseServer } from "../support/database_server.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
 import { mainOf } from "../support/release.ts";
-import { until } from "../transactions/support.ts";
+import { until } from "../messaging/transactions/support.ts";
 import { auditing, Books, type Step } from "./books.ts";
 import {
   clerk,

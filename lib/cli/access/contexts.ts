@@ -1,10 +1,10 @@
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
 import {
   contextsPath,
   readContexts,
   type SavedCluster,
   type SavedClusters,
-} from "../../client/mod.ts";
+} from "../../messaging/client/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { jsonLine } from "../terminal/mod.ts";
 
@@ -13,7 +13,7 @@ export {
   readContexts,
   type SavedCluster,
   type SavedClusters,
-} from "../../client/mod.ts";
+} from "../../messaging/client/mod.ts";
 
 type Machine = Pick<CommandContext, "environment" | "replaceFile">;
 

@@ -1,4 +1,4 @@
-import { portsWithoutToken } from "../../client/mod.ts";
+import { portsWithoutToken } from "../../messaging/client/mod.ts";
 import {
   type Address,
   DIAL_MS,
@@ -8,8 +8,8 @@ import {
   type Millis,
   onAbort,
   parseTypedAddress,
-} from "../../core/mod.ts";
-import { parseToken, type Token } from "../../security/rules/mod.ts";
+} from "../../base/core/mod.ts";
+import { parseToken, type Token } from "../../cluster/security/rules/mod.ts";
 import { addressesOf, timeoutOf } from "../arguments/flag_values.ts";
 import { hasFlag, type ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";

@@ -1,4 +1,4 @@
-import { Ending, type JsonObject, type Message } from "../../core/mod.ts";
+import { Ending, type JsonObject, type Message } from "../../base/core/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { outputRoom } from "../output/output_room.ts";
 import type { ClusterAccess } from "./with_client.ts";

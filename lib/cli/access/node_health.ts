@@ -7,11 +7,16 @@ import {
   type Millis,
   type Ports,
   sleep,
-} from "../../core/mod.ts";
-import { askServing, clusterHealth, quorumReadMs, timeOfView } from "../../client/surveys/mod.ts";
-import { readMembersView, readPrograms } from "../../wire/mod.ts";
+} from "../../base/core/mod.ts";
+import {
+  askServing,
+  clusterHealth,
+  quorumReadMs,
+  timeOfView,
+} from "../../messaging/client/surveys/mod.ts";
+import { readMembersView, readPrograms } from "../../base/wire/mod.ts";
 import { HEALTH_POLL_MS, HEALTH_STABLE_MS, HEALTH_WAIT_MS } from "../limits.ts";
-import { KEY_VALUE_SERVICE } from "../../state/access/mod.ts";
+import { KEY_VALUE_SERVICE } from "../../cluster/state/access/mod.ts";
 import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
 
 /** A node's health, as `--json` prints it. */

@@ -1,5 +1,5 @@
-import { type Address, type JsonObject, parseAddress } from "../../core/mod.ts";
-import { readMembersView } from "../../wire/mod.ts";
+import { type Address, type JsonObject, parseAddress } from "../../base/core/mod.ts";
+import { readMembersView } from "../../base/wire/mod.ts";
 import { DEPARTURE_MS } from "../limits.ts";
 import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
 

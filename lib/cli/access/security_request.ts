@@ -1,4 +1,4 @@
-import { ClusterError, type Json, type JsonObject } from "../../core/mod.ts";
+import { ClusterError, type Json, type JsonObject } from "../../base/core/mod.ts";
 import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
 
 /** The security administration service, which every voter offers. */

@@ -1,6 +1,6 @@
-import { type Address, formatAddress, isLoopback } from "../../core/mod.ts";
+import { type Address, formatAddress, isLoopback } from "../../base/core/mod.ts";
 import { addressesOf } from "../arguments/flag_values.ts";
-import type { Token } from "../../security/rules/mod.ts";
+import type { Token } from "../../cluster/security/rules/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { findLogin, findLoginFor, localMember, localMembers, type Login } from "./find_login.ts";

@@ -5,8 +5,8 @@ import {
   type JsonObject,
   type Millis,
   readListing,
-} from "../../core/mod.ts";
-import type { TokenKind } from "../../security/rules/mod.ts";
+} from "../../base/core/mod.ts";
+import type { TokenKind } from "../../cluster/security/rules/mod.ts";
 import { askSecurity } from "./security_request.ts";
 import type { ClusterTarget } from "./with_client.ts";
 

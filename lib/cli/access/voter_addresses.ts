@@ -1,6 +1,6 @@
-import { type Millis, parseTypedAddress } from "../../core/mod.ts";
-import { Client } from "../../client/mod.ts";
-import type { MembersView } from "../../wire/mod.ts";
+import { type Millis, parseTypedAddress } from "../../base/core/mod.ts";
+import { Client } from "../../messaging/client/mod.ts";
+import type { MembersView } from "../../base/wire/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { type SavedCluster, updateLogin } from "./contexts.ts";
 import { VOTERS_KNOWN, VOTERS_LOOK_MS, VOTERS_WAIT_MS } from "../limits.ts";

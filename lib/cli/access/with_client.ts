@@ -8,8 +8,8 @@ import {
   type Message,
   type Millis,
   type Ports,
-} from "../../core/mod.ts";
-import { Client } from "../../client/mod.ts";
+} from "../../base/core/mod.ts";
+import { Client } from "../../messaging/client/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { addressesOf, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";

@@ -1,6 +1,11 @@
-import { Client, portsWithoutToken, portsWithToken, type Referral } from "../../client/mod.ts";
-import { type Address, isAddress, type Millis, parseAddress } from "../../core/mod.ts";
-import type { Token } from "../../security/rules/mod.ts";
+import {
+  Client,
+  portsWithoutToken,
+  portsWithToken,
+  type Referral,
+} from "../../messaging/client/mod.ts";
+import { type Address, isAddress, type Millis, parseAddress } from "../../base/core/mod.ts";
+import type { Token } from "../../cluster/security/rules/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
 import { readToken } from "../startup/security_flags.ts";

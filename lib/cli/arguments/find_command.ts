@@ -1,4 +1,4 @@
-import { nearestOf } from "../../core/mod.ts";
+import { nearestOf } from "../../base/core/mod.ts";
 import type { Catalog, Command } from "../command.ts";
 import { UsageError } from "../exit_code.ts";
 

@@ -5,7 +5,7 @@ import {
   type Millis,
   parseTypedAddress,
   TAG_KEY_CHARACTERS,
-} from "../../core/mod.ts";
+} from "../../base/core/mod.ts";
 import { parseDuration } from "../terminal/mod.ts";
 import type { Flag, ParsedArguments } from "./flags.ts";
 import { UsageError } from "../exit_code.ts";

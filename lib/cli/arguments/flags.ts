@@ -1,5 +1,5 @@
-import { parseArgs } from "../../std/cli/parse_args.ts";
-import { nearestOf } from "../../core/mod.ts";
+import { parseArgs } from "../../base/std/cli/parse_args.ts";
+import { nearestOf } from "../../base/core/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
 /** A flag of a command. */

@@ -1,5 +1,5 @@
-import { FRAME_BYTES } from "../../core/mod.ts";
-import { TextLineStream } from "../../std/streams/text_line_stream.ts";
+import { FRAME_BYTES } from "../../base/core/mod.ts";
+import { TextLineStream } from "../../base/std/streams/text_line_stream.ts";
 import { UsageError } from "../exit_code.ts";
 
 /** Characters of a line: a whole message still fits when every character is escaped. */

@@ -1,4 +1,4 @@
-import { type Json, lossIn, messageOf, withoutSecrets } from "../../core/mod.ts";
+import { type Json, lossIn, messageOf, withoutSecrets } from "../../base/core/mod.ts";
 import { displayWidth, sanitize } from "../terminal/mod.ts";
 import { UsageError } from "../exit_code.ts";
 

@@ -1,10 +1,10 @@
-import { FRAME_BYTES, type Json } from "../../core/mod.ts";
+import { FRAME_BYTES, type Json } from "../../base/core/mod.ts";
 import type { CommandContext } from "../context.ts";
 import type { Flag, ParsedArguments } from "./flags.ts";
 import { parseBody } from "./json_body.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { UsageError } from "../exit_code.ts";
-import type { ReadRequest } from "../../state/access/mod.ts";
+import type { ReadRequest } from "../../cluster/state/access/mod.ts";
 import { integerOf } from "./flag_values.ts";
 
 /** `--text` and `--json-value`, of the commands that write values. */

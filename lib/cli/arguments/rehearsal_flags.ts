@@ -1,6 +1,6 @@
-import { messageOf, type Millis } from "../../core/mod.ts";
+import { messageOf, type Millis } from "../../base/core/mod.ts";
 import { REHEARSAL_MS, REHEARSAL_NODES } from "../limits.ts";
-import { type Fault, type ProfileName, PROFILES } from "../../rehearsal/mod.ts";
+import { type Fault, type ProfileName, PROFILES } from "../../cluster/rehearsal/mod.ts";
 import { parseDuration } from "../terminal/mod.ts";
 import { choiceOf, integerOf } from "./flag_values.ts";
 import type { Flag, ParsedArguments } from "./flags.ts";

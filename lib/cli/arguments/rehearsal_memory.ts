@@ -1,5 +1,5 @@
-import type { Millis } from "../../core/mod.ts";
-import { PROFILES, rehearsalBytes } from "../../rehearsal/mod.ts";
+import type { Millis } from "../../base/core/mod.ts";
+import { PROFILES, rehearsalBytes } from "../../cluster/rehearsal/mod.ts";
 import type { RehearsalPlan } from "./rehearsal_flags.ts";
 import { UsageError } from "../exit_code.ts";
 

@@ -7,9 +7,9 @@ import {
   repositoryKind,
   RUN_ID,
   type RunChoice,
-} from "../../backups/protocol/mod.ts";
-import { adviceFor, isoTime, messageOf } from "../../core/mod.ts";
-import { parseLogTime } from "../../logs/protocol/mod.ts";
+} from "../../hosting/backups/protocol/mod.ts";
+import { adviceFor, isoTime, messageOf } from "../../base/core/mod.ts";
+import { parseLogTime } from "../../hosting/logs/protocol/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";

@@ -1,4 +1,4 @@
-import { ENV_FILE_BYTES } from "../../core/mod.ts";
+import { ENV_FILE_BYTES } from "../../base/core/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
 

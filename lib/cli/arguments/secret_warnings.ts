@@ -1,5 +1,5 @@
 /** What a secret was probably not meant to contain. Any text can be right, so these only warn. */
-import { adviceFor, type Mistake } from "../../core/mod.ts";
+import { adviceFor, type Mistake } from "../../base/core/mod.ts";
 
 const MISTAKES: readonly Mistake[] = [
   { pattern: /^("[^"]*"|'[^']*'|“[^”]*”)\s*$/, advice: "has quotes around it" },

@@ -1,4 +1,4 @@
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { type ParsedArguments, variableOf } from "./flags.ts";
 import { UsageError } from "../exit_code.ts";

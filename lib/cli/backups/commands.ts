@@ -1,4 +1,4 @@
-import type { RunView, TaskResults } from "../../backups/protocol/mod.ts";
+import type { RunView, TaskResults } from "../../hosting/backups/protocol/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { RUN_FLAGS, runChoice } from "../arguments/repository_flags.ts";
 import type { Command } from "../command.ts";

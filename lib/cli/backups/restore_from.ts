@@ -1,4 +1,4 @@
-import type { RestorePlan } from "../../backups/protocol/mod.ts";
+import type { RestorePlan } from "../../hosting/backups/protocol/mod.ts";
 import {
   chooseRun,
   lineReader,
@@ -13,10 +13,10 @@ import {
   type Run,
   runsOf,
   STATE_FILE,
-} from "../../backups/repository/mod.ts";
-import { ClusterError, type FileSystem, type Processes, type Store } from "../../core/mod.ts";
+} from "../../hosting/backups/repository/mod.ts";
+import { ClusterError, type FileSystem, type Processes, type Store } from "../../base/core/mod.ts";
 import { beginRestore } from "../../node/mod.ts";
-import { BackupReader } from "../../state/backup_file/mod.ts";
+import { BackupReader } from "../../cluster/state/backup_file/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import {
   checkedAccess,

@@ -4,8 +4,8 @@ import {
   repositoryKind,
   SHORTEST_INTERVAL_MS,
   shownAddress,
-} from "../../backups/protocol/mod.ts";
-import { parsePeriod } from "../../core/mod.ts";
+} from "../../hosting/backups/protocol/mod.ts";
+import { parsePeriod } from "../../base/core/mod.ts";
 import { integerOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { REPOSITORY_FLAGS, repositoryAccess } from "../arguments/repository_flags.ts";

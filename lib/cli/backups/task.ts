@@ -4,9 +4,9 @@ import {
   BACKUPS_SERVICE,
   type TaskResults,
   type TaskView,
-} from "../../backups/protocol/mod.ts";
-import { FailoverClient } from "../../client/mod.ts";
-import { ClusterError, isoTime, type Json } from "../../core/mod.ts";
+} from "../../hosting/backups/protocol/mod.ts";
+import { FailoverClient } from "../../messaging/client/mod.ts";
+import { ClusterError, isoTime, type Json } from "../../base/core/mod.ts";
 import { membersOf } from "../access/with_client.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";

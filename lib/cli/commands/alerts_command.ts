@@ -9,8 +9,14 @@ import {
   type ChannelView,
   LONGEST_SILENCE_MS,
   type Silence,
-} from "../../alerts/protocol/mod.ts";
-import { ClusterError, type Json, messageOf, type Millis, parsePeriod } from "../../core/mod.ts";
+} from "../../monitoring/alerts/protocol/mod.ts";
+import {
+  ClusterError,
+  type Json,
+  messageOf,
+  type Millis,
+  parsePeriod,
+} from "../../base/core/mod.ts";
 import { askSecured } from "../access/security_request.ts";
 import { withClient } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";

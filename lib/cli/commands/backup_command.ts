@@ -1,6 +1,6 @@
-import { ClusterError, isJsonObject, type Json, type JsonObject } from "../../core/mod.ts";
-import { BACKUP_SERVICE } from "../../state/access/mod.ts";
-import { BackupWriter } from "../../state/backup_file/mod.ts";
+import { ClusterError, isJsonObject, type Json, type JsonObject } from "../../base/core/mod.ts";
+import { BACKUP_SERVICE } from "../../cluster/state/access/mod.ts";
+import { BackupWriter } from "../../cluster/state/backup_file/mod.ts";
 import { BackupOmissions } from "../backup_omissions.ts";
 import type { Command } from "../command.ts";
 import type { FileSink } from "../context.ts";

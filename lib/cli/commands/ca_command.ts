@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject } from "../../core/mod.ts";
+import { isJsonObject, type JsonObject } from "../../base/core/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS, durationOf } from "../arguments/flag_values.ts";

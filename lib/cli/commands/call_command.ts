@@ -1,5 +1,5 @@
-import { ClusterError, FRAME_BYTES, type Json } from "../../core/mod.ts";
-import { namingServices } from "../../client/surveys/mod.ts";
+import { ClusterError, FRAME_BYTES, type Json } from "../../base/core/mod.ts";
+import { namingServices } from "../../messaging/client/surveys/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
@@ -7,7 +7,7 @@ import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../arguments/flag_values.
 import { isMeantAsJson, parseBody } from "../arguments/json_body.ts";
 import { jsonLine, jsonLines } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";
-import { openStream, type Stream } from "../../streams/mod.ts";
+import { openStream, type Stream } from "../../base/streams/mod.ts";
 import { idleOf, printStream } from "./call_stream.ts";
 
 /** The positional arguments of `muster call`. */

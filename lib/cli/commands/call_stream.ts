@@ -1,5 +1,5 @@
-import { ClusterError, type Json, messageOf, type Millis } from "../../core/mod.ts";
-import { readFed, type Stream } from "../../streams/mod.ts";
+import { ClusterError, type Json, messageOf, type Millis } from "../../base/core/mod.ts";
+import { readFed, type Stream } from "../../base/streams/mod.ts";
 import { durationOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { jsonLines } from "../arguments/input_lines.ts";

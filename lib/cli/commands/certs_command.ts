@@ -3,8 +3,8 @@ import {
   type CertificateView,
   CERTS_REQUEST_MS,
   CERTS_SERVICE,
-} from "../../certificates/mod.ts";
-import { ClusterError, type Json, readPem } from "../../core/mod.ts";
+} from "../../hosting/certificates/mod.ts";
+import { ClusterError, type Json, readPem } from "../../base/core/mod.ts";
 import { askSecured } from "../access/security_request.ts";
 import { withClient } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";

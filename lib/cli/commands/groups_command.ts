@@ -1,6 +1,6 @@
-import { isJsonObject, type JsonObject } from "../../core/mod.ts";
-import type { GroupView } from "../../workers/mod.ts";
-import { type AskedMember, askMembers, askServing } from "../../client/surveys/mod.ts";
+import { isJsonObject, type JsonObject } from "../../base/core/mod.ts";
+import type { GroupView } from "../../hosting/workers/mod.ts";
+import { type AskedMember, askMembers, askServing } from "../../messaging/client/surveys/mod.ts";
 import { silentLines } from "../programs/silent_lines.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";

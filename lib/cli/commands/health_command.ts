@@ -1,7 +1,7 @@
-import type { Ports } from "../../core/mod.ts";
+import type { Ports } from "../../base/core/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
-import { nameAndAddress } from "../../client/events/mod.ts";
+import { nameAndAddress } from "../../messaging/client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLUSTER_FLAG, integerOf, JSON_FLAG, TIMEOUT_FLAG } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";

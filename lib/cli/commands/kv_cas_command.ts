@@ -1,10 +1,10 @@
-import type { CompareAndSet, CompareAndSetResult } from "../../state/access/mod.ts";
-import type { Json } from "../../core/mod.ts";
+import type { CompareAndSet, CompareAndSetResult } from "../../cluster/state/access/mod.ts";
+import type { Json } from "../../base/core/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS, integerOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
-import { askState, entryView } from "../../client/mod.ts";
+import { askState, entryView } from "../../messaging/client/mod.ts";
 import {
   readValue,
   showValue,

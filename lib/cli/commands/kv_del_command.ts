@@ -1,8 +1,8 @@
-import type { DeleteResult } from "../../state/access/mod.ts";
+import type { DeleteResult } from "../../cluster/state/access/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
-import { askState } from "../../client/mod.ts";
+import { askState } from "../../messaging/client/mod.ts";
 import { selectorOf } from "../arguments/kv_value.ts";
 import { jsonLine } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";

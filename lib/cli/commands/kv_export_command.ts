@@ -1,12 +1,12 @@
-import { CALL_TIMEOUT_MS, ClusterError } from "../../core/mod.ts";
-import { ClientEngine, FailoverClient } from "../../client/mod.ts";
+import { CALL_TIMEOUT_MS, ClusterError } from "../../base/core/mod.ts";
+import { ClientEngine, FailoverClient } from "../../messaging/client/mod.ts";
 import {
   type AskOptions,
   type KeyValue,
   type ListRequest,
   resultOf,
-} from "../../state/access/mod.ts";
-import { RESERVED_PREFIX } from "../../state/store/mod.ts";
+} from "../../cluster/state/access/mod.ts";
+import { RESERVED_PREFIX } from "../../cluster/state/store/mod.ts";
 import { membersOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
 import { readFields, REVISION_FLAG, STALE_FLAG } from "../arguments/kv_value.ts";

@@ -1,8 +1,8 @@
-import type { KeyValue } from "../../state/access/mod.ts";
+import type { KeyValue } from "../../cluster/state/access/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../arguments/flag_values.ts";
-import { askState, entryView } from "../../client/mod.ts";
+import { askState, entryView } from "../../messaging/client/mod.ts";
 import { readFields, REVISION_FLAG, STALE_FLAG, valueText } from "../arguments/kv_value.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";

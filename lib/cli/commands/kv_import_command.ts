@@ -1,6 +1,6 @@
-import { ClusterError, isJsonObject, JOIN_MS, messageOf, utf8Bytes } from "../../core/mod.ts";
-import { connectTo } from "../../client/mod.ts";
-import { checkPut, type Put } from "../../state/store/mod.ts";
+import { ClusterError, isJsonObject, JOIN_MS, messageOf, utf8Bytes } from "../../base/core/mod.ts";
+import { connectTo } from "../../messaging/client/mod.ts";
+import { checkPut, type Put } from "../../cluster/state/store/mod.ts";
 import { membersOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
 import { type InputLine, jsonLines } from "../arguments/input_lines.ts";

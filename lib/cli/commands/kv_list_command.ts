@@ -1,5 +1,5 @@
-import { LIST_ENTRIES } from "../../core/mod.ts";
-import type { KeyValue } from "../../state/access/mod.ts";
+import { LIST_ENTRIES } from "../../base/core/mod.ts";
+import type { KeyValue } from "../../cluster/state/access/mod.ts";
 import type { Command } from "../command.ts";
 import {
   clipText,
@@ -12,7 +12,7 @@ import {
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS, integerOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
-import { askState, entryView } from "../../client/mod.ts";
+import { askState, entryView } from "../../messaging/client/mod.ts";
 import { readFields, REVISION_FLAG, showValue, STALE_FLAG } from "../arguments/kv_value.ts";
 import { type ClusterAccess, withClient } from "../access/with_client.ts";
 

@@ -1,8 +1,8 @@
-import type { PutResult } from "../../state/access/mod.ts";
+import type { PutResult } from "../../cluster/state/access/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS, integerOf } from "../arguments/flag_values.ts";
-import { askState } from "../../client/mod.ts";
+import { askState } from "../../messaging/client/mod.ts";
 import { readValue, VALUE_DETAILS, VALUE_FLAGS, valueTextOf } from "../arguments/kv_value.ts";
 import { jsonLine } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";

@@ -1,10 +1,10 @@
-import { FRAME_BYTES, isJsonObject, type JsonObject } from "../../core/mod.ts";
-import type { OperationResult, TransactionResult } from "../../state/access/mod.ts";
+import { FRAME_BYTES, isJsonObject, type JsonObject } from "../../base/core/mod.ts";
+import type { OperationResult, TransactionResult } from "../../cluster/state/access/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { parseBody } from "../arguments/json_body.ts";
-import { askState, entryView } from "../../client/mod.ts";
+import { askState, entryView } from "../../messaging/client/mod.ts";
 import { jsonLine, jsonLines } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";
 

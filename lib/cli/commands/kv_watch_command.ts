@@ -1,12 +1,12 @@
-import { type Clock, ClusterError, type Millis, REDIAL_MS, retry } from "../../core/mod.ts";
-import { ClientEngine, FailoverClient } from "../../client/mod.ts";
+import { type Clock, ClusterError, type Millis, REDIAL_MS, retry } from "../../base/core/mod.ts";
+import { ClientEngine, FailoverClient } from "../../messaging/client/mod.ts";
 import {
   type AskOptions,
   type KeyEvent,
   kvClientOf,
   type WatchOutcome,
   type WatchRequest,
-} from "../../state/access/mod.ts";
+} from "../../cluster/state/access/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
 import {

@@ -1,6 +1,6 @@
 import type { Command } from "../command.ts";
 import { LEAVE_WAIT_MS, STOPPED_POLL_MS } from "../limits.ts";
-import { nameAndAddress } from "../../client/events/mod.ts";
+import { nameAndAddress } from "../../messaging/client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
 import {
   CLUSTER_FLAG,
@@ -11,7 +11,7 @@ import {
 } from "../arguments/flag_values.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { askedNodeOf, type ClusterAccess, withClient } from "../access/with_client.ts";
-import { Client } from "../../client/mod.ts";
+import { Client } from "../../messaging/client/mod.ts";
 import {
   type Address,
   ClusterError,
@@ -21,7 +21,7 @@ import {
   OUTCOME_UNKNOWN,
   REDIAL_MS,
   sleep,
-} from "../../core/mod.ts";
+} from "../../base/core/mod.ts";
 import type { CommandContext } from "../context.ts";
 
 /** `muster leave`: makes the contacted node leave its cluster. */

@@ -7,9 +7,9 @@ import {
   MEMBERS_SILENT_MS,
   type Millis,
   type Timer,
-} from "../../core/mod.ts";
-import { acquireLock, type StateEngine } from "../../state/access/mod.ts";
-import { ClientEngine, FailoverClient } from "../../client/mod.ts";
+} from "../../base/core/mod.ts";
+import { acquireLock, type StateEngine } from "../../cluster/state/access/mod.ts";
+import { ClientEngine, FailoverClient } from "../../messaging/client/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { parseDuration, sanitize } from "../terminal/mod.ts";

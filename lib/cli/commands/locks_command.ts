@@ -1,11 +1,11 @@
-import { clusterLeases, clusterLocks } from "../../client/surveys/mod.ts";
+import { clusterLeases, clusterLocks } from "../../messaging/client/surveys/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { formatTable, jsonLine, type Paint, paletteFor, sanitize } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";
-import type { LeaseView, LeaseWithKeys, LockView } from "../../wire/mod.ts";
-import { formatAge } from "../../core/mod.ts";
+import type { LeaseView, LeaseWithKeys, LockView } from "../../base/wire/mod.ts";
+import { formatAge } from "../../base/core/mod.ts";
 
 /** `muster locks [PREFIX]`: lists locks with their holders and waiters. */
 export const locksCommand: Command = {

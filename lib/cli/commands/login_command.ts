@@ -1,4 +1,4 @@
-import { formatAddress } from "../../core/mod.ts";
+import { formatAddress } from "../../base/core/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
@@ -8,7 +8,7 @@ import { addressesOf, CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../arguments
 import { readMembersView } from "../output/members_table.ts";
 import { readToken } from "../startup/security_flags.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
-import { tokenText } from "../../security/rules/mod.ts";
+import { tokenText } from "../../cluster/security/rules/mod.ts";
 import { voterAddresses } from "../access/voter_addresses.ts";
 import { membersOf, withClient } from "../access/with_client.ts";
 

@@ -4,17 +4,17 @@ import {
   programsNamed,
   type SilentMember,
   UnknownProgram,
-} from "../../client/surveys/mod.ts";
-import { CALL_TIMEOUT_MS, messageOf, type Millis, nearestOf } from "../../core/mod.ts";
+} from "../../messaging/client/surveys/mod.ts";
+import { CALL_TIMEOUT_MS, messageOf, type Millis, nearestOf } from "../../base/core/mod.ts";
 import {
   GREP_CHARACTERS,
   lineTest,
   type LogFilter,
   LOGGED_APP,
   parseLogTime,
-} from "../../logs/mod.ts";
-import { type FoundLine, LogSearch } from "../../logs/search/mod.ts";
-import { fullName } from "../../wire/mod.ts";
+} from "../../hosting/logs/mod.ts";
+import { type FoundLine, LogSearch } from "../../hosting/logs/search/mod.ts";
+import { fullName } from "../../base/wire/mod.ts";
 import { type ClusterAccess, withClient } from "../access/with_client.ts";
 import { CLIENT_FLAGS, integerOf, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";

@@ -4,15 +4,15 @@ import {
   hasTags,
   LISTED_STATES,
   timeOfView,
-} from "../../client/surveys/mod.ts";
-import { CALL_TIMEOUT_MS, isJsonObject } from "../../core/mod.ts";
+} from "../../messaging/client/surveys/mod.ts";
+import { CALL_TIMEOUT_MS, isJsonObject } from "../../base/core/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
-import { describeEvent, MemberNames } from "../../client/events/mod.ts";
+import { describeEvent, MemberNames } from "../../messaging/client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
 import { choiceOf, CLIENT_FLAGS, tagsOf, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
-import type { MembersView } from "../../wire/mod.ts";
+import type { MembersView } from "../../base/wire/mod.ts";
 import {
   filterMembers,
   healthLines,

@@ -1,4 +1,4 @@
-import { DEFAULT_PORT, type OpenSqlPool } from "../../core/mod.ts";
+import { DEFAULT_PORT, type OpenSqlPool } from "../../base/core/mod.ts";
 import { completeOptions, type FurtherPart, type NodeOptions } from "../../node/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
@@ -233,7 +233,7 @@ export async function queuesOf(
 ): Promise<FurtherPart[]> {
   const url = args.text("queues") ?? "embedded";
   if (url === "embedded") return [];
-  const { postgresQueuesPart } = await import("../../queues/postgres/mod.ts");
+  const { postgresQueuesPart } = await import("../../messaging/queues/postgres/mod.ts");
   const readSecret = (variable: string): string | undefined => context.takeSecret?.(variable);
   const open = context.openSqlPool as OpenSqlPool;
   try {

@@ -7,7 +7,7 @@ import {
   ROLLING_FLAG,
 } from "../programs/operate_programs.ts";
 import { NODE_FLAG } from "./ps_command.ts";
-import { workerRange, WORKERS_RULE } from "../../workers/configuration/mod.ts";
+import { workerRange, WORKERS_RULE } from "../../hosting/workers/configuration/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
 /** `muster start NAME`: starts a stopped program. */

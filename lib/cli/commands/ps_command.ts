@@ -1,5 +1,5 @@
-import { CALL_TIMEOUT_MS, type Millis, sleep } from "../../core/mod.ts";
-import type { WorkerView } from "../../wire/mod.ts";
+import { CALL_TIMEOUT_MS, type Millis, sleep } from "../../base/core/mod.ts";
+import type { WorkerView } from "../../base/wire/mod.ts";
 import type { Command } from "../command.ts";
 import { onScreen } from "../output/on_screen.ts";
 import { trafficLines } from "../output/traffic_table.ts";
@@ -10,7 +10,7 @@ import {
   type ClusterPrograms,
   clusterPrograms,
   type MemberProgram,
-} from "../../client/surveys/mod.ts";
+} from "../../messaging/client/surveys/mod.ts";
 import { webWarnings } from "../programs/web_warnings.ts";
 import { overrideLine, overridesIn } from "../programs/overrides.ts";
 import { silentLines } from "../programs/silent_lines.ts";

@@ -1,5 +1,5 @@
-import { type ErrorData, FRAME_BYTES, type Json } from "../../core/mod.ts";
-import { openStream, type Stream } from "../../streams/mod.ts";
+import { type ErrorData, FRAME_BYTES, type Json } from "../../base/core/mod.ts";
+import { openStream, type Stream } from "../../base/streams/mod.ts";
 import { withClient } from "../access/with_client.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../arguments/flag_values.ts";
 import { parseBody } from "../arguments/json_body.ts";

@@ -7,14 +7,14 @@ import {
   summarize,
   type Summary,
   type Timeline,
-} from "../../rehearsal/mod.ts";
+} from "../../cluster/rehearsal/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
 import { JSON_FLAG } from "../arguments/flag_values.ts";
 import { jsonLine, type Paint, paletteFor, toneOfState } from "../terminal/mod.ts";
 import { planOf, REHEARSAL_FLAGS } from "../arguments/rehearsal_flags.ts";
 import { checkMemory, MemoryWatch, ownHeap } from "../arguments/rehearsal_memory.ts";
-import type { Millis } from "../../core/mod.ts";
+import type { Millis } from "../../base/core/mod.ts";
 
 /** `muster rehearse`: simulates failure detection under faults. */
 export const rehearseCommand: Command = {

@@ -1,5 +1,5 @@
-import type { MemberResult } from "../../client/surveys/mod.ts";
-import { CALL_TIMEOUT_MAX_MS, type JsonObject } from "../../core/mod.ts";
+import type { MemberResult } from "../../messaging/client/surveys/mod.ts";
+import { CALL_TIMEOUT_MAX_MS, type JsonObject } from "../../base/core/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, type ExitCode, UsageError } from "../exit_code.ts";

@@ -1,6 +1,6 @@
-import { isJsonObject, isoTime, type JsonObject } from "../../core/mod.ts";
+import { isJsonObject, isoTime, type JsonObject } from "../../base/core/mod.ts";
 import type { Command } from "../command.ts";
-import { nameAndAddress } from "../../client/events/mod.ts";
+import { nameAndAddress } from "../../messaging/client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLUSTER_FLAG, FORCE_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../arguments/flag_values.ts";
 import { hostTokenLines } from "../output/host_tokens.ts";

@@ -1,6 +1,6 @@
 import { beginRestore } from "../../node/mod.ts";
 import { inputLines } from "../arguments/input_lines.ts";
-import { BackupReader } from "../../state/backup_file/mod.ts";
+import { BackupReader } from "../../cluster/state/backup_file/mod.ts";
 import { BackupOmissions } from "../backup_omissions.ts";
 import type { Command } from "../command.ts";
 import { EXIT, UsageError } from "../exit_code.ts";

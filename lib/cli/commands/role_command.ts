@@ -1,5 +1,5 @@
-import { isJsonObject, readListing } from "../../core/mod.ts";
-import { isPrivileged, lacksName } from "../../security/rules/mod.ts";
+import { isJsonObject, readListing } from "../../base/core/mod.ts";
+import { isPrivileged, lacksName } from "../../cluster/security/rules/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";

@@ -6,9 +6,9 @@ import {
   onAbort,
   REDIAL_MS,
   sleep,
-} from "../../core/mod.ts";
+} from "../../base/core/mod.ts";
 import { SINGLETON_POLL_MS, SINGLETON_SILENCE_MS } from "../limits.ts";
-import { type Client, PinnedCluster } from "../../client/mod.ts";
+import { type Client, PinnedCluster } from "../../messaging/client/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";

@@ -1,4 +1,4 @@
-import { servicesSchemaText } from "../../apps/config/mod.ts";
+import { servicesSchemaText } from "../../hosting/apps/config/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
 

@@ -1,11 +1,11 @@
-import { type Json, messageOf, parseEnvFile, REGISTRY_LOGIN } from "../../core/mod.ts";
+import { type Json, messageOf, parseEnvFile, REGISTRY_LOGIN } from "../../base/core/mod.ts";
 import {
   checkSecretName,
   SECRET_BYTES,
   type SecretsSet,
   type SecretValues,
   type SecretView,
-} from "../../secrets/mod.ts";
+} from "../../hosting/secrets/mod.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { readSecretValue, readWhole } from "../arguments/secret_input.ts";
@@ -181,7 +181,7 @@ function checkName(name: string, what: string): void {
 
 async function checkRegistryLogin(value: string | undefined): Promise<void> {
   if (!value) return;
-  const { registryLoginFault } = await import("../../apps/config/mod.ts");
+  const { registryLoginFault } = await import("../../hosting/apps/config/mod.ts");
   const fault = registryLoginFault(value);
   if (fault === undefined) return;
   throw new UsageError(`${REGISTRY_LOGIN} must be USER:PASSWORD@REGISTRY: ${fault}`);

@@ -1,6 +1,10 @@
-import { messageOf } from "../../core/mod.ts";
-import { listFields, PROGRAM_FIELDS, readProgram } from "../../workers/configuration/mod.ts";
-import type { ProgramOptions, ProgramPlan } from "../../workers/mod.ts";
+import { messageOf } from "../../base/core/mod.ts";
+import {
+  listFields,
+  PROGRAM_FIELDS,
+  readProgram,
+} from "../../hosting/workers/configuration/mod.ts";
+import type { ProgramOptions, ProgramPlan } from "../../hosting/workers/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { choiceOf, durationOf, integerOf, tagsOf } from "../arguments/flag_values.ts";

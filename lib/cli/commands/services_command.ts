@@ -9,7 +9,7 @@ import {
   servicesOf,
   type SilentMember,
   silentView,
-} from "../../client/surveys/mod.ts";
+} from "../../messaging/client/surveys/mod.ts";
 import { servicesTable, servingTable } from "../output/services_table.ts";
 import { jsonLine, type Paint, paletteFor, sanitize } from "../terminal/mod.ts";
 import { type ClusterAccess, withClient } from "../access/with_client.ts";

@@ -4,10 +4,10 @@ import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { parseBody } from "../arguments/json_body.ts";
 import { formatTable, jsonLine, jsonLines, paletteFor, sanitize } from "../terminal/mod.ts";
 import { type ClusterAccess, withClient } from "../access/with_client.ts";
-import { policyOf } from "../../client/surveys/mod.ts";
-import type { Json, JsonObject } from "../../core/mod.ts";
-import type { KeyValue } from "../../state/access/mod.ts";
-import { askState } from "../../client/mod.ts";
+import { policyOf } from "../../messaging/client/surveys/mod.ts";
+import type { Json, JsonObject } from "../../base/core/mod.ts";
+import type { KeyValue } from "../../cluster/state/access/mod.ts";
+import { askState } from "../../messaging/client/mod.ts";
 
 /** What differs between `muster policy` and `muster route`. */
 export type SettingWords = Record<

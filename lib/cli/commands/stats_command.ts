@@ -1,9 +1,9 @@
 import type { Command } from "../command.ts";
-import type { Json } from "../../core/mod.ts";
+import type { Json } from "../../base/core/mod.ts";
 import { silentLines } from "../programs/silent_lines.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
-import { clusterStats, silentView } from "../../client/surveys/mod.ts";
+import { clusterStats, silentView } from "../../messaging/client/surveys/mod.ts";
 import { statsTable } from "../output/services_table.ts";
 import { jsonLine, paletteFor } from "../terminal/mod.ts";
 import { withClient } from "../access/with_client.ts";

@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject } from "../../core/mod.ts";
+import { isJsonObject, type JsonObject } from "../../base/core/mod.ts";
 import {
   clusterHealth,
   ClusterNumbers,
@@ -6,7 +6,7 @@ import {
   type MemberNumbers,
   type MemberStatus,
   timeOfView,
-} from "../../client/surveys/mod.ts";
+} from "../../messaging/client/surveys/mod.ts";
 import { filterMembers, healthLines, NO_MASTER } from "../output/members_table.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
@@ -26,7 +26,12 @@ import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { withClient } from "../access/with_client.ts";
-import { findProblems, gatherReports, ownReports, type Reports } from "../../problems/mod.ts";
+import {
+  findProblems,
+  gatherReports,
+  ownReports,
+  type Reports,
+} from "../../monitoring/problems/mod.ts";
 import { problemLines } from "../output/problem_lines.ts";
 import { deployStatus, replicationLines } from "../programs/deploy_status.ts";
 import { backupLines } from "../programs/backup_status.ts";

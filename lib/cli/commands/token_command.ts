@@ -6,7 +6,7 @@ import type { ParsedArguments } from "../arguments/flags.ts";
 import { askSecurity } from "../access/security_request.ts";
 import { targetOf } from "../access/with_client.ts";
 import { formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
-import { type JsonObject, messageOf, type Millis, parsePeriod } from "../../core/mod.ts";
+import { type JsonObject, messageOf, type Millis, parsePeriod } from "../../base/core/mod.ts";
 import {
   createToken,
   listTokens,
@@ -15,7 +15,7 @@ import {
   type TokenView,
 } from "../access/tokens.ts";
 import { JOIN_LIFE_MS } from "../limits.ts";
-import { isPrivileged, scopeFault } from "../../security/rules/mod.ts";
+import { isPrivileged, scopeFault } from "../../cluster/security/rules/mod.ts";
 
 /** `muster token …`: manages join tokens and access tokens. */
 export const tokenCommand: Command = {

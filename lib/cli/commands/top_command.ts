@@ -1,4 +1,4 @@
-import { FailoverClient } from "../../client/mod.ts";
+import { FailoverClient } from "../../messaging/client/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";

@@ -1,7 +1,7 @@
-import { FailoverClient } from "../../client/mod.ts";
-import { ClusterError, FRAME_BYTES, messageOf } from "../../core/mod.ts";
-import { EventClient, lossText, remoteEvents } from "../../pubsub/client/mod.ts";
-import { checkName, EVENT_BATCH_BYTES } from "../../pubsub/fanout/mod.ts";
+import { FailoverClient } from "../../messaging/client/mod.ts";
+import { ClusterError, FRAME_BYTES, messageOf } from "../../base/core/mod.ts";
+import { EventClient, lossText, remoteEvents } from "../../messaging/pubsub/client/mod.ts";
+import { checkName, EVENT_BATCH_BYTES } from "../../messaging/pubsub/fanout/mod.ts";
 import { membersOf, withClient } from "../access/with_client.ts";
 import {
   CLUSTER_FLAG,

@@ -1,5 +1,5 @@
-import { ClusterError, findMember, type Json, type NodeId } from "../../core/mod.ts";
-import type { MembersView, MemberView } from "../../wire/mod.ts";
+import { ClusterError, findMember, type Json, type NodeId } from "../../base/core/mod.ts";
+import type { MembersView, MemberView } from "../../base/wire/mod.ts";
 import type { Command } from "../command.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";

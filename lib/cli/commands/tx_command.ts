@@ -1,5 +1,5 @@
-import { ClusterError, formatAge } from "../../core/mod.ts";
-import { FailoverClient, remoteTransactions } from "../../client/mod.ts";
+import { ClusterError, formatAge } from "../../base/core/mod.ts";
+import { FailoverClient, remoteTransactions } from "../../messaging/client/mod.ts";
 import {
   isTransactionId,
   parseGid,
@@ -9,7 +9,7 @@ import {
   type TxOutcome,
   type TxReply,
   type TxRequest,
-} from "../../transactions/protocol/mod.ts";
+} from "../../messaging/transactions/protocol/mod.ts";
 import { membersOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
 import type { Command } from "../command.ts";

@@ -3,7 +3,7 @@ import { EXIT } from "../exit_code.ts";
 import { JSON_FLAG } from "../arguments/flag_values.ts";
 import { jsonLine } from "../terminal/mod.ts";
 import { versionText } from "../output/version_text.ts";
-import { COMMIT, VERSION } from "../../core/mod.ts";
+import { COMMIT, VERSION } from "../../base/core/mod.ts";
 
 /** `muster version`, as `muster --version`. */
 export const versionCommand: Command = {

@@ -1,7 +1,7 @@
-import { CALL_TIMEOUT_MS } from "../../core/mod.ts";
-import type { MembersView } from "../../wire/mod.ts";
+import { CALL_TIMEOUT_MS } from "../../base/core/mod.ts";
+import type { MembersView } from "../../base/wire/mod.ts";
 import type { Command } from "../command.ts";
-import { describeEvent, MemberNames } from "../../client/events/mod.ts";
+import { describeEvent, MemberNames } from "../../messaging/client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../arguments/flag_values.ts";
 import { jsonLine, LineTimes, paletteFor, sanitize } from "../terminal/mod.ts";

@@ -1,5 +1,5 @@
 import type { Command } from "../command.ts";
-import { MemberNames } from "../../client/events/mod.ts";
+import { MemberNames } from "../../messaging/client/events/mod.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import { readMembersView } from "../output/members_table.ts";

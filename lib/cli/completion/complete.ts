@@ -11,12 +11,12 @@ import { type ClusterAccess, withClient } from "../access/with_client.ts";
 import { commandWords, flagWords, type Word } from "./known_words.ts";
 import { type LastWord, readTyped } from "./typed_words.ts";
 import type { WordKind } from "./usage_places.ts";
-import { isJsonObject, type JsonObject, LIST_ENTRIES, readListing } from "../../core/mod.ts";
-import { type AppReply, APPS_SERVICE, DEPLOYS_TAG } from "../../apps/protocol/mod.ts";
-import { QUEUE_SERVICE } from "../../queues/protocol/mod.ts";
-import type { MemberView } from "../../wire/mod.ts";
-import { askState } from "../../client/mod.ts";
-import { clusterLocks, clusterPrograms } from "../../client/surveys/mod.ts";
+import { isJsonObject, type JsonObject, LIST_ENTRIES, readListing } from "../../base/core/mod.ts";
+import { type AppReply, APPS_SERVICE, DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
+import { QUEUE_SERVICE } from "../../messaging/queues/protocol/mod.ts";
+import type { MemberView } from "../../base/wire/mod.ts";
+import { askState } from "../../messaging/client/mod.ts";
+import { clusterLocks, clusterPrograms } from "../../messaging/client/surveys/mod.ts";
 import { readMembersView } from "../output/members_table.ts";
 import { SECURITY_SERVICE } from "../access/security_request.ts";
 

@@ -1,4 +1,4 @@
-import { VERSION } from "../../core/mod.ts";
+import { VERSION } from "../../base/core/mod.ts";
 import type { Catalog } from "../command.ts";
 import { knownWords, type Word } from "./known_words.ts";
 

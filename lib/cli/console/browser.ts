@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../core/mod.ts";
+import type { Clock, Timer } from "../../base/core/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { BROWSER_LINK_MS } from "../limits.ts";
 

@@ -1,5 +1,5 @@
-import { FailoverClient } from "../../client/mod.ts";
-import { CALL_TIMEOUT_MS, messageOf } from "../../core/mod.ts";
+import { FailoverClient } from "../../messaging/client/mod.ts";
+import { CALL_TIMEOUT_MS, messageOf } from "../../base/core/mod.ts";
 import { membersOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, portOf, timeoutOf } from "../arguments/flag_values.ts";
 import type { Command } from "../command.ts";

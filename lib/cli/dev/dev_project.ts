@@ -5,17 +5,22 @@ import {
   type AppProgram,
   programsOf,
   withTcpHost,
-} from "../../apps/config/mod.ts";
-import { pathMatcher } from "../../apps/files/mod.ts";
-import { isSharedSecret, namedSecrets, programSecrets, proxySecrets } from "../../apps/mod.ts";
+} from "../../hosting/apps/config/mod.ts";
+import { pathMatcher } from "../../hosting/apps/files/mod.ts";
+import {
+  isSharedSecret,
+  namedSecrets,
+  programSecrets,
+  proxySecrets,
+} from "../../hosting/apps/mod.ts";
 import {
   type FileSystem,
   isLoopback,
   messageOf,
   parseEnvFile,
   type Processes,
-} from "../../core/mod.ts";
-import type { ProgramPlan } from "../../workers/mod.ts";
+} from "../../base/core/mod.ts";
+import type { ProgramPlan } from "../../hosting/workers/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { projectPrograms, projectVariables, readProject } from "../sandbox/mod.ts";
 import { DEV_STOP_MS } from "./limits.ts";

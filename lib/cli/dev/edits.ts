@@ -1,13 +1,13 @@
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
-import { pathMatcher } from "../../apps/files/mod.ts";
+import { pathMatcher } from "../../hosting/apps/files/mod.ts";
 import {
   type Clock,
   ClusterError,
   type FileSystem,
   type Millis,
   type Timer,
-} from "../../core/mod.ts";
+} from "../../base/core/mod.ts";
 import { COMPARED_BYTES, LONGEST_SETTLE_MS, MUTED_WARNINGS, SETTLE_MS } from "./limits.ts";
 import { type Change, isCode, LoopGuard } from "./loop_guard.ts";
 import { type IsIgnored, SourceTree } from "./source_tree.ts";

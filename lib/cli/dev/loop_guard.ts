@@ -1,4 +1,4 @@
-import type { Millis } from "../../core/mod.ts";
+import type { Millis } from "../../base/core/mod.ts";
 import { STARTUP_WRITES_MS, SUSPICIOUS_RELOADS, TIMER_JITTER_MS } from "./limits.ts";
 
 /** Files that programs seldom write. */

@@ -1,9 +1,9 @@
-import { type CommandWanted, type LiveCommand, liveCommand } from "../../apps/agent/mod.ts";
-import { cronProgramsOf, CronRunner, withCron } from "../../apps/cron/mod.ts";
-import type { Application } from "../../apps/config/mod.ts";
-import { type CommandSource, programSecrets } from "../../apps/mod.ts";
-import { type Clock, ClusterError } from "../../core/mod.ts";
-import { suggestion } from "../../core/shapes/mod.ts";
+import { type CommandWanted, type LiveCommand, liveCommand } from "../../hosting/apps/agent/mod.ts";
+import { cronProgramsOf, CronRunner, withCron } from "../../hosting/apps/cron/mod.ts";
+import type { Application } from "../../hosting/apps/config/mod.ts";
+import { type CommandSource, programSecrets } from "../../hosting/apps/mod.ts";
+import { type Clock, ClusterError } from "../../base/core/mod.ts";
+import { suggestion } from "../../base/core/shapes/mod.ts";
 import type { OwnParts } from "../../node/mod.ts";
 import { declareProject } from "../sandbox/mod.ts";
 import type { DevProject } from "./dev_project.ts";

@@ -1,4 +1,4 @@
-import { ClusterError, type FileSystem, type Ports } from "../../core/mod.ts";
+import { ClusterError, type FileSystem, type Ports } from "../../base/core/mod.ts";
 import type { FurtherPart } from "../../node/mod.ts";
 import { portOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";

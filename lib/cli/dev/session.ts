@@ -1,4 +1,4 @@
-import { runHook } from "../../apps/agent/mod.ts";
+import { runHook } from "../../hosting/apps/agent/mod.ts";
 import {
   type Application,
   DEFAULT_TCP_HOST,
@@ -11,8 +11,8 @@ import {
   privatePortsOf,
   usesEtcd,
   volumePathWarnings,
-} from "../../apps/config/mod.ts";
-import { type CommandSource, HOOK_MS } from "../../apps/mod.ts";
+} from "../../hosting/apps/config/mod.ts";
+import { type CommandSource, HOOK_MS } from "../../hosting/apps/mod.ts";
 import {
   type Clock,
   ClusterError,
@@ -20,10 +20,10 @@ import {
   formatAddress,
   messageOf,
   sitePrefix,
-} from "../../core/mod.ts";
+} from "../../base/core/mod.ts";
 import type { FurtherPart, OwnParts } from "../../node/mod.ts";
-import type { ProgramView } from "../../wire/mod.ts";
-import type { ProgramPlan } from "../../workers/mod.ts";
+import type { ProgramView } from "../../base/wire/mod.ts";
+import type { ProgramPlan } from "../../hosting/workers/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { warningLine } from "../programs/app_warnings.ts";
 import { bindPorts, createVolumes } from "../sandbox/mod.ts";

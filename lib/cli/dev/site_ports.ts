@@ -1,4 +1,4 @@
-import type { HttpOptions, ProgramPlan } from "../../workers/mod.ts";
+import type { HttpOptions, ProgramPlan } from "../../hosting/workers/mod.ts";
 import { DEV_PORT_OFFSET } from "./limits.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { type Clock, diskMessageOf, type FileSystem, type Timer } from "../../core/mod.ts";
+import { type Clock, diskMessageOf, type FileSystem, type Timer } from "../../base/core/mod.ts";
 import { SCAN_MS, WATCHED_DIRECTORIES } from "./limits.ts";
 
 /** Whether a path, relative to the tree, is left out. */

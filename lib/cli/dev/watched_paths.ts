@@ -1,4 +1,4 @@
-import { pathMatcher } from "../../apps/files/mod.ts";
+import { pathMatcher } from "../../hosting/apps/files/mod.ts";
 import type { IsIgnored } from "./source_tree.ts";
 
 /** What a pattern spells out before its first wildcard: `dist` of `dist/*.js`. */

@@ -9,8 +9,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
-import { servicesSchemaText } from "../../apps/config/mod.ts";
-import { ClusterError, messageOf } from "../../core/mod.ts";
+import { servicesSchemaText } from "../../hosting/apps/config/mod.ts";
+import { ClusterError, messageOf } from "../../base/core/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";

@@ -1,6 +1,6 @@
 /** Writes the `services.json` for a Dockerfile. What its base image sets shows only in a deploy. */
 import { posix } from "node:path";
-import { isInteger, isWithin, type JsonObject } from "../../core/mod.ts";
+import { isInteger, isWithin, type JsonObject } from "../../base/core/mod.ts";
 
 /** What a stage of a Dockerfile sets. */
 interface Stage {

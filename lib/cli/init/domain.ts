@@ -1,5 +1,5 @@
-import { readApplication } from "../../apps/config/mod.ts";
-import { messageOf } from "../../core/mod.ts";
+import { readApplication } from "../../hosting/apps/config/mod.ts";
+import { messageOf } from "../../base/core/mod.ts";
 import { UsageError } from "../exit_code.ts";
 import { sanitize } from "../terminal/mod.ts";
 

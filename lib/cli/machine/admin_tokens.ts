@@ -3,8 +3,8 @@ import {
   MACHINE_TOKEN_NOTE,
   parseToken,
   type Token,
-} from "../../security/rules/mod.ts";
-import type { MemberView } from "../../wire/mod.ts";
+} from "../../cluster/security/rules/mod.ts";
+import type { MemberView } from "../../base/wire/mod.ts";
 import { type Cluster, votes } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import type { Inventory } from "./inventory.ts";

@@ -1,4 +1,4 @@
-import { ClusterError, formatAge } from "../../core/mod.ts";
+import { ClusterError, formatAge } from "../../base/core/mod.ts";
 import type { Host } from "./host.ts";
 import { BUILD_MEBIBYTES, MACHINE_CLOCK_SKEW_MS } from "./limits.ts";
 

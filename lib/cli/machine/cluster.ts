@@ -1,7 +1,11 @@
-import { IMAGE_CHECK_SERVICE, type VolumeList } from "../../apps/protocol/mod.ts";
-import { BACKUPS_SERVICE } from "../../backups/protocol/mod.ts";
-import { Client, FailoverClient, type SavedCluster } from "../../client/mod.ts";
-import { type ClusterPrograms, clusterPrograms, clusterStatus } from "../../client/surveys/mod.ts";
+import { IMAGE_CHECK_SERVICE, type VolumeList } from "../../hosting/apps/protocol/mod.ts";
+import { BACKUPS_SERVICE } from "../../hosting/backups/protocol/mod.ts";
+import { Client, FailoverClient, type SavedCluster } from "../../messaging/client/mod.ts";
+import {
+  type ClusterPrograms,
+  clusterPrograms,
+  clusterStatus,
+} from "../../messaging/client/surveys/mod.ts";
 import {
   ClusterError,
   isJsonObject,
@@ -9,8 +13,8 @@ import {
   type Millis,
   parseTypedAddress,
   sleep,
-} from "../../core/mod.ts";
-import { type MembersView, type MemberView, readMembersView } from "../../wire/mod.ts";
+} from "../../base/core/mod.ts";
+import { type MembersView, type MemberView, readMembersView } from "../../base/wire/mod.ts";
 import { withToken } from "../access/with_token.ts";
 import { voterAddresses } from "../access/voter_addresses.ts";
 import { checkHealth, type HealthCheck } from "../access/node_health.ts";

@@ -1,4 +1,4 @@
-import { checkTags } from "../../core/mod.ts";
+import { checkTags } from "../../base/core/mod.ts";
 import { CONTEXT_FLAG } from "../access/cluster_access.ts";
 import { tagsOf, TIMEOUT_FLAG } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";

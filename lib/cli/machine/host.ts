@@ -1,5 +1,5 @@
 import { isIP } from "node:net";
-import { DEFAULT_PORT, isWildcard, type Millis } from "../../core/mod.ts";
+import { DEFAULT_PORT, isWildcard, type Millis } from "../../base/core/mod.ts";
 import { type Architecture, architectureOf } from "../package/mod.ts";
 import { recordedDestinations } from "../ssh/mod.ts";
 import type { Report } from "./step_protocol.ts";

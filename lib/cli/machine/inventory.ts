@@ -1,5 +1,5 @@
-import { ClusterError } from "../../core/mod.ts";
-import type { MemberView } from "../../wire/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
+import type { MemberView } from "../../base/wire/mod.ts";
 import { asUserOf } from "../ssh/mod.ts";
 import { failure } from "./checks.ts";
 import { type Cluster, votes } from "./cluster.ts";

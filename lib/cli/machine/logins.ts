@@ -1,4 +1,4 @@
-import { ACCESS_CODES, ClusterError, formatAddress, isLoopback } from "../../core/mod.ts";
+import { ACCESS_CODES, ClusterError, formatAddress, isLoopback } from "../../base/core/mod.ts";
 import { readContexts, writeContexts } from "../access/contexts.ts";
 import { findLogin, type Login } from "../access/find_login.ts";
 import { UsageError } from "../exit_code.ts";

@@ -1,5 +1,5 @@
-import { type Address, DEFAULT_PORT, formatAddress, parseAddress } from "../../core/mod.ts";
-import type { MemberView } from "../../wire/mod.ts";
+import { type Address, DEFAULT_PORT, formatAddress, parseAddress } from "../../base/core/mod.ts";
+import type { MemberView } from "../../base/wire/mod.ts";
 import { bestAddresses } from "./addresses.ts";
 import { about, entryProblems, refuse } from "./checks.ts";
 import { flagOf, type Host, hostPart, localAddress } from "./host.ts";

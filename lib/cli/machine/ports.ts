@@ -1,4 +1,4 @@
-import { type Address, defaultProxyPort } from "../../core/mod.ts";
+import { type Address, defaultProxyPort } from "../../base/core/mod.ts";
 import { about } from "./checks.ts";
 import { flagOf, localAddress } from "./host.ts";
 import { PROBE_SECONDS } from "./limits.ts";

@@ -4,8 +4,8 @@ import {
   type RestorePlan,
   type RunChoice,
   shownAddress,
-} from "../../backups/protocol/mod.ts";
-import { messageOf } from "../../core/mod.ts";
+} from "../../hosting/backups/protocol/mod.ts";
+import { messageOf } from "../../base/core/mod.ts";
 import { readContexts } from "../access/contexts.ts";
 import { tagsOf } from "../arguments/flag_values.ts";
 import {

@@ -1,6 +1,6 @@
 /** The decisions of `machine init --from`. */
-import type { RestorePlan } from "../../backups/protocol/mod.ts";
-import { checkTags, messageOf } from "../../core/mod.ts";
+import type { RestorePlan } from "../../hosting/backups/protocol/mod.ts";
+import { checkTags, messageOf } from "../../base/core/mod.ts";
 import { about, failure } from "./checks.ts";
 import { type Host, isPackageName, isPlainTag } from "./host.ts";
 

@@ -1,7 +1,7 @@
-import { lossObstacle } from "../../apps/copies/mod.ts";
-import type { VolumeList } from "../../apps/protocol/mod.ts";
-import { isLive, parseAddress, sleep } from "../../core/mod.ts";
-import type { MemberView } from "../../wire/mod.ts";
+import { lossObstacle } from "../../hosting/apps/copies/mod.ts";
+import type { VolumeList } from "../../hosting/apps/protocol/mod.ts";
+import { isLive, parseAddress, sleep } from "../../base/core/mod.ts";
+import type { MemberView } from "../../base/wire/mod.ts";
 import { readTokens } from "../access/tokens.ts";
 import { UsageError } from "../exit_code.ts";
 import { hostTokenLines } from "../output/host_tokens.ts";

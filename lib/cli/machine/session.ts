@@ -1,4 +1,10 @@
-import { ClusterError, formatAge, type Millis, Semaphore, withoutSecrets } from "../../core/mod.ts";
+import {
+  ClusterError,
+  formatAge,
+  type Millis,
+  Semaphore,
+  withoutSecrets,
+} from "../../base/core/mod.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";

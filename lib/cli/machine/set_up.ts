@@ -1,6 +1,6 @@
-import { repositoryKind } from "../../backups/protocol/mod.ts";
-import { clusterHealth, timeOfView } from "../../client/surveys/mod.ts";
-import { type Address, ClusterError, formatAddress, parseAddress } from "../../core/mod.ts";
+import { repositoryKind } from "../../hosting/backups/protocol/mod.ts";
+import { clusterHealth, timeOfView } from "../../messaging/client/surveys/mod.ts";
+import { type Address, ClusterError, formatAddress, parseAddress } from "../../base/core/mod.ts";
 import { readContexts } from "../access/contexts.ts";
 import { grantAdminToken, grantMissingTokens, revokeFirstTokens } from "./admin_tokens.ts";
 import { about, entryProblems, refuse, versionProblems } from "./checks.ts";

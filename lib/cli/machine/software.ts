@@ -1,4 +1,4 @@
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
 import { type Architecture, obtainPackage, type ServerPackage } from "../package/mod.ts";
 import { UsageError } from "../exit_code.ts";
 import { about, refuse } from "./checks.ts";

@@ -1,4 +1,4 @@
-import { utf8Bytes } from "../../core/mod.ts";
+import { utf8Bytes } from "../../base/core/mod.ts";
 import { shellQuote } from "../ssh/mod.ts";
 import STEPS from "./steps.sh" with { type: "text" };
 

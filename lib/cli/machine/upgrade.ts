@@ -1,5 +1,5 @@
-import { ClusterError, messageOf, sleep } from "../../core/mod.ts";
-import type { MemberView } from "../../wire/mod.ts";
+import { ClusterError, messageOf, sleep } from "../../base/core/mod.ts";
+import type { MemberView } from "../../base/wire/mod.ts";
 import { grantMissingTokens, revokeOrphanedTokens } from "./admin_tokens.ts";
 import {
   about,

@@ -6,7 +6,7 @@ import {
   legibleLines,
   messageOf,
   withoutSecrets,
-} from "../../core/mod.ts";
+} from "../../base/core/mod.ts";
 import type { Output } from "../context.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { UsageError } from "../exit_code.ts";

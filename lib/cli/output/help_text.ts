@@ -1,4 +1,4 @@
-import { DEFAULT_PORT, VERSION } from "../../core/mod.ts";
+import { DEFAULT_PORT, VERSION } from "../../base/core/mod.ts";
 import type { Catalog, Command } from "../command.ts";
 import { flagsOf } from "../access/cluster_access.ts";
 import { type Flag, variableOf } from "../arguments/flags.ts";

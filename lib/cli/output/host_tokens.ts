@@ -1,4 +1,4 @@
-import type { JsonObject } from "../../core/mod.ts";
+import type { JsonObject } from "../../base/core/mod.ts";
 import { readTokens, type TokenView } from "../access/tokens.ts";
 import { sanitize } from "../terminal/mod.ts";
 

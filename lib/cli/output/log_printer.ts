@@ -1,6 +1,6 @@
-import { legibleLines } from "../../core/mod.ts";
-import type { AskedMember } from "../../client/surveys/mod.ts";
-import type { StoredLine } from "../../logs/mod.ts";
+import { legibleLines } from "../../base/core/mod.ts";
+import type { AskedMember } from "../../messaging/client/surveys/mod.ts";
+import type { StoredLine } from "../../hosting/logs/mod.ts";
 import type { Output } from "../context.ts";
 import {
   jsonLine,

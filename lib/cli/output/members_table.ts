@@ -3,8 +3,8 @@ import {
   type MemberView,
   readMembersView as readMembers,
   readMemberView as readMember,
-} from "../../wire/mod.ts";
-import { RESERVED_TAG_PREFIX, SERVICES_IN_RECORD } from "../../core/mod.ts";
+} from "../../base/wire/mod.ts";
+import { RESERVED_TAG_PREFIX, SERVICES_IN_RECORD } from "../../base/core/mod.ts";
 import {
   formatAge,
   formatRoundTrip,
@@ -15,9 +15,9 @@ import {
   toneOfState,
   wrapText,
 } from "../terminal/mod.ts";
-import type { ClusterHealth } from "../../client/surveys/mod.ts";
+import type { ClusterHealth } from "../../messaging/client/surveys/mod.ts";
 
-export { filterMembers, type MemberFilter } from "../../client/surveys/mod.ts";
+export { filterMembers, type MemberFilter } from "../../messaging/client/surveys/mod.ts";
 
 const HEADER = ["NAME", "ADDRESS", "STATE", "ROLE", "SINCE", "RTT", "TAGS", "SERVICES"];
 const RIGHT_ALIGNED = [4, 5];

@@ -1,4 +1,4 @@
-import { type Millis, sleep } from "../../core/mod.ts";
+import { type Millis, sleep } from "../../base/core/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { OUTPUT_WAITING_CHARACTERS } from "../limits.ts";
 

@@ -1,5 +1,5 @@
-import { formatAge } from "../../core/mod.ts";
-import type { Problem } from "../../problems/mod.ts";
+import { formatAge } from "../../base/core/mod.ts";
+import type { Problem } from "../../monitoring/problems/mod.ts";
 import { SHOWN_PROBLEMS } from "../limits.ts";
 import { sanitize } from "../terminal/mod.ts";
 

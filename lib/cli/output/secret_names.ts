@@ -1,4 +1,4 @@
-import { isJsonObject } from "../../core/mod.ts";
+import { isJsonObject } from "../../base/core/mod.ts";
 import { sanitize } from "../terminal/mod.ts";
 
 /** A heading, then a line per application of `{APP: [NAME…]}`; no lines if there are no secrets. */

@@ -1,11 +1,11 @@
-import type { MemberStats } from "../../wire/mod.ts";
+import type { MemberStats } from "../../base/wire/mod.ts";
 import {
   addedUp,
   type ClusterService,
   type MemberAnswers,
   type ServiceNumbers,
   type ServingMember,
-} from "../../client/surveys/mod.ts";
+} from "../../messaging/client/surveys/mod.ts";
 import {
   formatAge,
   formatLatency,

@@ -1,5 +1,5 @@
-import type { MemberProgram } from "../../client/surveys/mod.ts";
-import { formatAddress } from "../../core/mod.ts";
+import type { MemberProgram } from "../../messaging/client/surveys/mod.ts";
+import { formatAddress } from "../../base/core/mod.ts";
 import { formatLatency, formatRate, formatTable, type Paint, sanitize } from "../terminal/mod.ts";
 
 const HEADER = [

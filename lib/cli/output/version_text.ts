@@ -1,4 +1,4 @@
-import { COMMIT, VERSION } from "../../core/mod.ts";
+import { COMMIT, VERSION } from "../../base/core/mod.ts";
 import type { CommandContext } from "../context.ts";
 
 /** The version, with the commit, runtime and platform for bug reports. */

@@ -1,6 +1,11 @@
-import { isJsonObject, type JsonObject } from "../../core/mod.ts";
-import type { MemberView } from "../../wire/mod.ts";
-import { byText, type MemberNames, nameAndAddress, shown } from "../../client/events/mod.ts";
+import { isJsonObject, type JsonObject } from "../../base/core/mod.ts";
+import type { MemberView } from "../../base/wire/mod.ts";
+import {
+  byText,
+  type MemberNames,
+  nameAndAddress,
+  shown,
+} from "../../messaging/client/events/mod.ts";
 import { readMemberView } from "./members_table.ts";
 import { formatTable, type Paint, toneOfState } from "../terminal/mod.ts";
 

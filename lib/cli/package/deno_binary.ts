@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { messageOf } from "../../core/mod.ts";
+import { messageOf } from "../../base/core/mod.ts";
 import { unpackTar } from "./tar.ts";
 
 /** The processors that have a package, as npm names them. */

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { ClusterError, messageOf, VERSION } from "../../core/mod.ts";
+import { ClusterError, messageOf, VERSION } from "../../base/core/mod.ts";
 import type { Architecture } from "./deno_binary.ts";
 import { assemblePackage, readPackage, type ServerPackage } from "./server_package.ts";
 

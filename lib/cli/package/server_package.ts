@@ -1,4 +1,4 @@
-import { ClusterError, messageOf, VERSION } from "../../core/mod.ts";
+import { ClusterError, messageOf, VERSION } from "../../base/core/mod.ts";
 import {
   type Architecture,
   ARCHITECTURES,

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { invariant } from "../../core/mod.ts";
+import { invariant } from "../../base/core/mod.ts";
 import { UNPACKED_BYTES } from "./limits.ts";
 
 const BLOCK = 512;

@@ -1,5 +1,5 @@
-import { primaryOf } from "../../apps/copies/mod.ts";
-import { ClusterError } from "../../core/mod.ts";
+import { primaryOf } from "../../hosting/apps/copies/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../arguments/flag_values.ts";
 import type { Flag } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
@@ -11,7 +11,7 @@ import { databaseIn, findDatabase, runAdmin, warnBeforeMove } from "./database.t
 import { create, update } from "./deploy.ts";
 import { link } from "./link.ts";
 import { set } from "./set.ts";
-import { PYTHON } from "./template/mod.ts";
+import { PYTHON } from "../../hosting/postgres/mod.ts";
 
 const FLAGS: readonly Flag[] = [
   CLUSTER_FLAG,

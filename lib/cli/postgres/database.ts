@@ -1,4 +1,4 @@
-import { isPostgresRelease, primaryOf } from "../../apps/copies/mod.ts";
+import { isPostgresRelease, primaryOf } from "../../hosting/apps/copies/mod.ts";
 import {
   type AppView,
   type CopyView,
@@ -7,11 +7,11 @@ import {
   type ExecResult,
   type ReplicationView,
   type VolumeView,
-} from "../../apps/protocol/mod.ts";
-import { ClusterError, type Millis } from "../../core/mod.ts";
-import { openStream, type Stream } from "../../streams/mod.ts";
+} from "../../hosting/apps/protocol/mod.ts";
+import { ClusterError, type Millis } from "../../base/core/mod.ts";
+import { openStream, type Stream } from "../../base/streams/mod.ts";
 import type { AppSession } from "../commands/apps/mod.ts";
-import { PYTHON } from "./template/mod.ts";
+import { PYTHON } from "../../hosting/postgres/mod.ts";
 
 /** An application that `muster postgres create` has deployed. */
 export interface Database {

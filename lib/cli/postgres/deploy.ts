@@ -1,16 +1,27 @@
-import { APP_NAME_RULE, isAppName } from "../../apps/config/mod.ts";
-import { POSTGRES_MESSAGE } from "../../apps/copies/mod.ts";
-import type { AppView } from "../../apps/protocol/mod.ts";
-import { ClusterError } from "../../core/mod.ts";
-import { VOLUME_COPIES } from "../../workers/mod.ts";
+import { APP_NAME_RULE, isAppName } from "../../hosting/apps/config/mod.ts";
+import { POSTGRES_MESSAGE } from "../../hosting/apps/copies/mod.ts";
+import type { AppView } from "../../hosting/apps/protocol/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
+import { VOLUME_COPIES } from "../../hosting/workers/mod.ts";
 import { integerOf, tagsOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
-import { AppSession, awaitCopies, deployRelease } from "../commands/apps/mod.ts";
+import {
+  AppSession,
+  awaitCopies,
+  deployRelease,
+  type ReleaseSource,
+} from "../commands/apps/mod.ts";
 import { askSecrets } from "../programs/secret_rollout.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
 import { type Database, databaseIn, findDatabase, warnBeforeMove } from "./database.ts";
-import { LINK_KEY, PORT_SPAN, templateOf, type TemplateOptions } from "./template/mod.ts";
+import {
+  applicationOf,
+  LINK_KEY,
+  packScripts,
+  PORT_SPAN,
+  type TemplateOptions,
+} from "../../hosting/postgres/mod.ts";
 
 const FIRST_PORT = 15_432;
 const PORT_STEP = 100;
@@ -120,4 +131,13 @@ async function finish(session: AppSession, context: CommandContext, name: string
   const { warnings, copies } = await awaitCopies(session, context, name);
   session.facts["copies"] = JSON.parse(JSON.stringify(copies));
   session.warn(warnings);
+}
+
+/** The release that `create` and `update` deploy. */
+function templateOf(options: TemplateOptions): ReleaseSource {
+  return {
+    application: applicationOf(options),
+    pack: () => Promise.resolve(packScripts()),
+    saveCache: () => Promise.resolve(),
+  };
 }

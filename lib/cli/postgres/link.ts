@@ -1,6 +1,6 @@
-import { APP_NAME_RULE, isAppName } from "../../apps/config/mod.ts";
-import { ClusterError } from "../../core/mod.ts";
-import { checkSecretName, type SecretsSet, type SecretView } from "../../secrets/mod.ts";
+import { APP_NAME_RULE, isAppName } from "../../hosting/apps/config/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
+import { checkSecretName, type SecretsSet, type SecretView } from "../../hosting/secrets/mod.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { AppSession } from "../commands/apps/mod.ts";

@@ -1,6 +1,7 @@
 /**
  * `muster postgres`: deploys and operates an ordinary application with `copies`, in which Patroni
  * runs PostgreSQL. The node only recognizes its releases, to say when one needs an update.
+ * The application's file and scripts are in `lib/hosting/postgres`.
  *
  * | owns                                          | file                        |
  * |-----------------------------------------------|-----------------------------|
@@ -9,7 +10,6 @@
  * | `create` and `update`                         | `deploy.ts`                 |
  * | `link`                                        | `link.ts`                   |
  * | `set`                                         | `set.ts`                    |
- * | the application's file and scripts            | `template/`                 |
  *
  * @module
  */

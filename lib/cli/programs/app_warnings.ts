@@ -1,4 +1,4 @@
-import { APPS_SERVICE, type AppView } from "../../apps/protocol/mod.ts";
+import { APPS_SERVICE, type AppView } from "../../hosting/apps/protocol/mod.ts";
 import { withClient } from "../access/with_client.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";

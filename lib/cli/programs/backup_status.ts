@@ -1,6 +1,6 @@
-import type { BackupStatus } from "../../backups/protocol/mod.ts";
-import { formatAge } from "../../core/mod.ts";
-import { hasLiveApps, type Reports, UNSECURED_BACKUPS } from "../../problems/mod.ts";
+import type { BackupStatus } from "../../hosting/backups/protocol/mod.ts";
+import { formatAge } from "../../base/core/mod.ts";
+import { hasLiveApps, type Reports, UNSECURED_BACKUPS } from "../../monitoring/problems/mod.ts";
 import { sanitize } from "../terminal/mod.ts";
 
 /** What `muster status` says about backups: only `problems`, unless the master has answered. */

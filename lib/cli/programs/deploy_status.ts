@@ -1,6 +1,6 @@
-import type { ReplicationView, RiskView } from "../../apps/protocol/mod.ts";
-import type { JsonObject } from "../../core/mod.ts";
-import type { Reports } from "../../problems/mod.ts";
+import type { ReplicationView, RiskView } from "../../hosting/apps/protocol/mod.ts";
+import type { JsonObject } from "../../base/core/mod.ts";
+import type { Reports } from "../../monitoring/problems/mod.ts";
 import { formatBytes } from "../terminal/mod.ts";
 import { backupStatus, type ShownBackups } from "./backup_status.ts";
 

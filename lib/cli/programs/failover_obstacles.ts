@@ -1,7 +1,7 @@
-import { copyStatus, copyText } from "../../apps/copies/mod.ts";
-import { type AppReply, APPS_SERVICE } from "../../apps/protocol/mod.ts";
-import { clusterPrograms } from "../../client/surveys/mod.ts";
-import { stopObstacle } from "../../wire/mod.ts";
+import { copyStatus, copyText } from "../../hosting/apps/copies/mod.ts";
+import { type AppReply, APPS_SERVICE } from "../../hosting/apps/protocol/mod.ts";
+import { clusterPrograms } from "../../messaging/client/surveys/mod.ts";
+import { stopObstacle } from "../../base/wire/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
 
 /** Why no member with a copy of a volume should be stopped now. */

@@ -1,4 +1,4 @@
-import { CALL_TIMEOUT_MAX_MS, ClusterError } from "../../core/mod.ts";
+import { CALL_TIMEOUT_MAX_MS, ClusterError } from "../../base/core/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, type ExitCode, UsageError } from "../exit_code.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";
@@ -10,7 +10,7 @@ import {
   operateMembers,
   outcomesOf,
   type ProgramOperation,
-} from "../../client/surveys/mod.ts";
+} from "../../messaging/client/surveys/mod.ts";
 import { appWarnings, warningLine } from "./app_warnings.ts";
 import { silentLines } from "./silent_lines.ts";
 import { jsonLine, paletteFor, sanitize } from "../terminal/mod.ts";

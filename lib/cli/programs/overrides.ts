@@ -1,4 +1,4 @@
-import { clusterPrograms, type MemberProgram } from "../../client/surveys/mod.ts";
+import { clusterPrograms, type MemberProgram } from "../../messaging/client/surveys/mod.ts";
 import { withClient } from "../access/with_client.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";

@@ -4,9 +4,9 @@ import {
   askServing,
   clusterPrograms,
   type MemberProgram,
-} from "../../client/surveys/mod.ts";
-import { type Clock, isInteger, isJsonObject, type Millis, sleep } from "../../core/mod.ts";
-import type { LogLine } from "../../workers/mod.ts";
+} from "../../messaging/client/surveys/mod.ts";
+import { type Clock, isInteger, isJsonObject, type Millis, sleep } from "../../base/core/mod.ts";
+import type { LogLine } from "../../hosting/workers/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
 import { ANSWER_REST_MS, LOGS_LOOK_MS, LOGS_WAIT_MS } from "../limits.ts";
 

@@ -1,6 +1,6 @@
 /** Changes secrets, and follows the rollout that replaces their programs. */
-import { ClusterError, type Json, retry } from "../../core/mod.ts";
-import { SECRET_REQUEST_MS, SECRETS_SERVICE, type SecretsSet } from "../../secrets/mod.ts";
+import { ClusterError, type Json, retry } from "../../base/core/mod.ts";
+import { SECRET_REQUEST_MS, SECRETS_SERVICE, type SecretsSet } from "../../hosting/secrets/mod.ts";
 import { askSecured } from "../access/security_request.ts";
 import { withClient } from "../access/with_client.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";

@@ -1,4 +1,4 @@
-import type { ChildProgram, Millis } from "../../core/mod.ts";
+import type { ChildProgram, Millis } from "../../base/core/mod.ts";
 import type { CommandContext } from "../context.ts";
 
 /** Tells a long-running command when to stop. */

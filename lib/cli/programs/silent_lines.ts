@@ -1,4 +1,4 @@
-import type { SilentMember } from "../../client/surveys/mod.ts";
+import type { SilentMember } from "../../messaging/client/surveys/mod.ts";
 import { type Paint, sanitize } from "../terminal/mod.ts";
 
 /** A line for each member that did not answer. */

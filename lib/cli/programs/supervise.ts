@@ -1,4 +1,4 @@
-import { onAbort, PROGRAM_GRACE_MS, splitAssignments, type Timer } from "../../core/mod.ts";
+import { onAbort, PROGRAM_GRACE_MS, splitAssignments, type Timer } from "../../base/core/mod.ts";
 import type { ChildPrograms, CommandContext } from "../context.ts";
 import { sanitize } from "../terminal/mod.ts";
 import type { ShutdownSignal } from "./shutdown_signal.ts";

@@ -1,5 +1,5 @@
-import type { MemberProgram } from "../../client/surveys/mod.ts";
-import { exposureText, failingText } from "../../wire/mod.ts";
+import type { MemberProgram } from "../../messaging/client/surveys/mod.ts";
+import { exposureText, failingText } from "../../base/wire/mod.ts";
 
 /** Warns of programs that fail their requests or listen beyond loopback. It does not sanitize. */
 export function webWarnings(programs: readonly MemberProgram[]): string[] {

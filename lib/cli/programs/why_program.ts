@@ -3,9 +3,9 @@ import {
   type AppView,
   type PlacementView,
   type RiskView,
-} from "../../apps/protocol/mod.ts";
-import { ClusterError } from "../../core/mod.ts";
-import { suggestion } from "../../core/shapes/mod.ts";
+} from "../../hosting/apps/protocol/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
+import { suggestion } from "../../base/core/shapes/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
 import { formatTable, type Paint, sanitize } from "../terminal/mod.ts";
 

@@ -1,9 +1,9 @@
 import { dirname } from "node:path";
-import { runHook } from "../../apps/agent/mod.ts";
-import { type Application, hookOf } from "../../apps/config/mod.ts";
-import { HOOK_MS } from "../../apps/mod.ts";
-import { messageOf } from "../../core/mod.ts";
-import { processesOf } from "../../workers/programs/mod.ts";
+import { runHook } from "../../hosting/apps/agent/mod.ts";
+import { type Application, hookOf } from "../../hosting/apps/config/mod.ts";
+import { HOOK_MS } from "../../hosting/apps/mod.ts";
+import { messageOf } from "../../base/core/mod.ts";
+import { processesOf } from "../../hosting/workers/programs/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { workerLinesOf } from "../output/error_report.ts";
 

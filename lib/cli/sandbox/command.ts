@@ -1,6 +1,6 @@
 import { dirname, resolve } from "node:path";
-import { type Application, isSupervised } from "../../apps/config/mod.ts";
-import { describeEvent, MemberNames } from "../../client/events/mod.ts";
+import { type Application, isSupervised } from "../../hosting/apps/config/mod.ts";
+import { describeEvent, MemberNames } from "../../messaging/client/events/mod.ts";
 import {
   type Clock,
   ClusterError,
@@ -10,10 +10,10 @@ import {
   onAbort,
   sleep,
   withoutSecrets,
-} from "../../core/mod.ts";
+} from "../../base/core/mod.ts";
 import { type FurtherPart, type OwnParts, startNode } from "../../node/mod.ts";
-import type { NodeEvent } from "../../wire/mod.ts";
-import type { ProgramPlan, ServedProgram } from "../../workers/mod.ts";
+import type { NodeEvent } from "../../base/wire/mod.ts";
+import type { ProgramPlan, ServedProgram } from "../../hosting/workers/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext, Output } from "../context.ts";

@@ -6,8 +6,8 @@ import {
   type ProcessHandler,
   type ProgramStart,
   type RunningProcess,
-} from "../../core/mod.ts";
-import { processesOf } from "../../workers/programs/mod.ts";
+} from "../../base/core/mod.ts";
+import { processesOf } from "../../hosting/workers/programs/mod.ts";
 import { ORPHAN_STOP_MS } from "./limits.ts";
 
 /** A shell's exit code for a command that it cannot find. */

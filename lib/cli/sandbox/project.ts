@@ -8,9 +8,9 @@ import {
   programsOf,
   readApplication,
   withTcpHost,
-} from "../../apps/config/mod.ts";
-import { declare } from "../../apps/master/mod.ts";
-import { type Clock, diskMessageOf, isJsonObject, messageOf } from "../../core/mod.ts";
+} from "../../hosting/apps/config/mod.ts";
+import { declare } from "../../hosting/apps/master/mod.ts";
+import { type Clock, diskMessageOf, isJsonObject, messageOf } from "../../base/core/mod.ts";
 import type { FurtherPart, NodeOptions, OwnParts } from "../../node/mod.ts";
 import { parseFile } from "../arguments/json_body.ts";
 import type { CommandContext } from "../context.ts";

@@ -1,4 +1,4 @@
-import { adviceFor, type Mistake } from "../../core/mod.ts";
+import { adviceFor, type Mistake } from "../../base/core/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
 // `ssh` puts both names into a ProxyCommand unquoted, so neither may mean anything to a shell.

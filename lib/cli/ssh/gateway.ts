@@ -1,4 +1,4 @@
-import { type Address, ClusterError } from "../../core/mod.ts";
+import { type Address, ClusterError } from "../../base/core/mod.ts";
 import type { Ssh } from "./ssh.ts";
 import { SshError } from "./ssh_process.ts";
 import { Tunnel } from "./tunnel.ts";

@@ -1,4 +1,4 @@
-import { Client } from "../../client/mod.ts";
+import { Client } from "../../messaging/client/mod.ts";
 import {
   ACCESS_CODES,
   CALL_TIMEOUT_MS,
@@ -11,8 +11,8 @@ import {
   type Json,
   type JsonObject,
   parseTypedAddress,
-} from "../../core/mod.ts";
-import { parseToken } from "../../security/rules/mod.ts";
+} from "../../base/core/mod.ts";
+import { parseToken } from "../../cluster/security/rules/mod.ts";
 import { readContexts, writeContexts } from "../access/contexts.ts";
 import { SECURITY_SERVICE } from "../access/security_request.ts";
 import { voterAddresses } from "../access/voter_addresses.ts";

@@ -1,4 +1,4 @@
-import { FIRST_DIAL_MS, parseTypedAddress, sleep } from "../../core/mod.ts";
+import { FIRST_DIAL_MS, parseTypedAddress, sleep } from "../../base/core/mod.ts";
 import { type SavedCluster, updateLogin } from "../access/contexts.ts";
 import { identify } from "../access/find_login.ts";
 import type { CommandContext } from "../context.ts";

@@ -1,4 +1,4 @@
-import { type Address, formatAddress, onAbort } from "../../core/mod.ts";
+import { type Address, formatAddress, onAbort } from "../../base/core/mod.ts";
 import { checkDestination, shellQuote } from "./destination.ts";
 import { SSH_CONNECT_SECONDS, SSH_KEEPALIVE_SECONDS, SSH_OUTPUT_CHARACTERS } from "./limits.ts";
 import { SshError, SshProcess } from "./ssh_process.ts";

@@ -1,4 +1,4 @@
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
 import { sanitize } from "../terminal/mod.ts";
 import { SSH_OUTPUT_CHARACTERS, SSH_STDERR_WAIT_MS } from "./limits.ts";
 

@@ -1,4 +1,4 @@
-import type { Address } from "../../core/mod.ts";
+import type { Address } from "../../base/core/mod.ts";
 import type { RelayedConnection } from "../context.ts";
 import type { SshProcess } from "./ssh_process.ts";
 

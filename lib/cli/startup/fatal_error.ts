@@ -1,4 +1,4 @@
-import { ClusterError } from "../../core/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
 import { integerOf } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 

@@ -1,5 +1,5 @@
 /** How `muster serve` gets into a cluster when it has no identity on disk. */
-import { Client } from "../../client/mod.ts";
+import { Client } from "../../messaging/client/mod.ts";
 import {
   type Address,
   ClusterError,
@@ -13,9 +13,9 @@ import {
   type Ports,
   REDIAL_MS,
   sleep,
-} from "../../core/mod.ts";
-import type { Token } from "../../security/rules/mod.ts";
-import type { NodeEvent } from "../../wire/mod.ts";
+} from "../../base/core/mod.ts";
+import type { Token } from "../../cluster/security/rules/mod.ts";
+import type { NodeEvent } from "../../base/wire/mod.ts";
 import { findLogin, type Login } from "../access/find_login.ts";
 import { SECURITY_SERVICE } from "../access/security_request.ts";
 import { withToken } from "../access/with_token.ts";
@@ -73,7 +73,7 @@ export async function firstJoin(
 async function loadSecurity(context: CommandContext): Promise<void> {
   await Promise.all([
     import("./secured_start.ts"),
-    import("../../security/rules/mod.ts"),
+    import("../../cluster/security/rules/mod.ts"),
     context.securedPorts(),
   ]);
 }

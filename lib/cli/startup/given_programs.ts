@@ -1,7 +1,7 @@
-import { ClusterError, isJsonObject, messageOf } from "../../core/mod.ts";
-import type { ProgramPlan } from "../../workers/mod.ts";
-import { readServices } from "../../workers/configuration/mod.ts";
-import { checkProgram, processesOf } from "../../workers/programs/mod.ts";
+import { ClusterError, isJsonObject, messageOf } from "../../base/core/mod.ts";
+import type { ProgramPlan } from "../../hosting/workers/mod.ts";
+import { readServices } from "../../hosting/workers/configuration/mod.ts";
+import { checkProgram, processesOf } from "../../hosting/workers/programs/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { parseFile } from "../arguments/json_body.ts";
 import { sanitize } from "../terminal/mod.ts";

@@ -1,4 +1,4 @@
-import { connectAs } from "../../client/mod.ts";
+import { connectAs } from "../../messaging/client/mod.ts";
 import type { HttpPlan } from "../../http/mod.ts";
 import type { CommandContext } from "../context.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";

@@ -1,5 +1,9 @@
-import { parsePeriod, parseSize } from "../../core/mod.ts";
-import { APP_LOG_LEAST_BYTES, APP_LOG_MOST_BYTES, type LogRetention } from "../../logs/mod.ts";
+import { parsePeriod, parseSize } from "../../base/core/mod.ts";
+import {
+  APP_LOG_LEAST_BYTES,
+  APP_LOG_MOST_BYTES,
+  type LogRetention,
+} from "../../hosting/logs/mod.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { UsageError } from "../exit_code.ts";
 

@@ -5,11 +5,16 @@ import {
   legibleLines,
   withoutFormatting,
   withoutSecrets,
-} from "../../core/mod.ts";
+} from "../../base/core/mod.ts";
 import { LOG_WAITING_CHARACTERS } from "../limits.ts";
-import type { MembersView, NodeEvent } from "../../wire/mod.ts";
+import type { MembersView, NodeEvent } from "../../base/wire/mod.ts";
 import type { Output } from "../context.ts";
-import { describeEvent, MemberNames, shortId, type Tone } from "../../client/events/mod.ts";
+import {
+  describeEvent,
+  MemberNames,
+  shortId,
+  type Tone,
+} from "../../messaging/client/events/mod.ts";
 import {
   jsonLine,
   LineTimes,

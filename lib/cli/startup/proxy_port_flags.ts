@@ -1,5 +1,5 @@
-import type { ProxyPortOptions } from "../../apps/mod.ts";
-import { type Address, isWildcard } from "../../core/mod.ts";
+import type { ProxyPortOptions } from "../../hosting/apps/mod.ts";
+import { type Address, isWildcard } from "../../base/core/mod.ts";
 import { addressOf, portOf } from "../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { UsageError } from "../exit_code.ts";

@@ -1,6 +1,6 @@
-import { messageOf, type OpenSqlPool } from "../../core/mod.ts";
+import { messageOf, type OpenSqlPool } from "../../base/core/mod.ts";
 import type { FurtherPart } from "../../node/mod.ts";
-import { resourcesPart } from "../../transactions/resources/mod.ts";
+import { resourcesPart } from "../../messaging/transactions/resources/mod.ts";
 import { jsonFaultAt } from "../arguments/json_body.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";

@@ -1,8 +1,14 @@
 import type { FoundedSecurity, Node, SecuredStart } from "../../node/mod.ts";
 import type { CommandContext } from "../context.ts";
 import type { SecurityChoice } from "./security_flags.ts";
-import { isJsonObject, isLoopback, isWildcard, onAbort, parseAddress } from "../../core/mod.ts";
-import { tokenText } from "../../security/rules/mod.ts";
+import {
+  isJsonObject,
+  isLoopback,
+  isWildcard,
+  onAbort,
+  parseAddress,
+} from "../../base/core/mod.ts";
+import { tokenText } from "../../cluster/security/rules/mod.ts";
 import { SECURITY_SERVICE } from "../access/security_request.ts";
 import { UsageError } from "../exit_code.ts";
 

@@ -1,4 +1,4 @@
-import type { Token } from "../../security/rules/mod.ts";
+import type { Token } from "../../cluster/security/rules/mod.ts";
 import type { CommandContext } from "../context.ts";
 import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import { UsageError } from "../exit_code.ts";
@@ -81,7 +81,7 @@ export async function readToken(
   given: string,
   { readFile, readInput }: Pick<CommandContext, "readFile" | "readInput">,
 ): Promise<Token> {
-  const { parseToken } = await import("../../security/rules/mod.ts");
+  const { parseToken } = await import("../../cluster/security/rules/mod.ts");
   const text = given === "-"
     ? await readInput(TOKEN_INPUT_CHARACTERS)
     : given.startsWith("@")

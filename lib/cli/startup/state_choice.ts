@@ -1,7 +1,7 @@
-import { ClusterError } from "../../core/mod.ts";
-import type { Engine } from "../../state/mod.ts";
-import { engineOnEtcd, readEtcdAccess } from "../../etcd/mod.ts";
-import type { EventListener } from "../../wire/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
+import type { Engine } from "../../cluster/state/mod.ts";
+import { engineOnEtcd, readEtcdAccess } from "../../messaging/etcd/mod.ts";
+import type { EventListener } from "../../base/wire/mod.ts";
 import type { CommandContext } from "../context.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { aboutFlags, UsageError } from "../exit_code.ts";

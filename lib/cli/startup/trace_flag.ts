@@ -21,7 +21,7 @@ export async function tracingOf(
   const given = args.text(TRACE_FLAG.name);
   const read = (name: string) => context.environment(name);
   if (given === undefined ? !ENDPOINT_VARIABLES.some(read) : given === "") return [];
-  const { readTracePlan, tracingParts } = await import("../../tracing/mod.ts");
+  const { readTracePlan, tracingParts } = await import("../../monitoring/tracing/mod.ts");
   try {
     const plan = given ? readTracePlan(given, args.sourceOf(TRACE_FLAG.name)) : undefined;
     return tracingParts(plan, read, await context.postJson());

@@ -5,7 +5,7 @@ import {
   REDIAL_MS,
   retry,
   type Store,
-} from "../../core/mod.ts";
+} from "../../base/core/mod.ts";
 import {
   type FurtherPart,
   identityIn,
@@ -15,7 +15,7 @@ import {
   startNode,
   startSecuredNode,
 } from "../../node/mod.ts";
-import type { NodeEvent } from "../../wire/mod.ts";
+import type { NodeEvent } from "../../base/wire/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { aboutFlags, EXIT, type ExitCode } from "../exit_code.ts";
 import { OUTPUT_FLUSH_MS, SAME_SIGNAL_MS } from "../limits.ts";

@@ -1,4 +1,4 @@
-import { stripAnsiCode } from "../../std/fmt/colors.ts";
+import { stripAnsiCode } from "../../base/std/fmt/colors.ts";
 
 // deno-lint-ignore no-control-regex
 const COLOUR = /(\x1b\[[\d;]*m)/;

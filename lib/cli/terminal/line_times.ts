@@ -1,4 +1,4 @@
-import type { Clock } from "../../core/mod.ts";
+import type { Clock } from "../../base/core/mod.ts";
 import type { Paint } from "./palette.ts";
 
 /**

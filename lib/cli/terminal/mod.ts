@@ -17,8 +17,8 @@
  * @module
  */
 export { clipText, displayWidth, wrapText } from "./display_width.ts";
-export { formatAge, sanitize } from "../../core/mod.ts";
-export { type Tone, toneOfState } from "../../client/events/mod.ts";
+export { formatAge, sanitize } from "../../base/core/mod.ts";
+export { type Tone, toneOfState } from "../../messaging/client/events/mod.ts";
 export {
   formatBytes,
   formatLatency,

@@ -1,4 +1,4 @@
-import { messageOf, type Millis, parseDuration as parse } from "../../core/mod.ts";
+import { messageOf, type Millis, parseDuration as parse } from "../../base/core/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
 const NOTHING = "-";

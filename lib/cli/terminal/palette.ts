@@ -1,5 +1,5 @@
-import type { Tone } from "../../client/events/mod.ts";
-import { bold, cyan, dim, green, red, yellow } from "../../std/fmt/colors.ts";
+import type { Tone } from "../../messaging/client/events/mod.ts";
+import { bold, cyan, dim, green, red, yellow } from "../../base/std/fmt/colors.ts";
 
 /** The output's colours and width. */
 export interface Paint {

@@ -1,4 +1,4 @@
-import { type Clock, formatAge, type Millis } from "../../core/mod.ts";
+import { type Clock, formatAge, type Millis } from "../../base/core/mod.ts";
 import { clipText } from "./display_width.ts";
 
 /** A terminal whose current line can be used for progress. */

@@ -1,4 +1,4 @@
-import type { TerminalWindow } from "../../core/mod.ts";
+import type { TerminalWindow } from "../../base/core/mod.ts";
 
 /** Bytes per read of stdin: two full chunks of `muster exec`. */
 const INPUT_READ_BYTES = 96_000;

@@ -1,5 +1,5 @@
 import { clipText, displayWidth, wrapText } from "./display_width.ts";
-import { isJsonObject, type JsonObject, sanitize } from "../../core/mod.ts";
+import { isJsonObject, type JsonObject, sanitize } from "../../base/core/mod.ts";
 import type { Paint } from "./palette.ts";
 
 const GAP = "  ";

@@ -1,4 +1,4 @@
-import { type Clock, diskMessageOf, sleep } from "../../core/mod.ts";
+import { type Clock, diskMessageOf, sleep } from "../../base/core/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
 /** A writer that may accept only some of the bytes. */

@@ -1,5 +1,5 @@
-import { formatAge } from "../../core/mod.ts";
-import type { NumbersView, QueueNumbers } from "../../client/surveys/mod.ts";
+import { formatAge } from "../../base/core/mod.ts";
+import type { NumbersView, QueueNumbers } from "../../messaging/client/surveys/mod.ts";
 import { formatRate, formatTable, type Paint, sanitize } from "../terminal/mod.ts";
 
 const HEADER = [

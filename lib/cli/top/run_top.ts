@@ -1,6 +1,6 @@
-import { ClusterError, type Message, sleep } from "../../core/mod.ts";
-import type { FailoverClient } from "../../client/mod.ts";
-import { ClusterNumbers, type NumbersView } from "../../client/surveys/mod.ts";
+import { ClusterError, type Message, sleep } from "../../base/core/mod.ts";
+import type { FailoverClient } from "../../messaging/client/mod.ts";
+import { ClusterNumbers, type NumbersView } from "../../messaging/client/surveys/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { TOP_ASK_MS, TOP_LOOK_MS, TOP_SILENCE_MS, TOP_TRY_MS } from "../limits.ts";
 import { onScreen } from "../output/on_screen.ts";
@@ -14,7 +14,7 @@ import {
   type TopInput,
   topStep,
 } from "./top_model.ts";
-import { describeEvent, MemberNames, WatchEvents } from "../../client/events/mod.ts";
+import { describeEvent, MemberNames, WatchEvents } from "../../messaging/client/events/mod.ts";
 
 /** Transient errors, worth retrying. */
 const PASSING: ReadonlySet<string> = new Set(["NO_CLUSTER", "NOT_A_MEMBER", "TIMEOUT"]);

@@ -1,6 +1,6 @@
-import { ClusterError, formatAge, type Millis } from "../../core/mod.ts";
-import type { NumberedMember, NumbersView } from "../../client/surveys/mod.ts";
-import { MemberNames } from "../../client/events/mod.ts";
+import { ClusterError, formatAge, type Millis } from "../../base/core/mod.ts";
+import type { NumberedMember, NumbersView } from "../../messaging/client/surveys/mod.ts";
+import { MemberNames } from "../../messaging/client/events/mod.ts";
 import { healthLines } from "../output/members_table.ts";
 import {
   formatBytes,

@@ -1,5 +1,9 @@
-import type { ClusterError, JsonObject, NodeId } from "../../core/mod.ts";
-import { isHidden, type NumberedMember, type NumbersView } from "../../client/surveys/mod.ts";
+import type { ClusterError, JsonObject, NodeId } from "../../base/core/mod.ts";
+import {
+  isHidden,
+  type NumberedMember,
+  type NumbersView,
+} from "../../messaging/client/surveys/mod.ts";
 import type { Key, Tone } from "../terminal/mod.ts";
 
 /** Events to keep: more than fit on a screen. */

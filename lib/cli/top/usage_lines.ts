@@ -1,4 +1,4 @@
-import { hostShares, type NumbersView } from "../../client/surveys/mod.ts";
+import { hostShares, type NumbersView } from "../../messaging/client/surveys/mod.ts";
 import { formatBytes, formatTable, type Paint, sanitize } from "../terminal/mod.ts";
 
 const HOST_HEADER = ["HOST OF", "CORES", "CPU", "MEMORY", "USED", "DISK", "USED"];

@@ -1,4 +1,4 @@
-import type { NumbersView, WebNumbers } from "../../client/surveys/mod.ts";
+import type { NumbersView, WebNumbers } from "../../messaging/client/surveys/mod.ts";
 import { formatLatency, formatRate, formatTable, type Paint, sanitize } from "../terminal/mod.ts";
 
 const HEADER = [

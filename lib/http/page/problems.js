@@ -5,7 +5,7 @@ import { h } from "./libraries.js";
 import { members } from "./store.js";
 
 /** @import { Query } from "./api.js" */
-/** @import { Problem, ProblemList } from "../../problems/mod.ts" */
+/** @import { Problem, ProblemList } from "../../monitoring/problems/mod.ts" */
 
 const SEVERITY_TONES = { critical: "bad", warning: "doubtful", advice: "neutral" };
 

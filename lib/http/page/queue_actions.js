@@ -5,7 +5,7 @@ import { cli, number, plural } from "./format.js";
 import { RIGHTS } from "./queue_rights.js";
 import { may } from "./store.js";
 
-/** @import { BulkResult, JobInfo } from "../../queues/protocol/mod.ts" */
+/** @import { BulkResult, JobInfo } from "../../messaging/queues/protocol/mod.ts" */
 /** @import { BriefReport } from "../job_report.ts" */
 
 /** The most jobs that one request may change. */

@@ -1,7 +1,7 @@
 // The state that all views share. The page renders again whenever it changes.
 
-/** @import { MembersDocument, NumbersView } from "../../client/surveys/mod.ts" */
-/** @import { Action as Right } from "../../core/mod.ts" */
+/** @import { MembersDocument, NumbersView } from "../../messaging/client/surveys/mod.ts" */
+/** @import { Action as Right } from "../../base/core/mod.ts" */
 /** @import { Action } from "./actions.js" */
 
 /**

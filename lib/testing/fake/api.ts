@@ -1,8 +1,8 @@
-import type { ClusterClient } from "../../client/mod.ts";
-import type { Handler } from "../../client/serving/mod.ts";
-import type { ClusterError, Json, Millis } from "../../core/mod.ts";
-import type { ChildJob, Job } from "../../queues/client/mod.ts";
-import type { JobEffects } from "../../queues/protocol/mod.ts";
+import type { ClusterClient } from "../../messaging/client/mod.ts";
+import type { Handler } from "../../messaging/client/serving/mod.ts";
+import type { ClusterError, Json, Millis } from "../../base/core/mod.ts";
+import type { ChildJob, Job } from "../../messaging/queues/client/mod.ts";
+import type { JobEffects } from "../../messaging/queues/protocol/mod.ts";
 
 /** Outcomes by name. Each is a value, an `Error` to fail with, or a function of the body. */
 export type Supplied = Readonly<Record<string, ((body: Json) => unknown) | Json | object>>;

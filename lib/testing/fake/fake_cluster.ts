@@ -1,5 +1,5 @@
-import { type ClusterClient, connectTo } from "../../client/mod.ts";
-import { type Handler, HandlerHost } from "../../client/serving/mod.ts";
+import { type ClusterClient, connectTo } from "../../messaging/client/mod.ts";
+import { type Handler, HandlerHost } from "../../messaging/client/serving/mod.ts";
 import {
   checkCallback,
   ClusterError,
@@ -11,10 +11,10 @@ import {
   type Millis,
   onAbort,
   type Ports,
-} from "../../core/mod.ts";
-import { clientPorts } from "../../io/mod.ts";
-import { type Job, QueueClient } from "../../queues/client/mod.ts";
-import type { QueueEngine } from "../../queues/protocol/mod.ts";
+} from "../../base/core/mod.ts";
+import { clientPorts } from "../../base/io/mod.ts";
+import { type Job, QueueClient } from "../../messaging/queues/client/mod.ts";
+import type { QueueEngine } from "../../messaging/queues/protocol/mod.ts";
 import type { FakeCluster, HandlerRun, JobRun, JobScenario, Supplied } from "./api.ts";
 import { FakeJob } from "./fake_job.ts";
 import { checkSize, FAKE_ADDRESS, FakeMember } from "./fake_member.ts";

@@ -1,5 +1,5 @@
-import { ClusterError, type Json, messageOf, type Millis, utf8Bytes } from "../../core/mod.ts";
-import type { ChildJob } from "../../queues/client/mod.ts";
+import { ClusterError, type Json, messageOf, type Millis, utf8Bytes } from "../../base/core/mod.ts";
+import type { ChildJob } from "../../messaging/queues/client/mod.ts";
 import {
   type Delivery,
   isNote,
@@ -12,7 +12,7 @@ import {
   type Settlement,
   type StepRecord,
   type Wait,
-} from "../../queues/protocol/mod.ts";
+} from "../../messaging/queues/protocol/mod.ts";
 import type { JobRun, JobScenario } from "./api.ts";
 import { outcomeOf } from "./fake_member.ts";
 import { MAX_RUNS } from "./limits.ts";

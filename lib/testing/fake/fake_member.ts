@@ -6,14 +6,14 @@ import {
   type LinkHandler,
   type Message,
   type Network,
-} from "../../core/mod.ts";
-import { checkName } from "../../pubsub/fanout/mod.ts";
-import { type ChildJob, inMicrotask } from "../../queues/client/mod.ts";
-import { QUEUE_SERVICE, type QueueRequest } from "../../queues/protocol/mod.ts";
-import { isClusterService, PUBLISH_SERVICE } from "../../rpc/mod.ts";
-import { PROBE_SERVICE } from "../../state/access/mod.ts";
-import { PROTOCOL, welcomeMessage } from "../../transport/mod.ts";
-import { errorMessage, failureOf, FrameEncoder, numberOf } from "../../wire/mod.ts";
+} from "../../base/core/mod.ts";
+import { checkName } from "../../messaging/pubsub/fanout/mod.ts";
+import { type ChildJob, inMicrotask } from "../../messaging/queues/client/mod.ts";
+import { QUEUE_SERVICE, type QueueRequest } from "../../messaging/queues/protocol/mod.ts";
+import { isClusterService, PUBLISH_SERVICE } from "../../base/rpc/mod.ts";
+import { PROBE_SERVICE } from "../../cluster/state/access/mod.ts";
+import { PROTOCOL, welcomeMessage } from "../../base/transport/mod.ts";
+import { errorMessage, failureOf, FrameEncoder, numberOf } from "../../base/wire/mod.ts";
 import type { FakeCluster, Supplied } from "./api.ts";
 
 /** The member's address. It is never dialled or looked up. */

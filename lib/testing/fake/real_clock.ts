@@ -1,4 +1,4 @@
-import type { Clock, Millis, Timer } from "../../core/mod.ts";
+import type { Clock, Millis, Timer } from "../../base/core/mod.ts";
 
 /**
  * A clock whose timers also fire under a test runner's fake timers. Those replace `setTimeout`,

@@ -1,4 +1,4 @@
-import type { IsolatedHost } from "../../prove/isolated_host.ts";
+import type { IsolatedHost } from "../../prove/support/isolated_host.ts";
 import type { Roles } from "../../prove/postgres/database_lab.ts";
 
 /** Three copies of a database with the table `numbers`. */

@@ -8,8 +8,8 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "@std/assert";
 import { outputOf } from "../../../tests/support/npm_package.ts";
-import { typeOn } from "../../prove/host_nodes.ts";
-import { NetworkLab } from "../../prove/network_lab.ts";
+import { typeOn } from "../../prove/support/host_nodes.ts";
+import { NetworkLab } from "../../prove/support/network_lab.ts";
 import { DatabaseLab, type Roles } from "../../prove/postgres/database_lab.ts";
 import { RowWriters } from "../../prove/postgres/row_writers.ts";
 import type { BenchFlags } from "../flags.ts";

@@ -1,6 +1,6 @@
-import { HostNodes, typeOn, until } from "../../prove/host_nodes.ts";
-import { HOME, IsolatedHost } from "../../prove/isolated_host.ts";
-import type { NetworkLab } from "../../prove/network_lab.ts";
+import { HostNodes, typeOn, until } from "../../prove/support/host_nodes.ts";
+import { HOME, IsolatedHost } from "../../prove/support/isolated_host.ts";
+import type { NetworkLab } from "../../prove/support/network_lab.ts";
 import type { Roles } from "../../prove/postgres/database_lab.ts";
 import type { Contender } from "./contender.ts";
 

@@ -1,8 +1,8 @@
 import { DatabaseServer } from "../../../tests/support/database_server.ts";
 import { ProcessCluster } from "../../../tests/support/process_cluster.ts";
-import { until } from "../../../tests/transactions/support.ts";
+import { until } from "../../../tests/messaging/transactions/support.ts";
 import { installedMain } from "../../package/installed.ts";
-import { DurableCluster } from "../../prove/durable_cluster.ts";
+import { DurableCluster } from "../../prove/support/durable_cluster.ts";
 import { Process } from "../contender.ts";
 import { HERE } from "./mod.ts";
 

@@ -5,7 +5,7 @@
  * @module
  */
 import { fileURLToPath } from "node:url";
-import { childrenOf, processorMsSince, processorTimes } from "../../prove/process_use.ts";
+import { childrenOf, processorMsSince, processorTimes } from "../../prove/support/process_use.ts";
 import { Process } from "../contender.ts";
 import { medianSample } from "../statistics.ts";
 import { layOut, whole } from "../table.ts";

@@ -1,5 +1,5 @@
-import type { Millis } from "../../../lib/core/mod.ts";
-import { Rehearsal } from "../../../lib/rehearsal/mod.ts";
+import type { Millis } from "../../../lib/base/core/mod.ts";
+import { Rehearsal } from "../../../lib/cluster/rehearsal/mod.ts";
 
 /** What was believed wrongly, by whomever and of whomever. */
 export interface WrongVerdicts {

@@ -6,7 +6,7 @@
  * Each register gets its own file, for Knossos' `cas-register`. Transactions on lists share one,
  * for Elle's `list-append`.
  */
-import type { Json, Millis } from "../../../lib/core/mod.ts";
+import type { Json, Millis } from "../../../lib/base/core/mod.ts";
 
 /** What stands in a register that holds nothing. Of `nil` Knossos takes any read for right. */
 const ABSENT = ":absent";

@@ -13,7 +13,7 @@ import {
   type Millis,
   type Timer,
   utf8Bytes,
-} from "../../../lib/core/mod.ts";
+} from "../../../lib/base/core/mod.ts";
 
 /** Milliseconds after which packets are sent again that nobody acknowledged; it doubles. */
 export const RESEND_MS = 250;

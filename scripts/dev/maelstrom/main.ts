@@ -9,8 +9,8 @@
  * `--stale` injects a bug that the checkers must find: registers are read from any replica.
  */
 import { TextLineStream } from "@std/streams/text-line-stream";
-import { ClusterError, DEFAULT_PORT, messageOf } from "../../../lib/core/mod.ts";
-import { SystemClock, SystemIds, SystemRandom } from "../../../lib/io/mod.ts";
+import { ClusterError, DEFAULT_PORT, messageOf } from "../../../lib/base/core/mod.ts";
+import { SystemClock, SystemIds, SystemRandom } from "../../../lib/base/io/mod.ts";
 import { type Node, startNode } from "../../../lib/node/mod.ts";
 import { MaelstromNetwork, type Packet, PACKET_TYPE } from "./network.ts";
 import { type Body, errorBody, type Workload, WORKLOADS, Workloads } from "./workloads.ts";

@@ -11,7 +11,7 @@ import {
   type Millis,
   type Network,
   type Timer,
-} from "../../../lib/core/mod.ts";
+} from "../../../lib/base/core/mod.ts";
 import { MaelstromLink, RESEND_MS, type Segment, type Way } from "./link.ts";
 
 /** The type of all messages between nodes. */

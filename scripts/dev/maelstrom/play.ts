@@ -7,13 +7,13 @@
  * `--stale` injects stale reads, which the checker must find. `--history` saves the history for
  * other checkers; see `README.md`.
  */
-import { randomBelow, randomBetween, sample, SeededRandom } from "../../../lib/core/mod.ts";
+import { randomBelow, randomBetween, sample, SeededRandom } from "../../../lib/base/core/mod.ts";
 import type { HistoryLine } from "../../../tests/chaos/workload.ts";
 import { checkHistory } from "../../../tests/linearizability/checker.ts";
 import { appendToLists, useRegisters } from "../../../tests/maelstrom/clients.ts";
 import { FalseMaelstrom } from "../../../tests/maelstrom/false_maelstrom.ts";
 import { listFaults, type TransactionLine } from "../../../tests/maelstrom/list_append.ts";
-import { flagNumber } from "../../prove/table.ts";
+import { flagNumber } from "../../prove/support/table.ts";
 import { writeHistories } from "./jepsen_history.ts";
 
 /** Seconds that the network stays as it is: from, to. An election fits into them. */

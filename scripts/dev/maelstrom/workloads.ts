@@ -1,4 +1,9 @@
-import { ClusterError, type IdSource, isJsonObject, type Json } from "../../../lib/core/mod.ts";
+import {
+  ClusterError,
+  type IdSource,
+  isJsonObject,
+  type Json,
+} from "../../../lib/base/core/mod.ts";
 import type { KvClient } from "../../../lib/mod.ts";
 
 /** The body of a request or answer. */

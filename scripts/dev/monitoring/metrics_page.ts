@@ -1,4 +1,4 @@
-import { METRICS } from "../../../lib/metrics/prometheus/mod.ts";
+import { METRICS } from "../../../lib/monitoring/metrics/prometheus/mod.ts";
 
 /** The page with its generated table of all metrics. */
 export function metricsPage(page: string): string {

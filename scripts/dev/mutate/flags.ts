@@ -31,14 +31,14 @@ Usage: deno task mutate [--seed N] [--mutants N] [--only PATH[,PATH]] [--jobs N]
                         [--journal FILE] [--minutes N] [--list] [--json]
 
 Mutants run in copies of the tree. Each first faces the tests of its directory that reach it and take
-at most half a second: tests/queues/table for lib/queues/table. A failure or a timeout counts only if
+at most half a second: tests/base/wire for lib/base/wire. A failure or a timeout counts only if
 it happens twice. Survivors then face the whole suite, except files that fail without any mutant.
 The report lists the mutants that were killed by a timeout separately.
 
   --seed N      the same seed draws the same mutants from the same tree (default: 1)
   --mutants N   about how many, divided among the directories by size (default: 100)
   --least N     the minimum for each directory (default: 8)
-  --only PATH   only files with this prefix (lib/wire, lib/state/store/command.ts); several with commas
+  --only PATH   only files with this prefix (lib/base/wire, or lib/wire for short); several with commas
   --jobs N      how many directories, and then mutants, run at once (default: 2)
   --quick       only the tests of each directory, without the whole suite
   --journal FILE

@@ -1,18 +1,31 @@
-import { type Random, sample, SeededRandom } from "../../../lib/core/mod.ts";
-import { PURE_LAYERS } from "../../../tests/tidy/layers.ts";
+import { type Random, sample, SeededRandom } from "../../../lib/base/core/mod.ts";
+import { LAYERS } from "../../../tests/tidy/layers.ts";
 import { type Mutant, mutantsOf } from "./mutants.ts";
 
 /** The directories with the higher target. A nested one has its own score and test directory. */
-const CRITICAL: ReadonlySet<string> = new Set([
-  ...PURE_LAYERS,
-  "queues/client",
-  "queues/table",
-  "transactions/coordinator",
-]);
+export const CRITICAL_DIRECTORIES: readonly string[] = [
+  "base/core",
+  "base/simulation",
+  "base/wire",
+  "cluster/consensus/raft",
+  "cluster/membership/swim",
+  "cluster/rehearsal",
+  "cluster/security/rules",
+  "cluster/services/routing",
+  "cluster/state/store",
+  "hosting/apps/placement",
+  "hosting/workers/supervision",
+  "hosting/workers/switching",
+  "messaging/pubsub/fanout",
+  "messaging/queues/client",
+  "messaging/queues/table",
+  "messaging/transactions/coordinator",
+  "monitoring/tracing/spans",
+];
 
 /** The percentage of a directory's mutants that the tests must kill. */
 export function targetPercent(folder: string): number {
-  return CRITICAL.has(folder) ? 85 : 75;
+  return CRITICAL_DIRECTORIES.includes(folder) ? 85 : 75;
 }
 
 /** A file of the program. */
@@ -23,9 +36,12 @@ export interface ProgramFile {
 
 /** The folder of `lib/` that a file belongs to; `undefined` for what is not mutated. */
 export function folderOf(path: string): string | undefined {
-  const [, top, inner] = /^lib\/([^/]+)\/(?:([^/]+)\/)?.*\.ts$/.exec(path) ?? [];
-  const folder = CRITICAL.has(`${top}/${inner}`) ? `${top}/${inner}` : top;
-  if (folder === undefined || folder === "std" || path.endsWith("/mod.ts")) return undefined;
+  const capability = new RegExp(`^lib/((?:(?:${LAYERS.join("|")})/)?[^/]+)/.*\\.ts$`).exec(path)
+    ?.[1];
+  const folder = CRITICAL_DIRECTORIES.find((each) => path.startsWith(`lib/${each}/`)) ?? capability;
+  if (capability === undefined || folder === "base/std" || path.endsWith("/mod.ts")) {
+    return undefined;
+  }
   return path.endsWith(".d.ts") ? undefined : folder;
 }
 

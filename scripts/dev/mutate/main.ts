@@ -4,6 +4,7 @@
  *
  * @module
  */
+import { withoutLayer } from "../../../tests/tidy/layers.ts";
 import { drawMutants, type ProgramFile } from "./folders.ts";
 import { HELP, type MutateFlags, readFlags } from "./flags.ts";
 import { FolderJudge } from "./folder_judge.ts";
@@ -47,7 +48,8 @@ async function draw({ seed, mutants: count, least, only }: MutateFlags): Promise
   const files = await readAll(paths.filter((path) => path.endsWith(".ts")));
   const texts = new Map(files.map(({ path, text }) => [path, text]));
   const isMeant = (path: string) =>
-    only.length === 0 || only.some((prefix) => path.startsWith(prefix));
+    only.length === 0 ||
+    only.some((prefix) => path.startsWith(prefix) || withoutLayer(path).startsWith(prefix));
   const drawn = drawMutants(files.filter(({ path }) => isMeant(path)), { seed, count, least });
   const originals = drawn.map(({ path, start, end }) => (texts.get(path) ?? "").slice(start, end));
   return { drawn, originals, files, paths };

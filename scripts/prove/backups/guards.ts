@@ -3,7 +3,7 @@ import { DatabaseSync } from "node:sqlite";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { outputOf } from "../../../tests/support/npm_package.ts";
-import { until } from "../host_nodes.ts";
+import { until } from "../support/host_nodes.ts";
 import { type Site, sourceOf } from "./site.ts";
 
 const DATA = "/var/lib/muster";

@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { outputOf } from "../../../tests/support/npm_package.ts";
-import { until } from "../host_nodes.ts";
-import type { Heal } from "../network_lab.ts";
+import { until } from "../support/host_nodes.ts";
+import type { Heal } from "../support/network_lab.ts";
 import { restoreDuring } from "./kills.ts";
 import { serveRepository } from "./rest_server.ts";
 import type { Site } from "./site.ts";

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { CLIENT_HOST } from "../network_lab.ts";
+import { CLIENT_HOST } from "../support/network_lab.ts";
 
 /** Serves a repository with restic's REST protocol. `isHung` picks requests to ignore. */
 export function serveRepository(

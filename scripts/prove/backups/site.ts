@@ -7,19 +7,23 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync } from "node:fs";
 import { DatabaseSync } from "node:sqlite";
 import { assert, assertEquals } from "@std/assert";
-import type { BackupStatus, TaskResults } from "../../../lib/backups/protocol/mod.ts";
-import { parseSnapshots, type Run, runsOf } from "../../../lib/backups/repository/catalog.ts";
+import type { BackupStatus, TaskResults } from "../../../lib/hosting/backups/protocol/mod.ts";
+import {
+  parseSnapshots,
+  type Run,
+  runsOf,
+} from "../../../lib/hosting/backups/repository/catalog.ts";
 import { type Run as Outcome, run } from "../../../tests/cli/harness.ts";
 import { createCheapRepository } from "../../../tests/support/cheap_repository.ts";
 import { onSmallDisk } from "../../../tests/support/full_disk.ts";
 import { inFolder } from "../../../tests/support/in_folder.ts";
 import { outputOf } from "../../../tests/support/npm_package.ts";
-import { HostNodes, until, WAIT_MS } from "../host_nodes.ts";
-import { IsolatedHost } from "../isolated_host.ts";
-import { MEMBER_HOSTS, type NetworkLab } from "../network_lab.ts";
+import { HostNodes, until, WAIT_MS } from "../support/host_nodes.ts";
+import { IsolatedHost } from "../support/isolated_host.ts";
+import { MEMBER_HOSTS, type NetworkLab } from "../support/network_lab.ts";
 
 const DISK_BYTES = 768 * 2 ** 20;
-const COPIES = import.meta.resolve("../../../lib/backups/member/copies/mod.ts");
+const COPIES = import.meta.resolve("../../../lib/hosting/backups/member/copies/mod.ts");
 /** The part of a run that holds the databases. */
 export const BOOKS = "volume:ledger/books";
 

@@ -1,7 +1,7 @@
 import { dirname } from "node:path";
 import { assert, assertEquals } from "@std/assert";
 import { outputOf } from "../../../tests/support/npm_package.ts";
-import { flagNumber } from "../table.ts";
+import { flagNumber } from "../support/table.ts";
 import { checkDatabases, type Site } from "./site.ts";
 
 /** Every backup is restored and checked. Every tenth also replaces the volume. */

@@ -4,7 +4,7 @@
  * @module
  */
 import { readdirSync } from "node:fs";
-import { until } from "../host_nodes.ts";
+import { until } from "../support/host_nodes.ts";
 import type { Site } from "./site.ts";
 
 const POLL_MS = 8;

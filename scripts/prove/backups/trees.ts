@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import { roundTrip, SETUPS } from "../../../tests/backups/round_trip/mod.ts";
-import { flagNumber } from "../table.ts";
+import { roundTrip, SETUPS } from "../../../tests/hosting/backups/round_trip/mod.ts";
+import { flagNumber } from "../support/table.ts";
 
 /** Random trees come back equal, or the backup names the difference. It needs no cluster. */
 export async function trees(): Promise<void> {

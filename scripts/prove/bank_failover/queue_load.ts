@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
 import { ClusterError, type Job, type Queue, type QueueWorker } from "../../../lib/mod.ts";
-import { until, WAIT_MS } from "../host_nodes.ts";
+import { until, WAIT_MS } from "../support/host_nodes.ts";
 import type { ReplicatedBank } from "./replicated_bank.ts";
 
 const PAUSE_MS = 50;

@@ -2,12 +2,12 @@ import { cpSync } from "node:fs";
 import { type ClusterClient, connect } from "../../../lib/mod.ts";
 import { CLIENTS, LIBRARY } from "../../../tests/clients/language.ts";
 import { DatabaseServer } from "../../../tests/support/database_server.ts";
-import { buildGoProgram } from "../../../tests/transactions/programs.ts";
+import { buildGoProgram } from "../../../tests/messaging/transactions/programs.ts";
 import { SCHEMA } from "../bank.ts";
-import { Bank } from "../bank_cluster.ts";
-import { typeOn, WAIT_MS } from "../host_nodes.ts";
-import { IsolatedHost } from "../isolated_host.ts";
-import { DATABASE_HOSTS } from "../network_lab.ts";
+import { Bank } from "../bank/bank_cluster.ts";
+import { typeOn, WAIT_MS } from "../support/host_nodes.ts";
+import { IsolatedHost } from "../support/isolated_host.ts";
+import { DATABASE_HOSTS } from "../support/network_lab.ts";
 import type { DatabaseLab } from "../postgres/database_lab.ts";
 
 const COMMANDS = { python: "/usr/bin/python3 transactions.py", go: "./transactions" };

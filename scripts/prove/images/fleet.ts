@@ -7,7 +7,7 @@ import type { Laptop } from "../machines/laptop.ts";
 import type { Machine } from "../machines/machine.ts";
 import { packageFor, type Variant } from "../machines/packages.ts";
 import { sh, succeeded, until } from "../machines/shell.ts";
-import { CLIENT_HOST } from "../network_lab.ts";
+import { CLIENT_HOST } from "../support/network_lab.ts";
 
 const RESTIC = `RESTIC_PASSWORD=${crypto.randomUUID()}`;
 

@@ -4,7 +4,7 @@
  * @module
  */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
-import { CLIENT_HOST } from "../network_lab.ts";
+import { CLIENT_HOST } from "../support/network_lab.ts";
 import { httpsSite } from "./https.ts";
 import type { Lab } from "./lab.ts";
 import type { Laptop } from "./laptop.ts";

@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { TestCa } from "../test_ca.ts";
+import { TestCa } from "../support/test_ca.ts";
 import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
 import type { Site } from "./site.ts";

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { isInLab, NetworkLab } from "../network_lab.ts";
+import { isInLab, NetworkLab } from "../support/network_lab.ts";
 import { buildImages, LAPTOP_IMAGE, ROOT_ID, SERVER_IMAGE } from "./images.ts";
 import { Laptop } from "./laptop.ts";
 import { Machine } from "./machine.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 import { assertEquals, assertMatch } from "@std/assert";
-import { VERSION } from "../../../lib/core/mod.ts";
+import { VERSION } from "../../../lib/base/core/mod.ts";
 import { httpsSite } from "./https.ts";
 import type { PackagedRelease } from "./images.ts";
 import type { Lab } from "./lab.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 import { assert, assertEquals, assertMatch, assertNotEquals, assertNotMatch } from "@std/assert";
-import { VERSION } from "../../../lib/core/mod.ts";
+import { VERSION } from "../../../lib/base/core/mod.ts";
 import { httpsSite } from "./https.ts";
 import type { Lab } from "./lab.ts";
 import type { Laptop } from "./laptop.ts";
@@ -74,7 +74,7 @@ export async function proveLifeCycle(lab: Lab): Promise<void> {
   lab.passed("one command adds a server with the same packages, or one that never votes");
 
   const before = await executableOf(ada);
-  await laptop.run(`sed -i 's/"${VERSION}"/"${NEXT_VERSION}"/' lib/core/version.ts`);
+  await laptop.run(`sed -i 's/"${VERSION}"/"${NEXT_VERSION}"/' lib/base/core/version.ts`);
   let requests = await underLoad(site, serving, () => laptop.run("muster machine upgrade"));
   assertNotEquals(await executableOf(ada), before);
   const status = JSON.parse(await laptop.run("muster status --cluster --json"));

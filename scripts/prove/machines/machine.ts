@@ -1,5 +1,5 @@
 import { assert } from "@std/assert";
-import type { NetworkLab } from "../network_lab.ts";
+import type { NetworkLab } from "../support/network_lab.ts";
 import { ROOT_ID } from "./images.ts";
 import { attempt, type Outcome, sh, succeeded, until } from "./shell.ts";
 

@@ -5,7 +5,7 @@
  */
 import { dirname } from "node:path";
 import { assertEquals, assertMatch } from "@std/assert";
-import { VERSION } from "../../../lib/core/mod.ts";
+import { VERSION } from "../../../lib/base/core/mod.ts";
 import { mainOf } from "../../../tests/support/release.ts";
 import { LAPTOP_IMAGE, REPOSITORY, ROOT_ID } from "./images.ts";
 import type { Lab } from "./lab.ts";

@@ -4,7 +4,7 @@
  * @module
  */
 import { createHash } from "node:crypto";
-import { VERSION } from "../../../lib/core/mod.ts";
+import { VERSION } from "../../../lib/base/core/mod.ts";
 import { type PackagedRelease, releaseImage, REPOSITORY } from "./images.ts";
 import type { Laptop } from "./laptop.ts";
 import { sh } from "./shell.ts";

@@ -5,8 +5,8 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
-import { Balancer } from "../web_sites/balancer.ts";
-import { Load } from "../web_sites/load.ts";
+import { Balancer } from "../support/web_sites/balancer.ts";
+import { Load } from "../support/web_sites/load.ts";
 import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
 import { sh, until } from "./shell.ts";

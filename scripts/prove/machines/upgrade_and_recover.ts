@@ -1,5 +1,5 @@
 import { assertEquals, assertNotEquals } from "@std/assert";
-import { VERSION } from "../../../lib/core/mod.ts";
+import { VERSION } from "../../../lib/base/core/mod.ts";
 import type { Lab } from "./lab.ts";
 import { clusterOf, executableOf } from "./observe.ts";
 import { installRelease, packageFor } from "./packages.ts";

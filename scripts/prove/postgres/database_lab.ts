@@ -1,9 +1,9 @@
 import { assertEquals } from "@std/assert";
-import type { CopyView } from "../../../lib/apps/protocol/mod.ts";
+import type { CopyView } from "../../../lib/hosting/apps/protocol/mod.ts";
 import { outputOf } from "../../../tests/support/npm_package.ts";
-import { HostNodes, typeOn, until, untilHealthy } from "../host_nodes.ts";
-import { IsolatedHost } from "../isolated_host.ts";
-import { type Heal, MEMBER_HOSTS, type NetworkLab } from "../network_lab.ts";
+import { HostNodes, typeOn, until, untilHealthy } from "../support/host_nodes.ts";
+import { IsolatedHost } from "../support/isolated_host.ts";
+import { type Heal, MEMBER_HOSTS, type NetworkLab } from "../support/network_lab.ts";
 import { RowWriters } from "./row_writers.ts";
 
 /** Matches the command line of a copy's Patroni. */

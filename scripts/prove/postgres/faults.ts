@@ -1,8 +1,8 @@
 /** Faults after which three copies must return without a command. */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals } from "@std/assert";
-import { typeOn, until } from "../host_nodes.ts";
-import type { IsolatedHost } from "../isolated_host.ts";
+import { typeOn, until } from "../support/host_nodes.ts";
+import type { IsolatedHost } from "../support/isolated_host.ts";
 import { type DatabaseLab, freeze, PATRONI, type Roles, type Scenario } from "./database_lab.ts";
 
 /** Longer than Patroni's TTL and its retries together. */

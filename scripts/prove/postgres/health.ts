@@ -1,6 +1,6 @@
 /** Settings and states that break a database while its processes keep running. */
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { until } from "../host_nodes.ts";
+import { until } from "../support/host_nodes.ts";
 import { type DatabaseLab, freeze, PATRONI, type Scenario } from "./database_lab.ts";
 
 const SERIALIZABLE = "default_transaction_isolation=serializable";

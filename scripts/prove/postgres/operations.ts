@@ -1,7 +1,7 @@
 /** Planned work under writes, alone and with faults, and the mistakes that operators make. */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
-import { typeOn, until } from "../host_nodes.ts";
-import { IsolatedHost } from "../isolated_host.ts";
+import { typeOn, until } from "../support/host_nodes.ts";
+import { IsolatedHost } from "../support/isolated_host.ts";
 import type { Scenario } from "./database_lab.ts";
 
 /** By name. */

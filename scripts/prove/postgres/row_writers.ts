@@ -1,5 +1,5 @@
-import { until } from "../host_nodes.ts";
-import type { HostCommand, IsolatedHost } from "../isolated_host.ts";
+import { until } from "../support/host_nodes.ts";
+import type { HostCommand, IsolatedHost } from "../support/isolated_host.ts";
 
 const SCRIPT = new URL("write_rows.py", import.meta.url).pathname;
 /** More than can have been in flight when a fault began. */

@@ -4,9 +4,9 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
-import type { AppView, CronRunView } from "../../../lib/apps/protocol/mod.ts";
+import type { AppView, CronRunView } from "../../../lib/hosting/apps/protocol/mod.ts";
 import { examplesOf } from "../../../tests/manual/examples.ts";
-import { until } from "../host_nodes.ts";
+import { until } from "../support/host_nodes.ts";
 import type { Browser } from "./browser.ts";
 
 const PAGE = new URL("../../../docs/moving.md", import.meta.url);

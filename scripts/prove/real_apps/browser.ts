@@ -7,7 +7,7 @@ import { Buffer } from "node:buffer";
 import { type IncomingMessage, request } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { assert, assertEquals } from "@std/assert";
-import { WAIT_MS } from "../host_nodes.ts";
+import { WAIT_MS } from "../support/host_nodes.ts";
 
 /** One user's session. It follows no redirects. */
 export class Browser {

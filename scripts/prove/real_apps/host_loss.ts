@@ -8,10 +8,10 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
-import { type HostNodes, typeOn, until, untilHealthy } from "../host_nodes.ts";
-import type { IsolatedHost } from "../isolated_host.ts";
-import type { NetworkLab } from "../network_lab.ts";
-import { TestCa } from "../test_ca.ts";
+import { type HostNodes, typeOn, until, untilHealthy } from "../support/host_nodes.ts";
+import type { IsolatedHost } from "../support/isolated_host.ts";
+import type { NetworkLab } from "../support/network_lab.ts";
+import { TestCa } from "../support/test_ca.ts";
 import { gitea } from "./gitea.ts";
 import { Visitors } from "./visitors.ts";
 

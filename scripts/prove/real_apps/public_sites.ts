@@ -6,8 +6,8 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { type BrowserContext, chromium } from "playwright-core";
-import { type HostNodes, typeOn, until } from "../host_nodes.ts";
-import type { IsolatedHost } from "../isolated_host.ts";
+import { type HostNodes, typeOn, until } from "../support/host_nodes.ts";
+import type { IsolatedHost } from "../support/isolated_host.ts";
 import { recipe } from "./application.ts";
 import { nextFiles, Tab } from "./next.ts";
 import { NPM } from "./packages.ts";

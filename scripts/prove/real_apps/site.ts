@@ -5,8 +5,8 @@
  */
 import { randomBytes } from "node:crypto";
 import { assert, assertEquals } from "@std/assert";
-import { typeOn, until } from "../host_nodes.ts";
-import type { IsolatedHost } from "../isolated_host.ts";
+import { typeOn, until } from "../support/host_nodes.ts";
+import type { IsolatedHost } from "../support/isolated_host.ts";
 import type { Application, Project } from "./application.ts";
 import { Browser } from "./browser.ts";
 

@@ -8,7 +8,7 @@ import { request } from "node:https";
 import { text } from "node:stream/consumers";
 import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
-import type { IsolatedHost } from "../isolated_host.ts";
+import type { IsolatedHost } from "../support/isolated_host.ts";
 
 const REQUEST_MS = 20_000;
 /** The pause between one host's requests. They do not wait for each other. */

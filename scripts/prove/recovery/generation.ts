@@ -4,9 +4,9 @@
  * @module
  */
 import { assertStringIncludes } from "@std/assert";
-import { type HostNodes, typeOn } from "../host_nodes.ts";
-import { IsolatedHost } from "../isolated_host.ts";
-import type { NetworkLab } from "../network_lab.ts";
+import { type HostNodes, typeOn } from "../support/host_nodes.ts";
+import { IsolatedHost } from "../support/isolated_host.ts";
+import type { NetworkLab } from "../support/network_lab.ts";
 import { BACKUP_TOOLS, TOOLCHAIN } from "../real_apps/packages.ts";
 import type { Repository } from "./repositories.ts";
 

@@ -5,7 +5,7 @@
  */
 import { spawn } from "node:child_process";
 import { sh, until } from "../machines/shell.ts";
-import { CLIENT_HOST } from "../network_lab.ts";
+import { CLIENT_HOST } from "../support/network_lab.ts";
 import { BACKUP_TOOLS } from "../real_apps/packages.ts";
 
 /** All that the operator keeps away from the cluster. */

@@ -5,8 +5,8 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import type { RunReport } from "../../../lib/backups/protocol/mod.ts";
-import { until } from "../host_nodes.ts";
+import type { RunReport } from "../../../lib/hosting/backups/protocol/mod.ts";
+import { until } from "../support/host_nodes.ts";
 import { ADMIN } from "../real_apps/application.ts";
 import { gitea } from "../real_apps/gitea.ts";
 import { redmine } from "../real_apps/redmine.ts";

@@ -1,8 +1,8 @@
 /** The XATMI bank on the PostgreSQL switch, through failovers of `muster postgres`. */
 import { connect } from "../../../lib/mod.ts";
 import { LEDGER_SCHEMA, untilFinished } from "../../../tests/xatmi/clerks.ts";
-import { until } from "../host_nodes.ts";
-import type { NetworkLab } from "../network_lab.ts";
+import { until } from "../support/host_nodes.ts";
+import type { NetworkLab } from "../support/network_lab.ts";
 import { DatabaseLab } from "../postgres/database_lab.ts";
 import { failOver, FAILOVERS } from "../postgres/failovers.ts";
 import { audit, createQueues, programOf, SWITCH_BUILDS, Transfers } from "./transfers.ts";

@@ -3,10 +3,10 @@ import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
 import { DatabaseServer } from "../../../tests/support/database_server.ts";
-import { until } from "../../../tests/transactions/support.ts";
+import { until } from "../../../tests/messaging/transactions/support.ts";
 import { LEDGER_SCHEMA, untilFinished, untilRuns } from "../../../tests/xatmi/clerks.ts";
-import { DATABASE_HOSTS, MEMBER_HOSTS, type NetworkLab } from "../network_lab.ts";
-import { SecuredVoters, VOTER_NAMES } from "../secured_voters.ts";
+import { DATABASE_HOSTS, MEMBER_HOSTS, type NetworkLab } from "../support/network_lab.ts";
+import { SecuredVoters, VOTER_NAMES } from "../support/secured_voters.ts";
 import { audit, createQueues, programOf, SWITCH_BUILDS, Transfers } from "./transfers.ts";
 
 /** The role of each member's programs. */

@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
 import { type ClusterClient, ClusterError, type ProgramOptions } from "../../../lib/mod.ts";
 import { clerk, messagesIn, runScript } from "../../../tests/xatmi/clerks.ts";
-import { whenReady } from "../secured_voters.ts";
+import { whenReady } from "../support/secured_voters.ts";
 
 /** The clerks that use the PostgreSQL switch. */
 export const SWITCH_BUILDS = ["pq", "ecpg"] as const;

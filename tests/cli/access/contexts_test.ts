@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { ClusterError } from "../../../lib/core/mod.ts";
+import { ClusterError } from "../../../lib/base/core/mod.ts";
 import { contextsPath, readContexts, writeContexts } from "../../../lib/cli/access/contexts.ts";
 
 const FILE = "/ada/.config/muster.contexts.json";

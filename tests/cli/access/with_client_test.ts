@@ -8,7 +8,7 @@ import {
   membersOf,
   withClient,
 } from "../../../lib/cli/access/with_client.ts";
-import { CALL_TIMEOUT_MS, DEFAULT_PORT, formatAddress } from "../../../lib/core/mod.ts";
+import { CALL_TIMEOUT_MS, DEFAULT_PORT, formatAddress } from "../../../lib/base/core/mod.ts";
 import { Street } from "../../support/street.ts";
 
 Deno.test("without --timeout a command gets past any number of silent addresses", async () => {

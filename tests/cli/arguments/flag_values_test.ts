@@ -1,5 +1,5 @@
 import { assertEquals, assertThrows } from "@std/assert";
-import { TAG_KEY_CHARACTERS } from "../../../lib/core/mod.ts";
+import { TAG_KEY_CHARACTERS } from "../../../lib/base/core/mod.ts";
 import { UsageError } from "../../../lib/cli/exit_code.ts";
 import {
   addressesOf,

@@ -15,7 +15,7 @@ import {
   timeoutOf,
 } from "../../../lib/cli/arguments/flag_values.ts";
 import { nodeCommand, nodeOptionsOf } from "../../../lib/cli/commands/node_command.ts";
-import { nearestOf } from "../../../lib/core/mod.ts";
+import { nearestOf } from "../../../lib/base/core/mod.ts";
 import { UsageError } from "../../../lib/cli/exit_code.ts";
 
 const FLAGS: readonly Flag[] = [

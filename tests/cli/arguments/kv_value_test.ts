@@ -13,7 +13,7 @@ import {
   valueTextOf,
 } from "../../../lib/cli/arguments/kv_value.ts";
 import { UsageError } from "../../../lib/cli/exit_code.ts";
-import type { Json } from "../../../lib/core/mod.ts";
+import type { Json } from "../../../lib/base/core/mod.ts";
 
 const PLAIN = await parseFlags([], VALUE_FLAGS);
 const TEXT = await parseFlags(["--text"], VALUE_FLAGS);

@@ -7,7 +7,7 @@ import {
   MemoryWatch,
 } from "../../../lib/cli/arguments/rehearsal_memory.ts";
 import { UsageError } from "../../../lib/cli/exit_code.ts";
-import { PROFILES, rehearsalBytes } from "../../../lib/rehearsal/mod.ts";
+import { PROFILES, rehearsalBytes } from "../../../lib/cluster/rehearsal/mod.ts";
 import { played } from "../../support/played_runtime.ts";
 
 const MEMORY_BYTES = 1_000_000_000;

@@ -1,6 +1,6 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { backupsCommand } from "../../../lib/cli/backups/mod.ts";
-import { streamFile } from "../../../lib/io/disk/mod.ts";
+import { streamFile } from "../../../lib/base/io/disk/mod.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { SimulatedMachines } from "../simulated_machines.ts";
 

@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { entriesTable } from "../../../lib/cli/commands/kv_list_command.ts";
 import type { Paint } from "../../../lib/cli/terminal/mod.ts";
-import { LIST_ENTRIES, type Message } from "../../../lib/core/mod.ts";
-import type { KeyValue } from "../../../lib/state/access/mod.ts";
+import { LIST_ENTRIES, type Message } from "../../../lib/base/core/mod.ts";
+import type { KeyValue } from "../../../lib/cluster/state/access/mod.ts";
 import { type Answer, runWith } from "../played_member.ts";
 import { heads } from "../terminal/heads.ts";
 

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { sayingWhy } from "../../../lib/cli/commands/leave_command.ts";
-import { type JsonObject, LEAVING_SAY_MS } from "../../../lib/core/mod.ts";
+import { type JsonObject, LEAVING_SAY_MS } from "../../../lib/base/core/mod.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
 /** An answer that is waited for, and what is said meanwhile. */

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import type { Message } from "../../../lib/core/mod.ts";
+import type { Message } from "../../../lib/base/core/mod.ts";
 import { type Answer, answering, membersAnswer, runWith } from "../played_member.ts";
 
 /** Members whose workers of `x` have written those lines: the time, the worker, and the text. */

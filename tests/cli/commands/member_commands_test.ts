@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import type { Message } from "../../../lib/core/mod.ts";
+import type { Message } from "../../../lib/base/core/mod.ts";
 import { idOf } from "../../support/street.ts";
 import { type Answer, answering, membersAnswer, refusal, runWith } from "../played_member.ts";
 

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { groupsTable, type MemberGroup } from "../../../lib/cli/commands/groups_command.ts";
-import type { Message } from "../../../lib/core/mod.ts";
+import type { Message } from "../../../lib/base/core/mod.ts";
 import { answering, membersAnswer, refusal, runWith } from "../played_member.ts";
 import { heads } from "../terminal/heads.ts";
 import { painted, tonesIn } from "../terminal/tones.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch } from "@std/assert";
-import { ClusterError } from "../../../lib/core/mod.ts";
+import { ClusterError } from "../../../lib/base/core/mod.ts";
 import { programsTable } from "../../../lib/cli/commands/ps_command.ts";
 import { heads } from "../terminal/heads.ts";
 

@@ -1,6 +1,6 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { timelineLines } from "../../../lib/cli/commands/rehearse_command.ts";
-import type { Timeline } from "../../../lib/rehearsal/mod.ts";
+import type { Timeline } from "../../../lib/cluster/rehearsal/mod.ts";
 import { idOf } from "../../support/street.ts";
 import { type Answer, answering, membersAnswer, runWith } from "../played_member.ts";
 

@@ -1,5 +1,5 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
-import type { DialHandler } from "../../../lib/core/mod.ts";
+import type { DialHandler } from "../../../lib/base/core/mod.ts";
 import { portsOf } from "../../support/simulation/mod.ts";
 import { type MachineProgram, SimulatedMachines, timeless } from "../simulated_machines.ts";
 

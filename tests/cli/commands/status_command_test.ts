@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch } from "@std/assert";
-import { DEPLOYS_TAG } from "../../../lib/apps/protocol/mod.ts";
+import { DEPLOYS_TAG } from "../../../lib/hosting/apps/protocol/mod.ts";
 import {
   clusterStatusTable,
   type CountedStatus,

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import type { Message } from "../../../lib/core/mod.ts";
+import type { Message } from "../../../lib/base/core/mod.ts";
 import { COMMANDS } from "../../../lib/cli/commands/mod.ts";
 import { idOf } from "../../support/street.ts";
 import { type Answer, membersAnswer, runWith } from "../played_member.ts";

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { programsOf, readApplication } from "../../../lib/apps/config/mod.ts";
+import { programsOf, readApplication } from "../../../lib/hosting/apps/config/mod.ts";
 import { sitePorts } from "../../../lib/cli/dev/site_ports.ts";
 
 Deno.test("muster dev gives each domain a local port, which its paths share", () => {

@@ -1,8 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { SourceTree } from "../../../lib/cli/dev/source_tree.ts";
-import type { FileSystem } from "../../../lib/core/mod.ts";
-import { SYSTEM_FILES } from "../../../lib/io/disk/file_system.ts";
-import { systemPorts } from "../../../lib/io/mod.ts";
+import type { FileSystem } from "../../../lib/base/core/mod.ts";
+import { SYSTEM_FILES } from "../../../lib/base/io/disk/file_system.ts";
+import { systemPorts } from "../../../lib/base/io/mod.ts";
 import { eventually } from "../../support/eventually.ts";
 import { inFolder } from "../../support/in_folder.ts";
 

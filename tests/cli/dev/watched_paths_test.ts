@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { pathMatcher } from "../../../lib/apps/files/mod.ts";
+import { pathMatcher } from "../../../lib/hosting/apps/files/mod.ts";
 import { exceptWatched } from "../../../lib/cli/dev/watched_paths.ts";
 
 Deno.test("watch brings in the ignored paths that it names, and no others", async () => {

@@ -3,8 +3,8 @@ import type { Setting } from "../../../lib/cli/init/from/report.ts";
 import { parseUbb } from "../../../lib/cli/init/from/ubb_syntax.ts";
 import { splitWords } from "../../../lib/cli/init/from/values.ts";
 import { parseXml } from "../../../lib/cli/init/from/xml.ts";
-import { randomBelow, SeededRandom } from "../../../lib/core/mod.ts";
-import { readServices } from "../../../lib/workers/configuration/mod.ts";
+import { randomBelow, SeededRandom } from "../../../lib/base/core/mod.ts";
+import { readServices } from "../../../lib/hosting/workers/configuration/mod.ts";
 import { converted, NDRXCONFIG, UBBCONFIG } from "./samples.ts";
 
 const SEEDS = Array.from({ length: 100 }, (_, seed) => seed);

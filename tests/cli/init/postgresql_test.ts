@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
-import { parseEnvFile } from "../../../lib/core/mod.ts";
+import { parseEnvFile } from "../../../lib/base/core/mod.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { run } from "../harness.ts";
 

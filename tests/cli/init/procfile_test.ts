@@ -1,6 +1,6 @@
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
-import { readApplication } from "../../../lib/apps/config/mod.ts";
-import { randomBelow, SeededRandom } from "../../../lib/core/mod.ts";
+import { readApplication } from "../../../lib/hosting/apps/config/mod.ts";
+import { randomBelow, SeededRandom } from "../../../lib/base/core/mod.ts";
 import { inFolder, namesIn } from "../../support/in_folder.ts";
 import { run } from "../harness.ts";
 import { converted } from "./samples.ts";

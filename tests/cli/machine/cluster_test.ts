@@ -4,9 +4,9 @@ import { versionCommand } from "../../../lib/cli/commands/version_command.ts";
 import { systemContext } from "../../../lib/cli/compose.ts";
 import { Cluster } from "../../../lib/cli/machine/cluster.ts";
 import { Session } from "../../../lib/cli/machine/session.ts";
-import { ClusterError } from "../../../lib/core/mod.ts";
-import { parseToken } from "../../../lib/security/rules/mod.ts";
-import { assertRun, DeployWorld, inject } from "../../apps/deploy_world.ts";
+import { ClusterError } from "../../../lib/base/core/mod.ts";
+import { parseToken } from "../../../lib/cluster/security/rules/mod.ts";
+import { assertRun, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
 
 /** Runs `check` in place of a command, which gives it a simulated machine's context. */
 async function withCluster(

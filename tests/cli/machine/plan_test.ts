@@ -1,14 +1,14 @@
 import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import { BlockList } from "node:net";
-import type { VolumeView } from "../../../lib/apps/protocol/mod.ts";
+import type { VolumeView } from "../../../lib/hosting/apps/protocol/mod.ts";
 import { bestAddresses } from "../../../lib/cli/machine/addresses.ts";
 import { unitProblems, versionProblems } from "../../../lib/cli/machine/checks.ts";
 import { hasBuild, type Host, localAddress, readHost } from "../../../lib/cli/machine/host.ts";
 import { planInit, planMachines } from "../../../lib/cli/machine/plan.ts";
 import { copyWarnings, volumeProblems } from "../../../lib/cli/machine/remove.ts";
 import { readReport } from "../../../lib/cli/machine/step_protocol.ts";
-import { ClusterError } from "../../../lib/core/mod.ts";
+import { ClusterError } from "../../../lib/base/core/mod.ts";
 import { run } from "../harness.ts";
 
 type Facts = Record<string, string | string[]>;

@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
-import type { RestorePlan } from "../../../lib/backups/protocol/mod.ts";
+import type { RestorePlan } from "../../../lib/hosting/backups/protocol/mod.ts";
 import { parseFlags } from "../../../lib/cli/arguments/flags.ts";
 import type { CommandContext } from "../../../lib/cli/context.ts";
 import { machineCommand } from "../../../lib/cli/machine/mod.ts";
@@ -7,8 +7,8 @@ import { planInheritance } from "../../../lib/cli/machine/recovery_plan.ts";
 import { Session } from "../../../lib/cli/machine/session.ts";
 import { init } from "../../../lib/cli/machine/set_up.ts";
 import { workerLinesOf } from "../../../lib/cli/output/error_report.ts";
-import { VERSION } from "../../../lib/core/mod.ts";
-import { systemPorts } from "../../../lib/io/mod.ts";
+import { VERSION } from "../../../lib/base/core/mod.ts";
+import { systemPorts } from "../../../lib/base/io/mod.ts";
 import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
 import { inFolder, namesIn } from "../../support/in_folder.ts";
 import { FakeHost } from "./fake_host.ts";

@@ -1,5 +1,5 @@
 import { assertEquals, assertMatch } from "@std/assert";
-import { ClusterError } from "../../../lib/core/mod.ts";
+import { ClusterError } from "../../../lib/base/core/mod.ts";
 import type { Output } from "../../../lib/cli/context.ts";
 import { reportError } from "../../../lib/cli/output/error_report.ts";
 import { UsageError } from "../../../lib/cli/exit_code.ts";

@@ -6,10 +6,10 @@ import {
   tagsText,
 } from "../../../lib/cli/output/members_table.ts";
 import type { Paint } from "../../../lib/cli/terminal/mod.ts";
-import type { ClusterHealth } from "../../../lib/client/surveys/mod.ts";
+import type { ClusterHealth } from "../../../lib/messaging/client/surveys/mod.ts";
 import { heads } from "../terminal/heads.ts";
 import { painted, tonesIn } from "../terminal/tones.ts";
-import type { MemberView } from "../../../lib/wire/mod.ts";
+import type { MemberView } from "../../../lib/base/wire/mod.ts";
 
 Deno.test("a table shows the tags that people gave, and not the program's own", () => {
   assertEquals(tagsText({ "muster.observer": "true", zone: "a", rack: "2" }), "zone=a,rack=2");

@@ -1,6 +1,6 @@
 import { assertEquals } from "@std/assert";
 import { OUTPUT_WAITING_CHARACTERS } from "../../../lib/cli/limits.ts";
-import { parseAddress } from "../../../lib/core/mod.ts";
+import { parseAddress } from "../../../lib/base/core/mod.ts";
 import { join } from "../../../lib/mod.ts";
 import { startProgram } from "../harness.ts";
 

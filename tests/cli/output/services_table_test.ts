@@ -1,9 +1,9 @@
 import { assertEquals } from "@std/assert";
-import { ClusterError } from "../../../lib/core/mod.ts";
-import { membersServing, servicesOf } from "../../../lib/client/surveys/mod.ts";
+import { ClusterError } from "../../../lib/base/core/mod.ts";
+import { membersServing, servicesOf } from "../../../lib/messaging/client/surveys/mod.ts";
 import { servicesTable, servingTable, statsTable } from "../../../lib/cli/output/services_table.ts";
 import { type Paint, sanitize } from "../../../lib/cli/terminal/mod.ts";
-import { type MemberStats, readMemberStats } from "../../../lib/wire/mod.ts";
+import { type MemberStats, readMemberStats } from "../../../lib/base/wire/mod.ts";
 import { cutAt, heads } from "../terminal/heads.ts";
 
 const PLAIN: Paint = (_, text) => text;

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { historyText, leaderText } from "../../../lib/cli/output/why_text.ts";
-import { MemberNames } from "../../../lib/client/events/mod.ts";
-import type { JsonObject } from "../../../lib/core/mod.ts";
+import { MemberNames } from "../../../lib/messaging/client/events/mod.ts";
+import type { JsonObject } from "../../../lib/base/core/mod.ts";
 import { cutAt, heads } from "../terminal/heads.ts";
 import { painted, tonesIn } from "../terminal/tones.ts";
 

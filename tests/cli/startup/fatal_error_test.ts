@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
-import { PROGRAMS_END_MS } from "../../../lib/admin/limits.ts";
-import { DATABASE_FILE } from "../../../lib/io/disk/folder_files.ts";
+import { PROGRAMS_END_MS } from "../../../lib/cluster/admin/limits.ts";
+import { DATABASE_FILE } from "../../../lib/base/io/disk/folder_files.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { startProgram } from "../harness.ts";
 

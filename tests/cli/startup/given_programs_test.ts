@@ -1,8 +1,8 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import type { CommandContext } from "../../../lib/cli/context.ts";
 import { runPrograms } from "../../../lib/cli/startup/given_programs.ts";
-import { ClusterError, type Processes } from "../../../lib/core/mod.ts";
-import { readProgram } from "../../../lib/workers/configuration/mod.ts";
+import { ClusterError, type Processes } from "../../../lib/base/core/mod.ts";
+import { readProgram } from "../../../lib/hosting/workers/configuration/mod.ts";
 
 const LIMITS = "signals reach sh alone";
 

@@ -1,7 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { LOG_WAITING_CHARACTERS } from "../../../lib/cli/limits.ts";
 import { LOG_MODES, type LogMode, NodeLog } from "../../../lib/cli/startup/node_log.ts";
-import type { MemberView, NodeEvent } from "../../../lib/wire/mod.ts";
+import type { MemberView, NodeEvent } from "../../../lib/base/wire/mod.ts";
 import { Paper } from "../paper.ts";
 
 const CLOCK = {

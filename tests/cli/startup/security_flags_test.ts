@@ -1,5 +1,5 @@
 import { assertEquals, assertRejects } from "@std/assert";
-import { tokenOf, tokenText } from "../../../lib/security/rules/mod.ts";
+import { tokenOf, tokenText } from "../../../lib/cluster/security/rules/mod.ts";
 import { nodeCommand } from "../../../lib/cli/commands/node_command.ts";
 import { UsageError } from "../../../lib/cli/exit_code.ts";
 import { parseFlags } from "../../../lib/cli/arguments/flags.ts";

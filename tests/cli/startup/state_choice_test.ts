@@ -1,6 +1,6 @@
 import { assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
-import { ClusterError } from "../../../lib/core/mod.ts";
-import type { EtcdAccess } from "../../../lib/etcd/mod.ts";
+import { ClusterError } from "../../../lib/base/core/mod.ts";
+import type { EtcdAccess } from "../../../lib/messaging/etcd/mod.ts";
 import { nodeCommand } from "../../../lib/cli/commands/node_command.ts";
 import type { CommandContext } from "../../../lib/cli/context.ts";
 import { UsageError } from "../../../lib/cli/exit_code.ts";

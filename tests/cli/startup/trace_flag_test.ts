@@ -2,7 +2,7 @@ import { assertEquals, assertMatch, assertRejects, assertStringIncludes } from "
 import { UsageError } from "../../../lib/cli/exit_code.ts";
 import { parseFlags } from "../../../lib/cli/arguments/flags.ts";
 import { TRACE_FLAG, tracingOf } from "../../../lib/cli/startup/trace_flag.ts";
-import { OtelCollector } from "../../tracing/otel_collector.ts";
+import { OtelCollector } from "../../monitoring/tracing/otel_collector.ts";
 import { run, startProgram } from "../harness.ts";
 
 const NODE = [

@@ -3,7 +3,7 @@ import { Child, PROGRAM } from "../child.ts";
 import { onTerminal, WHY_NOT } from "../terminal.ts";
 import { leaveReplacedCluster } from "../../../lib/cli/startup/until_stopped.ts";
 import type { Node } from "../../../lib/node/mod.ts";
-import type { NodeEvent } from "../../../lib/wire/mod.ts";
+import type { NodeEvent } from "../../../lib/base/wire/mod.ts";
 
 const ALONE = ["--myport", "0", "--clusterip", "127.0.0.1:1", "--makeMasterOnError"];
 

@@ -1,6 +1,10 @@
 import { assertEquals } from "@std/assert";
 import { paletteFor } from "../../../lib/cli/terminal/mod.ts";
-import { getColorEnabled, setColorEnabled, stripAnsiCode } from "../../../lib/std/fmt/colors.ts";
+import {
+  getColorEnabled,
+  setColorEnabled,
+  stripAnsiCode,
+} from "../../../lib/base/std/fmt/colors.ts";
 
 Deno.test("only a terminal has colours and a width, and colours can be turned off", () => {
   const before = getColorEnabled();

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import type { MembersView, MemberView } from "../../../lib/wire/mod.ts";
+import type { MembersView, MemberView } from "../../../lib/base/wire/mod.ts";
 import { displayWidth } from "../../../lib/cli/terminal/display_width.ts";
 import { formatTable, keyValueTable } from "../../../lib/cli/terminal/table.ts";
 import {
@@ -10,7 +10,7 @@ import {
 } from "../../../lib/cli/output/members_table.ts";
 import { paletteFor } from "../../../lib/cli/terminal/palette.ts";
 import { jsonLine, jsonLines } from "../../../lib/cli/terminal/json_lines.ts";
-import { sanitize } from "../../../lib/core/mod.ts";
+import { sanitize } from "../../../lib/base/core/mod.ts";
 
 const PLAIN = paletteFor(false);
 const NOW = Date.parse("2026-01-01T00:01:30.000Z");

@@ -1,6 +1,6 @@
 import { assertEquals, assertRejects } from "@std/assert";
 import { type ByteSink, inputText, TextWriter } from "../../../lib/cli/terminal/text_writer.ts";
-import { SystemClock } from "../../../lib/io/mod.ts";
+import { SystemClock } from "../../../lib/base/io/mod.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { parseBody } from "../../../lib/cli/arguments/json_body.ts";
 import { UsageError } from "../../../lib/cli/exit_code.ts";

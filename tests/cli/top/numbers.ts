@@ -2,8 +2,8 @@ import type {
   MemberNumbers,
   NumberedMember,
   NumbersView,
-} from "../../../lib/client/surveys/mod.ts";
-import type { MemberView } from "../../../lib/wire/mod.ts";
+} from "../../../lib/messaging/client/surveys/mod.ts";
+import type { MemberView } from "../../../lib/base/wire/mod.ts";
 
 /** A quiet member's numbers. */
 const QUIET: MemberNumbers = {

@@ -2,8 +2,8 @@ import { assert, assertEquals, assertMatch } from "@std/assert";
 import { paletteFor } from "../../../lib/cli/terminal/mod.ts";
 import { topLines } from "../../../lib/cli/top/top_lines.ts";
 import { INITIAL_TOP_STATE, topStep } from "../../../lib/cli/top/top_model.ts";
-import { queueNumbers } from "../../../lib/client/surveys/queue_numbers.ts";
-import { readMemberMetrics } from "../../../lib/wire/mod.ts";
+import { queueNumbers } from "../../../lib/messaging/client/surveys/queue_numbers.ts";
+import { readMemberMetrics } from "../../../lib/base/wire/mod.ts";
 import { found, run } from "../harness.ts";
 
 Deno.test("top shows the fullest queues in the room that is left, and all on request", async () => {

@@ -7,8 +7,8 @@ import {
   topLines,
   type TopState,
 } from "../../../lib/cli/top/mod.ts";
-import { ClusterError } from "../../../lib/core/mod.ts";
-import { stripAnsiCode } from "../../../lib/std/fmt/colors.ts";
+import { ClusterError } from "../../../lib/base/core/mod.ts";
+import { stripAnsiCode } from "../../../lib/base/std/fmt/colors.ts";
 import { painted, tonesIn } from "../terminal/tones.ts";
 import { numbered, numbersOf } from "./numbers.ts";
 

@@ -1,10 +1,10 @@
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
-import type { FailoverClient } from "../../../lib/client/mod.ts";
-import type { NumbersView } from "../../../lib/client/surveys/mod.ts";
+import type { FailoverClient } from "../../../lib/messaging/client/mod.ts";
+import type { NumbersView } from "../../../lib/messaging/client/surveys/mod.ts";
 import type { CommandContext } from "../../../lib/cli/context.ts";
 import { TOP_LOOK_MS, TOP_SILENCE_MS } from "../../../lib/cli/limits.ts";
 import { TopWatch } from "../../../lib/cli/top/mod.ts";
-import { ClusterError, type Message } from "../../../lib/core/mod.ts";
+import { ClusterError, type Message } from "../../../lib/base/core/mod.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { PaperTerminal } from "../terminal/paper_terminal.ts";
 import { numbered, numbersOf } from "./numbers.ts";

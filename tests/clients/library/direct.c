@@ -1,4 +1,4 @@
-/* The worker and the client of tests/workers/direct. go/direct is the same in Go. */
+/* The worker and the client of tests/hosting/workers/direct. go/direct is the same in Go. */
 #define _POSIX_C_SOURCE 200809L
 #include <muster.h>
 #include <signal.h>

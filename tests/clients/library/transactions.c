@@ -1,4 +1,4 @@
-/* See tests/transactions/programs.ts. */
+/* See tests/messaging/transactions/programs.ts. */
 #define _POSIX_C_SOURCE 200809L
 #include "muster_postgres.h"
 

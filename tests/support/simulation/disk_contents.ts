@@ -6,7 +6,7 @@ import {
   type StoredLog,
   type StoredSnapshot,
   textChecksum,
-} from "../../../lib/core/mod.ts";
+} from "../../../lib/base/core/mod.ts";
 
 /** One disk write, serialized so that it shares no objects with a process. */
 export type DiskRecord =

@@ -8,14 +8,14 @@ import {
   randomBetween,
   SeededRandom,
   type Timer,
-} from "../../../lib/core/mod.ts";
+} from "../../../lib/base/core/mod.ts";
 import {
   type Conditions,
   DriftingClock,
   SimProcess,
   SimWorld,
   type Sleeper,
-} from "../../../lib/simulation/mod.ts";
+} from "../../../lib/base/simulation/mod.ts";
 
 /** Added to a timer's delay, so that rounding never makes it fire early. */
 const TIMER_MARGIN_MS = 1e-6;

@@ -1,16 +1,16 @@
 /**
- * Simulated hosts for tests of whole nodes, built on `lib/simulation`, which this re-exports.
+ * Simulated hosts for tests of whole nodes, built on `lib/base/simulation`, which this re-exports.
  *
  *     HostProcess in a HostWorld        what a node sees: the ports of `core`
  *        ├── SimNetwork ── SimLink ── Stream
  *        ├── SimDisk ── DiskContents
  *        └── ScriptedProcesses          scripts in place of child processes
  *
- * Pure, like `lib/simulation`: a seed gives the same run on any machine.
+ * Pure, like `lib/base/simulation`: a seed gives the same run on any machine.
  *
  * @module
  */
-export * from "../../../lib/simulation/mod.ts";
+export * from "../../../lib/base/simulation/mod.ts";
 export type { DiskContents, DiskRecord } from "./disk_contents.ts";
 export { type Backlog, type HostClock, hostOf, HostProcess, HostWorld } from "./host_world.ts";
 export {

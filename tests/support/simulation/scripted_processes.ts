@@ -13,7 +13,7 @@ import {
   type RunningCommand,
   type RunningProcess,
   type UsageOfGroups,
-} from "../../../lib/core/mod.ts";
+} from "../../../lib/base/core/mod.ts";
 import type { HostProcess } from "./host_world.ts";
 
 /** Milliseconds that a line takes through a pipe. */

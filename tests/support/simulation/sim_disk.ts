@@ -19,7 +19,7 @@ import {
   type StoredLog,
   type StoredSnapshot,
   textChecksum,
-} from "../../../lib/core/mod.ts";
+} from "../../../lib/base/core/mod.ts";
 import {
   DiskContents,
   type DiskRecord,

@@ -10,9 +10,9 @@ import {
   type LinkFailure,
   type LinkHandler,
   type Message,
-} from "../../../lib/core/mod.ts";
+} from "../../../lib/base/core/mod.ts";
 import type { HostProcess } from "./host_world.ts";
-import { Stream } from "../../../lib/simulation/mod.ts";
+import { Stream } from "../../../lib/base/simulation/mod.ts";
 
 /** A message, the handshake's final ACK, a FIN or an RST. */
 type Packet =

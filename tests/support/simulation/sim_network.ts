@@ -11,7 +11,7 @@ import {
   type Network,
   type Ports,
   type Timer,
-} from "../../../lib/core/mod.ts";
+} from "../../../lib/base/core/mod.ts";
 import type { Backlog, HostProcess } from "./host_world.ts";
 import { SimLink } from "./sim_link.ts";
 

@@ -1,6 +1,10 @@
-import { type AppReply, type AppRequest, APPS_SERVICE } from "../../../apps/protocol/mod.ts";
-import { FailoverClient } from "../../../client/mod.ts";
-import { ClusterError, type Json, type Millis } from "../../../core/mod.ts";
+import {
+  type AppReply,
+  type AppRequest,
+  APPS_SERVICE,
+} from "../../../hosting/apps/protocol/mod.ts";
+import { FailoverClient } from "../../../messaging/client/mod.ts";
+import { ClusterError, type Json, type Millis } from "../../../base/core/mod.ts";
 import type { ClusterTarget } from "../../access/with_client.ts";
 import { APP_REQUEST_MS } from "./limits.ts";
 

@@ -1,13 +1,17 @@
-import { type AppRequest, FOLLOW_WAIT_MS, type RolloutView } from "../../../apps/protocol/mod.ts";
-import { FailoverClient } from "../../../client/mod.ts";
+import {
+  type AppRequest,
+  FOLLOW_WAIT_MS,
+  type RolloutView,
+} from "../../../hosting/apps/protocol/mod.ts";
+import { FailoverClient } from "../../../messaging/client/mod.ts";
 import {
   ClusterError,
   formatAge,
   isInDoubt,
   type JsonObject,
   legibleLine,
-} from "../../../core/mod.ts";
-import { Doubt } from "../../../state/access/mod.ts";
+} from "../../../base/core/mod.ts";
+import { Doubt } from "../../../cluster/state/access/mod.ts";
 import { membersOf } from "../../access/with_client.ts";
 import { timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";

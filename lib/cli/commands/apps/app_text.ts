@@ -1,4 +1,4 @@
-import { legibleLine } from "../../../core/mod.ts";
+import { legibleLine } from "../../../base/core/mod.ts";
 import type {
   AppView,
   Author,
@@ -9,7 +9,7 @@ import type {
   RolloutKind,
   RolloutView,
   VolumeView,
-} from "../../../apps/protocol/mod.ts";
+} from "../../../hosting/apps/protocol/mod.ts";
 import { formatAge, formatBytes, formatTable, type Paint, sanitize } from "../../terminal/mod.ts";
 import { cronText } from "./cron_text.ts";
 

@@ -1,4 +1,4 @@
-import type { Clock } from "../../../core/mod.ts";
+import type { Clock } from "../../../base/core/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { formatBytes, type ProgressLine } from "../../terminal/mod.ts";
 import type { AppSession } from "./app_session.ts";

@@ -1,7 +1,7 @@
 /** Waits for the copies of a volume with `copies`. */
-import { copyText, primaryOf } from "../../../apps/copies/mod.ts";
-import type { AppView, CopyView, ReplicationView } from "../../../apps/protocol/mod.ts";
-import { ClusterError, type Millis, type NodeId, sleep } from "../../../core/mod.ts";
+import { copyText, primaryOf } from "../../../hosting/apps/copies/mod.ts";
+import type { AppView, CopyView, ReplicationView } from "../../../hosting/apps/protocol/mod.ts";
+import { ClusterError, type Millis, type NodeId, sleep } from "../../../base/core/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { paletteFor } from "../../terminal/mod.ts";
 import type { AppSession } from "./app_session.ts";

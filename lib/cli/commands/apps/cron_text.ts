@@ -1,5 +1,5 @@
-import type { CronRunView, CronView } from "../../../apps/protocol/mod.ts";
-import { isoTime, legibleLine } from "../../../core/mod.ts";
+import type { CronRunView, CronView } from "../../../hosting/apps/protocol/mod.ts";
+import { isoTime, legibleLine } from "../../../base/core/mod.ts";
 import { formatAge, formatTable, type Paint, sanitize } from "../../terminal/mod.ts";
 
 const HEADER = ["RUN", "DUE", "STATE", "MEMBER", "RELEASE", "DURATION", "EXIT"];

@@ -4,7 +4,7 @@ import {
   needsProxyPort,
   outputsOf,
   overlaps,
-} from "../../../apps/config/mod.ts";
+} from "../../../hosting/apps/config/mod.ts";
 import {
   ChangedFile,
   type Entry,
@@ -13,10 +13,14 @@ import {
   type Packed,
   staticDirectories,
   Transfer,
-} from "../../../apps/files/mod.ts";
-import { type Changes, type DeployPlan, MESSAGE_CHARACTERS } from "../../../apps/protocol/mod.ts";
-import { ClusterError, type Json, type JsonObject, messageOf } from "../../../core/mod.ts";
-import { openStream, type Stream } from "../../../streams/mod.ts";
+} from "../../../hosting/apps/files/mod.ts";
+import {
+  type Changes,
+  type DeployPlan,
+  MESSAGE_CHARACTERS,
+} from "../../../hosting/apps/protocol/mod.ts";
+import { ClusterError, type Json, type JsonObject, messageOf } from "../../../base/core/mod.ts";
+import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";

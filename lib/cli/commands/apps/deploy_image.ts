@@ -1,16 +1,16 @@
 /** Gets the image of a deploy: has a member pull it, or opens it on this machine. */
-import type { ImageSource } from "../../../apps/config/mod.ts";
-import { layerBytes, type Packed, withLayers } from "../../../apps/files/mod.ts";
-import type { ArchivedImage } from "../../../apps/images/mod.ts";
+import type { ImageSource } from "../../../hosting/apps/config/mod.ts";
+import { layerBytes, type Packed, withLayers } from "../../../hosting/apps/files/mod.ts";
+import type { ArchivedImage } from "../../../hosting/apps/images/mod.ts";
 import {
   type DeployPlan,
   type ImageRequest,
   IMAGES_SERVICE,
   type PullProgress,
   type PullResult,
-} from "../../../apps/protocol/mod.ts";
-import { ClusterError, type Json, messageOf } from "../../../core/mod.ts";
-import { openStream } from "../../../streams/mod.ts";
+} from "../../../hosting/apps/protocol/mod.ts";
+import { ClusterError, type Json, messageOf } from "../../../base/core/mod.ts";
+import { openStream } from "../../../base/streams/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { formatBytes } from "../../terminal/mod.ts";
 import type { AppSession } from "./app_session.ts";

@@ -1,5 +1,11 @@
-import type { DrainView } from "../../../apps/protocol/mod.ts";
-import { ClusterError, formatAge, legibleLine, type Millis, sleep } from "../../../core/mod.ts";
+import type { DrainView } from "../../../hosting/apps/protocol/mod.ts";
+import {
+  ClusterError,
+  formatAge,
+  legibleLine,
+  type Millis,
+  sleep,
+} from "../../../base/core/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
 import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";

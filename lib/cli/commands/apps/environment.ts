@@ -1,6 +1,6 @@
 /** What a deploy says about environments. */
-import type { DeployPlan } from "../../../apps/protocol/mod.ts";
-import { ClusterError } from "../../../core/mod.ts";
+import type { DeployPlan } from "../../../hosting/apps/protocol/mod.ts";
+import { ClusterError } from "../../../base/core/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";

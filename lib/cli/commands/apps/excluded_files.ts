@@ -6,9 +6,9 @@ import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
 import { text } from "node:stream/consumers";
-import { ignoreRules, isDataDirectory, pathMatcher } from "../../../apps/files/mod.ts";
-import { type ArchivedImage, decompressed, readTar } from "../../../apps/images/mod.ts";
-import { ClusterError, type FileSystem } from "../../../core/mod.ts";
+import { ignoreRules, isDataDirectory, pathMatcher } from "../../../hosting/apps/files/mod.ts";
+import { type ArchivedImage, decompressed, readTar } from "../../../hosting/apps/images/mod.ts";
+import { ClusterError, type FileSystem } from "../../../base/core/mod.ts";
 import { BLANK_ENV_BYTES, CONTEXT_PATHS, LEFT_OUT_NAMES } from "./limits.ts";
 
 /** The directory of an application that has an image. */

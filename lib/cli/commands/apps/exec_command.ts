@@ -5,9 +5,9 @@ import {
   type ExecRequest,
   type ExecResult,
   type ExecStarted,
-} from "../../../apps/protocol/mod.ts";
-import { ClusterError, diskMessageOf, type Json, OUTCOME_UNKNOWN } from "../../../core/mod.ts";
-import { openStream, type Stream } from "../../../streams/mod.ts";
+} from "../../../hosting/apps/protocol/mod.ts";
+import { ClusterError, diskMessageOf, type Json, OUTCOME_UNKNOWN } from "../../../base/core/mod.ts";
+import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import { withClient } from "../../access/with_client.ts";
 import { CLUSTER_FLAG, JSON_FLAG } from "../../arguments/flag_values.ts";
 import { hasFlag, type ParsedArguments } from "../../arguments/flags.ts";

@@ -1,5 +1,9 @@
 /** The flags of `muster deploy` that concern images. */
-import { type Application, imageSourceOf, referenceFault } from "../../../apps/config/mod.ts";
+import {
+  type Application,
+  imageSourceOf,
+  referenceFault,
+} from "../../../hosting/apps/config/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import { UsageError } from "../../exit_code.ts";
 

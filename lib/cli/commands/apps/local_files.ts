@@ -5,9 +5,9 @@ import {
   type Environment,
   readApplication,
   readEnvironment,
-} from "../../../apps/config/mod.ts";
-import { type HashCache, pack, type Packed } from "../../../apps/files/mod.ts";
-import { ClusterError, type FileSystem, isJsonObject, messageOf } from "../../../core/mod.ts";
+} from "../../../hosting/apps/config/mod.ts";
+import { type HashCache, pack, type Packed } from "../../../hosting/apps/files/mod.ts";
+import { ClusterError, type FileSystem, isJsonObject, messageOf } from "../../../base/core/mod.ts";
 import { parseFile } from "../../arguments/json_body.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";

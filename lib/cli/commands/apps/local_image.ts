@@ -4,17 +4,17 @@ import { appendFile, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { type ImageSource, imageSourceName } from "../../../apps/config/mod.ts";
-import { type ArchivedImage, openArchive } from "../../../apps/images/mod.ts";
-import { runTool, type ToolStreams } from "../../../apps/volumes/mod.ts";
+import { type ImageSource, imageSourceName } from "../../../hosting/apps/config/mod.ts";
+import { type ArchivedImage, openArchive } from "../../../hosting/apps/images/mod.ts";
+import { runTool, type ToolStreams } from "../../../hosting/apps/volumes/mod.ts";
 import {
   CannotRun,
   ClusterError,
   diskMessageOf,
   type FileSystem,
   type Processes,
-} from "../../../core/mod.ts";
-import { processesOf } from "../../../workers/programs/mod.ts";
+} from "../../../base/core/mod.ts";
+import { processesOf } from "../../../hosting/workers/programs/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import type { AppSession } from "./app_session.ts";
 import { checkExcludedFiles } from "./excluded_files.ts";

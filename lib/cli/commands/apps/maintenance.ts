@@ -1,5 +1,5 @@
-import type { AppMemberView, AppView } from "../../../apps/protocol/mod.ts";
-import { legibleLine, sleep } from "../../../core/mod.ts";
+import type { AppMemberView, AppView } from "../../../hosting/apps/protocol/mod.ts";
+import { legibleLine, sleep } from "../../../base/core/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
 import type { Command } from "../../command.ts";
 import { EXIT } from "../../exit_code.ts";

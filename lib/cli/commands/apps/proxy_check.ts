@@ -1,5 +1,5 @@
-import { type DeployPlan, PORT_CHECK_SERVICE } from "../../../apps/protocol/mod.ts";
-import { messageOf } from "../../../core/mod.ts";
+import { type DeployPlan, PORT_CHECK_SERVICE } from "../../../hosting/apps/protocol/mod.ts";
+import { messageOf } from "../../../base/core/mod.ts";
 import type { AppSession } from "./app_session.ts";
 import { PROXY_CHECK_MS } from "./limits.ts";
 

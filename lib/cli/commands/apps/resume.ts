@@ -1,10 +1,16 @@
-import type { AppView } from "../../../apps/protocol/mod.ts";
+import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
 import {
   BACKUPS_REQUEST_MS,
   BACKUPS_SERVICE,
   type BackupStatus,
-} from "../../../backups/protocol/mod.ts";
-import { ClusterError, formatAge, legibleLine, type Millis, sleep } from "../../../core/mod.ts";
+} from "../../../hosting/backups/protocol/mod.ts";
+import {
+  ClusterError,
+  formatAge,
+  legibleLine,
+  type Millis,
+  sleep,
+} from "../../../base/core/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
 import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";

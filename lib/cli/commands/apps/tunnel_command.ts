@@ -3,9 +3,9 @@ import {
   EXEC_SERVICE,
   type TunnelChunk,
   type TunnelResult,
-} from "../../../apps/protocol/mod.ts";
-import { ClusterError, messageOf, onAbort, sleep } from "../../../core/mod.ts";
-import { openStream, type Stream } from "../../../streams/mod.ts";
+} from "../../../hosting/apps/protocol/mod.ts";
+import { ClusterError, messageOf, onAbort, sleep } from "../../../base/core/mod.ts";
+import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import { withClient } from "../../access/with_client.ts";
 import { CLUSTER_FLAG, JSON_FLAG } from "../../arguments/flag_values.ts";
 import { hasFlag } from "../../arguments/flags.ts";

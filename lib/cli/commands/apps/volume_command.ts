@@ -1,5 +1,5 @@
-import type { VolumeCopyView, VolumeList, VolumeView } from "../../../apps/protocol/mod.ts";
-import { ClusterError, sleep } from "../../../core/mod.ts";
+import type { VolumeCopyView, VolumeList, VolumeView } from "../../../hosting/apps/protocol/mod.ts";
+import { ClusterError, sleep } from "../../../base/core/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import { RUN_FLAGS, runChoice } from "../../arguments/repository_flags.ts";

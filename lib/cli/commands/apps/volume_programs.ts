@@ -1,11 +1,11 @@
 /** Waits for an application's programs after its volume has changed. */
-import type { AppView } from "../../../apps/protocol/mod.ts";
+import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
 import {
   clusterPrograms,
   type MemberProgram,
   type SurveyAccess,
-} from "../../../client/surveys/mod.ts";
-import { type Millis, type NodeId, sleep } from "../../../core/mod.ts";
+} from "../../../messaging/client/surveys/mod.ts";
+import { type Millis, type NodeId, sleep } from "../../../base/core/mod.ts";
 import { withClient } from "../../access/with_client.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";

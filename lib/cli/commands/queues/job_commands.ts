@@ -1,7 +1,7 @@
-import { ClusterError } from "../../../core/mod.ts";
-import type { JobFilter, Queue } from "../../../queues/client/mod.ts";
-import { BATCH_JOBS } from "../../../queues/protocol/mod.ts";
-import { readJobReport } from "../../../queues/report/mod.ts";
+import { ClusterError } from "../../../base/core/mod.ts";
+import type { JobFilter, Queue } from "../../../messaging/queues/client/mod.ts";
+import { BATCH_JOBS } from "../../../messaging/queues/protocol/mod.ts";
+import { readJobReport } from "../../../messaging/queues/report/mod.ts";
 import { choiceOf, integerOf } from "../../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../../arguments/flags.ts";
 import { parseBody } from "../../arguments/json_body.ts";

@@ -1,5 +1,5 @@
-import { formatAge, legibleLines } from "../../../core/mod.ts";
-import type { JobEvent, JobReport } from "../../../queues/report/mod.ts";
+import { formatAge, legibleLines } from "../../../base/core/mod.ts";
+import type { JobEvent, JobReport } from "../../../messaging/queues/report/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { fieldsOf, tableOf, timeText } from "./queue_access.ts";
 

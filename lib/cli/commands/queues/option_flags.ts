@@ -4,7 +4,7 @@ import {
   type Millis,
   parsePeriod as parse,
   parseSize,
-} from "../../../core/mod.ts";
+} from "../../../base/core/mod.ts";
 import {
   DEFAULT_HISTORY_BYTES,
   DEFAULT_HISTORY_MS,
@@ -13,7 +13,7 @@ import {
   MAX_JOBS,
   MAX_RUN_MS,
   type QueueOptions,
-} from "../../../queues/protocol/mod.ts";
+} from "../../../messaging/queues/protocol/mod.ts";
 import { integerOf } from "../../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../../arguments/flags.ts";
 import { UsageError } from "../../exit_code.ts";

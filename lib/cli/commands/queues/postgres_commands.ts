@@ -13,7 +13,7 @@ export const POSTGRES_COMMANDS: readonly Command[] = [
     arguments: [0, 0],
     flags: [],
     async run(_args, { output }) {
-      const { schemaScript } = await import("../../../queues/postgres/mod.ts");
+      const { schemaScript } = await import("../../../messaging/queues/postgres/mod.ts");
       output.out(schemaScript());
       return EXIT.done;
     },

@@ -1,4 +1,4 @@
-import type { JobOptions } from "../../../queues/protocol/mod.ts";
+import type { JobOptions } from "../../../messaging/queues/protocol/mod.ts";
 import { integerOf, timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import { parseBody } from "../../arguments/json_body.ts";

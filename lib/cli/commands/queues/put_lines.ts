@@ -1,12 +1,12 @@
-import { ClusterError, isInDoubt, messageOf, sleep, utf8Bytes } from "../../../core/mod.ts";
-import type { Queue } from "../../../queues/client/mod.ts";
+import { ClusterError, isInDoubt, messageOf, sleep, utf8Bytes } from "../../../base/core/mod.ts";
+import type { Queue } from "../../../messaging/queues/client/mod.ts";
 import {
   BATCH_JOBS,
   JOB_BATCH_BYTES,
   type JobOptions,
   type NewJob,
   parseQueueRequest,
-} from "../../../queues/protocol/mod.ts";
+} from "../../../messaging/queues/protocol/mod.ts";
 import { ARRAY_ADVICE, type InputLine, jsonLines } from "../../arguments/input_lines.ts";
 import { parseFile } from "../../arguments/json_body.ts";
 import type { CommandContext } from "../../context.ts";

@@ -1,6 +1,6 @@
-import { CALL_TIMEOUT_MS, ClusterError, isoTime, type JsonObject } from "../../../core/mod.ts";
-import { FailoverClient, remoteQueues } from "../../../client/mod.ts";
-import { QueueClient } from "../../../queues/client/mod.ts";
+import { CALL_TIMEOUT_MS, ClusterError, isoTime, type JsonObject } from "../../../base/core/mod.ts";
+import { FailoverClient, remoteQueues } from "../../../messaging/client/mod.ts";
+import { QueueClient } from "../../../messaging/queues/client/mod.ts";
 import { membersOf } from "../../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../../arguments/flag_values.ts";
 import type { Flag, ParsedArguments } from "../../arguments/flags.ts";

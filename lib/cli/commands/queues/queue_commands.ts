@@ -1,5 +1,5 @@
-import { ClusterError, formatAge } from "../../../core/mod.ts";
-import type { QueueInfo } from "../../../queues/protocol/mod.ts";
+import { ClusterError, formatAge } from "../../../base/core/mod.ts";
+import type { QueueInfo } from "../../../messaging/queues/protocol/mod.ts";
 import type { Command } from "../../command.ts";
 import { UsageError } from "../../exit_code.ts";
 import { formatBytes, sanitize } from "../../terminal/mod.ts";

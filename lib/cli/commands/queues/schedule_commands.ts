@@ -1,4 +1,8 @@
-import { cronName, type ScheduleInfo, type ScheduleOptions } from "../../../queues/protocol/mod.ts";
+import {
+  cronName,
+  type ScheduleInfo,
+  type ScheduleOptions,
+} from "../../../messaging/queues/protocol/mod.ts";
 import { choiceOf, integerOf } from "../../arguments/flag_values.ts";
 import { parseBody } from "../../arguments/json_body.ts";
 import { valueTextOf } from "../../arguments/kv_value.ts";

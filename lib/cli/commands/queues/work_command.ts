@@ -13,9 +13,9 @@ import {
   splitAssignments,
   type Timer,
   utf8Bytes,
-} from "../../../core/mod.ts";
-import type { HeldJob } from "../../../queues/client/mod.ts";
-import { BATCH_JOBS, BODY_DEPTH, RESULT_BYTES } from "../../../queues/protocol/mod.ts";
+} from "../../../base/core/mod.ts";
+import type { HeldJob } from "../../../messaging/queues/client/mod.ts";
+import { BATCH_JOBS, BODY_DEPTH, RESULT_BYTES } from "../../../messaging/queues/protocol/mod.ts";
 import { integerOf } from "../../arguments/flag_values.ts";
 import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";

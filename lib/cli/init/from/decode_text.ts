@@ -1,4 +1,4 @@
-import { decodeFile, UNCLEAR_ENCODING } from "../../../core/mod.ts";
+import { decodeFile, UNCLEAR_ENCODING } from "../../../base/core/mod.ts";
 import { faultAt } from "./reader.ts";
 
 /**

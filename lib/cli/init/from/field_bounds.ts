@@ -3,7 +3,7 @@
  *
  * @module
  */
-import { PROGRAM_FIELDS, SERVICES_FIELDS } from "../../../workers/configuration/mod.ts";
+import { PROGRAM_FIELDS, SERVICES_FIELDS } from "../../../hosting/workers/configuration/mod.ts";
 
 /** The programs of one `services.json`. */
 export const PROGRAMS: number = Number(SERVICES_FIELDS.programs.schema["maxProperties"]);

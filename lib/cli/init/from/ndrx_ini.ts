@@ -1,5 +1,5 @@
 /** The variables in the `[@global]` sections of Enduro/X's ini files. */
-import { messageOf } from "../../../core/mod.ts";
+import { messageOf } from "../../../base/core/mod.ts";
 import { decodeText } from "./decode_text.ts";
 import { FILE_BYTES } from "./limits.ts";
 import { type Environment, faultAt, type ReadFiles } from "./reader.ts";

@@ -1,4 +1,4 @@
-import { parseSize } from "../../../core/mod.ts";
+import { parseSize } from "../../../base/core/mod.ts";
 import { LEAST_MEMORY_BYTES, TIMEOUT_MS } from "./field_bounds.ts";
 import { DRAFTS } from "./limits.ts";
 import { type IniSections, readIni } from "./ndrx_ini.ts";

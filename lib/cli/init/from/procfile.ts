@@ -1,4 +1,8 @@
-import { ONE_COPY_ADVICE, readApplication, schedulerAdvice } from "../../../apps/config/mod.ts";
+import {
+  ONE_COPY_ADVICE,
+  readApplication,
+  schedulerAdvice,
+} from "../../../hosting/apps/config/mod.ts";
 import { PROGRAMS } from "./field_bounds.ts";
 import { SHOWN_NAME_CHARACTERS } from "./limits.ts";
 import { faultAt } from "./reader.ts";

@@ -1,4 +1,4 @@
-import type { ProgramEntry } from "../../../workers/configuration/mod.ts";
+import type { ProgramEntry } from "../../../hosting/workers/configuration/mod.ts";
 import { SETTINGS } from "./limits.ts";
 import type { Place, Report } from "./report.ts";
 

@@ -1,4 +1,4 @@
-import { parseEnvFile } from "../../../core/mod.ts";
+import { parseEnvFile } from "../../../base/core/mod.ts";
 import { SHOWN_NAME_CHARACTERS, SHOWN_SECRETS } from "./limits.ts";
 
 /** The directory of an existing application. */

@@ -1,5 +1,5 @@
-import { messageOf } from "../../../core/mod.ts";
-import { readProgram, readServices } from "../../../workers/configuration/mod.ts";
+import { messageOf } from "../../../base/core/mod.ts";
+import { readProgram, readServices } from "../../../hosting/workers/configuration/mod.ts";
 import { PROGRAMS, WORKERS } from "./field_bounds.ts";
 import { SHOWN_NAME_CHARACTERS } from "./limits.ts";
 import { type Draft, type Drafts, faultAt } from "./reader.ts";

@@ -2,7 +2,7 @@
 import { badge, card, table } from "../components.js";
 import { cli, relative } from "../format.js";
 
-/** @import { CertificateView } from "../../../certificates/mod.ts" */
+/** @import { CertificateView } from "../../../hosting/certificates/mod.ts" */
 
 /** @param {readonly CertificateView[]} certificates */
 export function certificatesCard(certificates) {

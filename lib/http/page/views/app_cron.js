@@ -7,7 +7,7 @@ import { h, useState } from "../libraries.js";
 import { mayRun } from "../queue_actions.js";
 import { logLines, mayReadLogs, useLogs } from "./app_logs.js";
 
-/** @import { CronRunView, CronView } from "../../../apps/protocol/mod.ts" */
+/** @import { CronRunView, CronView } from "../../../hosting/apps/protocol/mod.ts" */
 
 /** Milliseconds around a run in which its lines may lie: recording its start can take a while. */
 const SLACK_MS = 300_000;

@@ -6,7 +6,7 @@ import { h, useState } from "../libraries.js";
 import { may } from "../store.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { AppView } from "../../../apps/protocol/mod.ts" */
+/** @import { AppView } from "../../../hosting/apps/protocol/mod.ts" */
 /** @import { Content } from "../libraries.js" */
 /** @import { LogLine } from "./service.js" */
 

@@ -5,7 +5,7 @@ import { cli } from "../format.js";
 import { h } from "../libraries.js";
 import { members } from "../store.js";
 
-/** @import { AppView, PlacementView } from "../../../apps/protocol/mod.ts" */
+/** @import { AppView, PlacementView } from "../../../hosting/apps/protocol/mod.ts" */
 
 /**
  * @param {string} app

@@ -7,7 +7,8 @@ import { h } from "../libraries.js";
 import { may } from "../store.js";
 import { authorOf, rolloutBadge, rolloutTitle } from "./applications.js";
 
-/** @import { AppView, Failure, ReleaseView, RolloutView } from "../../../apps/protocol/mod.ts" */
+/** @import { AppView, Failure } from "../../../hosting/apps/protocol/mod.ts" */
+/** @import { ReleaseView, RolloutView } from "../../../hosting/apps/protocol/mod.ts" */
 
 /** @param {AppView} app */
 export function releaseCards(app) {

@@ -4,8 +4,8 @@ import { box, card, link, table } from "../components.js";
 import { h } from "../libraries.js";
 import { members } from "../store.js";
 
-/** @import { AppView, SiteView } from "../../../apps/protocol/mod.ts" */
-/** @import { MemberProgram } from "../../../client/surveys/mod.ts" */
+/** @import { AppView, SiteView } from "../../../hosting/apps/protocol/mod.ts" */
+/** @import { MemberProgram } from "../../../messaging/client/surveys/mod.ts" */
 
 /**
  * @param {AppView} app Without a web program, there is no card.

@@ -5,9 +5,9 @@ import { bytes, cli } from "../format.js";
 import { h } from "../libraries.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { BackupStatus, VolumeBackup } from "../../../backups/protocol/mod.ts" */
-/** @import { Problem } from "../../../problems/mod.ts" */
-/** @import { VolumeView } from "../../../apps/protocol/mod.ts" */
+/** @import { BackupStatus, VolumeBackup } from "../../../hosting/backups/protocol/mod.ts" */
+/** @import { Problem } from "../../../monitoring/problems/mod.ts" */
+/** @import { VolumeView } from "../../../hosting/apps/protocol/mod.ts" */
 
 const KINDS = {
   single: "On one member",

@@ -16,9 +16,9 @@ import { ProgramUsage, usageOf } from "./usage.js";
 import { errorCount, trafficCharts, trafficOf, trafficStats, webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { AppView } from "../../../apps/protocol/mod.ts" */
-/** @import { ClusterPrograms, MemberProgram } from "../../../client/surveys/mod.ts" */
-/** @import { Problem } from "../../../problems/mod.ts" */
+/** @import { AppView } from "../../../hosting/apps/protocol/mod.ts" */
+/** @import { ClusterPrograms, MemberProgram } from "../../../messaging/client/surveys/mod.ts" */
+/** @import { Problem } from "../../../monitoring/problems/mod.ts" */
 /** @import { History } from "../chart.js" */
 /** @import { Content } from "../libraries.js" */
 

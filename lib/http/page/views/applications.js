@@ -6,8 +6,8 @@ import { useProblems } from "../problems.js";
 import { errorCount, trafficOf } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { Problem } from "../../../problems/mod.ts" */
-/** @import { AppView, Author, RolloutView } from "../../../apps/protocol/mod.ts" */
+/** @import { Problem } from "../../../monitoring/problems/mod.ts" */
+/** @import { AppView, Author, RolloutView } from "../../../hosting/apps/protocol/mod.ts" */
 
 /** @param {Author} author The name is self-declared, so the verified token goes with it. */
 export function authorOf({ user, principal }) {

@@ -6,7 +6,7 @@ import { jobActions, workflowActions } from "../queue_actions.js";
 import { timeline } from "./job_timeline.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { JobInfo } from "../../../queues/protocol/mod.ts" */
+/** @import { JobInfo } from "../../../messaging/queues/protocol/mod.ts" */
 /** @import { BriefReport } from "../../job_report.ts" */
 
 /** The rate at which an open page rereads the records of a job whose state has not changed. */

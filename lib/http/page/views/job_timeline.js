@@ -4,7 +4,7 @@ import { duration, errorSummary, plainText, plural, timestamp } from "../format.
 import { h } from "../libraries.js";
 import { store } from "../store.js";
 
-/** @import { JobEvent } from "../../../queues/report/mod.ts" */
+/** @import { JobEvent } from "../../../messaging/queues/report/mod.ts" */
 /** @import { BriefReport } from "../../job_report.ts" */
 
 /** The statuses of events that last until now. */

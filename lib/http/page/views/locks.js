@@ -4,8 +4,8 @@ import { cli, duration } from "../format.js";
 import { h } from "../libraries.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { AskedMember } from "../../../client/surveys/mod.ts" */
-/** @import { LeaseView, LeaseWithKeys, LockView } from "../../../wire/mod.ts" */
+/** @import { AskedMember } from "../../../messaging/client/surveys/mod.ts" */
+/** @import { LeaseView, LeaseWithKeys, LockView } from "../../../base/wire/mod.ts" */
 
 /** Locks and leases, with the members and clients that hold them. */
 export function Locks() {

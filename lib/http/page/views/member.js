@@ -6,7 +6,7 @@ import { members, store } from "../store.js";
 import { HostUsage } from "./usage.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { MemberView } from "../../../wire/mod.ts" */
+/** @import { MemberView } from "../../../base/wire/mod.ts" */
 
 /** @typedef {{ time: string, state: string, cause: string, by?: string[] }} Change */
 

@@ -11,8 +11,8 @@ import { appsTable } from "./applications.js";
 import { trafficCharts, trafficOf, trafficStats } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { AppList } from "../../../apps/protocol/mod.ts" */
-/** @import { QueueInfo } from "../../../queues/protocol/mod.ts" */
+/** @import { AppList } from "../../../hosting/apps/protocol/mod.ts" */
+/** @import { QueueInfo } from "../../../messaging/queues/protocol/mod.ts" */
 /** @import { History } from "../chart.js" */
 
 /**

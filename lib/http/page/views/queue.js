@@ -20,7 +20,7 @@ import { addJobButton, bulkActions, jobActions, mayRun, pauseButton } from "../q
 import { queueBadge } from "./queues.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { JobPage, QueueInfo } from "../../../queues/protocol/mod.ts" */
+/** @import { JobPage, QueueInfo } from "../../../messaging/queues/protocol/mod.ts" */
 /** @import { History } from "../chart.js" */
 
 const PAGE_JOBS = 25;

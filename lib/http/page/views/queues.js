@@ -4,7 +4,7 @@ import { cli, duration, number } from "../format.js";
 import { h, useState } from "../libraries.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { QueueInfo } from "../../../queues/protocol/mod.ts" */
+/** @import { QueueInfo } from "../../../messaging/queues/protocol/mod.ts" */
 
 /** @param {QueueInfo} queue */
 export function queueBadge({ paused, problem }) {

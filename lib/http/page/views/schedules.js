@@ -17,7 +17,7 @@ import { h } from "../libraries.js";
 import { mayRun, pauseButton } from "../queue_actions.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { ScheduleInfo } from "../../../queues/protocol/mod.ts" */
+/** @import { ScheduleInfo } from "../../../messaging/queues/protocol/mod.ts" */
 
 /** All schedules, with their next and last runs. */
 export function Schedules() {

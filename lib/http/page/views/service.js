@@ -20,8 +20,8 @@ import { ProgramUsage } from "./usage.js";
 import { webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { AskedMember, ClusterPrograms, MemberProgram } from "../../../client/surveys/mod.ts" */
-/** @import { ServiceDocument } from "../../../client/surveys/mod.ts" */
+/** @import { AskedMember, ClusterPrograms } from "../../../messaging/client/surveys/mod.ts" */
+/** @import { MemberProgram, ServiceDocument } from "../../../messaging/client/surveys/mod.ts" */
 
 /**
  * @typedef {{ at: number, member: AskedMember }} Origin

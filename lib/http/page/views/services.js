@@ -5,8 +5,8 @@ import { h, useState } from "../libraries.js";
 import { webCard } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { ClusterPrograms, ClusterService } from "../../../client/surveys/mod.ts" */
-/** @import { MemberProgram } from "../../../client/surveys/mod.ts" */
+/** @import { ClusterPrograms, ClusterService } from "../../../messaging/client/surveys/mod.ts" */
+/** @import { MemberProgram } from "../../../messaging/client/surveys/mod.ts" */
 
 /** The services on offer, and the supervised programs behind them. */
 export function Services() {

@@ -4,7 +4,7 @@ import { cli, duration } from "../format.js";
 import { h } from "../libraries.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { TxDetails } from "../../../transactions/protocol/mod.ts" */
+/** @import { TxDetails } from "../../../messaging/transactions/protocol/mod.ts" */
 
 /** @param {{ id: string }} props */
 export function Transaction({ id }) {

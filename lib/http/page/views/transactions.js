@@ -3,7 +3,7 @@ import { badge, box, card, link, loaded, table, view } from "../components.js";
 import { cli, duration, number } from "../format.js";
 
 /** @import { Query } from "../api.js" */
-/** @import { TxSummary } from "../../../transactions/protocol/mod.ts" */
+/** @import { TxSummary } from "../../../messaging/transactions/protocol/mod.ts" */
 
 /** The distributed transactions that have not finished, oldest first. */
 export function Transactions() {

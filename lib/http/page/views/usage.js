@@ -9,7 +9,7 @@ import { members, store } from "../store.js";
 /** @import { Query } from "../api.js" */
 /** @import { History } from "../chart.js" */
 /** @import { Value } from "../format.js" */
-/** @import { HostNumbers, ProgramNumbers } from "../../../client/surveys/mod.ts" */
+/** @import { HostNumbers, ProgramNumbers } from "../../../messaging/client/surveys/mod.ts" */
 
 /** Every host that reports figures; without one, there is no card. */
 export function hostsCard() {

@@ -5,7 +5,7 @@ import { cli, duration, latency, number } from "../format.js";
 import { h } from "../libraries.js";
 import { store } from "../store.js";
 
-/** @import { MemberProgram } from "../../../client/surveys/mod.ts" */
+/** @import { MemberProgram } from "../../../messaging/client/surveys/mod.ts" */
 /** @import { History } from "../chart.js" */
 
 /** @param {string} [app] By default, all web programs count. Without any, it is `undefined`. */

@@ -1,4 +1,4 @@
-// See tests/transactions/programs.ts.
+// See tests/messaging/transactions/programs.ts.
 package main
 
 import (

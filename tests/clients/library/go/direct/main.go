@@ -1,4 +1,4 @@
-// The worker and the client of tests/workers/direct: see ../../direct.c.
+// The worker and the client of tests/hosting/workers/direct: see ../../direct.c.
 package main
 
 import (

@@ -1,0 +1,81 @@
+/**
+ * Which tokens a member's host keeps in its files, and which of them a removal revokes.
+ *
+ * @module
+ */
+import type { Millis, NodeId } from "../../../base/core/mod.ts";
+import type { IssueRecord, TokenRecord } from "./table_records.ts";
+import { kindOf } from "./token.ts";
+
+/** The note of the tokens that a cluster's first node writes to its data directory. */
+export const FIRST_TOKEN_NOTE = "created with the cluster";
+/** Followed by a node's ID, the note of the token that `muster machine` gives its host. */
+export const MACHINE_TOKEN_NOTE = "admin.token of node ";
+
+/** The parts of the security table that tie tokens to hosts. */
+export interface TokenHolders {
+  /** The tokens, by ID. */
+  readonly tokens: ReadonlyMap<string, TokenRecord>;
+  /** The members that were admitted and not removed. */
+  readonly issued: ReadonlyMap<NodeId, IssueRecord>;
+}
+
+/** What becomes of the usable tokens on removed hosts. */
+export interface Revocations {
+  /** Those to revoke. */
+  readonly revoked: TokenRecord[];
+  /** Those that someone may depend on, which the operator must revoke. */
+  readonly kept: TokenRecord[];
+}
+
+/** The tokens that were written on a member's host, and the one that it joined with. */
+export function tokensOnHost(table: TokenHolders, node: NodeId): TokenRecord[] {
+  return [...table.tokens.values()]
+    .filter((token) => hostOf(table, token) === node || token.id === table.issued.get(node)?.token);
+}
+
+/** Whether a token was written on a host that has been removed, or probably has. */
+export function isOrphaned(table: TokenHolders, token: TokenRecord): boolean {
+  const host = hostOf(table, token);
+  return host === undefined ? token.note === FIRST_TOKEN_NOTE : !table.issued.has(host);
+}
+
+/**
+ * Decides which of the `exposed` tokens can be revoked without locking an operator out.
+ *
+ * @param caller the ID of the token that the operator is using; `null` if a member asks for
+ *   itself; `undefined` if it could be any, because a member of 0.5.0 forwarded the request.
+ */
+export function planRevocations(
+  table: TokenHolders,
+  exposed: readonly TokenRecord[],
+  caller: string | null | undefined,
+  now: Millis,
+): Revocations {
+  const admins = [...table.tokens.values()]
+    .filter((token) => isPermanentAdmin(token) && !exposed.includes(token));
+  const mayRevoke = (token: TokenRecord): boolean => {
+    if (kindOf(token.id) === "voter") return true;
+    if (caller === undefined || token.id === caller) return false;
+    // A --join token has no single host: a fleet may need it at every start.
+    if (hostOf(table, token) === undefined) return false;
+    if (token.note.startsWith(MACHINE_TOKEN_NOTE)) return admins.length > 0;
+    // People log in with copies of the other tokens. Only a token in use is known not to be lost.
+    return admins.some(({ id }) => id === caller);
+  };
+  const usable = exposed
+    .filter(({ usesLeft, expiresAt }) => usesLeft !== 0 && (expiresAt ?? Infinity) > now);
+  return { revoked: usable.filter(mayRevoke), kept: usable.filter((token) => !mayRevoke(token)) };
+}
+
+function hostOf({ issued }: TokenHolders, { node, note }: TokenRecord): NodeId | undefined {
+  if (node !== undefined) return node;
+  if (note.startsWith(MACHINE_TOKEN_NOTE)) return note.slice(MACHINE_TOKEN_NOTE.length);
+  if (note !== FIRST_TOKEN_NOTE) return undefined;
+  // Up to 0.5.0, these had no `node`. Only the founder has no join token, unless it has rejoined.
+  return [...issued.values()].find(({ token }) => token === undefined)?.node;
+}
+
+function isPermanentAdmin({ id, roles, expiresAt }: TokenRecord): boolean {
+  return kindOf(id) === "admin" && roles.includes("admin") && expiresAt === null;
+}

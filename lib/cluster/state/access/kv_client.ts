@@ -1,0 +1,261 @@
+import {
+  copyToSend,
+  type Json,
+  RequestYielder,
+  type Sendable,
+  WATCH_POLL_MS,
+} from "../../../base/core/mod.ts";
+import type { AskOptions, StateEngine, WatchBatch, WatchOutcome, WatchRequest } from "./engine.ts";
+import { errorOf, resultOf } from "./outcomes.ts";
+import type {
+  Command,
+  CompareAndSet,
+  CompareAndSetResult,
+  KeyEvent,
+  KeyValue,
+  OutcomeOf,
+  Transaction,
+  TransactionResult,
+} from "../store/mod.ts";
+
+/** Options for reading a key. */
+export interface ReadKeyOptions extends AskOptions {
+  /** Read the state as it was at that revision. Default: the latest. */
+  revision?: number;
+  /**
+   * Allows any replica to reply: works without a majority, but may be old. Fails with `NOT_READY`
+   * if all replicas have just restarted and do not yet know what is committed. Default: false.
+   */
+  stale?: boolean;
+}
+
+/** Options for listing keys. */
+export interface ListKeysOptions extends ReadKeyOptions {
+  /** The page size. Default and maximum: 1,000. */
+  limit?: number;
+  /** Starts after this key, the last of the previous page. */
+  after?: string;
+}
+
+/**
+ * The cluster's consistent key-value store, with revisions as in etcd v3.
+ *
+ * Reads are linearizable and writes are applied exactly once, even across a leader change. Requests
+ * are retried until a leader replies: see `AskOptions` for the timeout.
+ */
+export interface KvClient {
+  /**
+   * Reads a key. Returns `undefined` if it does not exist.
+   *
+   * @throws {ClusterError} `NO_QUORUM` if no leader replies, `COMPACTED` for a compacted revision.
+   */
+  get<Value = Json>(
+    key: string,
+    options?: ReadKeyOptions,
+  ): Promise<KeyValue<NoInfer<Value>> | undefined>;
+  /** Lists one page of the keys with a prefix, in code point order. */
+  list<Value = Json>(
+    prefix: string,
+    options?: ListKeysOptions,
+  ): Promise<{ entries: KeyValue<NoInfer<Value>>[]; more: boolean }>;
+  /**
+   * Writes a key. With `options.lease`, the key is deleted when that lease ends.
+   *
+   * @returns the revision of the write, and the key's version.
+   */
+  put<Value = Json>(
+    key: string,
+    value: Value,
+    options?: { lease?: number } & AskOptions,
+  ): Promise<{ revision: number; version: number }>;
+  /** Deletes a key, or all keys with a prefix. Returns the number of keys deleted. */
+  delete(what: string | { prefix: string }, options?: AskOptions): Promise<number>;
+  /** Writes a key if it matches `expect`: see `CompareAndSet`. */
+  compareAndSet<Value = Json>(
+    key: string,
+    expect: Sendable<CompareAndSet["expect"]>,
+    value: Value,
+    options?: AskOptions,
+  ): Promise<CompareAndSetResult>;
+  /** Atomically runs `then` if all comparisons in `if` hold, and `else` otherwise. */
+  transaction(
+    transaction: Sendable<Omit<Transaction, "type">>,
+    options?: AskOptions,
+  ): Promise<TransactionResult>;
+  /**
+   * Yields every change of a key or prefix once and in order, even across a leader change. Ends
+   * when the signal is aborted, the node leaves or the client is closed.
+   *
+   * @param options `fromRevision`: the first revision to report. Default: the next one.
+   * @throws {ClusterError} `COMPACTED` if that revision has been compacted.
+   */
+  watch<Value = Json>(
+    what: string | { prefix: string },
+    options?: { fromRevision?: number; signal?: AbortSignal },
+  ): AsyncGenerator<WatchBatch<NoInfer<Value>>, void, void>;
+  /**
+   * Executes any state command exactly once. A command with the caller's own session is sent
+   * unchanged, and the caller may resend it through another member.
+   *
+   * @returns the outcome. Errors of the state are returned, not thrown.
+   * @throws {ClusterError} as the other methods. With `outcome: "unknown"` in its details, the
+   * command may still have been applied.
+   */
+  apply<C extends Command>(command: C, options?: AskOptions): Promise<OutcomeOf<C>>;
+}
+
+/** Wraps an engine in the application API. */
+export function kvClientOf(engine: StateEngine, defaultTimeoutMs?: number): KvClient {
+  return new EngineKvClient(engine, defaultTimeoutMs);
+}
+
+/**
+ * Copies arguments and results, since an engine may share them with the state. Yields to the event
+ * loop now and then, since some engines (and all stopped ones) reply without any I/O.
+ */
+class EngineKvClient implements KvClient {
+  readonly #engine: StateEngine;
+  readonly #yielder: RequestYielder;
+  readonly #timeoutMs: number | undefined;
+
+  constructor(engine: StateEngine, defaultTimeoutMs: number | undefined) {
+    this.#timeoutMs = defaultTimeoutMs;
+    this.#engine = engine;
+    this.#yielder = new RequestYielder(engine.clock);
+  }
+
+  #timed(options: AskOptions): AskOptions {
+    if (this.#timeoutMs === undefined || options.timeoutMs !== undefined) return options;
+    return { ...options, timeoutMs: this.#timeoutMs };
+  }
+
+  #ask<T>(ask: (engine: StateEngine) => Promise<T>): Promise<T> {
+    return this.#yielder.take(() => ask(this.#engine));
+  }
+
+  async get<Value = Json>(
+    key: string,
+    options: ReadKeyOptions = {},
+  ): Promise<KeyValue<Value> | undefined> {
+    const { signal, timeoutMs, traceparent, ...where } = options;
+    const about = this.#timed({ signal, timeoutMs, traceparent });
+    const answer = await this.#ask((engine) => engine.get({ op: "get", key, ...where }, about));
+    const { entry } = resultOf(answer);
+    return entry === null ? undefined : copyOfEntry(entry);
+  }
+
+  async list<Value = Json>(
+    prefix: string,
+    options: ListKeysOptions = {},
+  ): Promise<{ entries: KeyValue<Value>[]; more: boolean }> {
+    const { signal, timeoutMs, traceparent, ...where } = options;
+    const about = this.#timed({ signal, timeoutMs, traceparent });
+    const answer = await this.#ask((engine) =>
+      engine.list({ op: "list", prefix, ...where }, about)
+    );
+    const { entries, more } = resultOf(answer);
+    return { entries: entries.map(copyOfEntry<Value>), more };
+  }
+
+  async put<Value = Json>(
+    key: string,
+    value: Value,
+    { lease, ...options }: { lease?: number } & AskOptions = {},
+  ): Promise<{ revision: number; version: number }> {
+    const put = { type: "put", key, value: copyToSend(value as Json) } as const;
+    const command = lease === undefined ? put : { ...put, lease };
+    const outcome = await this.#ask((engine) => engine.apply(command, this.#timed(options)));
+    const { version } = resultOf(outcome);
+    return { revision: outcome.revision, version };
+  }
+
+  async delete(what: string | { prefix: string }, options: AskOptions = {}): Promise<number> {
+    const command = { type: "delete", ...selectorOf(what) } as const;
+    const outcome = await this.#ask((engine) => engine.apply(command, this.#timed(options)));
+    return resultOf(outcome).deleted;
+  }
+
+  async compareAndSet<Value = Json>(
+    key: string,
+    expect: CompareAndSet["expect"],
+    value: Value,
+    options: AskOptions = {},
+  ): Promise<CompareAndSetResult> {
+    return resultOf(await this.apply({ type: "cas", key, expect, value: value as Json }, options));
+  }
+
+  async transaction(
+    transaction: Omit<Transaction, "type">,
+    options: AskOptions = {},
+  ): Promise<TransactionResult> {
+    return resultOf(await this.apply({ type: "transaction", ...transaction }, options));
+  }
+
+  async *watch<Value = Json>(
+    what: string | { prefix: string },
+    options: { fromRevision?: number; signal?: AbortSignal } = {},
+  ): AsyncGenerator<WatchBatch<Value>, void, void> {
+    const { signal } = options;
+    const selector = selectorOf(what);
+    let { fromRevision } = options;
+    let skip = 0;
+    /** The events received so far of a revision that is split across replies. */
+    let parts: KeyEvent[] = [];
+    // A watch started after shutdown throws. One that was already running ends normally.
+    const isOver = () => this.#engine.isOver === true;
+    const wasOver = isOver();
+    const isGivenUp = () => signal?.aborted === true || (!wasOver && isOver());
+    while (!isGivenUp()) {
+      // The first request only fetches the current revision: a long poll without one would miss
+      // changes if it had to be resent.
+      const request: WatchRequest = fromRevision === undefined
+        ? { op: "watch", ...selector, waitMs: 0 }
+        : { op: "watch", ...selector, fromRevision, skip, waitMs: WATCH_POLL_MS };
+      let outcome: WatchOutcome;
+      try {
+        outcome = await this.#ask((engine) => engine.watch(request, { signal }));
+      } catch (error) {
+        if (isGivenUp()) return;
+        throw error;
+      }
+      if (!outcome.ok) throw errorOf(outcome.error);
+      const { events, nextRevision } = outcome;
+      parts.push(...events.map(copyOfEvent));
+      fromRevision = nextRevision;
+      skip = outcome.skip ?? 0;
+      if (skip > 0 || parts.length === 0) continue;
+      yield { events: parts as KeyEvent<Value>[], nextRevision };
+      parts = [];
+    }
+  }
+
+  async apply<C extends Command>(command: C, options: AskOptions = {}): Promise<OutcomeOf<C>> {
+    return copyOf(
+      await this.#ask((engine) => engine.apply(copyToSend(command), this.#timed(options))),
+    );
+  }
+}
+
+function selectorOf(what: string | { prefix: string }): { key: string } | { prefix: string } {
+  return typeof what === "string" ? { key: what } : { prefix: what.prefix };
+}
+
+function copyOf<T>(json: T): T {
+  return JSON.parse(JSON.stringify(json)) as T;
+}
+
+/** Copies a value. Strings and booleans are immutable and need no copy. */
+function copyOfValue(value: Json): Json {
+  if (typeof value === "string" || typeof value === "boolean") return value;
+  const text = JSON.stringify(value) as string | undefined;
+  // The state refuses what is not JSON.
+  return text === undefined ? value : JSON.parse(text) as Json;
+}
+
+function copyOfEntry<Value>(entry: KeyValue): KeyValue<Value> {
+  return { ...entry, value: copyOfValue(entry.value) as Value };
+}
+
+function copyOfEvent(event: KeyEvent): KeyEvent {
+  return event.type === "put" ? { ...event, value: copyOfValue(event.value) } : { ...event };
+}

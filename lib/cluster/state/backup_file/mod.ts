@@ -1,0 +1,121 @@
+/**
+ * The file format of a backup of the state.
+ *
+ * @module
+ */
+import { crc32 } from "node:zlib";
+import {
+  ClusterError,
+  isInteger,
+  isJsonObject,
+  type Json,
+  type JsonObject,
+  LATEST_FORMAT,
+} from "../../../base/core/mod.ts";
+
+/** The backup format, unless the serving node reports a higher one. */
+const FORMAT = 1;
+
+/**
+ * Marks a secured backup. Release 9ed6436e would restore one as an open cluster, but it refuses
+ * this empty section, which it does not know. A higher format would shut out be12f763 too.
+ */
+const SECURED_MARK: Json = { type: "policies", items: [] };
+
+/**
+ * Writes a backup as JSON lines: `{type: "muster-backup", format, …}`, `{part, checksum, chunk}`
+ * for each chunk, then `{type: "end", parts, checksum}`. A checksum is the CRC-32 of the chunk's
+ * JSON; the final one covers all chunks concatenated.
+ */
+export class BackupWriter {
+  #parts = 0;
+  #checksum = 0;
+  #isSecured = false;
+
+  /** The first line. */
+  header(about: JsonObject): string {
+    this.#isSecured = about["secured"] === true;
+    return line({ type: "muster-backup", format: FORMAT, ...about });
+  }
+
+  /** The lines for the next chunk. */
+  chunk(chunk: Json): string {
+    const text = JSON.stringify(chunk);
+    this.#checksum = crc32(text, this.#checksum);
+    const own = `{"part":${this.#parts++},"checksum":${crc32(text)},"chunk":${text}}\n`;
+    return this.#isSecured && this.#parts === 1 ? own + this.chunk(SECURED_MARK) : own;
+  }
+
+  /** The last line. */
+  end(): string {
+    return line({ type: "end", parts: this.#parts, checksum: this.#checksum });
+  }
+}
+
+/** Checks a backup line by line, so that it may be larger than memory. */
+export class BackupReader {
+  #about: JsonObject | undefined;
+  #lines = 0;
+  #parts = 0;
+  #checksum = 0;
+  #hasEnded = false;
+
+  /** Returns the line's chunk, if it has one. Throws `BAD_MESSAGE` if corrupt or out of order. */
+  read(text: string): Json | undefined {
+    const fields = parse(text, this.#lines++);
+    const { type, format, part, parts, checksum, chunk } = fields;
+    if (this.#hasEnded) throw malformed("it continues after its end");
+    if (this.#about === undefined) {
+      if (type !== "muster-backup") throw malformed("it has no backup header");
+      if (!isInteger(format, FORMAT, LATEST_FORMAT)) {
+        throw malformed(`its format is ${format}, and this version reads ${LATEST_FORMAT}`);
+      }
+      this.#about = fields;
+      return undefined;
+    }
+    if (type === "end") {
+      if (parts !== this.#parts) throw malformed("parts are missing: it is truncated");
+      if (checksum !== this.#checksum) throw malformed("it is corrupt");
+      this.#hasEnded = true;
+      return undefined;
+    }
+    const json = JSON.stringify(chunk) ?? "";
+    if (part !== this.#parts || checksum !== crc32(json)) {
+      throw malformed(`part ${this.#parts} is corrupt`);
+    }
+    this.#checksum = crc32(json, this.#checksum);
+    this.#parts++;
+    return chunk as Json;
+  }
+
+  /** The first line. Throws `BAD_MESSAGE` if there has been none. */
+  get header(): JsonObject {
+    if (this.#about === undefined) throw malformed("it has no backup header");
+    return this.#about;
+  }
+
+  /** Ends the input and returns the header. Throws `BAD_MESSAGE` if the backup is incomplete. */
+  finish(): JsonObject {
+    const { header } = this;
+    if (!this.#hasEnded) throw malformed("it is truncated");
+    return header;
+  }
+}
+
+function line(value: JsonObject): string {
+  return JSON.stringify(value) + "\n";
+}
+
+function parse(text: string, at: number): JsonObject {
+  try {
+    const value = JSON.parse(text);
+    if (isJsonObject(value)) return value;
+  } catch {
+    // Reported below.
+  }
+  throw malformed(`line ${at + 1} is not a JSON object`);
+}
+
+function malformed(what: string): ClusterError {
+  return new ClusterError("BAD_MESSAGE", `Cannot restore this backup: ${what}`);
+}

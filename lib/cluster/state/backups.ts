@@ -1,0 +1,185 @@
+import {
+  ClusterError,
+  isFormat2Chunk,
+  isJsonObject,
+  isNonEmptyString,
+  type Json,
+  LATEST_FORMAT,
+  LEADER_WAIT_MS,
+  type Millis,
+  type NodeId,
+  type Ports,
+  randomId,
+  retry,
+  type Timer,
+} from "../../base/core/mod.ts";
+import { BACKUP_SERVICE } from "./access/mod.ts";
+import { BACKUP_IDLE_MS, BACKUP_RETRY_MS, BACKUP_YIELD_MS, BACKUPS } from "./limits.ts";
+import type { ConsensusService } from "../consensus/mod.ts";
+import type { MemberCalls } from "../../base/rpc/mod.ts";
+import type { State } from "./store/mod.ts";
+
+/** Milliseconds that another member may take for one chunk. */
+const CHUNK_TIMEOUT_MS = 10_000;
+
+interface OpenBackup {
+  readonly chunks: Iterator<unknown>;
+  /** Lets the node delete blobs that were dropped since the backup began. */
+  readonly unpin: () => void;
+  /** The latest chunk's number. Its reply is kept in case the client retries. */
+  part: number;
+  answer: Json;
+  isDone: boolean;
+  readAt: Millis;
+  timer: Timer;
+}
+
+/**
+ * Serves consistent snapshots of the whole state in chunks. Concurrent writes are not included.
+ *
+ *     {op: "begin", stale?}              ─► {backup, node, term, items, format?, secured?, roles?}
+ *     {op: "chunk", backup, node, part}  ─► {chunk}, for part 0, 1, 2, … until {last: true}
+ */
+export class Backups {
+  readonly #id: NodeId;
+  readonly #ports: Pick<Ports, "clock" | "random">;
+  readonly #replica: { readonly state: Pick<State, "backup" | "backupNotes"> };
+  readonly #consensus: Pick<ConsensusService, "raft" | "replicas">;
+  readonly #rpc: MemberCalls;
+  readonly #noLeaderError: (cause: unknown) => ClusterError;
+  readonly #open = new Map<number, OpenBackup>();
+
+  /** `noLeaderError` explains why there is no leader and what to do. */
+  constructor(
+    id: NodeId,
+    ports: Pick<Ports, "clock" | "random">,
+    replica: { readonly state: Pick<State, "backup" | "backupNotes"> },
+    consensus: Pick<ConsensusService, "raft" | "replicas">,
+    rpc: MemberCalls,
+    noLeaderError: (cause: unknown) => ClusterError,
+  ) {
+    this.#id = id;
+    this.#ports = ports;
+    this.#replica = replica;
+    this.#consensus = consensus;
+    this.#rpc = rpc;
+    this.#noLeaderError = noLeaderError;
+  }
+
+  /**
+   * Serves a request, or forwards it to a replica.
+   *
+   * @throws {ClusterError} `NO_QUORUM`, `TOO_MANY`, `BAD_REQUEST`.
+   */
+  async serve(body: Json): Promise<Json> {
+    if (!isJsonObject(body)) throw bad("takes an object");
+    const { op, node } = body;
+    if (isNonEmptyString(node, 64) && node !== this.#id) return await this.#pass(node, body);
+    if (op === "chunk") return this.#next(body["backup"], body["part"]);
+    if (op !== "begin") throw bad(`has no op ${JSON.stringify(op)}`);
+    const { raft } = this.#consensus;
+    if (!raft.hasState) {
+      const [replica] = this.#consensus.replicas();
+      if (replica === undefined) {
+        throw new ClusterError("NO_QUORUM", "No member with a copy of the state can be reached");
+      }
+      return await this.#pass(replica, { ...body, node: replica });
+    }
+    if (body["stale"] !== true) await this.#catchUp();
+    raft.readiness.check();
+    return this.#begin();
+  }
+
+  /** Ends all backups. */
+  stop(): void {
+    for (const { timer } of this.#open.values()) timer.cancel();
+    this.#open.clear();
+  }
+
+  /** Waits until this replica has applied everything committed so far, across an election too. */
+  async #catchUp(): Promise<void> {
+    const { clock } = this.#ports;
+    try {
+      await retry(clock, () => this.#consensus.raft.read(), {
+        pauseMs: BACKUP_RETRY_MS,
+        giveUpAt: clock.now() + LEADER_WAIT_MS,
+        mayPass: isLeaderless,
+      });
+    } catch (error) {
+      throw isLeaderless(error) ? this.#noLeaderError(error) : error;
+    }
+  }
+
+  #pass(node: NodeId, body: Record<string, unknown>): Promise<Json> {
+    return this.#rpc.call(node, {
+      service: BACKUP_SERVICE,
+      body: body as Json,
+      timeoutMs: CHUNK_TIMEOUT_MS,
+    });
+  }
+
+  #begin(): Json {
+    if (this.#open.size >= BACKUPS) this.#makeRoom();
+    const ports = this.#ports;
+    const node = this.#id;
+    // A random id keeps a client from resuming another client's backup after this node restarts.
+    const id = randomId(ports.random);
+    const { state } = this.#replica;
+    const backup = state.backup();
+    const chunks = backup[Symbol.iterator]();
+    const readAt = ports.clock.now();
+    const timer = this.#forgetLater(id);
+    const unpin = this.#consensus.raft.pinBlobs();
+    this.#open.set(id, { chunks, unpin, part: -1, answer: null, isDone: false, readAt, timer });
+    const { term } = this.#consensus.raft.status();
+    const format = backup.types.some(isFormat2Chunk) ? { format: LATEST_FORMAT } : {};
+    return { backup: id, node, term, items: backup.count, ...format, ...state.backupNotes } as Json;
+  }
+
+  #next(id: unknown, part: unknown): Json {
+    const backup = this.#open.get(id as number);
+    if (backup === undefined) throw bad("has no such backup: it was idle for too long");
+    backup.timer.cancel();
+    backup.timer = this.#forgetLater(id as number);
+    backup.readAt = this.#ports.clock.now();
+    if (part === backup.part) return backup.answer;
+    if (part !== backup.part + 1) throw bad(`gives part ${backup.part + 1} next`);
+    const { done, value } = backup.chunks.next();
+    backup.part++;
+    backup.isDone = done === true;
+    if (backup.isDone) backup.unpin();
+    backup.answer = backup.isDone ? { last: true } : { chunk: value as Json };
+    return backup.answer;
+  }
+
+  /** Evicts a finished or idle backup. */
+  #makeRoom(): void {
+    const idleSince = this.#ports.clock.now() - BACKUP_YIELD_MS;
+    const over = [...this.#open]
+      .filter(([, { isDone, readAt }]) => isDone || readAt <= idleSince)
+      .toSorted(([, a], [, b]) => Number(b.isDone) - Number(a.isDone) || a.readAt - b.readAt)[0];
+    if (over === undefined) {
+      throw new ClusterError("TOO_MANY", `${BACKUPS} backups of this node are already in progress`);
+    }
+    this.#forget(over[0]);
+  }
+
+  #forget(id: number): void {
+    const backup = this.#open.get(id);
+    backup?.timer.cancel();
+    backup?.unpin();
+    this.#open.delete(id);
+  }
+
+  #forgetLater(id: number): Timer {
+    return this.#ports.clock.setTimer(BACKUP_IDLE_MS, () => this.#forget(id));
+  }
+}
+
+function isLeaderless(error: unknown): boolean {
+  return error instanceof ClusterError && ["NO_QUORUM", "NOT_MASTER"].includes(error.code);
+}
+
+function bad(what: string): ClusterError {
+  return new ClusterError("BAD_REQUEST", `"${BACKUP_SERVICE}" ${what}`);
+}

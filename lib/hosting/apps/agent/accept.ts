@@ -1,0 +1,280 @@
+import {
+  CannotRun,
+  ClusterError,
+  isLive,
+  isLoopback,
+  isMetadataInBounds,
+  type IsolationOptions,
+  type Json,
+  type Metric,
+  type NodeId,
+  parseAddress,
+} from "../../../base/core/mod.ts";
+import type { LogRetention } from "../../logs/mod.ts";
+import { MemberLogs } from "../../logs/store/mod.ts";
+import type { HostNode } from "../../../base/part/mod.ts";
+import type { MemberCalls } from "../../../base/rpc/mod.ts";
+import type { AppSecrets } from "../../secrets/mod.ts";
+import { LeaderCalls } from "../../../cluster/state/mod.ts";
+import { isOfVoter } from "../../../base/transport/mod.ts";
+import { CronRunner } from "../cron/mod.ts";
+import type { EtcdGateway } from "../patroni_store/gateway/mod.ts";
+import { STORE_SERVICE } from "../patroni_store/mod.ts";
+import { DEFAULT_TCP_HOST } from "../config/mod.ts";
+import { type MemberFiles, openReleaseFiles } from "../files/mod.ts";
+import type { AppDependencies } from "../ground.ts";
+import { DEPLOY_CALL_MS } from "../limits.ts";
+import type { LiveCommand } from "../live_command.ts";
+import { ACCESS_SERVICE, DEPLOYS_TAG, SYNC_SERVICE } from "../sync.ts";
+import { Commands } from "../exec/mod.ts";
+import { ProxyPeers, type ProxyPortOptions } from "../peers/mod.ts";
+import { MemberVolumes, VolumeDisk, VolumeService } from "../volumes/mod.ts";
+import { Agent, type DeployReadiness } from "./agent.ts";
+import { PullService, UnpackedLayers } from "../images/mod.ts";
+
+/** A member that accepts deploys, as its node sees it. */
+export interface Accepting {
+  /** Whether it has `--isolate`. */
+  readonly isolates: boolean;
+  /** Its files. */
+  readonly files: MemberFiles;
+  /** Pulls images. */
+  readonly pulls: PullService;
+  /** Its applications' logs. */
+  readonly logs: MemberLogs;
+  /** Runs operators' commands. */
+  readonly commands: Commands;
+  /** Runs its programs with `cron`. */
+  readonly cron: CronRunner;
+  /** Serves the master's requests about its volumes. */
+  readonly volumes: VolumeService;
+  /** Their directories. */
+  readonly held: MemberVolumes;
+  /** Prepares a one-off process in an application's release. */
+  command(app: string, signal: AbortSignal): Promise<LiveCommand>;
+  /** Connects its proxy to the other members' proxies. */
+  readonly peers: ProxyPeers;
+  /** Starts what is on disk, and reports to the master. */
+  joined(): void;
+  /** Stops its hooks and transfers. */
+  stop(): Promise<void>;
+  /** What it does not serve yet. */
+  readiness(): DeployReadiness;
+  /** Its metrics. */
+  metrics(): Iterable<Metric>;
+}
+
+const OPEN_CLUSTER = "in an open cluster beyond loopback, anybody could run code on this machine";
+const OPEN_ISOLATION =
+  "In an open cluster, an isolated program can still connect and do anything: use --secure";
+
+/**
+ * Prepares a node to run what is deployed.
+ *
+ * @throws {ClusterError} `NOT_PERMITTED` if that is unsafe, or the process lacks a permission.
+ */
+export async function acceptDeploys(
+  node: HostNode,
+  tags: Readonly<Record<string, string>>,
+  below: AppDependencies,
+  secrets: AppSecrets | undefined,
+  retention: Partial<LogRetention>,
+  isolation?: IsolationOptions,
+  proxyPort: ProxyPortOptions = {},
+  tcpHost: string = DEFAULT_TCP_HOST,
+): Promise<Accepting> {
+  const { membership, consensus, workers, rpc } = below;
+  const { bound } = node.local.ownAddress;
+  if (!membership.isSecured && !isLoopback(parseAddress(bound).host)) {
+    const reason = `Refusing --deploys on ${bound}: ${OPEN_CLUSTER}; use --secure or --token`;
+    throw new ClusterError("NOT_PERMITTED", reason);
+  }
+  const proxyHost = proxyPort.listen?.host;
+  if (!membership.isSecured && proxyHost !== undefined && !isLoopback(proxyHost)) {
+    const reason = `Refusing --proxy-listen on ${proxyHost}: in an open cluster, anybody could ` +
+      "reach the private ports; use --secure or --token";
+    throw new ClusterError("NOT_PERMITTED", reason);
+  }
+  // With --insecure the HTTP API may listen beyond loopback, and it can call any service.
+  if (!membership.isSecured && node.options.insecure) {
+    const reason = `Refusing --deploys with --insecure: ${OPEN_CLUSTER}; use --secure or --token`;
+    throw new ClusterError("NOT_PERMITTED", reason);
+  }
+  const processes = await workers.processes();
+  checkPermission(() => processes.check("sh"));
+  const master = new LeaderCalls(node.ports.clock, consensus, trustedCalls(node, below));
+  const files = await openReleaseFiles({
+    node,
+    sandbox: isolation && processes,
+    members: rpc.client,
+    mayRead: async (member, app) =>
+      await master.call(ACCESS_SERVICE, { member, app }, DEPLOY_CALL_MS, undefined, true) === true,
+    nameOf: (member) => consensus.nameOf(member),
+  });
+  if (isolation !== undefined) {
+    const warnings = await processes.isolate?.(files.data, isolation);
+    if (warnings === undefined) throw new ClusterError("NOT_PERMITTED", "Cannot isolate here");
+    for (const message of [...warnings, ...membership.isSecured ? [] : [OPEN_ISOLATION]]) {
+      node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
+    }
+  }
+  const logs = await MemberLogs.open(node, retention);
+  const held = new MemberVolumes(node.id, new VolumeDisk(node.ports, files.system, files.data));
+  const peers = new ProxyPeers(node, below, proxyPort);
+  const imageGround = { files, processes, isolates: isolation !== undefined, secrets };
+  const pulls = new PullService(imageGround);
+  let gateway: Promise<EtcdGateway> | undefined;
+  const agent = new Agent(
+    {
+      node,
+      tags,
+      store: files,
+      images: new UnpackedLayers(imageGround),
+      volumes: held,
+      processes,
+      isolates: isolation !== undefined,
+      tcpHost,
+      nodeAddress: () => node.local.ownAddress.local,
+      workers,
+      peers,
+      secrets,
+      certify: below.certificates()?.certify,
+      gateway: () =>
+        gateway ??= startGateway(below, master).catch((error) => {
+          gateway = undefined;
+          throw error;
+        }),
+      log: (line) => logs.add(line),
+    },
+    (request, timeoutMs, signal) =>
+      master.call(SYNC_SERVICE, request as unknown as Json, timeoutMs, signal, true),
+  );
+  const cron = new CronRunner({
+    clock: node.ports.clock,
+    member: node.self.name,
+    queues: below.queues,
+    processes,
+    applications: () => agent.applications(),
+    command: (...wanted) => agent.command(...wanted),
+    log: (line) => logs.add(line),
+  });
+  const saved = await agent.load();
+  const commands = new Commands(node, processes, {
+    relayOf: (app, program) => agent.relaysOf(app).find(program),
+    isDeployed: (app) => agent.applications().some(({ application }) => application.name === app),
+    command: (...wanted) => agent.command(...wanted),
+    log: (line) => logs.add(line),
+  });
+  const volumes = new VolumeService(node, processes, held, (place) => agent.useOf(place));
+  await held.disk.cleanUp();
+  return {
+    isolates: isolation !== undefined,
+    files,
+    pulls,
+    volumes,
+    held,
+    command: (app, signal) => agent.command(app, {}, signal),
+    commands,
+    logs,
+    cron,
+    peers,
+    joined() {
+      const tags = { ...membership.record(node.id)?.tags, [DEPLOYS_TAG]: "true" };
+      // Service names make room for tags.
+      if (isMetadataInBounds(tags, [])) membership.step({ type: "describe", tags });
+      agent.start(saved);
+      void cron.start();
+    },
+    async stop() {
+      await cron.stop();
+      master.stop();
+      await Promise.all([
+        commands.stop(),
+        volumes.stop(),
+        agent.stop(),
+        peers.stop(),
+        pulls.stop(),
+      ]);
+      await gateway?.then((started) => started.stop(), () => {});
+      await files.stop();
+      await logs.stop();
+    },
+    readiness() {
+      const own = agent.readiness();
+      const hosts = below.certificates()?.awaitedHosts() ?? [];
+      const awaited = [
+        ...own.awaited,
+        ...hosts.map((host) => `the certificate of ${host}`),
+        ...peers.awaited().map((name) => `the proxy of ${name}`),
+      ];
+      return { ...own, awaited };
+    },
+    metrics: () => agent.metrics(),
+  };
+}
+
+/**
+ * Once Raft has had a leader here, only voters say who the master is. Calls then need no direct
+ * connection to check its certificate, and may take a detour around a cut link.
+ */
+async function startGateway(
+  { consensus, state }: AppDependencies,
+  direct: LeaderCalls,
+): Promise<EtcdGateway> {
+  const { EtcdGateway } = await import("../patroni_store/gateway/mod.ts");
+  let master = direct;
+  return await EtcdGateway.start((...call) => {
+    if (consensus.hasRaftLeader) master = state.leaderCalls;
+    return master.call(STORE_SERVICE, ...call);
+  });
+}
+
+/** `check` throws if programs cannot be run, and warns if their children cannot be signalled. */
+function checkPermission(check: () => string | undefined): void {
+  let cause: unknown;
+  try {
+    if (check() === undefined) return;
+  } catch (error) {
+    if (error instanceof CannotRun) throw error;
+    cause = error;
+  }
+  const reason = "--deploys runs any program that is deployed: give the permission --allow-run";
+  throw new ClusterError("NOT_PERMITTED", reason, { cause });
+}
+
+/**
+ * Calls whose answers may be obeyed. A joining node learns who the master is from whichever member
+ * admits it, so the master's own certificate must show that it may vote.
+ */
+export function trustedCalls(
+  { id, events }: HostNode,
+  { membership, connections, rpc }: AppDependencies,
+): MemberCalls {
+  let hasWarned = false;
+  const check = (master: NodeId): void => {
+    if (membership.isSecured) {
+      const isProven = master === id ||
+        [...connections.open].some(({ link, peer }) =>
+          peer.node === master && peer.role !== "client" && isOfVoter(link)
+        );
+      if (isProven) return;
+      throw new ClusterError("FORBIDDEN", "The master has no voter's certificate");
+    }
+    const remote = membership.members()
+      .find(({ state, address }) => isLive(state) && !isLoopback(parseAddress(address).host));
+    if (remote === undefined) return;
+    const message = `Ignoring deploys while ${remote.address} is a member: ${OPEN_CLUSTER}`;
+    if (!hasWarned) events.emit({ event: "warning", code: "NOT_PERMITTED", message });
+    hasWarned = true;
+    throw new ClusterError("NOT_PERMITTED", message);
+  };
+  return {
+    async call(member, request) {
+      // Checked before too, so that the master sees a member that does not obey as away.
+      if (!membership.isSecured) check(member);
+      const reply = await rpc.client.call(member, request);
+      check(member);
+      return reply;
+    },
+  };
+}

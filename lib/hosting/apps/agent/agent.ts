@@ -1,0 +1,324 @@
+import {
+  ClusterError,
+  isJsonObject,
+  type Json,
+  messageOf,
+  type Metric,
+  type NodeId,
+  sleep,
+} from "../../../base/core/mod.ts";
+import type { CronGround } from "../cron/mod.ts";
+import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
+import type { Assignment } from "../rollout/mod.ts";
+import { ISOLATES_TAG, type PeerDirectory, type SyncReply, type SyncRequest } from "../sync.ts";
+import type { CommandWanted, LiveCommand } from "../live_command.ts";
+import type { VolumePlace, VolumeUse } from "../volumes/mod.ts";
+import type { AppRelays } from "./app_relays.ts";
+import type { AgentGround } from "./ground.ts";
+import { LocalApp } from "./local_app.ts";
+import type { LocalState } from "./local_state.ts";
+import { Reconciler } from "./reconciler.ts";
+
+/** The version of the saved state. */
+const FORMAT = 1;
+/**
+ * Its version once isolated processes can write the release directories. What they leave there must
+ * never run outside a sandbox, so older versions have to refuse it.
+ */
+const ISOLATED_FORMAT = 2;
+/** Added to either while it holds a placement or maintenance, which older versions would ignore. */
+const WITH_PLACEMENT = 2;
+
+/** Sends a report to the master. */
+export type Sync = (request: SyncRequest, timeoutMs: number, signal: AbortSignal) => Promise<Json>;
+
+/** The section `deploys` of a member's status, which `muster health --wait` reads. */
+export type DeployReadiness = {
+  /** The applications whose programs have not been started, or lack a volume. */
+  readonly unstarted: string[];
+  /** Those that never ran here, and failed to start. They may be broken on every member. */
+  readonly failed: string[];
+  /** What else the member is waiting for. */
+  readonly awaited: string[];
+};
+
+/** Runs what is deployed on this member, and reports to the master. */
+export class Agent {
+  readonly #ground: AgentGround;
+  readonly #sync: Sync;
+  readonly #apps = new Map<string, { reconciler: Reconciler; over: AbortController }>();
+  readonly #over = new AbortController();
+  readonly #running = new Set<Promise<void>>();
+  #peers: PeerDirectory | undefined;
+  #sources: readonly NodeId[] = [];
+  /** Aborted when the report that the master holds is out of date. */
+  #poll = new AbortController();
+  #reported = "";
+  /** Serializes the writes to the disk. */
+  #written: Promise<unknown> = Promise.resolve();
+  /** The releases that were kept by the last cleanup. */
+  #kept = "";
+  #hasHeard = false;
+  /** See `trustedCalls`. */
+  #ignoresMaster = false;
+  #wasDrained = false;
+
+  /** Does nothing before `start`. */
+  constructor(ground: Omit<AgentGround, "sources" | "save">, sync: Sync) {
+    this.#ground = { ...ground, sources: () => this.#sources, save: () => this.#save() };
+    this.#sync = sync;
+  }
+
+  /** Reads the saved state. */
+  async load(): Promise<Record<string, LocalState>> {
+    const saved = await this.#ground.store.load() ?? { format: FORMAT, apps: {} };
+    const { format, apps, peers }: Record<string, unknown> = isJsonObject(saved) ? saved : {};
+    const isFormat = (base: number) => format === base || format === base + WITH_PLACEMENT;
+    if (![FORMAT, ISOLATED_FORMAT].some(isFormat) || !isJsonObject(apps)) {
+      const reason = "The applications in the data directory are from a newer version of Muster";
+      throw new ClusterError("STORE_FAILED", reason);
+    }
+    this.#peers = peers as PeerDirectory | undefined;
+    const states = apps as unknown as Record<string, LocalState>;
+    if (format === this.#formatOf(states)) return states;
+    // Without its sandbox, a release is installed again from the verified files.
+    if (isFormat(ISOLATED_FORMAT) && !this.#ground.isolates) {
+      for (const state of Object.values(states)) state.installed = [];
+    }
+    await this.#write(states);
+    return states;
+  }
+
+  #write(apps: Record<string, LocalState>): Promise<void> {
+    const state = { format: this.#formatOf(apps), apps, peers: this.#peers };
+    return this.#ground.store.save(state as unknown as Json);
+  }
+
+  #formatOf(apps: Record<string, LocalState>): number {
+    const states = Object.values(apps);
+    const base = this.#ground.isolates && states.length > 0 ? ISOLATED_FORMAT : FORMAT;
+    return states.some(({ running, isInMaintenance }) => running?.placement ?? isInMaintenance)
+      ? base + WITH_PLACEMENT
+      : base;
+  }
+
+  /** Starts the saved applications, which needs no master, and then catches up. */
+  start(saved: Record<string, LocalState>): void {
+    for (const [name, state] of Object.entries(saved)) this.#add(name, state);
+    this.#ground.peers.follow(this.#peers);
+    this.#tellDrained();
+    this.#track(this.#report());
+  }
+
+  /** Resolves once its hooks have ended. */
+  async stop(): Promise<void> {
+    this.#over.abort();
+    this.#poll.abort();
+    for (const { over } of this.#apps.values()) over.abort();
+    await Promise.all(this.#running);
+    await this.#written;
+  }
+
+  /** Prepares a one-off process in the release of `app` that runs here. */
+  async command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<LiveCommand> {
+    return await this.#local(app).command(wanted, signal, () => this.#changed());
+  }
+
+  /** The private ports of `app`. */
+  relaysOf(app: string): AppRelays {
+    return this.#local(app).relays;
+  }
+
+  #local(app: string): LocalApp {
+    const local = this.#apps.get(app)?.reconciler.local;
+    if (local !== undefined) return local;
+    const reason = `${this.#ground.node.self.name} runs no release of ${app}`;
+    throw new ClusterError("APP_NOT_FOUND", reason);
+  }
+
+  /** What may have a volume's files open. */
+  useOf({ app, name }: VolumePlace): VolumeUse {
+    return this.#apps.get(app)?.reconciler.local.useOf(name);
+  }
+
+  /** The applications that run here. None counts as current until the master has answered. */
+  applications(): ReturnType<CronGround["applications"]> {
+    const isActive = this.#hasHeard && this.#ground.node.phase === "member";
+    return [...this.#apps.values()].flatMap(({ reconciler: { local, isCurrent } }) => {
+      const application = local.state.running?.release.application;
+      const mayRun = isActive && isCurrent && local.obstacle === undefined &&
+        !local.state.isInMaintenance && !local.isStandby;
+      const runs = (program: string) => local.placed().some(({ plan }) => plan.name === program);
+      return application === undefined ? [] : [{ application, isCurrent: mayRun, runs }];
+    });
+  }
+
+  /** Whether this member is drained, as it last heard. */
+  get isDrained(): boolean {
+    return this.#apps.values().some(({ reconciler }) => reconciler.local.state.isDrained);
+  }
+
+  /** What this member does not serve yet. */
+  readiness(): DeployReadiness {
+    const where = (holds: (reconciler: Reconciler) => boolean) =>
+      [...this.#apps].flatMap(([app, { reconciler }]) => holds(reconciler) ? app : []);
+    return {
+      unstarted: where(({ local, firstStart }) =>
+        !local.isStarted || local.isBlocked || firstStart === "pending"
+      ),
+      failed: where(({ firstStart }) => firstStart === "failed"),
+      awaited: this.#hasHeard || this.#ignoresMaster ? [] : ["the master's list of applications"],
+    };
+  }
+
+  /** Each application's release, and whether that is not what this member should run. */
+  *metrics(): Iterable<Metric> {
+    for (const [app, { reconciler }] of this.#apps) {
+      const { release, isCurrent } = reconciler.report();
+      yield ["muster_app_release", release ?? 0, { app }];
+      yield ["muster_app_behind", Number(!isCurrent || reconciler.local.isBlocked), { app }];
+    }
+    for (const [program, { bytes, inodes }] of this.#ground.processes.layerUsage?.() ?? []) {
+      yield ["muster_program_layer_bytes", bytes, { program }];
+      yield ["muster_program_layer_inodes", inodes, { program }];
+    }
+    for (const program of this.#ground.processes.leftInMemory?.() ?? []) {
+      yield ["muster_program_layer_in_memory", 1, { program }];
+    }
+  }
+
+  #tellDrained(): void {
+    if (this.isDrained === this.#wasDrained) return;
+    this.#wasDrained = this.isDrained;
+    this.#track(this.#ground.workers.setDrained(this.isDrained));
+  }
+
+  #track(work: Promise<void>): void {
+    const tracked = work.finally(() => this.#running.delete(tracked));
+    this.#running.add(tracked);
+  }
+
+  #add(name: string, state: LocalState): Reconciler {
+    const local = new LocalApp(name, state, this.#ground);
+    const reconciler = new Reconciler(this.#ground.node, local, () => this.#changed());
+    const over = new AbortController();
+    this.#apps.set(name, { reconciler, over });
+    this.#track(reconciler.run(over.signal));
+    return reconciler;
+  }
+
+  #reports(): SyncRequest["reports"] {
+    return [...this.#apps.values()].map(({ reconciler }) => reconciler.report());
+  }
+
+  #changed(): void {
+    this.#cleanUp();
+    if (JSON.stringify(this.#reports()) !== this.#reported) this.#poll.abort();
+  }
+
+  async #report(): Promise<void> {
+    const { isolates, node: { ports: { clock, ids } } } = this.#ground;
+    const tags = { ...this.#ground.tags, ...isolates && { [ISOLATES_TAG]: "true" } };
+    const boot = ids.next();
+    let stamp: string | null = null;
+    for (let sequence = 0, failures = 0; !this.#over.signal.aborted; sequence++) {
+      const { signal } = this.#poll = new AbortController();
+      const reports = this.#reports();
+      this.#reported = JSON.stringify(reports);
+      try {
+        const portProblems = this.#ground.peers.problems();
+        const request = {
+          boot,
+          sequence,
+          tags,
+          stamp,
+          waitMs: REPORT_WAIT_MS,
+          reports,
+          ...portProblems.length > 0 && { portProblems },
+        };
+        const reply = await this.#sync(request, DEPLOY_CALL_MS, signal) as unknown as SyncReply;
+        if (this.#over.signal.aborted) return;
+        failures = 0;
+        this.#sources = reply.sources;
+        if (reply.assignments !== undefined) {
+          this.#setPeers(reply.peers);
+          this.#assign(reply.assignments);
+        }
+        for (const { reconciler } of this.#apps.values()) {
+          reconciler.local.state.isUntrusted = reply.isUntrusted;
+        }
+        this.#tellDrained();
+        stamp = reply.stamp;
+      } catch (error) {
+        this.#ignoresMaster = error instanceof ClusterError && error.code === "NOT_PERMITTED";
+        // Without a master, everything keeps running as it is.
+        if (signal.aborted) continue;
+        await sleep(clock, failures++ < 4 ? DEPLOY_RETRY_MS : DEPLOY_TICK_MS, signal);
+      }
+    }
+  }
+
+  #setPeers(directory: PeerDirectory | undefined): void {
+    if (JSON.stringify(directory) === JSON.stringify(this.#peers)) return;
+    this.#ground.peers.follow(this.#peers = directory);
+    this.#save().catch((error) => {
+      const message = `Cannot store which members may reach the proxy port: ${messageOf(error)}`;
+      this.#ground.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
+    });
+  }
+
+  #assign(assignments: readonly Assignment[]): void {
+    this.#hasHeard = true;
+    for (const [app, { reconciler }] of this.#apps) {
+      if (assignments.some((each) => each.app === app)) continue;
+      reconciler.assign({ app, run: null, keep: [] });
+    }
+    for (const assignment of assignments) {
+      const { app } = assignment;
+      const known = this.#apps.get(app)?.reconciler;
+      (known ?? this.#add(app, { running: null, installed: [] })).assign(assignment);
+    }
+    this.#cleanUp();
+  }
+
+  /** Deletes the releases that are no longer kept, and forgets applications that have none. */
+  #cleanUp(): void {
+    const all = [...this.#apps.values()].map(({ reconciler }) => reconciler);
+    if (!this.#hasHeard || this.#over.signal.aborted) return;
+    const kept = all.flatMap((reconciler) => reconciler.kept());
+    for (const [app, { reconciler, over }] of this.#apps) {
+      const { state } = reconciler.local;
+      state.installed = state.installed.filter(({ number, files }) =>
+        kept.some((each) =>
+          each.app === app && each.release === number && each.files.id === files.id
+        )
+      );
+      if (!reconciler.isOver) continue;
+      over.abort();
+      this.#apps.delete(app);
+    }
+    const names = [...new Set(kept.map(({ app, release, files }) => app + release + files.id))];
+    if (names.sort().join() === this.#kept) return;
+    this.#kept = names.join();
+    // The state goes first, so that it never lists a directory that is gone. A full disk may refuse
+    // it, and then needs the space all the more.
+    const deleted = this.#save().catch(() => {}).then(async () => {
+      const current = [...this.#apps.values()].flatMap(({ reconciler }) => reconciler.kept());
+      const { store, images } = this.#ground;
+      await Promise.all([store.keepOnly(current), images.keepOnly(current)]);
+    });
+    this.#track(deleted.catch((error) => {
+      const message = `Cannot delete old releases: ${messageOf(error)}`;
+      this.#ground.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
+    }));
+  }
+
+  #save(): Promise<void> {
+    const saved = this.#written.then(() => {
+      const states = [...this.#apps].map(([app, { reconciler }]) => [app, reconciler.local.state]);
+      return this.#write(Object.fromEntries(states));
+    });
+    this.#written = saved.catch(() => {});
+    return saved;
+  }
+}

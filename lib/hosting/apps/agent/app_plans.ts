@@ -1,0 +1,282 @@
+import { ClusterError, type Isolation, retry } from "../../../base/core/mod.ts";
+import type { SecretValues, SecretVersions } from "../../secrets/mod.ts";
+import {
+  type ProgramPlan,
+  proxySecretsOf,
+  type Site,
+  type StartVariables,
+  withoutProxySecrets,
+} from "../../workers/mod.ts";
+import { copiedVolume, copyId, copyOf } from "../copies/mod.ts";
+import {
+  type Application,
+  type AppProgram,
+  DEFAULT_TCP_HOST,
+  isSupervised,
+  needsRelays,
+  programsOf,
+  usesEtcd,
+  withTcpHost,
+} from "../config/mod.ts";
+import { staticIndexOf } from "../files/mod.ts";
+import { DEPLOY_RETRY_MS } from "../limits.ts";
+import { type AppRecord, holdersOf, type ReleaseContents } from "../records.ts";
+import type { Deployment } from "../rollout/mod.ts";
+import { hookSecrets, programSecrets } from "../secret_scope.ts";
+import { pathOf } from "../volumes/mod.ts";
+import { type LiveCommand, liveCommand } from "../live_command.ts";
+import { entryOf, isEligible, isPlaced } from "../placement/mod.ts";
+import { AppImages, withImageConfig } from "./app_images.ts";
+import type { AppRelays } from "./app_relays.ts";
+import { AppSetup } from "./app_setup.ts";
+import type { AgentGround } from "./ground.ts";
+
+/** Builds what an application's processes start with: directory, variables, secrets and sandbox. */
+export class AppPlans {
+  readonly images: AppImages;
+  readonly setup: AppSetup;
+  readonly #name: string;
+  readonly #ground: AgentGround;
+  readonly #relays: AppRelays;
+  readonly #state: Pick<AppRecord, "volumes">;
+  readonly #placed = new WeakMap<Deployment, readonly AppProgram[]>();
+
+  constructor(
+    name: string,
+    ground: AgentGround,
+    relays: AppRelays,
+    state: Pick<AppRecord, "volumes">,
+  ) {
+    this.#state = state;
+    this.#name = name;
+    this.#ground = ground;
+    this.#relays = relays;
+    this.images = new AppImages(ground, relays);
+    this.setup = new AppSetup(ground, this.images);
+  }
+
+  /** The programs that this member may be told to run. Its hooks get their secrets. */
+  eligible({ application }: ReleaseContents): AppProgram[] {
+    return programsOf(application).filter((program) => isEligible(program, this.#ground.tags));
+  }
+
+  /** The programs that are placed on this member. */
+  placed(deployment: Deployment): readonly AppProgram[] {
+    const { node: { id }, tags } = this.#ground;
+    const { release, placement } = deployment;
+    const placed = this.#placed.get(deployment) ??
+      programsOf(release.application).filter((each) => isPlaced(each, { id, tags }, placement));
+    this.#placed.set(deployment, placed);
+    return placed;
+  }
+
+  /** The plans of those that are supervised. */
+  supervised(deployment: Deployment, directory: string): ProgramPlan[] {
+    return this.placed(deployment).filter(isSupervised)
+      .map((program) => this.#plan(program, deployment, directory));
+  }
+
+  /** Whether only other members hold its default volumes, so that nothing is to run here. */
+  isSpare(deployment: Deployment | null): boolean {
+    const holders = holdersOf(this.#state, deployment?.release.application);
+    return holders.length > 0 && holders.every(({ id }) => id !== this.#ground.node.id);
+  }
+
+  /** Resolves if a process in a release's directory would see the current data of its volumes. */
+  checkVolumes({ application }: ReleaseContents, directory: string): Promise<void> {
+    return this.#ground.volumes.check(application, directory, this.#state.volumes);
+  }
+
+  /**
+   * Whether workers of two releases may run at once despite `stop-first`, because a program is
+   * added or removed. A rename counts too, although it is safe.
+   */
+  overlaps(running: Deployment, next: Deployment): boolean {
+    const namesOf = (deployment: Deployment): string =>
+      this.placed(deployment).filter((each) => isSupervised(each) && !each.plan.static)
+        .map(({ plan }) => plan.name).sort().join();
+    return namesOf(running) !== "" && namesOf(running) !== namesOf(next);
+  }
+
+  /** The release's web programs. `plans` are those that are to run here. */
+  sites(
+    { release, secrets }: Deployment,
+    plans: readonly ProgramPlan[],
+    mayForward: boolean,
+  ): Site[] {
+    const app = this.#name;
+    const { number, application } = release;
+    return programsOf(application).flatMap(({ plan: { name, http, supervision } }): Site[] => {
+      if (http === undefined) return [];
+      const versions = Object.fromEntries(
+        Object.entries(secrets).filter(([secret]) => proxySecretsOf(http).includes(secret)),
+      );
+      return [{
+        name: `${app}/${name}`,
+        app: { name: app, release: number },
+        http,
+        drainTimeoutMs: supervision.drainTimeoutMs,
+        isForwarded: mayForward && http.forward === true,
+        runsHere: plans.some((plan) => plan.name === name),
+        secrets: { versions, fetch: (signal: AbortSignal) => this.secretValues(versions, signal) },
+        certify: this.#ground.certify,
+        log: (text) => this.#ground.log({ app, release: number, source: name, text }),
+      }];
+    });
+  }
+
+  /** Where a process that belongs to no program runs. In a sandbox, it gets only `volumes`. */
+  setting(
+    release: ReleaseContents,
+    cwd: string,
+    volumes: Application["volumes"],
+  ): Pick<LiveCommand, "cwd" | "env" | "isolation"> {
+    const env = this.#variables(release, release.application.env);
+    return { cwd, env, isolation: this.#isolation(release, cwd, volumes) };
+  }
+
+  /** A command with a program's environment, or else the application's. */
+  async command(
+    program: AppProgram | undefined,
+    deployment: Deployment,
+    directory: string,
+    signal: AbortSignal,
+    dispose: () => void,
+  ): Promise<LiveCommand> {
+    const { release, release: { number, application } } = deployment;
+    if (release.image) {
+      await this.images.prepare(release, signal);
+      await this.images.seed(release, signal);
+    }
+    const eligible = this.eligible(release);
+    const env = this.#variables(release, application.env);
+    const linked = application.image ? [] : Object.values(application.volumes ?? {});
+    const plan = program && this.#plan(program, deployment, directory);
+    const versions = program
+      ? withoutProxySecrets(plan?.http, programSecrets(application, program, deployment.secrets))
+      : hookSecrets(application, eligible, deployment.secrets);
+    const plans = eligible.map(({ plan }) => plan);
+    const etcd = await this.#etcdVariables(application, plan?.name);
+    return await liveCommand(this.#ground.workers, this.#name, plans, {
+      isolation: this.#isolation(release, directory, application.volumes, plan?.name),
+      release: number,
+      plan,
+      cwd: plan?.cwd ?? directory,
+      links: linked.map((each) => `${directory}/${pathOf(each)}`),
+      env: { ...plan?.env ?? env, ...etcd.env, ...this.#copyVariables() },
+      secrets: { ...await this.secretValues(versions, signal), ...etcd.secrets },
+      [Symbol.dispose]: dispose,
+    });
+  }
+
+  /** Fetches these versions of its secrets. */
+  async secretValues(versions: SecretVersions, signal: AbortSignal): Promise<SecretValues> {
+    const { secrets, isolates, node: { ports: { clock } } } = this.#ground;
+    if (Object.keys(versions).length === 0) return {};
+    if (secrets === undefined) {
+      throw new ClusterError("NOT_SUPPORTED", "Secrets need a secured cluster");
+    }
+    // A key holder's copy of the table may lag behind what the master has told this member.
+    return await retry(clock, () => secrets.values(this.#name, versions, signal, isolates), {
+      pauseMs: DEPLOY_RETRY_MS,
+      giveUpAt: clock.now() + 4 * DEPLOY_RETRY_MS,
+      signals: [signal],
+      mayPass: (error) => !isRetryable(error),
+    });
+  }
+
+  #plan(program: AppProgram, deployment: Deployment, directory: string): ProgramPlan {
+    const { release, secrets: pinned } = deployment;
+    const { plan, plan: { cwd } } = program;
+    const versions = programSecrets(release.application, program, pinned);
+    const fetch = (signal: AbortSignal) => this.secretValues(versions, signal);
+    const beforeStart = async (signal: AbortSignal) => {
+      await this.#relays.check(release, plan.name);
+      await this.checkVolumes(release, directory);
+      if (release.image) await this.images.seed(release, signal);
+      const etcd = await this.#etcdVariables(release.application, plan.name);
+      return { ...etcd, env: { ...etcd.env, ...this.#copyVariables() } };
+    };
+    const { override } = entryOf(deployment.placement, program).members
+      ?.find(({ id }) => id === this.#ground.node.id) ?? {};
+    return {
+      ...withImageConfig(release, plan),
+      supervision: this.setup.supervisionOf(release, plan),
+      ...plan.tcp && { onHealthy: () => this.setup.noteReady(release, plan.name) },
+      ...plan.tcp?.primary !== undefined && this.#copy(),
+      ...override && { override },
+      ...plan.static &&
+        {
+          static: {
+            ...plan.static,
+            index: staticIndexOf({ release: release.number, files: release.files }),
+          },
+        },
+      app: { name: this.#name, release: release.number },
+      cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
+      env: this.#variables(release, plan.env),
+      ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
+      isolation: this.#isolation(release, directory, release.application.volumes, plan.name, true),
+      ...plan.http?.tls === "auto" && { certify: this.#ground.certify },
+      ...(release.application.volumes || needsRelays(release.application)) && { beforeStart },
+    };
+  }
+
+  #copy(): Pick<ProgramPlan, "copy"> {
+    const [, volume] = copiedVolume(this.#state) ?? [];
+    const own = copyOf(volume, this.#ground.node.id);
+    if (volume === undefined || own === undefined) return {};
+    const isRecorded = () => copiedVolume(this.#state)?.[1].copies.hasBegun === true;
+    return { copy: { id: copyId(volume, own), number: own.number, isRecorded } };
+  }
+
+  #copyVariables(): Record<string, string> {
+    const { copy } = this.#copy();
+    if (copy === undefined) return {};
+    return {
+      MUSTER_COPY: String(copy.number),
+      MUSTER_COPY_ID: copy.id,
+      MUSTER_GENERATION: String(copiedVolume(this.#state)?.[1].copies.generation),
+      ...!copy.isRecorded() && { MUSTER_FIRST_COPY: "1" },
+    };
+  }
+
+  async #etcdVariables(application: Application, program?: string): Promise<StartVariables> {
+    if (!usesEtcd(application, program)) return {};
+    const gateway = await this.#ground.gateway();
+    return {
+      env: { MUSTER_ETCD: gateway.address },
+      secrets: { MUSTER_ETCD_PASSWORD: gateway.passwordOf(this.#name) },
+    };
+  }
+
+  /** See `AppImages.sandbox`. */
+  #isolation(
+    release: ReleaseContents,
+    directory: string,
+    declared: Application["volumes"] = {},
+    program?: string,
+    isWorker = false,
+  ): Isolation | undefined {
+    const { isolates, store, volumes: { disk } } = this.#ground;
+    if (!isolates) return undefined;
+    const volumes = Object.entries(declared)
+      .map(([name, { source }]) => disk.directoryOf({ app: this.#name, name, source }));
+    const plain = { release: directory, home: store.homeOf(this.#name), volumes };
+    return this.images.sandbox(release, plain, program, isWorker);
+  }
+
+  #variables(
+    { number, application }: ReleaseContents,
+    own: Application["env"] = {},
+  ): Record<string, string> {
+    const tcpHost = application.image ? DEFAULT_TCP_HOST : this.#ground.tcpHost;
+    const env = withTcpHost(application, own, tcpHost);
+    return { ...env, MUSTER_APP: this.#name, MUSTER_RELEASE: String(number) };
+  }
+}
+
+/** Whether another attempt may succeed. */
+export function isRetryable(error: unknown): boolean {
+  return error instanceof ClusterError && error.retryable;
+}

@@ -1,0 +1,425 @@
+import type { CertificateUsers } from "../certificates/mod.ts";
+import {
+  ClusterError,
+  isJsonObject,
+  type IsolationOptions,
+  type Json,
+  lacksAdmin,
+  type Metric,
+  needToDeploy,
+  type NodeId,
+} from "../../base/core/mod.ts";
+import { boolean, integer, nullable, object, shape, string } from "../../base/core/shapes/mod.ts";
+import { type LogRetention, LOGS_SERVICE, parseLogRequest } from "../logs/mod.ts";
+import type { MemberLogs } from "../logs/store/mod.ts";
+import { type HostNode, MasterRole, type Part, type SystemServices } from "../../base/part/mod.ts";
+import type { ServedCall } from "../../base/rpc/mod.ts";
+import type { AppSecrets, SecretUsers } from "../secrets/mod.ts";
+import type { AgreedTable } from "../../cluster/state/mod.ts";
+import type { Accepting } from "./agent/mod.ts";
+import { APP_TABLE, type AppCommand, type AppTable } from "./app_table.ts";
+import { certificateUsers } from "./certificate_users.ts";
+import { copiedVolume, copyOf, lossObstacle } from "./copies/mod.ts";
+import { STORE_SERVICE } from "./patroni_store/mod.ts";
+import type { Commands, CommandSource } from "./exec/mod.ts";
+import type { AppDependencies } from "./ground.ts";
+import { DEPLOY_CALL_MS, REMOVAL_CHECK_MS } from "./limits.ts";
+import type { Driver, MasterGround, VolumeRestores } from "./master/mod.ts";
+import {
+  APPS_SERVICE,
+  type AppView,
+  checkVotersIsolate,
+  EXEC_SERVICE,
+  IMAGE_CHECK_SERVICE,
+  IMAGES_SERVICE,
+  needsOfAppRequest,
+  needsOfImageRequest,
+  notIsolated,
+  parseAppRequest,
+  PORT_CHECK_SERVICE,
+  type VolumeList,
+} from "./protocol/mod.ts";
+import { type AppRecord, isAdmitted } from "./records.ts";
+import { secretUsers } from "./secret_users.ts";
+import {
+  ACCESS_SERVICE,
+  COMMAND_SERVICE,
+  CONTACT_SERVICE,
+  DEPLOYS_TAG,
+  ISOLATED_COMMAND_SERVICE,
+  MASTER_SERVICE,
+  PULL_SERVICE,
+  SYNC_SERVICE,
+  VOLUMES_SERVICE,
+} from "./sync.ts";
+import type { ProxyPortOptions } from "./peers/mod.ts";
+
+/** An operator's request, as a member passes it on to the master. */
+interface Relayed {
+  readonly request: Json;
+  readonly principal: string | null;
+  readonly seesOutput: boolean;
+  /** Sent only if true. An older master, which knows no grants, then refuses the request. */
+  readonly isRestricted?: boolean;
+}
+
+/** Deploys on one node. The code for the master, and for `--deploys`, loads when it is needed. */
+export class Apps implements Part {
+  /** Its prefix in metrics and logs. */
+  readonly name = "apps";
+  /** The services for operators, for members' agents, and for files. */
+  readonly services: SystemServices = {
+    [APPS_SERVICE]: {
+      from: "anyone",
+      needs: (body) => needsOfAppRequest(parseAppRequest(body)),
+      token: "direct",
+      serve: (body, call) => this.#relay(body, call),
+    },
+    [MASTER_SERVICE]: {
+      from: "member",
+      needs: (body) => needsOfAppRequest(parseAppRequest(parseRelayed(body).request)),
+      serve: (body, call) => this.#operate(parseRelayed(body), call),
+    },
+    [SYNC_SERVICE]: {
+      from: "member",
+      serve: async (body, { from, signal }) =>
+        await (await this.#driver.begin()).sync(from as NodeId, body, signal) as unknown as Json,
+    },
+    [ACCESS_SERVICE]: { from: "member", serve: (body) => this.#mayRead(body) },
+    [STORE_SERVICE]: { from: "member", serve: (body, call) => this.#serveStore(body, call) },
+    [CONTACT_SERVICE]: {
+      from: "member",
+      serve: (_body, { from }) => this.#accepted().peers.contactFor(from as NodeId) as Json,
+    },
+    [PORT_CHECK_SERVICE]: {
+      from: "anyone",
+      needs: (body) => [{ action: "operate", or: needToDeploy(body) }],
+      serve: async (_body, { signal }) => ({
+        problems: await this.#accepted().peers.check(signal),
+      }),
+    },
+    [IMAGE_CHECK_SERVICE]: {
+      from: "anyone",
+      needs: () => [{ action: "operate" }],
+      serve: () => this.#checkImages(),
+    },
+    [LOGS_SERVICE]: {
+      from: "anyone",
+      needs: (body) => [{ action: "operate", or: needToDeploy(body) }],
+      serve: async (body, { signal }) => {
+        const request = parseLogRequest(body);
+        const page = await (this.#accepting?.logs ?? this.#logs)?.read(request, signal);
+        return (page ?? { lines: [], next: 0, end: 0, isKnown: false }) as unknown as Json;
+      },
+    },
+    [EXEC_SERVICE]: {
+      from: "anyone",
+      needs: (body) => [needToDeploy(body)],
+      token: "direct",
+      serve: (body, call) => this.#relayCommand(body, call),
+    },
+    [COMMAND_SERVICE]: {
+      from: "voter",
+      serve: (body, call) => (this.#commands ?? this.#accepted().commands).serve(body, call),
+    },
+    [ISOLATED_COMMAND_SERVICE]: {
+      from: "voter",
+      serve: (body, call) => {
+        const { isolates, commands } = this.#accepted();
+        if (isolates) return commands.serve(body, call);
+        throw notIsolated("A token without admin", [this.#node.self.name]);
+      },
+    },
+    [VOLUMES_SERVICE]: {
+      from: "voter",
+      serve: (body, call) => this.#accepted().volumes.serve(body, call),
+    },
+    [IMAGES_SERVICE]: {
+      from: "anyone",
+      needs: needsOfImageRequest,
+      token: "direct",
+      serve: async (body, call) => {
+        const { relayImageRequest } = await import("./images/mod.ts");
+        const ask = (request: Json) => this.#relay(request, call);
+        return await relayImageRequest(this.#below.rpc.client, ask, body, call);
+      },
+    },
+    [PULL_SERVICE]: {
+      from: "voter",
+      serve: (body, call) => this.#accepted().pulls.serve(body, call),
+    },
+    "muster.files": {
+      from: "anyone",
+      needs: (body) => [needToDeploy(body)],
+      token: "direct-or-relayed",
+      serve: (body, call) => {
+        // A supervised program calls as its node does, and would pass for a member.
+        if (!isJsonObject(body) || body["op"] !== "read") return this.#serveFiles(body, call);
+        throw new ClusterError("FORBIDDEN", "Files can be read only by members");
+      },
+    },
+    // Unlike `muster.files`, no program can call it.
+    "muster.files-read": {
+      from: "member",
+      serve: (body, call) => this.#serveFiles({ ...body as object, op: "read" }, call),
+    },
+  };
+  /** Tells the secrets part which members need which secret. */
+  readonly secretUsers: SecretUsers;
+  /** Tells the certificates part which names are served, and where. */
+  readonly certificateUsers: CertificateUsers;
+  readonly #node: HostNode;
+  readonly #tags: Readonly<Record<string, string>>;
+  readonly #below: AppDependencies;
+  readonly #table: AgreedTable<AppTable, AppCommand>;
+  readonly #secrets: () => AppSecrets | undefined;
+  #accepting: Accepting | undefined;
+  /** Set by `logsInMemory`. */
+  #logs: MemberLogs | undefined;
+  /** Set by `commandsIn`. */
+  #commands: Commands | undefined;
+  /** A new master needs no trigger of its own: members that accept deploys report to it at once. */
+  readonly #driver: MasterRole<Driver>;
+
+  /** Sets no timer and sends nothing until deploys are used. Only a secured node has `secrets`. */
+  constructor(
+    node: HostNode,
+    tags: Readonly<Record<string, string>>,
+    below: AppDependencies,
+    secrets: () => AppSecrets | undefined,
+  ) {
+    this.#node = node;
+    this.#tags = tags;
+    this.#below = below;
+    this.#table = below.state.table(APP_TABLE);
+    this.#driver = new MasterRole(below.consensus, async (over) => {
+      const { Driver } = await import("./master/mod.ts");
+      return new Driver(this.#ground, over);
+    });
+    this.#secrets = secrets;
+    this.certificateUsers = certificateUsers(below, () => this.#table.copy.apps.values());
+    this.secretUsers = secretUsers(
+      below,
+      (app) => this.#table.copy.apps.get(app),
+      {
+        rolled: async (...wanted) => await (await this.#driver.begin()).rolled(...wanted),
+        behind: async (...wanted) => await (await this.#driver.begin()).behind(...wanted),
+        lost: async () => await (await this.#driver.begin()).lostSecrets(),
+        forget: async (...wanted) => await (await this.#driver.begin()).forgetSecret(...wanted),
+        checkIsolated: async () =>
+          checkVotersIsolate("A token without admin", (await this.#driver.begin()).roster.hosts()),
+      },
+    );
+  }
+
+  /** Returns the part that makes this node run what is deployed. */
+  accept(
+    retention: Partial<LogRetention> = {},
+    isolation?: IsolationOptions,
+    proxyPort?: ProxyPortOptions,
+    tcpHost?: string,
+  ): Part {
+    return {
+      name: "deploys",
+      start: async () => {
+        const { acceptDeploys } = await import("./agent/mod.ts");
+        this.#accepting = await acceptDeploys(
+          this.#node,
+          this.#tags,
+          this.#below,
+          this.#secrets(),
+          retention,
+          isolation,
+          proxyPort,
+          tcpHost,
+        );
+      },
+      joined: () => this.#accepting?.joined(),
+      drain: () => this.#accepting?.cron.drain(),
+      stop: () => this.#accepting?.stop(),
+      status: () => this.#accepting?.readiness() ?? { unstarted: [] },
+      metrics: (): Iterable<Metric> => this.#accepting?.metrics() ?? [],
+    };
+  }
+
+  /** Returns the part that keeps applications' logs on a node that accepts no deploys. */
+  logsInMemory(): Part {
+    return {
+      name: "logs",
+      start: async () => {
+        this.#logs = new (await import("../logs/store/mod.ts")).MemberLogs(this.#node);
+      },
+      stop: () => this.#logs?.stop(),
+    };
+  }
+
+  /** Adds a line to the logs of `logsInMemory`. */
+  log(line: Parameters<MemberLogs["add"]>[0]): void {
+    this.#logs?.add(line);
+  }
+
+  /** Returns the part that runs all commands here, on a node that accepts no deploys. */
+  commandsIn(source: CommandSource): Part {
+    return {
+      name: "commands",
+      start: async () => {
+        const { Commands } = await import("./exec/mod.ts");
+        this.#commands = new Commands(this.#node, await this.#below.workers.processes(), source);
+      },
+      stop: () => this.#commands?.stop(),
+    };
+  }
+
+  /** The local copy of the records. */
+  get records(): ReadonlyMap<string, AppRecord> {
+    return this.#table.copy.apps;
+  }
+
+  /** Throws `BAD_REQUEST` if a volume with `copies` needs the one on this member. */
+  async checkRemoval(id: NodeId): Promise<void> {
+    const { membership, state: { leaderCalls } } = this.#below;
+    const { name, tags = {} } = membership.member(id) ?? {};
+    const isKnown = this.records.values().some((each) => copyOf(copiedVolume(each)?.[1], id));
+    // A member without a replica of the state has no records.
+    const mayHave = this.records.size === 0 && DEPLOYS_TAG in tags;
+    if (!isKnown && !mayHave) return;
+    const relayed = { request: { op: "volumes" }, principal: null, seesOutput: false, waitMs: 0 };
+    const list = await leaderCalls.call(MASTER_SERVICE, relayed, REMOVAL_CHECK_MS, undefined, true)
+      .catch((error) => isKnown ? Promise.reject(error) : { volumes: [] });
+    for (const volume of (list as unknown as VolumeList).volumes) {
+      const obstacle = lossObstacle(volume.replication?.copies ?? [], id);
+      if (obstacle === undefined) continue;
+      const reason = `${name} has a copy of ${volume.app}/${volume.name}, and ${obstacle}`;
+      throw new ClusterError("BAD_REQUEST", `${reason}; muster remove --force removes it anyway`);
+    }
+  }
+
+  /** What this member has for applications; `undefined` without `--deploys`. */
+  get accepting(): Accepting | undefined {
+    return this.#accepting;
+  }
+
+  /** On the master: the records, the members and their volumes, for backups. */
+  async onMaster(): Promise<{ driver: Driver; restores: VolumeRestores }> {
+    const driver = await this.#driver.begin();
+    const { VolumeRestores } = await import("./master/mod.ts");
+    return { driver, restores: new VolumeRestores(this.#ground, driver) };
+  }
+
+  /** The master's code is large, so it is preloaded only if a member accepts deploys. */
+  preload(): Promise<unknown> | undefined {
+    const isUsed = this.#accepting !== undefined ||
+      this.#below.membership.members().some(({ tags }) => DEPLOYS_TAG in tags);
+    if (!isUsed) return undefined;
+    const gateway = this.#accepting && import("./patroni_store/gateway/mod.ts");
+    return Promise.all([import("./master/mod.ts"), import("./exec/mod.ts"), gateway]);
+  }
+
+  /** Ends the master's work. */
+  stop(): void {
+    this.#driver.stop();
+  }
+
+  /** Only the master reports placement and programs with `cron`, which belong to no one member. */
+  metrics(): Iterable<Metric> {
+    return this.#driver.current?.metrics() ?? [];
+  }
+
+  get #ground(): MasterGround {
+    return { ...this.#below, node: this.#node, table: this.#table, secrets: this.#secrets() };
+  }
+
+  #relay(body: Json, { principal, rights, deadline, signal }: ServedCall): Promise<Json> {
+    const { clock, ids } = this.#node.ports;
+    const request = parseAppRequest(body);
+    // This member's own retries must not start a second rollout either.
+    if (request.op === "deploy" || request.op === "rollback" || request.op === "undeploy") {
+      request.requestId ??= ids.next();
+    }
+    const isRestricted = lacksAdmin(rights) &&
+      needsOfAppRequest(request).some(({ action }) => action !== "see");
+    const seesOutput = isRestricted || !this.#below.membership.isSecured ||
+      rights?.allows({ action: "operate", or: needToDeploy(request) }) === true;
+    const waitMs = request.op === "follow" ? request.waitMs ?? 0 : 0;
+    const relayed = {
+      request,
+      principal: principal ?? null,
+      seesOutput,
+      waitMs,
+      ...isRestricted && { isRestricted },
+    };
+    const timeoutMs = Math.max(1, Math.min(deadline - clock.now(), waitMs + 3 * DEPLOY_CALL_MS));
+    const { leaderCalls } = this.#below.state;
+    return leaderCalls.call(MASTER_SERVICE, relayed as unknown as Json, timeoutMs, signal, true);
+  }
+
+  async #operate(relayed: Relayed, { from, signal }: ServedCall): Promise<Json> {
+    const driver = await this.#driver.begin();
+    const { OperatorRequest } = await import("./master/mod.ts");
+    // A member that may not vote is not believed about its client's rights.
+    const mayVote = this.#below.consensus.electorate.mayVote(from as NodeId);
+    const operator = { ...relayed, seesOutput: relayed.seesOutput && mayVote, signal };
+    const request = parseAppRequest(relayed.request);
+    return await new OperatorRequest(this.#ground, driver, operator).serve(
+      request,
+    ) as unknown as Json;
+  }
+
+  async #relayCommand(body: Json, call: ServedCall): Promise<Json> {
+    const { relayCommand } = await import("./exec/mod.ts");
+    const show = async (app: string) =>
+      await this.#relay({ op: "show", app }, call) as unknown as AppView;
+    const asksMaster = this.#commands === undefined;
+    return await relayCommand(this.#node, this.#below, asksMaster ? show : undefined, body, call);
+  }
+
+  async #serveStore(body: Json, { from, signal }: ServedCall): Promise<Json> {
+    const { stores, roster } = await this.#driver.begin();
+    if (stores === undefined) throw new ClusterError("NOT_SUPPORTED", "This cluster has no stores");
+    const id = from as NodeId;
+    return await stores.serve({ id, isTrusted: roster.isTrusted(id) }, body, signal) as Json;
+  }
+
+  #serveFiles(body: Json, call: ServedCall): Promise<Json> {
+    return this.#accepted().files.serve(body, call);
+  }
+
+  /** Returns false on a member that is not meant to run images. */
+  async #checkImages(): Promise<boolean> {
+    if (!this.#accepting?.isolates) return false;
+    const processes = await this.#below.workers.processes();
+    await processes.enableImages?.("runtime");
+    await processes.enableImages?.("image");
+    return true;
+  }
+
+  #accepted(): Accepting {
+    if (this.#accepting !== undefined) return this.#accepting;
+    const reason = `${this.#node.self.name} does not accept deploys: start it with --deploys`;
+    throw new ClusterError("NOT_SUPPORTED", reason);
+  }
+
+  async #mayRead(body: Json): Promise<boolean> {
+    accessRequest(body, ACCESS_SERVICE);
+    const { member: id, app } = body as { member: NodeId; app: string };
+    const driver = await this.#driver.begin();
+    const record = (await driver.read()).get(app);
+    const host = driver.roster.host(id);
+    return record !== undefined && host !== undefined && isAdmitted(record, host);
+  }
+}
+
+const accessRequest = object({ member: string, app: string });
+
+const relayedRequest = object({
+  request: shape({}, () => {}),
+  principal: nullable(string),
+  seesOutput: boolean,
+  // It marks the call as a long poll.
+  waitMs: integer(0),
+}, { isRestricted: boolean });
+
+function parseRelayed(body: Json): Relayed {
+  relayedRequest(body, MASTER_SERVICE);
+  return body as unknown as Relayed;
+}

@@ -1,0 +1,106 @@
+/**
+ * Finds the syntax of shells, Compose and nginx in values that Muster takes literally. Such a value
+ * is valid, since a stored release may have it.
+ */
+import { adviceFor, type Mistake } from "../../../base/core/mod.ts";
+import type { ProgramEntry } from "../../workers/configuration/mod.ts";
+import type { Application } from "./application.ts";
+
+const PATH_MISTAKES: readonly Mistake[] = [
+  { pattern: /^[A-Za-z]:\/|\\/, advice: "looks like a Windows path: use / and no drive letter" },
+  {
+    pattern: /^~(\/|$)|\$[{A-Z]|%[A-Z_]{3,}%/,
+    advice: "has ~ or a variable, which is not expanded",
+  },
+];
+
+const VOLUME_MISTAKES: readonly Mistake[] = [{
+  pattern: /:(\/|(ro|rw|z|Z|cached|delegated|nocopy)(,|$))/,
+  advice: "has Docker's SOURCE:TARGET or :MODE, but is taken as one directory, so the program's " +
+    "data would not be in the volume: give only the directory that the program writes to",
+}];
+
+/** `${NAME}`, `${NAME:-default}`, `${{ name }}`, or `$NAME` where a word starts. */
+const REFERENCE = /\$\{(?:\{|[A-Z_][A-Z\d_]*[-:?}])|(?<=^|[\s:/@=])\$[A-Z_][A-Z\d_]+(?=$|[\s:/@])/g;
+
+/** Names that mean "any host" in nginx, or in an address to listen on. */
+const CATCH_ALL_HOSTS: readonly string[] = ["_", "0.0.0.0"];
+
+/** The warnings name fields. They quote no value, which could be a secret. */
+export function foreignSyntaxWarnings(application: Application): string[] {
+  const { build, env, volumes = {} } = application;
+  const programs = application.programs as unknown as Record<string, ProgramEntry>;
+  const copyPorts = Object.values(programs).flatMap(({ tcp }) => Object.keys(tcp?.each ?? {}));
+  const expanded = ["PORT", "MUSTER_TCP_HOST", ...copyPorts];
+  return [
+    ...foreignSyntaxFaults(application),
+    ...buildWarnings(build),
+    ...variableWarnings("env", env, expanded),
+    ...Object.entries(volumes).flatMap(([name, { path, source }]) => [
+      ...pathWarnings(`volumes.${name}.path`, path, PATH_MISTAKES),
+      ...pathWarnings(`volumes.${name}.source`, source, PATH_MISTAKES),
+    ]),
+    ...Object.entries(programs).flatMap(([name, program]) => [
+      ...variableWarnings(`programs.${name}.env`, program.env, expanded),
+      ...programWarnings(`programs.${name}`, program),
+    ]),
+  ];
+}
+
+/** The warnings about values that cannot do what was meant. No deploy may add one. */
+export function foreignSyntaxFaults({ volumes = {}, programs }: Application): string[] {
+  return [
+    ...Object.entries(volumes).flatMap(([name, { path }]) =>
+      pathWarnings(`volumes.${name}.path`, path, VOLUME_MISTAKES)
+    ),
+    ...Object.entries(programs)
+      .filter(([, { check }]) => /^CMD(-SHELL)?( |$)/.test([check].flat().join(" ")))
+      .map(([name]) => `programs.${name}.check starts with Docker's CMD: give only the command`),
+  ];
+}
+
+/** Some shells exit with 0 for the command `.`, which is Compose's usual `build`. */
+function buildWarnings(build: Application["build"]): string[] {
+  if (!Array.isArray(build) || !/^sh -c \.\/?$/.test(build.join(" "))) return [];
+  return ['build is a command, not a directory: for Docker, write "image": {"dockerfile": PATH}'];
+}
+
+function programWarnings(place: string, { cwd, envFile, http }: ProgramEntry): string[] {
+  const warnings = [
+    ...pathWarnings(`${place}.cwd`, cwd, PATH_MISTAKES),
+    ...pathWarnings(`${place}.envFile`, envFile, PATH_MISTAKES),
+  ];
+  if (http?.hosts?.some((host) => CATCH_ALL_HOSTS.includes(host))) {
+    warnings.push(
+      `${place}.http.hosts has _ or 0.0.0.0, which matches only itself: to serve every name, ` +
+        'leave out "hosts"',
+    );
+  }
+  return warnings;
+}
+
+function pathWarnings(
+  place: string,
+  path: string | undefined,
+  mistakes: readonly Mistake[],
+): string[] {
+  const advice = adviceFor(path ?? "", mistakes);
+  return advice === undefined ? [] : [`${place} ${advice}`];
+}
+
+function variableWarnings(
+  place: string,
+  env: ProgramEntry["env"],
+  expanded: readonly string[],
+): string[] {
+  const isLiteral = (reference: string) =>
+    !expanded.some((name) => reference === `$${name}` || reference === `\${${name}}`);
+  const names = Object.entries(env ?? {})
+    .filter(([, value]) => value.match(REFERENCE)?.some(isLiteral))
+    .map(([name]) => name);
+  if (names.length === 0) return [];
+  return [
+    `${place} refers to a variable in ${names.join(", ")}, which is not expanded: write the ` +
+    "value itself, or set it with muster secret",
+  ];
+}

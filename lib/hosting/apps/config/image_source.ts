@@ -1,0 +1,104 @@
+/** The fields `image` and `runtime`, which say where an application's image comes from. */
+import { adviceFor, messageOf, type Mistake, REGISTRY_LOGIN } from "../../../base/core/mod.ts";
+import { type Field, string } from "../../workers/configuration/mod.ts";
+import { parseReference } from "./image_reference.ts";
+import { IMAGE_SOURCE_CHARACTERS } from "./limits.ts";
+
+/** A reference to a registry, or one path that is relative to `services.json`. */
+export type ImageSource = string | { readonly archive?: string; readonly dockerfile?: string };
+
+/** An application has at most one of these. */
+export interface ImageFields {
+  /** The whole application. */
+  readonly image?: ImageSource;
+  /** Replaces the host's system directories. */
+  readonly runtime?: ImageSource;
+}
+
+const PATH = string("the path of a file", { maxLength: IMAGE_SOURCE_CHARACTERS });
+
+/** What the two fields' entries in the table share. */
+export const IMAGE_SOURCE_FIELD: Omit<Field<ImageSource>, "description"> = {
+  schema: { ...PATH.schema, type: ["string", "object"], minProperties: 1, maxProperties: 1 },
+  expected: 'a reference like "node:24", or an object with either "archive" or "dockerfile"',
+  isApplicationOnly: true,
+  since: "0.6.0",
+  fields: {
+    archive: { ...PATH, description: "A file from `docker save`, or an OCI archive." },
+    dockerfile: {
+      ...PATH,
+      description: "A Dockerfile, which `docker` or `podman` builds where `muster deploy` runs.",
+    },
+  },
+  fault: (source) => typeof source === "string" ? referenceFault(source) : undefined,
+};
+
+/** Some of these have the form of a reference, but no registry could serve them. */
+const MISTAKES: readonly Mistake[] = [
+  {
+    pattern: /^[^:]*\.(tar|tar\.gz|tgz)$|^(docker|oci)-archive:(?!\d+\/)/,
+    advice: 'for a file, write {"archive": PATH} in services.json',
+  },
+  {
+    pattern: /^[^:]*(Docker|Container)file|^\.+(\/|$)/,
+    advice: 'for a file, write {"dockerfile": PATH} in services.json',
+  },
+  {
+    pattern: /^(https?:\/\/)?(hub\.docker\.com|github\.com)\//,
+    advice: "that is a web page; give the name that follows docker pull there",
+  },
+  {
+    pattern: /^(sha256:)?([\da-f]{12}|[\da-f]{64})$|^docker-daemon:(?!\d+\/)/,
+    advice: 'members cannot pull a local image; push it, or use docker save and {"archive": PATH}',
+  },
+  {
+    pattern: /^(docker|podman|FROM) |^\s|\s$/,
+    advice: "give only the name, without a command or spaces",
+  },
+  { pattern: /@[\w.:-]+\//, advice: `a login goes in the secret ${REGISTRY_LOGIN}` },
+  { pattern: /\$/, advice: "variables are not expanded; give the result to muster deploy --image" },
+];
+
+/** Why a string is not a reference to an image, if it is not. */
+export function referenceFault(given: string): string | undefined {
+  const advice = adviceFor(given, MISTAKES);
+  if (advice !== undefined) return advice;
+  try {
+    parseReference(given);
+    return undefined;
+  } catch (error) {
+    return messageOf(error);
+  }
+}
+
+/** The value of whichever field an application has. */
+export function imageSourceOf({ image, runtime }: ImageFields): ImageSource | undefined {
+  return image ?? runtime;
+}
+
+/** What a release records of a source: the full reference, or the path. */
+export function imageSourceName(source: ImageSource): string {
+  if (typeof source === "string") return parseReference(source).full;
+  return String(source.archive ?? source.dockerfile);
+}
+
+/**
+ * Rejects the fields that do not go with `image`, and any use of the registry's login.
+ *
+ * @param secrets all secrets that the file names.
+ */
+export function checkImageSource(
+  application: ImageFields & { readonly install?: unknown; readonly build?: unknown },
+  secrets: readonly string[],
+): void {
+  if (secrets.includes(REGISTRY_LOGIN)) {
+    throw new TypeError(`No program gets the secret ${REGISTRY_LOGIN}: remove it from the file`);
+  }
+  if (application.image === undefined) return;
+  const other = (["runtime", "install", "build"] as const).find((field) => application[field]);
+  if (other === undefined) return;
+  throw new TypeError(
+    `"${other}" does not go with "image", which is the whole application: to run your own files ` +
+      'on an image, use only "runtime"',
+  );
+}

@@ -1,0 +1,26 @@
+/** Checks the secret `REGISTRY_LOGIN` as it is set, before it replaces one that works. */
+import { adviceFor, type Mistake } from "../../../base/core/mod.ts";
+import { isRegistryPrefix, registryNamed } from "./image_reference.ts";
+
+const MISTAKES: readonly Mistake[] = [
+  { pattern: /^\{/, advice: 'this is JSON; in config.json, "auth" is USER:PASSWORD in Base64' },
+  { pattern: /^["']/, advice: "leave out the quotes" },
+  { pattern: /^MUSTER_REGISTRY_LOGIN=/, advice: "leave out the name and the =" },
+  { pattern: /^(docker|podman) login /, advice: "this is a command" },
+  { pattern: /^(https?|docker):\/\/|@\w+:\/\/[^@]*$/, advice: "leave out the scheme" },
+  { pattern: /^:/, advice: "the user is empty" },
+  { pattern: /^[^:]+:@[^@]*$/, advice: "the password is empty" },
+  { pattern: /^[^:]*$/, advice: "a token needs its user, and Base64 must be decoded" },
+  { pattern: /@hub\.docker\.com$/, advice: "the registry of Docker Hub is docker.io" },
+  { pattern: /@[\w.:-]+\/[^@]*$/, advice: "leave out the path after the registry's host" },
+];
+
+/** Why no pull could log in with this value, if none could. It shows no part of the value. */
+export function registryLoginFault(value: string): string | undefined {
+  const login = value.trim();
+  const advice = adviceFor(login, MISTAKES);
+  if (advice !== undefined) return advice;
+  const registry = registryNamed(/^[^:]+:.+@([^@]+)$/s.exec(login)?.[1] ?? "");
+  if (registry !== undefined && isRegistryPrefix(registry)) return undefined;
+  return "end it with @ and the registry's host, which for Docker Hub is docker.io";
+}

@@ -1,0 +1,53 @@
+import type { NodeId } from "../../../base/core/mod.ts";
+import type { AppRecord, CopyRecord, CopySet, NamedMember, VolumeRecord } from "../records.ts";
+
+/** The record of a volume with `copies`. */
+export type CopiedVolume = VolumeRecord & {
+  /** Its copies. */
+  readonly copies: CopySet;
+};
+
+/** The name and record of an application's volume with `copies`. It has at most one. */
+export function copiedVolume(
+  { volumes = {} }: Pick<AppRecord, "volumes">,
+): [string, CopiedVolume] | undefined {
+  return Object.entries(volumes).find((entry): entry is [string, CopiedVolume] =>
+    entry[1].copies !== undefined
+  );
+}
+
+/** The copy that a member has, if any. */
+export function copyOf(volume: VolumeRecord | undefined, node: NodeId): CopyRecord | undefined {
+  return volume?.copies?.placed.find(({ member }) => member.id === node);
+}
+
+/** A copy's id, which is valid as a name in Patroni and as a replication slot. */
+export function copyId(volume: VolumeRecord, { number, epoch }: CopyRecord): string {
+  return `copy${number}_${volume.id.replace(/[^a-z0-9]/g, "").slice(-4)}${epoch.toString(36)}`;
+}
+
+/** A generation that begins with the directory which `member` has marked with `epoch`. */
+export function newGeneration(wanted: number, member: NamedMember, epoch: number): CopySet {
+  return { wanted, generation: epoch, hasBegun: false, placed: [{ number: 1, epoch, member }] };
+}
+
+/** Adds the directory that `member` has marked with `epoch`, under the lowest free number. */
+export function withCopy(volume: CopiedVolume, member: NamedMember, epoch: number): CopiedVolume {
+  const { next: _next, ...copies } = volume.copies;
+  let number = 1;
+  while (copies.placed.some((each) => each.number === number)) number++;
+  const placed = copies.placed.toSpliced(number - 1, 0, { number, epoch, member });
+  return { ...volume, epoch, copies: { ...copies, placed } };
+}
+
+/** Drops a member's copy. Its files stay. */
+export function withoutCopy(volume: CopiedVolume, node: NodeId): CopiedVolume {
+  const placed = volume.copies.placed.filter(({ member }) => member.id !== node);
+  return { ...volume, copies: { ...volume.copies, placed } };
+}
+
+/** The name of an application's store. Each generation has its own. */
+export function storeName(record: AppRecord): string {
+  const [, volume] = copiedVolume(record) ?? [];
+  return volume ? `${record.name}/${volume.id}/${volume.copies.generation}` : record.name;
+}

@@ -1,0 +1,58 @@
+import { ClusterError, type Json, lacksAdmin, type NodeId } from "../../../base/core/mod.ts";
+import type { HostNode } from "../../../base/part/mod.ts";
+import type { ServedCall } from "../../../base/rpc/mod.ts";
+import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
+import type { AppDependencies } from "../ground.ts";
+import {
+  type AppView,
+  checkVotersIsolate,
+  EXEC_SERVICE,
+  parseExecRequest,
+} from "../protocol/mod.ts";
+import { COMMAND_SERVICE, ISOLATED_COMMAND_SERVICE } from "../sync.ts";
+import { chooseMember } from "./choose_member.ts";
+
+/**
+ * Checks an operator's command, and connects its stream to the member that is to run it.
+ *
+ * @param show asks the master about an application. Without it, the command runs on this node.
+ */
+export async function relayCommand(
+  node: HostNode,
+  { membership, rpc }: Pick<AppDependencies, "membership" | "rpc">,
+  show: ((app: string) => Promise<AppView>) | undefined,
+  body: Json,
+  { rights, principal, pipe, signal }: ServedCall,
+): Promise<Json> {
+  const { app, program, member, tunnel } = parseExecRequest(body);
+  if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${EXEC_SERVICE} is a stream`);
+  const isRestricted = lacksAdmin(rights);
+  if (isRestricted && show !== undefined) checkMembers(await show(app));
+  // A named member needs no master, so that commands can be run without a quorum.
+  const { id, name } = member !== undefined
+    ? membership.directory.findOnly(member)
+    : show === undefined
+    ? node.self
+    : chooseMember(await show(app), program, node.id);
+  // The other member logs the command line, but it may not be trusted to.
+  const request = `${tunnel ? `tunnel ${app}/${program}` : `exec ${app}`} on ${name}`;
+  node.events.emit({ event: "action", principal: principal ?? null, request, status: 202 });
+  const service = isRestricted ? ISOLATED_COMMAND_SERVICE : COMMAND_SERVICE;
+  const call = { service, body, principal, pipe, signal };
+  try {
+    return await rpc.client.call(id as NodeId, { ...call, timeoutMs: STREAM_TIMEOUT_MS });
+  } catch (error) {
+    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
+    throw new ClusterError("NOT_SUPPORTED", `${name} runs a version without exec: upgrade it`);
+  }
+}
+
+/** What a command leaves in a build cache or a shared volume can reach the other members. */
+function checkMembers({ members, approved }: AppView): void {
+  const known = members.map((member) => ({
+    ...member,
+    isTrusted: member.state !== "unapproved" && !approved.some(({ id }) => id === member.id),
+    isPresent: member.state !== "away",
+  }));
+  checkVotersIsolate("A token without admin", known);
+}

@@ -1,0 +1,195 @@
+/** Reads the JSON documents of an image, in OCI's format or Docker's. None of them is trusted. */
+import { posix } from "node:path";
+import {
+  ClusterError,
+  isInteger,
+  isJsonObject,
+  type JsonObject,
+  utf8Bytes,
+} from "../../../base/core/mod.ts";
+import { DIGEST } from "../config/mod.ts";
+import { IMAGE_BYTES, IMAGE_LAYERS, type Layer, layerBytes } from "../files/mod.ts";
+import { IMAGE_RECORD_BYTES, type ImageConfig, type ReleaseImage } from "../protocol/mod.ts";
+import { INDEX_DEPTH, NAMED_PLATFORMS } from "./limits.ts";
+
+/** The manifest of an image for one platform. */
+export interface ImageManifest {
+  /** The digest of the manifest itself. */
+  readonly digest: string;
+  /** The digest of its configuration. */
+  readonly config: string;
+  /** Lowest first. */
+  readonly layers: readonly Layer[];
+}
+
+/** This machine's architecture, in OCI's terms. */
+export const ARCHITECTURE: string = Deno.build.arch === "aarch64" ? "arm64" : "amd64";
+
+const LAYER_TYPE =
+  /^application\/vnd\.(oci\.image\.layer\.v1|docker\.image\.rootfs\.diff)\.tar([+.](gzip|zstd))?$/;
+
+/** The error for an image that cannot be deployed. The caller says which image. */
+export function unusable(reason: string): ClusterError {
+  return new ClusterError("BAD_REQUEST", reason);
+}
+
+/** Parses a document. */
+export function parseDocument(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder().decode(bytes));
+  } catch {
+    throw unusable("its manifest or configuration is not valid JSON");
+  }
+}
+
+/** A value's fields; none unless it is an object. */
+export function fieldsIn(value: unknown): JsonObject {
+  return isJsonObject(value) ? value : {};
+}
+
+/**
+ * Follows indexes to the manifest for an architecture.
+ *
+ * @param read returns the verified document with a digest.
+ */
+export async function findManifest(
+  top: string,
+  architecture: string,
+  read: (digest: string) => Promise<Uint8Array>,
+): Promise<ImageManifest> {
+  let digest = top;
+  for (let depth = 0; depth <= INDEX_DEPTH; depth++) {
+    const { manifests, config, layers } = fieldsIn(parseDocument(await read(digest)));
+    if (Array.isArray(layers)) {
+      return { digest, config: digestOf(config), layers: layers.map(layerOf) };
+    }
+    if (!Array.isArray(manifests)) break;
+    digest = choose(manifests.map(fieldsIn), architecture);
+  }
+  throw unusable("its manifest is neither OCI nor Docker schema 2: build it with a current tool");
+}
+
+function choose(entries: readonly JsonObject[], architecture: string): string {
+  const matching = entries.filter(({ platform }) => isFor(platform, architecture));
+  // The lowest variant runs on every processor.
+  const variantOf = ({ platform }: JsonObject) => textOf(fieldsIn(platform)["variant"]);
+  const lowest = matching.map(variantOf).sort()[0];
+  const candidates = lowest === undefined
+    ? entries.filter(({ platform }) => platform === undefined)
+    : matching.filter((each) => variantOf(each) === lowest).slice(0, 1);
+  const [digest, other] = new Set(candidates.map(digestOf));
+  if (other !== undefined) throw severalImages();
+  if (digest !== undefined) return digest;
+  throw wrongPlatform(entries.map(({ platform }) => platform), architecture);
+}
+
+/** The error for an archive that leaves a choice. */
+export function severalImages(): ClusterError {
+  return unusable("it has several images: save only one, by its name and tag");
+}
+
+/** Whether a platform, or an image's configuration, is for Linux on an architecture. */
+export function isFor(platform: unknown, architecture: string): boolean {
+  return platformName(platform) === `linux/${architecture}`;
+}
+
+function platformName(platform: unknown): string {
+  const { os, architecture } = fieldsIn(platform);
+  return [os, architecture].map((each) => /^\w{1,16}$/.test(textOf(each)) ? each : "unknown").join(
+    "/",
+  );
+}
+
+function wrongPlatform(platforms: readonly unknown[], architecture: string): ClusterError {
+  // Attestations are listed as images for an unknown platform.
+  const names = [...new Set(platforms.map(platformName))].filter((name) =>
+    name !== "unknown/unknown"
+  );
+  const listed = names.slice(0, NAMED_PLATFORMS).join(", ") || "no known platform";
+  return unusable(
+    `it is for ${listed}, and the members are linux/${architecture}: build it with ` +
+      `--platform linux/${architecture}`,
+  );
+}
+
+function digestOf(descriptor: unknown): string {
+  const digest = textOf(fieldsIn(descriptor)["digest"]);
+  if (DIGEST.test(digest)) return digest;
+  throw unusable("its manifest has a digest that is not SHA-256");
+}
+
+/** The hex digits of a digest. */
+export function hashIn(digest: string): string {
+  return digest.slice("sha256:".length);
+}
+
+function layerOf(descriptor: unknown): Layer {
+  const { mediaType, size } = fieldsIn(descriptor);
+  // Go, and so skopeo, ignores the case of a field's name.
+  const isForeign = Object.entries(fieldsIn(descriptor))
+    .some(([name, urls]) => /^urls$/iu.test(name) && Array.isArray(urls) && urls.length > 0);
+  if (isForeign) throw unusable("it has a foreign layer, which is outside the registry");
+  if (!LAYER_TYPE.test(textOf(mediaType))) {
+    const type = JSON.stringify(textOf(mediaType).slice(0, 100));
+    throw unusable(`it has a layer of the type ${type}, which is not a container's file system`);
+  }
+  if (!isInteger(size, 1)) throw unusable("its manifest has a layer without a size");
+  return [hashIn(digestOf(descriptor)), size];
+}
+
+/** Completes the record of an image from its configuration, and checks the limits. */
+export function describeImage(
+  known: Omit<ReleaseImage, "config">,
+  document: unknown,
+): ReleaseImage {
+  const { architecture, layers } = known;
+  if (!isFor(document, architecture)) throw wrongPlatform([document], architecture);
+  if (layers.length === 0) throw unusable("it has no layers");
+  const image = { ...known, config: configOf(fieldsIn(fieldsIn(document)["config"])) };
+  checkLimit("layers", layers.length, IMAGE_LAYERS);
+  checkLimit("bytes of layers", layerBytes(layers), IMAGE_BYTES);
+  checkLimit("bytes of settings", utf8Bytes(JSON.stringify(image)), IMAGE_RECORD_BYTES);
+  return image;
+}
+
+function checkLimit(what: string, actual: number, limit: number): void {
+  if (actual <= limit) return;
+  throw new ClusterError("TOO_LARGE", `it has ${actual} ${what}; the limit is ${limit}`);
+}
+
+function configOf(given: JsonObject): ImageConfig {
+  const words = (field: string, value: unknown = given[field]): string[] => {
+    const all = [value ?? []].flat();
+    if (all.every((each) => typeof each === "string" && !each.includes("\0"))) {
+      return all as string[];
+    }
+    throw unusable(`its configuration has an invalid ${field}`);
+  };
+  const keys = (field: string) => words(field, Object.keys(fieldsIn(given[field])));
+  const absolute = (path: string) => posix.resolve("/", path);
+  const variables = words("Env").flatMap((line) => {
+    const at = line.indexOf("=");
+    return at > 0 ? [[line.slice(0, at), line.slice(at + 1)]] : [];
+  });
+  const ports = keys("ExposedPorts").map((port) => Number(/^(\d+)(\/tcp)?$/i.exec(port)?.[1]));
+  const entrypoint = words("Entrypoint");
+  const [workingDir = ""] = words("WorkingDir");
+  const [healthcheck = "NONE"] = words("Healthcheck", fieldsIn(given["Healthcheck"])["Test"] ?? []);
+  return {
+    // `[""]` clears the entrypoint of a base image.
+    entrypoint: entrypoint.join() === "" ? [] : entrypoint,
+    cmd: words("Cmd"),
+    env: Object.fromEntries(variables),
+    workingDir: workingDir && absolute(workingDir),
+    user: words("User")[0] ?? "",
+    stopSignal: words("StopSignal")[0] ?? "",
+    ports: [...new Set(ports.filter((port) => isInteger(port, 1, 65_535)))],
+    volumes: [...new Set(keys("Volumes").map(absolute))],
+    hasHealthcheck: healthcheck !== "NONE",
+  };
+}
+
+/** A string as it is, and anything else as an empty one. */
+export function textOf(value: unknown): string {
+  return typeof value === "string" ? value : "";
+}

@@ -1,0 +1,63 @@
+import { ClusterError, type Json, lacksAdmin, type NodeId } from "../../../base/core/mod.ts";
+import type { MemberCalls, ServedCall } from "../../../base/rpc/mod.ts";
+import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
+import { imageSourceName, imageSourceOf, parseReference, readApplication } from "../config/mod.ts";
+import { type DeployPlan, IMAGES_SERVICE, parseImageRequest } from "../protocol/mod.ts";
+import { PULL_SERVICE } from "../sync.ts";
+import type { PullOrder } from "./pull_service.ts";
+
+/**
+ * Checks an operator's request for an image, and connects its stream to the member that it names.
+ *
+ * @param ask sends a request to the master with the operator's rights, so that the grant applies.
+ */
+export async function relayImageRequest(
+  members: MemberCalls,
+  ask: (request: Json) => Promise<Json>,
+  body: Json,
+  { pipe, rights, signal }: ServedCall,
+): Promise<Json> {
+  const { op, member, plan: planned, refresh = false } = parseImageRequest(body);
+  if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${IMAGES_SERVICE} is a stream`);
+  const plan = await ask({ ...planned, op: "plan" } as unknown as Json) as unknown as DeployPlan;
+  const holders = plan.members.filter(({ isTrusted, isAway }) => isTrusted && !isAway).map((
+    { id },
+  ) => id);
+  if (!holders.includes(member as NodeId)) {
+    throw new ClusterError("UNAVAILABLE", "That member is away, or may not vote");
+  }
+  const send = (order: PullOrder | null) =>
+    members.call(member as NodeId, {
+      service: PULL_SERVICE,
+      body: order as unknown as Json,
+      pipe,
+      signal,
+      timeoutMs: STREAM_TIMEOUT_MS,
+    });
+  if (op === "architecture") return await send(null);
+  const application = readApplication(planned.application);
+  const source = imageSourceOf(application);
+  if (typeof source !== "string") {
+    throw new ClusterError("BAD_REQUEST", `${plan.app} has no image from a registry`);
+  }
+  const { live: image, loginVersion, undeployedDigest } = plan.image ?? {};
+  // A newer image may migrate the data in a volume.
+  const hasDigest = parseReference(source).digest !== undefined;
+  if (undeployedDigest && !hasDigest && !refresh) {
+    const reason = `${plan.app} has volumes from before its undeploy, and ${source} may be a ` +
+      "newer image by now: deploy with --pull, or deploy the image that ran last " +
+      `(${undeployedDigest}) by its digest or from its archive`;
+    throw new ClusterError("BAD_REQUEST", reason);
+  }
+  const isPinned = application.volumes !== undefined || hasDigest;
+  const isKept = isPinned && !refresh && image?.source === imageSourceName(source);
+  // A deploy token can record any layers under a digest, and an admin must not take those over.
+  const isDoubtful = plan.live?.needsIsolation === true && !lacksAdmin(rights);
+  return await send({
+    app: plan.app,
+    reference: source,
+    loginVersion,
+    isDryRun: op === "resolve",
+    ...isKept && plan.live && { kept: { image, files: plan.live.files, holders, isDoubtful } },
+  });
+}

@@ -1,0 +1,194 @@
+/** Talks to one registry through skopeo, in a sandbox. */
+import { Buffer } from "node:buffer";
+import {
+  ClusterError,
+  isLoopback,
+  legibleLine,
+  type Processes,
+  REGISTRY_LOGIN,
+} from "../../../base/core/mod.ts";
+import { type ImageReference, registryNamed } from "../config/mod.ts";
+import { runTool } from "../volumes/mod.ts";
+import { unusable } from "./documents.ts";
+import { DOCUMENT_BYTES, SKOPEO_ERROR_CHARACTERS } from "./limits.ts";
+
+/** The value of the secret `REGISTRY_LOGIN`. */
+export interface RegistryLogin {
+  /** The only registry that gets it. */
+  readonly registry: string;
+  /** `USER:PASSWORD`. */
+  readonly credentials: string;
+}
+
+/** What skopeo works with. */
+export interface SkopeoSetting {
+  readonly processes: Processes;
+  /** The only directory that it can write. */
+  readonly directory: string;
+  readonly app: string;
+  readonly reference: ImageReference;
+  readonly login: RegistryLogin | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** The sandbox's `/tmp` is in memory, so the login reaches no disk and no command line. */
+const AUTH_FILE = "/tmp/auth.json";
+const COMMAND_NOT_FOUND = 127;
+/** The tag of the image in the directory, where nothing reads it. */
+const DESTINATION = "oci:.:pulled";
+
+/** Parses `USER:PASSWORD@REGISTRY`. Its error shows no part of the value. */
+export function parseLogin(value: string): RegistryLogin {
+  const [, credentials, host = ""] = /^([^:]+:.+)@([^@]+)$/s.exec(value.trim()) ?? [];
+  const registry = registryNamed(host);
+  if (credentials !== undefined && registry !== undefined) return { registry, credentials };
+  throw unusable(
+    `the secret ${REGISTRY_LOGIN} must be USER:PASSWORD@REGISTRY, like ann:t0ken@ghcr.io`,
+  );
+}
+
+/** The commands of one pull. */
+export class Skopeo {
+  readonly #setting: SkopeoSetting;
+  readonly #credentials: string | undefined;
+
+  constructor(setting: SkopeoSetting) {
+    const { login, reference } = setting;
+    this.#setting = setting;
+    this.#credentials = login?.registry === reference.registry ? login.credentials : undefined;
+  }
+
+  /** The manifest or index with a digest, or else the one that the reference's tag names. */
+  manifest(digest: string | undefined): Promise<Uint8Array> {
+    return this.#run(["inspect", "--raw", ...this.#access("--"), this.#source(digest)]);
+  }
+
+  /** The configuration of the manifest with a digest. */
+  config(digest: string): Promise<Uint8Array> {
+    return this.#run(["inspect", "--raw", "--config", ...this.#access("--"), this.#source(digest)]);
+  }
+
+  /** Downloads a manifest's layers into `blobs/sha256`, except those that have a file there. */
+  async download(digest: string): Promise<void> {
+    const flags = [
+      "--quiet",
+      await this.#unchangedLayersFlag(),
+      "--remove-signatures",
+      ...this.#access("--src-"),
+    ];
+    await this.#run(["--insecure-policy", "copy", ...flags, this.#source(digest), DESTINATION]);
+  }
+
+  /**
+   * Ubuntu 22.04's skopeo 1.4 lacks `--preserve-digests`. With the other flag it may convert the
+   * manifest, of which we read no copy, but it leaves the layers as they are.
+   */
+  async #unchangedLayersFlag(): Promise<string> {
+    const help = new TextDecoder().decode(await this.#run(["copy", "--help"]));
+    return help.includes("--preserve-digests")
+      ? "--preserve-digests"
+      : "--dest-oci-accept-uncompressed-layers";
+  }
+
+  #source(digest: string | undefined): string {
+    const { repository, full } = this.#setting.reference;
+    return `docker://${digest === undefined ? full : `${repository}@${digest}`}`;
+  }
+
+  #access(prefix: string): string[] {
+    const host = this.#setting.reference.registry.replace(/:\d+$|[[\]]/g, "");
+    return [
+      `${prefix}tls-verify=${!isLoopback(host)}`,
+      this.#credentials === undefined ? `${prefix}no-creds` : `${prefix}authfile=${AUTH_FILE}`,
+    ];
+  }
+
+  async #run(args: readonly string[]): Promise<Uint8Array> {
+    const { processes, directory, reference, signal } = this.#setting;
+    const auth = Buffer.from(this.#credentials ?? "").toString("base64");
+    const start = {
+      command: ["/bin/sh", "-c", `cat >${AUTH_FILE} && exec skopeo "$@"`, "sh", ...args],
+      cwd: directory,
+      env: { XDG_RUNTIME_DIR: "/tmp", HOME: "/tmp" },
+      isolation: { release: directory, home: directory, volumes: [], hidesRoot: true },
+    };
+    const output: Uint8Array[] = [];
+    let outputBytes = 0;
+    let errors = "";
+    const code = await runTool(processes, start, signal, {
+      input: [Buffer.from(JSON.stringify({ auths: { [reference.registry]: { auth } } }))],
+      output(bytes) {
+        outputBytes += bytes.length;
+        if (outputBytes <= DOCUMENT_BYTES) output.push(Buffer.from(bytes));
+      },
+      errors(bytes) {
+        if (errors.length < DOCUMENT_BYTES) errors += new TextDecoder().decode(bytes);
+      },
+    });
+    if (code === COMMAND_NOT_FOUND) {
+      throw new ClusterError(
+        "NOT_SUPPORTED",
+        "skopeo is missing: install it, as in apt install skopeo",
+      );
+    }
+    if (code !== 0) throw this.#failure(errors.trim() || `it exited with status ${code}`, auth);
+    if (outputBytes <= DOCUMENT_BYTES) return Buffer.concat(output);
+    throw unusable(`its manifest or configuration has over ${DOCUMENT_BYTES} bytes`);
+  }
+
+  #failure(errors: string, auth: string): ClusterError {
+    const last = errors.slice(errors.lastIndexOf("\n") + 1);
+    let said = (/ msg="(.*)"$/.exec(last)?.[1] ?? last).replaceAll('\\"', '"');
+    // A registry may repeat what it was sent.
+    for (const secret of this.#credentials ? [auth, this.#credentials.replace(/^.*?:/, "")] : []) {
+      said = said.replaceAll(secret, "***");
+    }
+    said = said.replace(/^(Error parsing image name|initializing source) \S+: /, "")
+      .replace(/(sha256:[0-9a-f]{12})[0-9a-f]{52}/g, "$1");
+    const detail = `skopeo: ${legibleLine(said.slice(0, SKOPEO_ERROR_CHARACTERS).toWellFormed())}`;
+    // A name or tag may look like a status.
+    const reason = this.#explain(last.replace(/docker:\/\/\S+|manifest \S+ in \S+/g, ""));
+    return new ClusterError(
+      "HANDLER_FAILED",
+      reason === undefined ? detail : `${reason} (${detail})`,
+    );
+  }
+
+  /** skopeo has one exit code for nearly everything, so only its words tell the causes apart. */
+  #explain(said: string): string | undefined {
+    const { app, login, reference: { registry } } = this.#setting;
+    const setLogin =
+      `run muster secret set ${app} ${REGISTRY_LOGIN} and enter USER:PASSWORD@${registry}`;
+    const unused = login === undefined ? "" : ", and the one that is set is for another registry";
+    const denied = this.#credentials === undefined
+      ? `the repository does not exist or needs a login${unused}: ${setLogin}`
+      : `${registry} refused the login for this repository: ${setLogin}`;
+    const causes: readonly (readonly [RegExp, string])[] = [
+      [/no space left/, "the disk is full"],
+      [/too ?many ?requests|\s429\b/i, `${registry} limits the rate of pulls: try again later`],
+      [
+        /unauthorized|authentication required|(:|resource is) denied|invalid username|\s40[13]\b/i,
+        denied,
+      ],
+      [/(manifest|name) unknown/i, `${registry} has no such image or tag`],
+      [
+        /digest did not match|size mismatch/i,
+        `${registry} sent a corrupt layer: push the image again`,
+      ],
+      [
+        /x509:/,
+        `its certificate is not trusted: a private CA goes in /etc/containers/certs.d/${registry}/ca.crt`,
+      ],
+      [
+        /HTTP response to HTTPS/,
+        `${registry} has no TLS, which only a registry on loopback may lack`,
+      ],
+      [
+        /\bEOF\b|connection reset|stream error/,
+        `the connection to ${registry} was cut: deploy again`,
+      ],
+      [/dial tcp|timeout/, `${registry} cannot be reached`],
+    ];
+    return causes.find(([pattern]) => pattern.test(said))?.[1];
+  }
+}

@@ -1,0 +1,207 @@
+import { Buffer } from "node:buffer";
+import { ClusterError, diskMessageOf, Semaphore } from "../../../base/core/mod.ts";
+import {
+  concatenated,
+  hashOf,
+  type Layer,
+  layerName,
+  replaceFile,
+  type StoredRelease,
+} from "../files/mod.ts";
+import { notIsolated, type ReleaseImage } from "../protocol/mod.ts";
+import type { ReleaseContents } from "../records.ts";
+import { ARCHITECTURE } from "./documents.ts";
+import { DOCUMENT_BYTES, UNPACKED_IMAGE_BYTES } from "./limits.ts";
+import type { ImageGround } from "./pull_service.ts";
+import type { ownerOf, UnpackedLayer } from "./unpack/mod.ts";
+
+/** The lower directories of an image's root. */
+export interface ImageLayers {
+  /** Their parent. The names are short enough for one mount if they are relative to it. */
+  readonly directory: string;
+  /** Lowest first, and each only once, as overlayfs demands. */
+  readonly names: readonly string[];
+}
+
+/**
+ * The unpacked layers of a member, which its applications share, in `apps/.layers`:
+ *
+ *     NAME/                 a layer, named after the hash of its object
+ *     NAME.json             its size and owners
+ *     users/APP.RELEASE.ID  the names that a release uses
+ *
+ * A release uses only layers that are among its own files, so knowing a digest gives no access.
+ */
+export class UnpackedLayers {
+  readonly #ground: ImageGround;
+  readonly #directory: string;
+  readonly #users: string;
+  /** The layers that have been asked for since the node started, by name. */
+  readonly #known = new Map<string, UnpackedLayer>();
+  /** Orders claims and collections. */
+  readonly #changes = new Semaphore(1);
+  /** One layer at a time bounds the memory, and none is unpacked twice. */
+  readonly #unpacking = new Semaphore(1);
+  /** Loaded with the first image. */
+  #ownerOf: typeof ownerOf | undefined;
+
+  /** Creates nothing until a release has an image. */
+  constructor(ground: ImageGround) {
+    this.#ground = ground;
+    this.#directory = `${ground.files.data}/apps/.layers`;
+    this.#users = `${this.#directory}/users`;
+  }
+
+  /**
+   * Unpacks what is missing of a release's image, and keeps it for as long as the release.
+   *
+   * @throws {ClusterError} that is `retryable` if the release's files must be fetched first.
+   */
+  async unpack(release: ReleaseContents, signal: AbortSignal): Promise<void> {
+    const { image, application: { name: app } } = release;
+    if (image === undefined) return;
+    const { member } = await this.#ground.files.disk();
+    if (!this.#ground.isolates) throw notIsolated("An image", [member]);
+    if (image.architecture !== ARCHITECTURE) {
+      const reason = `its image is for ${image.architecture}, and this member is ${ARCHITECTURE}`;
+      throw new ClusterError("NOT_SUPPORTED", reason);
+    }
+    await this.#changes.run(() => this.#claim(release, image));
+    this.#ownerOf ??= (await import("./unpack/mod.ts")).ownerOf;
+    let leftBytes = UNPACKED_IMAGE_BYTES;
+    for (const layer of new Map(image.layers)) {
+      const unpacked = await this.#find(layer) ??
+        await this.#unpacking.run(async () =>
+          await this.#find(layer) ?? await this.#add(app, layer, leftBytes, signal)
+        );
+      this.#known.set(nameOf(layer), unpacked);
+      leftBytes -= unpacked.bytes;
+    }
+  }
+
+  /** The layers of an image, which exist after `unpack`. */
+  layersOf(image: ReleaseImage): ImageLayers {
+    // A repeated layer covers all that its earlier occurrence has added.
+    const names = image.layers.map(nameOf).filter((name, at, all) => all.lastIndexOf(name) === at);
+    return { directory: this.#directory, names };
+  }
+
+  /** The user id that an image gives to a directory. It throws `UNAVAILABLE` before `unpack`. */
+  ownerOf(image: ReleaseImage, directory: string): number {
+    const owners = this.layersOf(image).names.map((name) => {
+      const unpacked = this.#known.get(name);
+      if (unpacked !== undefined) return unpacked.owners;
+      throw new ClusterError("UNAVAILABLE", `The image ${image.source} is not unpacked here yet`);
+    });
+    return this.#ownerOf?.(owners, directory) ?? 0;
+  }
+
+  /** Deletes the layers that none of these releases uses. */
+  async keepOnly(releases: readonly StoredRelease[]): Promise<void> {
+    const doomed = await this.#changes.run(() => this.#moveAwayUnused(releases));
+    // That takes seconds, for which no deploy need wait.
+    for (const path of doomed) await (await this.#ground.files.disk()).discard(path);
+  }
+
+  async #moveAwayUnused(releases: readonly StoredRelease[]): Promise<string[]> {
+    const { files, temporary } = await this.#ground.files.disk();
+    const used = new Set(["users"]);
+    for (const user of await files.list(this.#users)) {
+      const path = `${this.#users}/${user}`;
+      if (releases.some(({ app, release }) => user.startsWith(`${app}.${release}.`))) {
+        // A damaged claim may be for any layer. The release's next start writes it again.
+        const names = await this.#read<string[]>(path) ?? await files.list(this.#directory);
+        for (const name of names) used.add(name).add(`${name}.json`);
+      } else await files.remove(path);
+    }
+    const doomed: string[] = [];
+    for (const name of new Set(await files.list(this.#directory)).difference(used)) {
+      const path = temporary();
+      this.#known.delete(name);
+      await files.rename(`${this.#directory}/${name}`, path);
+      doomed.push(path);
+    }
+    // No layer may come back after a power loss with some of its files gone.
+    if (doomed.length > 0) await files.syncDirectory(this.#directory);
+    return doomed;
+  }
+
+  async #claim(
+    { application: { name: app }, number, files }: ReleaseContents,
+    { layers }: ReleaseImage,
+  ): Promise<void> {
+    const store = this.#ground.files;
+    const disk = await store.disk();
+    const names = Buffer.from(JSON.stringify(layers.map(nameOf)));
+    // Numbers repeat after a restore.
+    const path = `${this.#users}/${app}.${number}.${hashOf(names)}`;
+    if (await this.#read(path) !== undefined) return;
+    if (!await store.holds(app, files)) {
+      throw new ClusterError("STORE_FAILED", `${disk.member} lacks files of release ${number}`, {
+        retryable: true,
+      });
+    }
+    if (String(await store.layersOf(app, files)) !== String(layers)) {
+      throw new ClusterError("BAD_REQUEST", "the layers of its image are not among its files");
+    }
+    for (const directory of [this.#directory, this.#users]) {
+      if (disk.files.info(directory) === undefined) {
+        await disk.files.createDirectory(directory, 0o700);
+      }
+    }
+    await replaceFile(disk, path, [names]);
+    await disk.files.syncDirectory(this.#users);
+  }
+
+  async #find(layer: Layer): Promise<UnpackedLayer | undefined> {
+    const { system } = this.#ground.files;
+    const path = `${this.#directory}/${nameOf(layer)}`;
+    if (system.info(path) === undefined) return undefined;
+    return this.#known.get(nameOf(layer)) ?? await this.#read(`${path}.json`);
+  }
+
+  async #add(
+    app: string,
+    layer: Layer,
+    maxBytes: number,
+    signal: AbortSignal,
+  ): Promise<UnpackedLayer> {
+    const { files: store, processes } = this.#ground;
+    const { unpackLayer } = await import("./unpack/mod.ts");
+    const disk = await store.disk();
+    const { files } = disk;
+    const blob = files.read(await store.verifyLayer(app, layer, signal), layer[1]);
+    const directory = disk.temporary();
+    const path = `${this.#directory}/${nameOf(layer)}`;
+    try {
+      const unpacked = await unpackLayer({ processes, files, blob, directory, maxBytes, signal });
+      await replaceFile(disk, `${path}.json`, [Buffer.from(JSON.stringify(unpacked))]);
+      // A crash may have left the layer without that file.
+      if (files.info(path) === undefined) await files.rename(directory, path);
+      await files.syncDirectory(this.#directory);
+      return unpacked;
+    } catch (cause) {
+      signal.throwIfAborted();
+      const reason = `cannot unpack the ${layerName(layer)} of its image: ${diskMessageOf(cause)}`;
+      throw new ClusterError("STORE_FAILED", reason, { cause });
+    } finally {
+      await disk.discard(directory);
+    }
+  }
+
+  /** `undefined` if the file is missing or damaged. */
+  async #read<Value>(path: string): Promise<Value | undefined> {
+    if (this.#ground.files.system.info(path) === undefined) return undefined;
+    const bytes = await concatenated(this.#ground.files.system.read(path, DOCUMENT_BYTES));
+    try {
+      return JSON.parse(new TextDecoder().decode(bytes));
+    } catch {
+      return undefined;
+    }
+  }
+}
+
+/** 128 bits of the hash in 25 characters: the options of a mount have at most 4,096. */
+function nameOf([hash]: Layer): string {
+  return BigInt(`0x${hash.slice(0, 32)}`).toString(36).padStart(25, "0");
+}

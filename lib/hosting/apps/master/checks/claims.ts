@@ -1,0 +1,143 @@
+/** What an application file takes from the cluster and its machines, beyond its own sandbox. */
+import { posix } from "node:path";
+import { siteHosts, sitePrefix } from "../../../../base/core/mod.ts";
+import type { ProgramPlan } from "../../../workers/mod.ts";
+import { type Application, imageSourceOf, parseReference, programsOf } from "../../config/mod.ts";
+import { NAMED_CLAIMS, OUTPUT_LINE_CHARACTERS } from "../../limits.ts";
+
+/** One thing that a file claims. */
+export interface Claim {
+  /** Describes and identifies it. Values are quoted, so that none can pass for another claim. */
+  readonly text: string;
+  /** For something of a machine: the tags of the members on which it is claimed. */
+  readonly on?: Readonly<Record<string, string>>;
+  /** For something that two applications could compete for: what both would call it. */
+  readonly name?: string;
+}
+
+const quoted: (value: unknown) => string = JSON.stringify;
+
+/**
+ * Lists a file's claims. Programs, groups, secrets and volumes are named within their application,
+ * and claim nothing by their names.
+ *
+ * @param ownQueues the queues that affect nobody else, whose limits and schedules' jobs are free.
+ */
+export function* claimsOf(
+  application: Application,
+  ownQueues: readonly string[],
+): Generator<Claim> {
+  for (const { plan, on } of programsOf(application)) {
+    yield* rightsOf(plan);
+    if (plan.tcp) yield { text: `the private port ${plan.tcp.port} for ${quoted(plan.name)}` };
+    for (const port of Object.values(plan.tcp?.each ?? {})) {
+      yield { text: `the private ports after ${port} for ${quoted(plan.name)}` };
+    }
+    for (const claim of [{ text: "a program" }, ...sitesOf(plan), ...pathsOf(plan)]) {
+      yield { ...claim, on };
+    }
+    for (const { text } of plan.http?.forward ? sitesOf(plan) : []) {
+      yield { text: `"forward" with ${text}` };
+    }
+  }
+  const image = imageSourceOf(application);
+  if (typeof image === "string") {
+    yield { text: `images from ${quoted(parseReference(image).repository)}` };
+  }
+  if (typeof image === "object") yield { text: "an uploaded image" };
+  for (const program of application.uses ?? []) yield { text: `the use of ${quoted(program)}` };
+  for (const [name, options] of Object.entries(application.volumes ?? {})) {
+    const { source, backup, backupTimeoutMs } = options;
+    const text = `the volume ${quoted(name)}`;
+    if (source !== undefined) yield { text: `${text} from ${quoted(source)}` };
+    // `false` silences the volume's alert, and a command can delay everybody's backups.
+    if (backup && backup !== true) yield { text: `a "backup" command for ${text}` };
+    yield* optionsOf(text, { ...backup === false && { backup }, backupTimeoutMs });
+    yield* optionsOf(text, { copies: options.copies });
+  }
+  for (const [name, options] of Object.entries(application.queues)) {
+    const { to, transactional, onePhase, replies, topics, ...limits } = options;
+    const text = `the queue ${quoted(name)}`;
+    yield { text, name: text };
+    yield* optionsOf(text, {
+      to,
+      transactional,
+      onePhase,
+      replies,
+      ...!ownQueues.includes(name) && limits,
+    });
+    for (const topic of topics ?? []) yield { text: `the topic ${quoted(topic)} for ${text}` };
+    // An empty array ends the subscriptions that somebody else has given the queue.
+    if (!ownQueues.includes(name)) yield* optionsOf(text, { topics });
+  }
+  for (const [name, { queue, ...jobs }] of Object.entries(application.schedules)) {
+    const text = `the schedule ${quoted(name)}`;
+    yield { text: `${text} into the queue ${quoted(queue)}` };
+    if (!ownQueues.includes(queue)) yield* optionsOf(text, { body: null, ...jobs });
+  }
+}
+
+function* optionsOf(owner: string, options: object): Generator<Claim> {
+  for (const [option, value] of Object.entries(options)) {
+    if (value !== undefined) yield { text: `${quoted(option)}: ${quoted(value)} for ${owner}` };
+  }
+}
+
+function* rightsOf({ allow = [], services, features = {} }: ProgramPlan): Generator<Claim> {
+  for (const rule of allow) yield { text: `the rule ${quoted(rule)}` };
+  for (const service of services) {
+    const text = `the service ${quoted(service)}`;
+    yield { text, name: text };
+  }
+  for (const { subscribe = [], cache } of Object.values(features)) {
+    for (const pattern of cache?.on ?? []) yield { text: `a cache on ${quoted(pattern)}` };
+    for (const each of subscribe) {
+      const { pattern, group } = typeof each === "string"
+        ? { pattern: each, group: undefined }
+        : each;
+      const within = group === undefined ? "" : ` in the group ${quoted(group)}`;
+      yield { text: `a subscription to ${quoted(pattern)}${within}` };
+    }
+  }
+}
+
+/** A wildcard does not cover the names under it: such a name may be another application's. */
+function* sitesOf({ http }: ProgramPlan): Generator<Claim> {
+  if (http === undefined) return;
+  const { port, bind, hosts, tls, basicAuth, http2, shutdownDelayMs } = http;
+  const address = bind === undefined ? "" : ` of ${quoted(bind)}`;
+  const scheme = tls === undefined ? "" : tls === "auto" ? ' with "tls": "auto"' : ' with "tls"';
+  const login = basicAuth === undefined ? "" : ` behind "basicAuth": ${quoted(basicAuth)}`;
+  const path = sitePrefix(http) && `the path ${quoted(sitePrefix(http))} of `;
+  for (
+    const host of hosts ? siteHosts(http).map((each) => `the host ${quoted(each)}`) : ["any host"]
+  ) {
+    const site = `${host} at port ${port}`;
+    // Any path takes requests and cookies from the host's other applications.
+    for (const name of [site, `${path || "the root of "}${site}`]) {
+      yield { text: path + site + address + scheme + login, ...port !== 0 && { name } };
+    }
+  }
+  // These also affect the other programs behind the proxy.
+  yield* optionsOf(`port ${port}`, { shutdownDelayMs, ...http2 === false && { http2 } });
+}
+
+/** Paths are compared as written, since `..` after a link does not lead back. */
+function* pathsOf({ cwd = ".", envFile, http }: ProgramPlan): Generator<Claim> {
+  const { cert, key } = (typeof http?.tls === "object" ? http.tls : {}) as Record<string, string>;
+  const fromCwd = (path = ".") => posix.isAbsolute(path) ? path : `${cwd}/${path}`;
+  const files = Object.entries({ envFile, cert, key }).filter(([, path]) => path !== undefined)
+    .map(([field, path]) => [field, fromCwd(path)] as const);
+  for (const [field, path] of [["cwd", cwd] as const, ...files]) {
+    const isOutside = /^(\/|\.\.(\/|$))/.test(posix.normalize(path));
+    if (isOutside) yield { text: `${quoted(field)}: ${quoted(path)}` };
+  }
+}
+
+/** As many claims as fit in an error, and their text for its message. */
+export function abridged(claims: readonly string[]): { named: string[]; text: string } {
+  const named = claims.slice(0, NAMED_CLAIMS)
+    .map((text) => text.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed());
+  const more = claims.length > named.length ? `; and ${claims.length - named.length} more` : "";
+  return { named, text: named.join("; ") + more };
+}

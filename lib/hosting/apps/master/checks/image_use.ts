@@ -1,0 +1,90 @@
+/** Checks an application with `image` against that image's configuration. */
+import { posix } from "node:path";
+import { ClusterError, isWithin } from "../../../../base/core/mod.ts";
+import type { ProgramPlan } from "../../../workers/mod.ts";
+import { type Application, privatePortsOf, programsOf } from "../../config/mod.ts";
+import {
+  type ImageConfig,
+  onlyPortOf,
+  stopSignalOf,
+  throughEntrypoint,
+} from "../../protocol/mod.ts";
+
+/** s6-overlay and systemd, which exit unless they are process 1. */
+const INIT_SYSTEM = /^(?:\/init|(?:\/usr)?\/sbin\/init|.*\/systemd)$/;
+
+/**
+ * Returns notes on what may not work as it does in Docker.
+ *
+ * @throws {ClusterError} `BAD_REQUEST` if it cannot work, or would lose data.
+ */
+export function checkImageUse(application: Application, config: ImageConfig): string[] {
+  if (application.image === undefined) return [];
+  checkCovered(application, config);
+  const plans = programsOf(application).map(({ plan }) => plan).filter((plan) => !plan.static);
+  for (const plan of plans) {
+    if (throughEntrypoint(config, plan.command).length === 0) {
+      throw refusal(`programs.${plan.name} needs a "command": the image has no ENTRYPOINT or CMD`);
+    }
+    if (plan.http || plan.tcp) checkPort(application, plan.name, config);
+  }
+  return plans.flatMap((plan) => notesOn(plan, config));
+}
+
+function checkCovered({ volumes = {}, ephemeral = [] }: Application, config: ImageConfig): void {
+  const covered = [...Object.values(volumes).map(({ path }) => path), ...ephemeral]
+    .map((path) => posix.join(path, "."));
+  const lost = config.volumes.filter((path) => !covered.some((top) => isWithin(path, top)));
+  if (lost.length === 0) return;
+  const first = JSON.stringify(lost[0]);
+  throw refusal(
+    `The image keeps data in ${lost.join(" and ")}, which every restart would discard: add ` +
+      `"volumes": {"data": {"path": ${first}}}, or if that data may be lost, "ephemeral": [${first}]`,
+  );
+}
+
+function checkPort(application: Application, name: string, config: ImageConfig): void {
+  const listen = application.programs[name]?.["listen"] ?? onlyPortOf(config);
+  if (listen === undefined) {
+    const exposed = config.ports.join(" and ") || "no port";
+    throw refusal(
+      `programs.${name} needs "listen", the port that it listens on: the image exposes ${exposed}`,
+    );
+  }
+  const hidden = privatePortsOf(application)
+    .find(({ program, port }) => port === listen && program !== `${application.name}/${name}`);
+  if (hidden === undefined) return;
+  throw refusal(
+    `programs.${name} listens on ${listen}, so it could not reach ${hidden.program}: give that another "tcp" port`,
+  );
+}
+
+function notesOn(plan: ProgramPlan, config: ImageConfig): string[] {
+  const { name, command, http, tcp, check, stopSignal, supervision: { protocol } } = plan;
+  const [first = ""] = throughEntrypoint(config, command);
+  const notes: string[] = [];
+  if (INIT_SYSTEM.test(first)) {
+    notes.push(
+      `${name} starts with ${first}, which probably must be process 1 and so will fail: ` +
+        "use an image without s6-overlay or systemd",
+    );
+  }
+  if (config.stopSignal !== "" && !stopSignal && !stopSignalOf(config)) {
+    notes.push(`${name} is stopped with SIGTERM: STOPSIGNAL ${config.stopSignal} is not supported`);
+  }
+  if (config.hasHealthcheck && (http ? !http.health : tcp && !check)) {
+    notes.push(
+      `The image's HEALTHCHECK is ignored: give ${name} ${
+        http ? '"health" in "http"' : 'a "check"'
+      }`,
+    );
+  }
+  if (protocol === "messages" && command.length === 0 && config.ports.length > 0) {
+    notes.push(`${name} must speak the worker protocol: if it is a server, add "http" or "tcp"`);
+  }
+  return notes;
+}
+
+function refusal(reason: string): ClusterError {
+  return new ClusterError("BAD_REQUEST", reason);
+}

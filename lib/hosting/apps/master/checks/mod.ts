@@ -1,0 +1,37 @@
+/**
+ * The rules that a release must pass before its rollout starts. The list that applies them is in
+ * `../requests/`.
+ *
+ * | owns                                           | file                 |
+ * |------------------------------------------------|----------------------|
+ * | the fields that older versions lack            | `capabilities.ts`    |
+ * | names that applications share                  | `neighbors.ts`       |
+ * | who has a private port, and who uses it        | `port_owners.ts`     |
+ * | programs that share a host by their paths      | `prefixes.ts`        |
+ * | the names that `http.forward` takes everywhere | `forwarders.ts`      |
+ * | sites that would lose `basicAuth`              | `protected_sites.ts` |
+ * | sites that two rollouts open at once           | `site_races.ts`      |
+ * | keeping environments apart                     | `siblings.ts`        |
+ * | what a file claims beyond its sandbox          | `claims.ts`          |
+ * | what a token without `admin` may deploy        | `grant.ts`           |
+ * | whether a file fits its image                  | `image_use.ts`       |
+ * | the size of the release table                  | `space.ts`           |
+ *
+ * @module
+ */
+export { gatesFor, MemberVersions } from "./capabilities.ts";
+export { checkForwarded, forwardNotes } from "./forwarders.ts";
+export { checkGrant } from "./grant.ts";
+export { checkImageUse } from "./image_use.ts";
+export { checkNeighbors, declaredByOthers, sharedHosts } from "./neighbors.ts";
+export { checkPorts, usedPorts } from "./port_owners.ts";
+export { bindWarnings, checkPrefixes } from "./prefixes.ts";
+export { checkStaysProtected, passwordNotes, publicPathWarnings } from "./protected_sites.ts";
+export {
+  checkSameEnvironment,
+  checkSiblings,
+  compareWithSiblings,
+  siblingsView,
+} from "./siblings.ts";
+export { checkSiteRaces } from "./site_races.ts";
+export { makeRoom, type Room, withFittingOutput } from "./space.ts";

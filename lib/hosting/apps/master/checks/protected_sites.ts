@@ -1,0 +1,99 @@
+/** Keeps a site with `basicAuth` from being public unnoticed. */
+import { ClusterError, siteHosts, sitePrefix } from "../../../../base/core/mod.ts";
+import type { Application } from "../../config/mod.ts";
+import { type AppRecord, type Release, releaseOf } from "../../records.ts";
+import { isSharedSecret, loginSecrets } from "../../secret_scope.ts";
+import { type WebProgram, webPrograms } from "./forwarders.ts";
+
+/**
+ * Names the public programs under the path of a protected one. An environment is usually protected
+ * as a whole, so there it names all.
+ */
+export function publicPathWarnings(application: Application): string[] {
+  const programs = webPrograms(application);
+  const isEnvironment = application.environmentOf !== undefined;
+  return programs.filter((each) => !isProtected(each)).flatMap((open) => {
+    const other = programs.find((each) =>
+      isProtected(each) && (isEnvironment || covers(each, open))
+    );
+    if (other === undefined) return [];
+    return `${open.name} is public, although ${other.name} has "basicAuth": unless you mean that, ` +
+      "add it to both";
+  });
+}
+
+/** What the operator must know if `next` adds or removes a password. */
+export function passwordNotes(live: Application | undefined, next: Application): string[] {
+  if (live === undefined) return [];
+  const opened = unprotected(live, next)
+    .map((name) => `A URL of ${name} no longer asks for a password in this release`);
+  const closed = unprotected(next, live).map((name) =>
+    `A URL of ${name} stays public on each member until that has this release, even if it is away`
+  );
+  const exposed = [...secretsOf(next)].filter((name) => isSharedSecret(live, name)).map((name) =>
+    `The live release gives ${name} to its programs: set new passwords after this deploy`
+  );
+  return [...opened, ...closed, ...exposed];
+}
+
+/** Refuses to remove a password by a rollback to a release that the operator has not named. */
+export function checkStaysProtected(record: AppRecord, { number, application }: Release): void {
+  const live = releaseOf(record, record.live)?.application;
+  const [name] = live === undefined ? [] : unprotected(live, application);
+  if (name === undefined) return;
+  throw new ClusterError(
+    "BAD_REQUEST",
+    `With release ${number}, a URL of ${name} would become public: if you mean that, ` +
+      `run muster rollback ${record.name} ${number}`,
+  );
+}
+
+/**
+ * What a deploy token would drop from its grant. The secret would become an ordinary one, which a
+ * program could read.
+ */
+export function droppedPasswords(granted: Application, wanted: Application): string[] {
+  return [...secretsOf(granted).difference(secretsOf(wanted))]
+    .map((secret) => `the removal of "basicAuth": "${secret}"`);
+}
+
+function secretsOf(application: Application): Set<string> {
+  return new Set(loginSecrets(application));
+}
+
+/** The protected programs of one release whose names or URLs are public in another. */
+function unprotected(one: Application, other: Application): string[] {
+  const candidates = webPrograms(other).sort(byPrecedence);
+  return webPrograms(one).filter(isProtected).filter((program) => {
+    const namesake = candidates.find(({ name }) => name === program.name);
+    const successors = sitesOf(program).map((site) =>
+      candidates.find((each) => covers(each, site))
+    );
+    return [namesake, ...successors].some((each) => each !== undefined && !isProtected(each));
+  }).map(({ name }) => name);
+}
+
+/** As in the proxy, a host name wins and then the longer prefix. Equals differ in their port. */
+function byPrecedence(a: WebProgram, b: WebProgram): number {
+  return Number(a.http.hosts === undefined) - Number(b.http.hosts === undefined) ||
+    sitePrefix(b.http).length - sitePrefix(a.http).length ||
+    Number(isProtected(b)) - Number(isProtected(a));
+}
+
+/** A program once for each of its host names, since each may pass to another program. */
+function sitesOf({ name, http }: WebProgram): WebProgram[] {
+  if (http.hosts === undefined) return [{ name, http }];
+  return http.hosts.map((host) => ({ name, http: { ...http, hosts: [host], redirectFrom: [] } }));
+}
+
+function isProtected({ http }: WebProgram): boolean {
+  return http.basicAuth !== undefined;
+}
+
+/** Whether a program's host and path include another's. Host names match at any port. */
+function covers({ http: outer }: WebProgram, { http: inner }: WebProgram): boolean {
+  const sharesHost = outer.hosts === undefined
+    ? outer.port === inner.port
+    : siteHosts(outer).some((host) => siteHosts(inner).includes(host));
+  return sharesHost && `${sitePrefix(inner)}/`.startsWith(`${sitePrefix(outer)}/`);
+}

@@ -1,0 +1,92 @@
+/** An application and its environments are siblings. None may do the work of another. */
+import { ClusterError } from "../../../../base/core/mod.ts";
+import { type Application, sharedNames } from "../../config/mod.ts";
+import type { AppView } from "../../protocol/mod.ts";
+import { type AppRecord, releaseOf, rolloutOf } from "../../records.ts";
+import { abridged } from "./claims.ts";
+import { declaredByOthers } from "./neighbors.ts";
+
+/**
+ * Refuses to change what a live application is an environment of. Only an admin makes a first
+ * deploy, so a deploy token can neither escape its siblings nor pose as another's.
+ *
+ * @throws {ClusterError} `BAD_REQUEST`.
+ */
+export function checkSameEnvironment(record: AppRecord, application: Application): void {
+  const live = releaseOf(record, record.live)?.application;
+  if (live === undefined || live.environmentOf === application.environmentOf) return;
+  const { name } = record;
+  const environment = environmentIn(live);
+  const reason = environment === undefined
+    ? `${name} exists, and is not an environment of ${application.environmentOf}: rename the ` +
+      "environment"
+    : `${name} is an environment of ${environment.of}: deploy ${environment.of} with ` +
+      `--environment ${environment.name}, choose another name`;
+  throw new ClusterError("BAD_REQUEST", `${reason}, or first run muster undeploy ${name}`);
+}
+
+/**
+ * Checks an application against its siblings, however their rollouts end.
+ *
+ * @throws {ClusterError} `BAD_REQUEST`, naming the sibling and what they would share.
+ */
+export function checkSiblings(application: Application, all: Iterable<AppRecord>): void {
+  const { name: app } = application;
+  for (const other of declaredByOthers(app, all)) {
+    if (baseNameOf(other) !== baseNameOf(application)) continue;
+    const shared = [
+      ...sharedNames(application, other),
+      ...portsUsed(application, other),
+      ...portsUsed(other, application),
+    ];
+    if (shared.length === 0) continue;
+    const { named, text } = abridged(shared);
+    const environment = environmentIn(application) ?? environmentIn(other);
+    const order = application.environmentOf === undefined ? ", and deploy that first" : "";
+    throw new ClusterError(
+      "BAD_REQUEST",
+      `${app} must not share these with ${other.name}: ${text}. Change them in ` +
+        `environments.${environment?.name}, or remove them there with null${order}`,
+      { details: { app, sibling: other.name, shared: named } },
+    );
+  }
+}
+
+/** What an application's view says about environments. */
+export function siblingsView(
+  record: AppRecord,
+  all: readonly AppRecord[],
+): Pick<AppView, "environment" | "siblings"> {
+  const own = applicationIn(record);
+  if (own === undefined) return {};
+  const environment = environmentIn(own);
+  const siblings = all.flatMap((each) => applicationIn(each) ?? [])
+    .filter((other) => other.name !== own.name && baseNameOf(other) === baseNameOf(own))
+    .map(({ name }) => name).sort();
+  return { ...environment && { environment }, ...siblings.length > 0 && { siblings } };
+}
+
+/** Orders applications by name, except that each is followed by its environments. */
+export function compareWithSiblings(one: AppRecord, other: AppRecord): number {
+  const keyOf = (record: AppRecord) =>
+    `${applicationIn(record)?.environmentOf ?? record.name} ${record.name}`;
+  return keyOf(one) < keyOf(other) ? -1 : 1;
+}
+
+function portsUsed({ uses = [] }: Application, owner: Application): string[] {
+  return uses.filter((program) => program.startsWith(`${owner.name}/`))
+    .map((program) => `the private port of ${JSON.stringify(program)}`);
+}
+
+function applicationIn(record: AppRecord): Application | undefined {
+  const target = record.live ?? rolloutOf(record)?.to ?? null;
+  return (releaseOf(record, target) ?? record.releases[0])?.application;
+}
+
+function baseNameOf({ name, environmentOf }: Application): string {
+  return environmentOf ?? name;
+}
+
+function environmentIn({ name, environmentOf: of }: Application): AppView["environment"] {
+  return of === undefined ? undefined : { of, name: name.slice(of.length + 1) };
+}

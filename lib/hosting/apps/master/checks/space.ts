@@ -1,0 +1,108 @@
+/** Keeps the release table within its size. Only the master decides this, never a replica. */
+import { ClusterError, utf8Bytes } from "../../../../base/core/mod.ts";
+import { type Application, needsIsolation } from "../../config/mod.ts";
+import { APP_TABLE_BYTES, LIVE_RELEASES_BYTES, ROLLOUT_BYTES } from "../../limits.ts";
+import { type AppRecord, type Release, releaseOf, rolloutOf } from "../../records.ts";
+import { grantingRelease } from "../../rollout/mod.ts";
+import { withoutHooks } from "../starts.ts";
+
+type Records = ReadonlyMap<string, AppRecord>;
+
+const NOT_KEPT = ["The output is not kept, because the table of releases is full"];
+
+/** What has to go before a new release fits. */
+export interface Room {
+  /** The records that change. */
+  readonly trimmed: Records;
+  /** The releases that are deleted, each as `release 3 of shop`. */
+  readonly deleted: readonly string[];
+}
+
+/**
+ * Makes room for a new release. Hooks' output goes first, then failed releases, and then the oldest
+ * release of the application whose spare releases take the most space.
+ *
+ * @throws {ClusterError} `NO_SPACE` if the releases in use leave none.
+ */
+export function makeRoom(apps: Records, application: Application, image?: Release["image"]): Room {
+  const trimmed = new Map<string, AppRecord>();
+  const deleted: string[] = [];
+  const records = () => [...apps.values()].map((record) => trimmed.get(record.name) ?? record);
+  const isFull = () =>
+    bytesOf([...records(), application]) + imageBytes(image) > APP_TABLE_BYTES - ROLLOUT_BYTES;
+  checkFits(apps, application, image);
+  if (!isFull()) return { trimmed, deleted };
+  for (const record of records().filter((each) => !rolloutOf(each) && each.rollouts[0]?.hooks)) {
+    trimmed.set(record.name, { ...record, rollouts: record.rollouts.map(withoutHooks) });
+  }
+  const rank = (record: AppRecord) =>
+    spareOf(record).some(({ wasLive }) => !wasLive) ? Number.MAX_VALUE : bytesOf(spareOf(record));
+  while (isFull()) {
+    const [record] = records().sort((a, b) => rank(b) - rank(a));
+    const spare = record === undefined ? [] : spareOf(record);
+    const release = spare.find(({ wasLive }) => !wasLive) ?? spare.at(-1);
+    if (record === undefined || release === undefined) break;
+    const { name, releases } = record;
+    trimmed.set(name, { ...record, releases: releases.filter((each) => each !== release) });
+    deleted.push(`release ${release.number} of ${name}`);
+  }
+  return { trimmed, deleted };
+}
+
+/** Leaves out a rollout's new output if the table is full: a refused write would stall it. */
+export function withFittingOutput(before: AppRecord, after: AppRecord, apps: Records): AppRecord {
+  const [[known], [latest, ...earlier]] = [before.rollouts, after.rollouts];
+  if (latest === undefined) return after;
+  const failure = known?.failure === null && latest.failure?.output.length && latest.failure;
+  const hooks = latest.hooks?.filter((each) => !known?.hooks?.includes(each)) ?? [];
+  if (!failure && hooks.length === 0) return after;
+  if (bytesOf([...apps.values(), failure, hooks]) <= APP_TABLE_BYTES) return after;
+  const fitted = {
+    ...latest,
+    ...failure && { failure: { ...failure, output: NOT_KEPT } },
+    hooks: latest.hooks?.map((each) => hooks.includes(each) ? { ...each, lines: NOT_KEPT } : each),
+  };
+  return { ...after, rollouts: [fitted, ...earlier] };
+}
+
+/** Only growth is held to `LIVE_RELEASES_BYTES`, so that what is deployed can be deployed again. */
+function checkFits(apps: Records, application: Application, image: Release["image"]): void {
+  const needed = [...apps.values()].map((record) => ({
+    ...record,
+    releases: record.releases.filter((release) => !spareOf(record).includes(release)),
+    rollouts: record.rollouts.map(withoutHooks),
+  }));
+  const own = apps.get(application.name);
+  const live = own && releaseOf(own, own.live);
+  const replacedBytes = live === undefined ? 0 : bytesOf(live.application) + imageBytes(live.image);
+  const bytes = bytesOf([...needed, application]) + imageBytes(image);
+  const mayGrow = bytes - replacedBytes <= LIVE_RELEASES_BYTES;
+  if (
+    bytes <= APP_TABLE_BYTES &&
+    (mayGrow || bytesOf(application) + imageBytes(image) <= replacedBytes)
+  ) return;
+  const advice = needed.some(rolloutOf) ? "wait for the other rollouts, " : "";
+  throw new ClusterError(
+    "NO_SPACE",
+    `The services.json files of the live releases would exceed ${LIVE_RELEASES_BYTES} bytes ` +
+      `together: ${advice}shorten one, or undeploy an application`,
+  );
+}
+
+/** The releases that nothing runs, newest first. A record is not touched during a rollout. */
+function spareOf(record: AppRecord): Release[] {
+  if (rolloutOf(record) !== undefined) return [];
+  const { releases, live } = record;
+  // Among releases of admins alone, the live one can take over as the grant.
+  const granting = releases.some(({ application }) => needsIsolation(application)) &&
+    grantingRelease(releases);
+  return releases.filter((each) => each !== granting && each.number !== live?.release);
+}
+
+function imageBytes(image: Release["image"]): number {
+  return image === undefined ? 0 : bytesOf(image);
+}
+
+function bytesOf(value: unknown): number {
+  return utf8Bytes(JSON.stringify(value));
+}

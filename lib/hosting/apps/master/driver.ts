@@ -1,0 +1,448 @@
+import {
+  ClusterError,
+  type Json,
+  messageOf,
+  type Metric,
+  type Millis,
+  type NodeId,
+  otherMaster,
+  Signal,
+  sleep,
+} from "../../../base/core/mod.ts";
+import type { NodeContext } from "../../../base/part/mod.ts";
+import type { AppSecrets, SecretVersions } from "../../secrets/mod.ts";
+import type { AgreedTable } from "../../../cluster/state/mod.ts";
+import type { AppCommand, AppTable } from "../app_table.ts";
+import { CronSurvey, withCron } from "../cron/mod.ts";
+import { AppStores } from "../patroni_store/master/mod.ts";
+import { APP_STORE_TABLE } from "../patroni_store/mod.ts";
+import { type AppDependencies, appPrincipal, nextEvent } from "../ground.ts";
+import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS, GROUP_POLL_MS } from "../limits.ts";
+import { type AppRecord, isAdmitted, releaseOf, type Rollout, rolloutOf } from "../records.ts";
+import {
+  advance,
+  assignmentOf,
+  declarationOf,
+  groupedPrograms,
+  liveSites,
+  type Observed,
+  settle,
+  stampOf,
+  waitOf,
+} from "../rollout/mod.ts";
+import { directoryOf } from "../peers/mod.ts";
+import type { SyncReply } from "../sync.ts";
+import { Moves, movingVolume } from "../volumes/mod.ts";
+import { declaredByOthers, gatesFor, usedPorts, withFittingOutput } from "./checks/mod.ts";
+import { Assessment, criticalVoters, membersBehind } from "./status/mod.ts";
+import { CopyKeeper, obsoleteDrains, Placer, Roster, surveyGroups } from "./members/mod.ts";
+import { declare } from "./declarations.ts";
+import { DeclaredQueues } from "./declared_queues.ts";
+import { lostSecrets, pendingSecrets, untriedSecrets } from "./secret_versions.ts";
+import { isAvailable, started, strayNote } from "./starts.ts";
+
+/** What the master works with. */
+export interface MasterGround extends AppDependencies {
+  /** This node. */
+  readonly node: NodeContext;
+  /** The release table. */
+  readonly table: AgreedTable<AppTable, AppCommand>;
+  /** Absent in an open cluster. */
+  readonly secrets: AppSecrets | undefined;
+}
+
+/** What a rollout is waiting for. */
+interface Wait {
+  readonly key: string;
+  readonly since: Millis;
+  declared?: Observed["declared"];
+  grouped?: Observed["grouped"];
+}
+
+/** Drives all rollouts, and answers the members' reports, while this node is the master. */
+export class Driver {
+  /** The members that accept deploys. */
+  readonly roster: Roster;
+  /** Decides where programs run. */
+  readonly placer: Placer;
+  /** Keeps the copies of volumes. */
+  readonly copies: CopyKeeper;
+  /** The runs of programs with `cron`. */
+  readonly cron: CronSurvey;
+  /** The queues and schedules of applications. */
+  readonly queues: DeclaredQueues;
+  /** The stores of programs with `etcd`. They need a secured cluster with a Raft log. */
+  readonly stores: AppStores | undefined;
+  readonly #ground: MasterGround;
+  readonly #over: AbortSignal;
+  readonly #onWrite = new Signal();
+  readonly #onInput = new Signal();
+  #hasInput = false;
+  #turn: Promise<unknown> = Promise.resolve();
+  readonly #waits = new Map<string, Wait>();
+  readonly #moves: Moves;
+  /** The records whose gates have been passed. */
+  readonly #gated = new WeakSet<AppRecord>();
+
+  /** Works until `over` aborts. */
+  constructor(ground: MasterGround, over: AbortSignal) {
+    this.#ground = ground;
+    this.#over = over;
+    this.roster = new Roster(ground.node.ports.clock, ground);
+    const { node, queues, table, membership } = ground;
+    this.placer = new Placer({ clock: node.ports.clock, membership, roster: this.roster, table });
+    this.copies = new CopyKeeper(ground, this.roster, this.placer, () => this.#wake());
+    this.cron = new CronSurvey(node.ports.clock, queues, () => table.copy.apps, over);
+    const records = { copy: () => table.copy.apps, read: () => this.read() };
+    this.queues = new DeclaredQueues(node, queues, records, over);
+    this.#moves = new Moves(node.ports.clock, ground.rpc.client, over, () => this.#wake());
+    if (ground.secrets !== undefined && ground.state.log !== undefined) {
+      const recordOf = (app: string): AppRecord | undefined => table.copy.apps.get(app);
+      this.stores = new AppStores(node.ports, ground.state.table(APP_STORE_TABLE), recordOf, over);
+    }
+    void this.#run();
+  }
+
+  /** How available the applications are now. */
+  assess(): Assessment {
+    return new Assessment(this.#ground.table.copy.apps, this.placer, criticalVoters(this.#ground));
+  }
+
+  /** The metrics that belong to no one member. */
+  *metrics(): Iterable<Metric> {
+    yield* this.cron.metrics();
+    yield* this.assess().metrics();
+    yield* this.copies.metrics();
+    for (const { name } of this.#ground.table.copy.drains.values()) {
+      yield ["muster_member_drained", 1, { name }];
+    }
+  }
+
+  /** Returns the records, with everything that any master has committed so far. */
+  async read(): Promise<ReadonlyMap<string, AppRecord>> {
+    const { table, consensus } = this.#ground;
+    const { apps } = await table.read();
+    if (this.#over.aborted) throw otherMaster(consensus.leader);
+    return apps;
+  }
+
+  /**
+   * Replaces a record, or with `null` deletes it.
+   *
+   * @throws {ClusterError} `COMPARE_FAILED` if it is no longer `before`.
+   */
+  async write(before: AppRecord, after: AppRecord | null): Promise<void> {
+    const { name, version } = before;
+    const isChanged = ([field, value]: [string, unknown]) =>
+      version === 0 || before[field as keyof AppRecord] !== value;
+    const changed = after && Object.fromEntries(Object.entries(after).filter(isChanged));
+    // The leader must apply exactly what the others decode, without `undefined`.
+    const fields = JSON.parse(JSON.stringify(changed));
+    await this.propose({ type: "apps-write", name, version, fields });
+  }
+
+  /** Changes the table, and lets the members know. */
+  async propose(command: AppCommand): Promise<void> {
+    await this.#ground.table.propose(command);
+    this.changed();
+  }
+
+  /** Lets the members know that their assignments may have changed. */
+  changed(): void {
+    this.#onWrite.emit();
+    this.#wake();
+  }
+
+  /** Runs one task at a time. `write` compares one record, but some checks depend on all. */
+  inTurn<Result>(task: (apps: ReadonlyMap<string, AppRecord>) => Promise<Result>): Promise<Result> {
+    const done = this.#turn.then(async () => await task(await this.read()));
+    this.#turn = done.catch(() => {});
+    return done;
+  }
+
+  /** Waits until `isReady` holds for the local copy, for at most `waitMs`. Returns `read`. */
+  async until(
+    isReady: (apps: ReadonlyMap<string, AppRecord>) => boolean,
+    waitMs: Millis,
+    signal: AbortSignal,
+  ): Promise<ReadonlyMap<string, AppRecord>> {
+    const { table, node: { ports: { clock } } } = this.#ground;
+    const endAt = clock.now() + waitMs;
+    while (!this.#over.aborted && !signal.aborted && !isReady(table.copy.apps)) {
+      if (clock.now() >= endAt) break;
+      await nextEvent(clock, this.#onWrite, endAt - clock.now(), signal, this.#over);
+    }
+    return await this.read();
+  }
+
+  /** Waits for the members' first reports, before a check that would pass for lack of one. */
+  async awaitReports(signal: AbortSignal): Promise<void> {
+    while (!this.roster.hasAllReports()) {
+      await this.until(() => this.roster.hasAllReports(), DEPLOY_TICK_MS, signal);
+      signal.throwIfAborted();
+    }
+  }
+
+  /** Takes a member's report, and answers with its assignments once they change. */
+  async sync(from: NodeId, body: Json, signal: AbortSignal): Promise<SyncReply> {
+    const lastBoot = this.roster.host(from)?.boot;
+    const { boot, stamp: known, waitMs } = this.roster.hear(from, body);
+    // The others' directories may lack this member.
+    if (boot !== lastBoot) this.#onWrite.emit();
+    this.#wake();
+    const assignmentsIn = (apps: ReadonlyMap<string, AppRecord>) => {
+      const member = { id: from, isTrusted: this.roster.isTrusted(from) };
+      const isDrained = this.#ground.table.copy.drains.has(from);
+      return [...apps.values()]
+        .filter((record) => isAdmitted(record, member))
+        .filter((record) =>
+          record.releases.length > 0 || rolloutOf(record) || record.strayMigration
+        )
+        .map((record) => ({
+          ...assignmentOf(this.#isHeld(record) ? { ...record, live: null } : record, from, boot),
+          ...liveSites(record),
+          ...usedPorts(record, apps),
+          ...isDrained && { isDrained },
+        }));
+    };
+    const hosts = () => this.roster.hosts().map((host) => ({ ...host, mayVote: host.isTrusted }));
+    const answerIn = (apps: ReadonlyMap<string, AppRecord>) => {
+      const assignments = assignmentsIn(apps);
+      const peers = directoryOf(from, [...apps.values()], hosts);
+      return { assignments, peers, stamp: stampOf(assignments) + (JSON.stringify(peers) ?? "") };
+    };
+    const apps = await this.until((apps) => answerIn(apps).stamp !== known, waitMs, signal);
+    const { assignments, peers, stamp } = answerIn(apps);
+    // A member that gossip has not introduced yet would be told to remove everything.
+    if (this.#ground.membership.record(from) === undefined) {
+      throw new ClusterError("NOT_READY", "The master does not know this member yet");
+    }
+    const sources = assignments.length === 0 ? [] : this.roster.hosts()
+      .filter(({ id, isTrusted, isPresent }) => id !== from && isTrusted && isPresent)
+      .map(({ id }) => id);
+    return {
+      stamp,
+      sources,
+      ...!this.roster.isTrusted(from) && { isUntrusted: true },
+      ...stamp !== known && { assignments, ...peers && { peers } },
+    };
+  }
+
+  /** Resolves once the live release runs with these secrets, or throws why it does not. */
+  async rolled(app: string, versions: SecretVersions, signal: AbortSignal): Promise<void> {
+    while (true) {
+      signal.throwIfAborted();
+      this.#wake();
+      const record = (await this.read()).get(app);
+      if (record === undefined || this.#isHeld(record)) return;
+      if (rolloutOf(record) === undefined) {
+        const live = new Map(Object.entries(record.live?.secrets ?? {}));
+        const { secrets } = this.#ground;
+        const pending = new Map(secrets && pendingSecrets(secrets, record));
+        const stale = Object.entries(versions)
+          .filter(([name, at]) => pending.has(name) && (live.get(name) ?? 0) < at);
+        if (stale.length === 0) return;
+        if (stale.every(([name, version]) => (record.failedSecrets[name] ?? 0) >= version)) {
+          const failure = record.rollouts.find(({ kind }) => kind === "secrets")?.failure;
+          const reason = failure?.message ?? `The rollout of ${app} failed`;
+          throw new ClusterError("RELOAD_FAILED", reason, { details: { log: failure?.output } });
+        }
+        if (!this.#hasHosts(record)) {
+          const stray = strayNote(record);
+          const reason = stray === undefined
+            ? `No member that runs ${app} is up; its programs change once one is`
+            : `The programs of ${app} change once a member is available: ${stray}`;
+          throw new ClusterError("UNAVAILABLE", reason, { retryable: false });
+        }
+      }
+      await this.until((apps) => apps.get(app) !== record, DEPLOY_TICK_MS, signal);
+    }
+  }
+
+  /** The members that were left out of the rollout of these secrets, and have not caught up. */
+  async behind(app: string, versions: SecretVersions): Promise<string[]> {
+    const record = (await this.read()).get(app);
+    return record === undefined ? [] : membersBehind(record, versions, this.roster.hosts());
+  }
+
+  /** By application, the secrets that a restore has lost. */
+  async lostSecrets(): Promise<Map<string, string[]>> {
+    const { secrets } = this.#ground;
+    return new Map([...await this.read()].map(([app, each]) => [app, lostSecrets(secrets, each)]));
+  }
+
+  /** Stops reporting a secret as lost. Returns whether it was. */
+  async forgetSecret(app: string, name: string): Promise<boolean> {
+    while (true) {
+      const record = (await this.read()).get(app);
+      const lost = record && lostSecrets(this.#ground.secrets, record);
+      if (record === undefined || !lost?.includes(name)) return false;
+      try {
+        await this.write(record, { ...record, lostSecrets: lost.filter((each) => each !== name) });
+        return true;
+      } catch (error) {
+        if (ClusterError.from(error).code !== "COMPARE_FAILED") throw error;
+      }
+    }
+  }
+
+  /** Members keep the files and volumes of a held application, and run nothing of it. */
+  #isHeld({ name }: AppRecord): boolean {
+    return this.#ground.hold.holds(`app:${name}`);
+  }
+
+  #wake(): void {
+    this.#hasInput = true;
+    this.#onInput.emit();
+  }
+
+  #hasHosts(record: AppRecord): boolean {
+    return this.roster.hosts().some((host) => host.isTrusted && isAvailable(record, host));
+  }
+
+  async #run(): Promise<void> {
+    const { table, node: { ports: { clock }, events } } = this.#ground;
+    let isCurrent = false;
+    while (!this.#over.aborted) {
+      this.#hasInput = false;
+      try {
+        const apps = isCurrent ? table.copy.apps : await this.read();
+        isCurrent = true;
+        this.roster.prune();
+        for (const member of obsoleteDrains(table.copy.drains.values(), this.#ground.membership)) {
+          await this.propose({ type: "apps-drain", ...member, isDrained: false });
+        }
+        await Promise.all([...apps.values()].map((record) => this.#step(record)));
+        await this.stores?.prune();
+      } catch (error) {
+        // Lost leadership, a lost race for a record, or an outage: the next round starts afresh.
+        isCurrent = false;
+        if (!(error instanceof ClusterError)) {
+          const message = `A rollout cannot proceed: ${messageOf(error)}`;
+          events.emit({ event: "warning", code: "HANDLER_FAILED", message });
+        }
+        await sleep(clock, DEPLOY_RETRY_MS, this.#over);
+      }
+      if (!this.#hasInput) await nextEvent(clock, this.#onInput, DEPLOY_TICK_MS, this.#over);
+    }
+  }
+
+  /**
+   * A replica that has been down since the election has not reported which gates it knows. That
+   * must not hold up deploys, so the gate is passed once it is back.
+   */
+  async #passGates(record: AppRecord): Promise<void> {
+    const { log } = this.#ground.state;
+    try {
+      for (const gate of gatesFor(record)) {
+        log?.checkKnown(gate);
+        await log?.enable(gate);
+      }
+      this.#gated.add(record);
+    } catch (error) {
+      if (!(error instanceof ClusterError) || error.code !== "NOT_READY") throw error;
+    }
+  }
+
+  async #step(record: AppRecord): Promise<void> {
+    if (!this.#gated.has(record)) await this.#passGates(record);
+    const lost = lostSecrets(this.#ground.secrets, record);
+    if (lost.length < (record.lostSecrets?.length ?? 0)) {
+      return await this.write(record, { ...record, lostSecrets: lost });
+    }
+    const moved = this.#moves.step(record, (id) => this.roster.host(id));
+    const settled = this.placer.step(settle(this.copies.step(moved), this.#surroundings(record)));
+    if (settled !== record) return await this.write(record, settled);
+    if (movingVolume(record) !== undefined) return;
+    const rollout = rolloutOf(record);
+    if (rollout === undefined) this.#waits.delete(record.name);
+    const next = rollout === undefined
+      ? this.#rollSecrets(record)
+      : advance(record, this.#observe(record, rollout));
+    if (next === record) return;
+    await this.write(record, withFittingOutput(record, next, this.#ground.table.copy.apps));
+  }
+
+  #observe(record: AppRecord, rollout: Rollout): Observed {
+    const { clock } = this.#ground.node.ports;
+    const key = waitOf(rollout);
+    let wait = this.#waits.get(record.name);
+    if (wait?.key !== key) {
+      this.#waits.set(record.name, wait = { key, since: clock.now() });
+      void this.#declare(record, rollout, wait);
+      void this.#watchGroups(record, rollout, wait);
+    }
+    const { declared, grouped } = wait;
+    const waitedMs = this.roster.awake.since(wait.since);
+    return { ...this.#surroundings(record), waitedMs, declared, grouped };
+  }
+
+  #surroundings(record: AppRecord): Pick<Observed, "wallTime" | "member"> {
+    return {
+      wallTime: Math.floor(this.#ground.node.ports.clock.wallTime()),
+      member: (id) => {
+        const host = this.roster.host(id);
+        if (host === undefined || !isAdmitted(record, host)) return undefined;
+        const report = host.reports.find(({ app }) => app === record.name);
+        return { ...host, report, outcome: report?.outcome };
+      },
+    };
+  }
+
+  async #declare(record: AppRecord, rollout: Rollout, wait: Wait): Promise<void> {
+    const which = declarationOf(rollout);
+    if (which === undefined) return;
+    wait.declared = await this.declare(record, rollout, which)
+      .then(() => ({}), (error) => ({ error: messageOf(error) }));
+    this.#wake();
+  }
+
+  /** Declares the queues and schedules of one side of a rollout, in place of the other's. */
+  async declare(record: AppRecord, rollout: Rollout, which: "to" | "from"): Promise<void> {
+    const { queues, membership, node, table } = this.#ground;
+    const declared = (target: Rollout["to"]) => {
+      const release = releaseOf(record, target);
+      return release && withCron(release.application);
+    };
+    const declaration = {
+      principal: membership.isSecured ? appPrincipal(record.name) : undefined,
+      before: declared(which === "to" ? rollout.from : rollout.to),
+      after: declared(rollout[which]),
+      spared: rollout.adopted ?? [],
+      others: declaredByOthers(record.name, table.copy.apps.values()),
+    };
+    await declare(node.ports.clock, queues, declaration, this.#over);
+  }
+
+  /** Keeps `wait.grouped` fresh while a rollout is between two members' turns. */
+  async #watchGroups(record: AppRecord, rollout: Rollout, wait: Wait): Promise<void> {
+    const { step, members } = rollout;
+    if (step !== "switch" || members.some(({ state }) => state === "switching")) return;
+    if (groupedPrograms(record, rollout).length === 0) return;
+    const { rpc, node: { ports: { clock } } } = this.#ground;
+    while (!this.#over.aborted && this.#waits.get(record.name) === wait) {
+      const present = members.map(({ id }) => id).filter((id) => this.roster.host(id)?.isPresent);
+      wait.grouped = await surveyGroups(rpc.client, clock, record.name, present);
+      this.#wake();
+      await sleep(clock, GROUP_POLL_MS, this.#over);
+    }
+  }
+
+  /** Starts a rollout of the live release if one of its secrets has a version not yet tried. */
+  #rollSecrets(record: AppRecord): AppRecord {
+    const { secrets, node: { ports: { clock, ids } } } = this.#ground;
+    const { name, live } = record;
+    if (secrets === undefined || live === null || this.#isHeld(record)) return record;
+    // After a restore the files are gone too, and a doomed rollout would hold up the next deploy.
+    if (!secrets.has(name, live.secrets)) return record;
+    const untried = untriedSecrets(secrets, record);
+    if (untried.length === 0 || !this.#hasHosts(record)) return record;
+    return started(record, {
+      id: ids.next(),
+      kind: "secrets",
+      to: { release: live.release, secrets: { ...live.secrets, ...Object.fromEntries(untried) } },
+      by: { principal: null, user: null },
+      startedAt: Math.floor(clock.wallTime()),
+    }, this.roster.hosts());
+  }
+}

@@ -1,0 +1,14 @@
+/**
+ * The master's handlers of operators' requests, such as a deploy, a rollback or a drain.
+ *
+ * | owns                                            | file                |
+ * |-------------------------------------------------|---------------------|
+ * | dispatching requests, and most handlers         | `requests.ts`       |
+ * | the one list of checks for a deploy or rollback | `release_checks.ts` |
+ * | a release's image, and what a pull needs        | `release_image.ts`  |
+ * | requests to drain a member                      | `drains.ts`         |
+ * | ending the hold of a restored cluster           | `resume.ts`         |
+ *
+ * @module
+ */
+export { type Operator, OperatorRequest } from "./requests.ts";

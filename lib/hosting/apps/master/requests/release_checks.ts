@@ -1,0 +1,241 @@
+/** Decides whether an application may switch to a release, by a deploy or a rollback. */
+import { ClusterError } from "../../../../base/core/mod.ts";
+import { heldError } from "../../../../cluster/state/mod.ts";
+import { APP_STORE_TABLE } from "../../patroni_store/mod.ts";
+import {
+  type Application,
+  foreignSyntaxFaults,
+  needsIsolation,
+  usesEtcd,
+  withIsolationMark,
+} from "../../config/mod.ts";
+import { APPS } from "../../limits.ts";
+import { checkVotersIsolate, type ReleaseImage } from "../../protocol/mod.ts";
+import { type AppRecord, hasVolumes, releaseOf, rolloutOf } from "../../records.ts";
+import type { VolumePlan } from "../../volumes/mod.ts";
+import {
+  checkForwarded,
+  checkGrant,
+  checkImageUse,
+  checkNeighbors,
+  checkPorts,
+  checkPrefixes,
+  checkSameEnvironment,
+  checkSiblings,
+  checkSiteRaces,
+  makeRoom,
+  type MemberVersions,
+  passwordNotes,
+  type Room,
+} from "../checks/mod.ts";
+import { checkDeclarations } from "../declarations.ts";
+import type { Driver, MasterGround } from "../driver.ts";
+import { type PinnedSecrets, pinSecrets } from "../secret_versions.ts";
+import { checkHosts, checkIdle, majorityOf, strayNote, withApproved } from "../starts.ts";
+import { VolumeRequests } from "../volumes/mod.ts";
+
+type Records = ReadonlyMap<string, AppRecord>;
+
+/** A switch that an operator asks for. */
+export interface Proposal {
+  readonly kind: "deploy" | "rollback";
+  /** The application's record. */
+  readonly before: AppRecord;
+  /** The number of the release. */
+  readonly number: number;
+  readonly application: Application;
+  /** Absent from the plan that precedes a pull. */
+  readonly image?: ReleaseImage | undefined;
+  /** The members that a deploy approves. */
+  readonly approve?: readonly string[] | undefined;
+  /** The member that a deploy wants its new volumes on. */
+  readonly volumeOn?: string | undefined;
+}
+
+/** A proposal that the records and the members allow. */
+export interface Checked extends Room {
+  /** The application's record, with the new approvals and without the releases that must go. */
+  readonly record: AppRecord;
+  readonly notes: string[];
+}
+
+/** A checked proposal, with what its rollout needs. */
+export interface Planned extends Checked {
+  readonly adopted: string[];
+  readonly secrets: PinnedSecrets;
+  readonly volumes: VolumePlan | undefined;
+}
+
+/** The checks for one operator's request. They change nothing. */
+export class ReleaseChecks {
+  readonly #ground: MasterGround;
+  readonly #driver: Driver;
+  readonly #versions: MemberVersions;
+  readonly #isRestricted: boolean;
+
+  /** An operator who `isRestricted` has `deploy` but not `admin`. */
+  constructor(
+    ground: MasterGround,
+    driver: Driver,
+    versions: MemberVersions,
+    isRestricted: boolean,
+  ) {
+    this.#ground = ground;
+    this.#driver = driver;
+    this.#versions = versions;
+    this.#isRestricted = isRestricted;
+  }
+
+  /**
+   * Checks a proposal against all applications and members. The result holds only under the lock,
+   * `Driver.inTurn`. It waits for nothing, so that a hung member delays no other application.
+   */
+  check(apps: Records, proposal: Proposal): Checked {
+    const { kind, before, number, application, approve = [] } = proposal;
+    const isDeploy = kind === "deploy";
+    this.checkReady(before);
+    checkSameEnvironment(before, application);
+    if (this.#isRestricted) {
+      checkGrant(before, application, apps.values());
+      this.#versions.check("operations", "A token without admin needs");
+      this.#checkIsolated("A token without admin");
+    }
+    const stray = isDeploy && application.migrate !== undefined && strayNote(before);
+    if (stray) throw new ClusterError("ROLLOUT_CONFLICT", stray);
+    const approved = this.#withApproved(before, approve);
+    if (isDeploy) this.#versions.checkDeployable(application, approved);
+    else this.#versions.checkReadable(application, approved);
+    if (needsIsolation(application)) {
+      this.#checkIsolated(`Release ${number}, which no admin deployed,`);
+    }
+    for (const field of ["image", "runtime"] as const) {
+      if (application[field] !== undefined) this.#checkIsolated(`"${field}"`);
+    }
+    if (usesEtcd(application)) this.#checkStore();
+    const hasCopies = Object.values(application.volumes ?? {}).some(({ copies }) => copies);
+    // Nothing would tell the copies that etcd has been restored to an earlier state.
+    if (hasCopies && this.#ground.state.log === undefined) {
+      throw new ClusterError("NOT_SUPPORTED", '"copies" does not work with the etcd backend');
+    }
+    checkSiblings(application, apps.values());
+    checkPorts(before.name, application, apps);
+    const room: Room = isDeploy
+      ? this.#roomFor(apps, proposal)
+      : { trimmed: new Map(), deleted: [] };
+    const record = { ...room.trimmed.get(before.name) ?? before, approved: approved.approved };
+    const hosts = this.#driver.roster.hosts();
+    checkHosts(record, application, hosts, isDeploy ? majorityOf(record, hosts) : 1);
+    const live = releaseOf(record, record.live)?.application;
+    if (isDeploy) checkForeignSyntax(application, live);
+    checkForwarded(application, apps.values());
+    checkSiteRaces(application, live, apps.values(), hosts);
+    checkPrefixes(application, live, apps.values());
+    const notes = [
+      ...proposal.image ? checkImageUse(application, proposal.image.config) : [],
+      ...checkNeighbors(application, live, apps.values()),
+      ...passwordNotes(live, application),
+      ...room.deleted.map((each) => `The table of releases is full, so a deploy deletes ${each}`),
+    ];
+    return { ...room, record, notes };
+  }
+
+  /** Runs `check`, and then asks for the application's secrets, volumes and queues. */
+  async plan(apps: Records, proposal: Proposal): Promise<Planned> {
+    const { kind, application, volumeOn } = proposal;
+    const ground = this.#ground;
+    const checked = this.check(apps, proposal);
+    const { record } = checked;
+    if (this.#isRestricted) await this.#driver.queues.checkRoom(application);
+    const secrets = await pinSecrets(ground.secrets, record, application, kind);
+    const secret = ground.secrets?.needingIsolation(record.name, secrets.versions);
+    if (secret !== undefined) this.#checkIsolated(`The secret ${secret}, until an admin sets it,`);
+    const volumes = await new VolumeRequests(ground, this.#driver, apps)
+      .plan(kind, record, application, volumeOn);
+    if (volumes?.chosen !== undefined) this.#versions.checkChosenHolder(record);
+    const live = releaseOf(record, record.live)?.application;
+    const adopted = await checkDeclarations(ground.queues, application, live);
+    const notes = [...checked.notes, ...secrets.notes, ...volumes?.notes ?? []];
+    return { ...checked, notes, adopted, secrets, volumes };
+  }
+
+  /** Throws while an application is held or busy. */
+  checkReady(record: AppRecord): void {
+    if (this.#ground.hold.holds(`app:${record.name}`)) {
+      throw heldError("No release is rolled out", isDeployed(record) ? record.name : undefined);
+    }
+    checkIdle(record);
+  }
+
+  /** Adds approvals outside a deploy. They depend on no other record, and so need no lock. */
+  approve(record: AppRecord, nodes: readonly string[]): AppRecord {
+    const next = this.#withApproved(record, nodes);
+    for (const target of [record.live, rolloutOf(record)?.to ?? null]) {
+      const release = releaseOf(record, target);
+      if (release !== undefined) this.#versions.checkReadable(release.application, next);
+    }
+    return next;
+  }
+
+  /** An application as this operator's deploy stores it. */
+  stored(application: Application): Application {
+    return this.#isRestricted ? withIsolationMark(application) : application;
+  }
+
+  #roomFor(apps: Records, { application, image }: Proposal): Room {
+    checkCount(apps, application);
+    const room = makeRoom(apps, this.stored(application), image);
+    const isOthersLoss = ({ name, releases }: AppRecord) =>
+      name !== application.name && releases.length !== apps.get(name)?.releases.length;
+    if (!this.#isRestricted || !room.trimmed.values().some(isOthersLoss)) return room;
+    const reason = "only an admin's deploy may delete those of other applications";
+    throw new ClusterError("NO_SPACE", `The table of releases is full, and ${reason}`);
+  }
+
+  #checkStore(): void {
+    const { log } = this.#ground.state;
+    if (this.#driver.stores !== undefined) return log?.checkKnown(APP_STORE_TABLE);
+    const reason = log === undefined
+      ? '"etcd" does not work with the etcd backend: connect the program to that etcd'
+      : '"etcd" needs a secured cluster: create one with --secure';
+    throw new ClusterError("NOT_SUPPORTED", reason);
+  }
+
+  #checkIsolated(what: string): void {
+    checkVotersIsolate(what, this.#driver.roster.hosts());
+  }
+
+  /** An approval is for an id, so that no other machine inherits it by taking the name. */
+  #withApproved(record: AppRecord, nodes: readonly string[]): AppRecord {
+    const members = nodes.map((node) => this.#ground.membership.directory.findOnly(node));
+    const next = withApproved(
+      record,
+      members.filter(({ id }) => !this.#driver.roster.isTrusted(id)),
+    );
+    if (next.maintenance && nodes.length > 0) this.#versions.checkMaintenance(next);
+    return next;
+  }
+}
+
+/** Whether an application has had a rollout, and has not been undeployed since. */
+export function isDeployed({ rollouts: [latest] }: AppRecord): boolean {
+  return latest !== undefined && (latest.kind !== "undeploy" || latest.step !== "done");
+}
+
+/** Whether a record takes one of the table's places. */
+export function isKept(record: AppRecord): boolean {
+  return isDeployed(record) || hasVolumes(record);
+}
+
+/** An application that already runs with a fault can still be deployed, with a warning. */
+function checkForeignSyntax(application: Application, live: Application | undefined): void {
+  const tolerated = live === undefined ? [] : foreignSyntaxFaults(live);
+  const added = foreignSyntaxFaults(application).find((fault) => !tolerated.includes(fault));
+  if (added !== undefined) throw new ClusterError("BAD_REQUEST", added);
+}
+
+function checkCount(apps: Records, application: Application): void {
+  const others = [...apps.values()].filter((record) => record.name !== application.name);
+  if (others.filter(isKept).length < APPS) return;
+  const advice = others.some(hasVolumes) ? "undeploy one, and delete its volumes" : "undeploy one";
+  throw new ClusterError("NO_SPACE", `A cluster has at most ${APPS} applications: ${advice}`);
+}

@@ -1,0 +1,460 @@
+import { ClusterError, type JsonObject, messageOf } from "../../../../base/core/mod.ts";
+import { suggestion } from "../../../../base/core/shapes/mod.ts";
+import { APP_FIELDS_GATE } from "../../app_table.ts";
+import { copiedVolume } from "../../copies/mod.ts";
+import {
+  type Application,
+  checkSchedules,
+  needsIsolation,
+  readApplication,
+} from "../../config/mod.ts";
+import { APPS, CANCEL_WAIT_MS } from "../../limits.ts";
+import type {
+  AppReply,
+  AppRequest,
+  DeployPlan,
+  RolloutView,
+  VolumeView,
+} from "../../protocol/mod.ts";
+import { type AppRecord, holdersOf, releaseOf, type Rollout, rolloutOf } from "../../records.ts";
+import { onHolders, place } from "../../placement/mod.ts";
+import { loginSecrets } from "../../secret_scope.ts";
+import {
+  checkPorts,
+  checkStaysProtected,
+  compareWithSiblings,
+  MemberVersions,
+  type Room,
+} from "../checks/mod.ts";
+import { allExist, redirections } from "../declarations.ts";
+import { serveDrain } from "./drains.ts";
+import type { Driver, MasterGround } from "../driver.ts";
+import { isDeployed, isKept, type Proposal, ReleaseChecks } from "./release_checks.ts";
+import { Resumption } from "./resume.ts";
+import { lostSecretNotes } from "../secret_versions.ts";
+import { checkIdle, newRecord, rollbackTarget, type Start, started } from "../starts.ts";
+import { appView, heldView, listedView, planView, rolloutView } from "../status/mod.ts";
+import { VolumeRequests, VolumeRestores } from "../volumes/mod.ts";
+import { checkRequestedImage, imagePlan } from "./release_image.ts";
+
+/** Who makes a request. */
+export interface Operator {
+  /** Its token, in a secured cluster. */
+  readonly principal: string | null;
+  /** Whether it may see the output of programs and hooks. */
+  readonly seesOutput: boolean;
+  /** Whether it has `deploy` but not `admin`, and so is held to the application's grant. */
+  readonly isRestricted?: boolean;
+  /** Aborted when it stops waiting. */
+  readonly signal: AbortSignal;
+}
+
+type Records = ReadonlyMap<string, AppRecord>;
+
+/** Serves one request of an operator, on the master. */
+export class OperatorRequest {
+  readonly #ground: MasterGround;
+  readonly #driver: Driver;
+  readonly #operator: Operator;
+  readonly #versions: MemberVersions;
+  readonly #checks: ReleaseChecks;
+
+  /** Acts for that operator. */
+  constructor(ground: MasterGround, driver: Driver, operator: Operator) {
+    this.#ground = ground;
+    this.#driver = driver;
+    this.#operator = operator;
+    this.#versions = new MemberVersions(ground.membership, driver.roster);
+    this.#checks = new ReleaseChecks(
+      ground,
+      driver,
+      this.#versions,
+      operator.isRestricted === true,
+    );
+  }
+
+  /** A request that loses the race for a record is decided again, on the winner's record. */
+  async serve(request: AppRequest): Promise<AppReply> {
+    if (request.op === "move-volume" || request.op === "adopt-volume") {
+      await this.#driver.awaitReports(this.#operator.signal);
+    }
+    while (true) {
+      const apps = await this.#driver.read();
+      this.#versions.checkRequest(request, apps.size > 0, this.#ground.state);
+      try {
+        return await this.#serve(request, apps);
+      } catch (error) {
+        const hasLost = error instanceof ClusterError && error.code === "COMPARE_FAILED";
+        if (!hasLost || this.#operator.signal.aborted) throw error;
+      }
+    }
+  }
+
+  async #serve(request: AppRequest, apps: Records): Promise<AppReply> {
+    const { roster } = this.#driver;
+    const { hold } = this.#ground;
+    const assessment = this.#driver.assess();
+    const view = (
+      record: AppRecord,
+      volumes: readonly VolumeView[] = [],
+      cron = this.#driver.cron.latest(record.name),
+    ) => {
+      const own = volumes.filter(({ app }) => app === record.name);
+      const certificates = this.#ground.certificates()?.viewsOf(record.name);
+      const shown = appView(
+        record,
+        [...apps.values()],
+        roster.hosts(),
+        assessment.view(record),
+        this.#operator.seesOutput,
+        cron,
+        own,
+        certificates,
+        [
+          ...lostSecretNotes(this.#ground.secrets, record),
+          ...this.#driver.copies.notes(record),
+          ...this.#driver.queues.pausedNotes(record, hold),
+        ],
+      );
+      return hold.holds(`app:${record.name}`) ? heldView(shown) : shown;
+    };
+    const volumes = this.#volumes(apps);
+    const volumesOf = async (app: string) => this.#volumes(await this.#driver.read()).list({ app });
+    switch (request.op) {
+      case "plan":
+        return await this.#plan(request, apps);
+      case "deploy":
+        return await this.#deploy(request, apps);
+      case "rollback":
+        return await this.#rollback(request, apps);
+      case "cancel":
+        return view(await this.#cancel(request, apps));
+      case "maintenance":
+        return view(await this.#setMaintenance(request, find(apps, request.app)));
+      case "undeploy": {
+        const repeated = this.#repeated(apps.get(request.app), request);
+        if (repeated !== undefined) return repeated;
+        const record = find(apps, request.app);
+        checkIdle(record);
+        const start = { ...this.#origin(request), kind: "undeploy", to: null } as const;
+        return await this.#start(record, (current) => {
+          checkPorts(record.name, undefined, current);
+          return started(record, start, roster.hosts());
+        });
+      }
+      case "approve": {
+        const record = find(apps, request.app);
+        const { nodes, revoke = false } = request;
+        const next = revoke ? withoutApproved(record, nodes) : this.#checks.approve(record, nodes);
+        await this.#driver.write(record, next);
+        return view(next);
+      }
+      case "follow":
+        return await this.#follow(request);
+      case "show": {
+        const record = find(apps, request.app);
+        const runs = await this.#driver.cron.read(record, this.#operator.seesOutput);
+        return view(record, await volumes.views([record]), runs);
+      }
+      case "list": {
+        const records = [...apps.values()].filter(isDeployed).sort(compareWithSiblings);
+        const all = await volumes.views(records);
+        const isolating = roster.hosts().filter(({ isolates }) => isolates).map(({ id }) => id);
+        const drained = [...this.#ground.table.copy.drains.values()];
+        return {
+          apps: records.map((each) => listedView(view(each, all))),
+          ...isolating[0] && { isolating },
+          ...drained[0] && { drained },
+          ...hold.isHeld && { isHeld: true },
+        };
+      }
+      case "resume": {
+        if (request.app !== undefined) find(apps, request.app);
+        const { principal, signal } = this.#operator;
+        return await new Resumption(this.#ground, this.#driver, principal, signal).serve(request);
+      }
+      case "drain":
+      case "drain-status":
+        return await serveDrain(this.#ground, this.#driver, request);
+      case "volumes":
+        return await volumes.list(request);
+      case "move-volume":
+        return { target: await volumes.move(request), ...await volumesOf(request.app) };
+      case "adopt-volume":
+        if (request.previous) {
+          this.#versions.check("apps-0.5", "--previous needs");
+          await new VolumeRestores(this.#ground, this.#driver).adoptPrevious(request);
+          return await volumesOf(request.app);
+        }
+        if (request.copy !== undefined) {
+          throw new ClusterError("BAD_REQUEST", '"copy" needs "previous"');
+        }
+        this.#versions.check("operations", "Volumes need");
+        if (copiedVolume(volumes.recordOf(request.app))?.[0] === request.volume) {
+          const positions = await new VolumeRestores(this.#ground, this.#driver).adoptCopy(request);
+          return { positions, ...await volumesOf(request.app) };
+        }
+        return { ...await volumes.adopt(request), ...await volumesOf(request.app) };
+      case "delete-volume":
+        if (request.previous || request.copy !== undefined) {
+          await new VolumeRestores(this.#ground, this.#driver).deletePrevious(request);
+          return await volumesOf(request.app);
+        }
+        await volumes.delete(request);
+        return volumes.confirmDeleted(request, await volumesOf(request.app));
+    }
+  }
+
+  #volumes(apps: Records): VolumeRequests {
+    return new VolumeRequests(this.#ground, this.#driver, apps);
+  }
+
+  async #plan(request: AppRequest<"plan">, apps: Records): Promise<DeployPlan> {
+    const { roster, placer } = this.#driver;
+    const proposal = await proposalOf(request, apps);
+    const { before, application } = proposal;
+    const { record, ...checked } = await this.#checks.plan(apps, proposal);
+    const planned = { ...record, ...checked.volumes && { volumes: checked.volumes.volumes } };
+    const placement = onHolders(
+      Object.keys(application.programs),
+      holdersOf(planned, application),
+      place(placer.nextInput(planned, application)),
+    );
+    const plan = planView(record, [...apps.values()], application, roster.hosts(), {
+      ...checked,
+      placement,
+    });
+    const live = releaseOf(before, before.live)?.application;
+    const clearsMark = live !== undefined && needsIsolation(live) &&
+      !this.#operator.isRestricted;
+    // A new approval takes a deploy, even of a member that is away.
+    const isCurrent = plan.isCurrent && record.approved.length === before.approved.length &&
+      !clearsMark && await allExist(this.#ground.queues, application);
+    const notes = plan.notes.concat(await redirections(this.#ground.queues, application, live));
+    const lost = lostSecretNotes(this.#ground.secrets, record, application);
+    const logins = this.#ground.secrets?.loginWarnings(record.name, loginSecrets(application));
+    const volumeOn = checked.volumes?.chosen;
+    return {
+      ...plan,
+      ...volumeOn && { volumeOn },
+      ...await imagePlan(this.#ground.secrets, record, application),
+      isCurrent,
+      notes,
+      warnings: [...lost, ...logins ?? [], ...plan.warnings ?? []],
+    };
+  }
+
+  async #deploy(request: AppRequest<"deploy">, apps: Records): Promise<RolloutView> {
+    const proposal = await proposalOf(request, apps);
+    const { before, number, application } = proposal;
+    const repeated = this.#repeated(before, request);
+    if (repeated !== undefined) return repeated;
+    checkIdle(before, request.after);
+    const { files, image, source, message = "" } = request;
+    const origin = this.#origin(request);
+    const { id, by, startedAt: deployedAt } = origin;
+    const pending = {
+      number,
+      id,
+      application: this.#checks.stored(application),
+      files,
+      ...image && { image },
+      by,
+      message,
+      deployedAt,
+      wasLive: false,
+    };
+    return await this.#switch(apps, proposal, { ...origin, source, pending });
+  }
+
+  async #rollback(request: AppRequest<"rollback">, apps: Records): Promise<RolloutView> {
+    const before = find(apps, request.app);
+    const repeated = this.#repeated(before, request);
+    if (repeated !== undefined) return repeated;
+    this.#checks.checkReady(before);
+    const target = rollbackTarget(before, request.release);
+    if (request.release === undefined) checkStaysProtected(before, target);
+    const { number, application, image } = target;
+    const proposal: Proposal = { kind: "rollback", before, number, application, image };
+    return await this.#switch(apps, proposal, this.#origin(request));
+  }
+
+  /** Checks and starts a deploy or a rollback. */
+  async #switch(
+    apps: Records,
+    proposal: Proposal,
+    origin: Omit<Start, "kind" | "to">,
+  ): Promise<RolloutView> {
+    const { kind, before, number, application } = proposal;
+    const { record, secrets, adopted, volumes } = await this.#checks.plan(apps, proposal);
+    if (kind === "deploy" && volumes !== undefined) {
+      await this.#volumes(apps).prepare(record, application, volumes);
+    }
+    const to = { release: number, secrets: secrets.versions };
+    const start: Start = { ...origin, kind, to, adopted, migrateOn: volumes?.migrateOn };
+    return await this.#start(before, async (current) => {
+      const checked = this.#checks.check(current, proposal);
+      if (kind === "deploy") await this.#freeRoom(current, before.name, checked);
+      // New volumes must not get the keys of deleted ones.
+      await this.#driver.stores?.prune();
+      const next = { ...checked.record, ...volumes && { volumes: volumes.volumes } };
+      return started(next, start, this.#driver.roster.hosts());
+    });
+  }
+
+  /** Deletes what other applications give up for a deploy of `app`. */
+  async #freeRoom(apps: Records, app: string, { trimmed, deleted }: Room): Promise<void> {
+    const isOver = (other: AppRecord) => other.name !== app && !isKept(other);
+    // The record of an undeployed application is kept only for those who follow its last rollout.
+    const evicted = apps.size < APPS ? undefined : [...apps.values()].find(isOver);
+    // The table may have filled up since the plan, whose notes are all that the operator has seen.
+    for (const release of deleted) {
+      const reason = `The table of releases is full: the deploy of ${app} deletes ${release}`;
+      this.#ground.node.events.emit({ event: "warning", code: "NO_SPACE", message: reason });
+    }
+    for (const [name, other] of trimmed) {
+      if (name === app || name === evicted?.name) continue;
+      await this.#driver.write(apps.get(name) as AppRecord, other);
+    }
+    if (evicted !== undefined) await this.#driver.write(evicted, null);
+  }
+
+  async #cancel(request: AppRequest<"cancel">, apps: Records): Promise<AppRecord> {
+    const { app, user, rollout: latest = Infinity } = request;
+    // A `migrate` may outlive an undeploy.
+    const record = apps.get(app)?.strayMigration ? apps.get(app) as AppRecord : find(apps, app);
+    const { strayMigration: stray, rollouts } = record;
+    const rollout = rolloutOf(record);
+    if (rollout === undefined && !stray) return record;
+    // A repeated request must not cancel the next rollout.
+    if (rollouts.some(({ number }) => number > latest)) {
+      const reason = `Another rollout of ${app} has started meanwhile: see muster releases ${app}`;
+      throw new ClusterError("ROLLOUT_CONFLICT", reason);
+    }
+    const { principal, signal } = this.#operator;
+    const canceledBy = { principal, user: user ?? null };
+    const next = {
+      ...record,
+      ...rollout && { rollouts: [{ canceledBy, ...rollout }, ...rollouts.slice(1)] },
+      ...stray && { strayMigration: { ...stray, isCanceled: true } },
+    };
+    await this.#driver.write(record, next);
+    if (rollout !== undefined) return { ...next, version: record.version + 1 };
+    const hasEnded = (apps: Records) => !apps.get(app)?.strayMigration;
+    return (await this.#driver.until(hasEnded, CANCEL_WAIT_MS, signal)).get(app) ?? next;
+  }
+
+  async #setMaintenance(request: AppRequest<"maintenance">, record: AppRecord): Promise<AppRecord> {
+    if (!request.off === Boolean(record.maintenance)) return record;
+    if (!request.off) {
+      const { log } = this.#ground.state;
+      this.#versions.checkMaintenance(record);
+      log?.checkKnown(APP_FIELDS_GATE);
+      await log?.enable(APP_FIELDS_GATE);
+    }
+    const since = Math.floor(this.#ground.node.ports.clock.wallTime());
+    const next = { ...record, maintenance: request.off ? null : { since } };
+    await this.#driver.write(record, next);
+    return next;
+  }
+
+  async #follow(request: AppRequest<"follow">): Promise<RolloutView> {
+    const { app, rollout: number, seen, waitMs = 0 } = request;
+    const rolloutIn = (record: AppRecord | undefined) =>
+      record?.rollouts.find((each) => each.number === number);
+    const isNews = (apps: Records) =>
+      apps.get(app)?.version !== seen || rolloutIn(apps.get(app))?.endedAt !== null;
+    const record = (await this.#driver.until(isNews, waitMs, this.#operator.signal)).get(app);
+    const rollout = rolloutIn(record);
+    if (record === undefined || rollout === undefined) {
+      const reason = `The rollout ${number} of ${app} is not kept: see muster releases ${app}`;
+      throw new ClusterError("APP_NOT_FOUND", reason);
+    }
+    return rolloutView(record, rollout, this.#operator.seesOutput);
+  }
+
+  #origin(
+    { requestId, user }: { readonly requestId?: string; readonly user?: string },
+  ): Pick<Start, "id" | "by" | "startedAt"> {
+    const { ids, clock } = this.#ground.node.ports;
+    const by = { principal: this.#operator.principal, user: user ?? null };
+    return { id: requestId ?? ids.next(), by, startedAt: Math.floor(clock.wallTime()) };
+  }
+
+  /** The rollout that an earlier attempt of this request started. */
+  #repeated(
+    record: AppRecord | undefined,
+    { op, requestId }: { readonly op: string; readonly requestId?: string },
+  ): RolloutView | undefined {
+    const rollout = record?.rollouts.find(({ id, kind }) => id === requestId && kind === op);
+    return record && rollout && rolloutView(record, rollout, this.#operator.seesOutput);
+  }
+
+  /** Starts the rollout that `decide` returns. No other can start after it has seen the records. */
+  async #start(
+    before: AppRecord,
+    decide: (apps: Records) => AppRecord | Promise<AppRecord>,
+  ): Promise<RolloutView> {
+    const after = await this.#driver.inTurn(async (apps) => {
+      if ((apps.get(before.name)?.version ?? 0) !== before.version) {
+        throw new ClusterError("COMPARE_FAILED", `${before.name} has changed meanwhile`);
+      }
+      // The table's own map follows later writes, which a compare-and-swap would then miss.
+      const decided = await decide(new Map(apps));
+      await this.#driver.write(before, decided);
+      return decided;
+    });
+    const written = { ...after, version: before.version + 1 };
+    return rolloutView(written, rolloutOf(after) as Rollout, this.#operator.seesOutput);
+  }
+}
+
+async function proposalOf(
+  request: AppRequest<"plan" | "deploy">,
+  apps: Records,
+): Promise<Proposal> {
+  const { approve, volumeOn, image } = request;
+  const application = await parse(request.application);
+  checkRequestedImage(request, application);
+  const before = apps.get(application.name) ?? newRecord(application.name);
+  return {
+    kind: "deploy",
+    before,
+    number: before.lastRelease + 1,
+    application,
+    image,
+    approve,
+    volumeOn,
+  };
+}
+
+async function parse(given: JsonObject): Promise<Application> {
+  try {
+    const application = readApplication(given);
+    await checkSchedules(application);
+    return application;
+  } catch (cause) {
+    throw new ClusterError("BAD_REQUEST", messageOf(cause), { cause });
+  }
+}
+
+function find(apps: Records, name: string): AppRecord {
+  const record = apps.get(name);
+  if (record !== undefined && isDeployed(record)) return record;
+  const names = [...apps.values()].filter(isDeployed).map(({ name }) => name);
+  const reason = `No application "${name}" is deployed${suggestion(name, names)}`;
+  throw new ClusterError("APP_NOT_FOUND", reason);
+}
+
+/** A member that the cluster has forgotten can still be named by its approval. */
+function withoutApproved(record: AppRecord, nodes: readonly string[]): AppRecord {
+  const unknown = nodes.find((node) =>
+    !record.approved.some(({ id, name }) => node === id || node === name)
+  );
+  if (unknown !== undefined) {
+    throw new ClusterError("UNKNOWN_MEMBER", `${unknown} is not approved for ${record.name}`);
+  }
+  const isKept = ({ id, name }: AppRecord["approved"][number]) =>
+    !nodes.includes(id) && !nodes.includes(name);
+  return { ...record, approved: record.approved.filter(isKept) };
+}

@@ -1,0 +1,14 @@
+/**
+ * The state of applications as operators see it: views, problems and warnings.
+ *
+ * | owns                                           | file            |
+ * |------------------------------------------------|-----------------|
+ * | missing replicas, and single points of failure | `assessment.ts` |
+ * | what needs attention                           | `problems.ts`   |
+ * | likely mistakes in a valid file                | `warnings.ts`   |
+ * | what operators see                             | `views.ts`      |
+ *
+ * @module
+ */
+export { Assessment, criticalVoters } from "./assessment.ts";
+export { appView, heldView, listedView, membersBehind, planView, rolloutView } from "./views.ts";

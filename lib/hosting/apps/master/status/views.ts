@@ -1,0 +1,362 @@
+import type { CertificateView } from "../../../certificates/mod.ts";
+import {
+  type Application,
+  hookNotes,
+  needsIsolation,
+  needsProxyPort,
+  programsOf,
+  withIsolationMark,
+} from "../../config/mod.ts";
+import type {
+  AppMemberView,
+  AppView,
+  AvailabilityView,
+  Changes,
+  CronView,
+  DeployPlan,
+  ReleaseView,
+  RolloutView,
+  SiteView,
+  VolumeView,
+} from "../../protocol/mod.ts";
+import {
+  type AppRecord,
+  isAdmitted,
+  type NamedMember,
+  placementOf,
+  type Release,
+  releaseOf,
+  type Rollout,
+  rolloutOf,
+} from "../../records.ts";
+import { jsonEquals } from "../../../../cluster/state/store/mod.ts";
+import { type Json, sitePrefix } from "../../../../base/core/mod.ts";
+import type { SecretVersions } from "../../../secrets/mod.ts";
+import { bindWarnings, forwardNotes, sharedHosts, siblingsView } from "../checks/mod.ts";
+import { problemsOf } from "./problems.ts";
+import { getsSecret } from "../../secret_scope.ts";
+import { isPlaced, type Placement } from "../../placement/mod.ts";
+import type { Host } from "../members/mod.ts";
+import { strayNote } from "../starts.ts";
+import { certificateNotes, healthNotes, warningsOf } from "./warnings.ts";
+import { layerBytes } from "../../files/mod.ts";
+
+/** Describes a rollout. Output may contain anything, so viewers do not get it. */
+export function rolloutView(
+  record: AppRecord,
+  rollout: Rollout,
+  showsOutput: boolean,
+): RolloutView {
+  const { number, kind, step, by, startedAt, endedAt, members, failure, hooks } = rollout;
+  const [from, to] = [rollout.from?.release ?? null, rollout.to?.release ?? null];
+  return {
+    app: record.name,
+    number,
+    version: record.version,
+    kind,
+    from,
+    to,
+    live: step === "done" ? to : from,
+    step,
+    by,
+    startedAt,
+    endedAt,
+    members,
+    failure: failure === null || showsOutput ? failure : { ...failure, output: [] },
+    ...hooks && showsOutput && { hooks },
+  };
+}
+
+/** Describes an application. */
+export function appView(
+  record: AppRecord,
+  all: readonly AppRecord[],
+  hosts: readonly Host[],
+  availability: AvailabilityView,
+  showsOutput: boolean,
+  cron: readonly CronView[],
+  volumes: readonly VolumeView[],
+  certificates: readonly CertificateView[] = [],
+  moreNotes: readonly string[] = [],
+): AppView {
+  const { name, rollouts: [latest], approved } = record;
+  const live = releaseOf(record, record.live);
+  const placement = placementOf(record, record.live);
+  const placed = placedNames(live?.application, placement);
+  const reportOf = ({ reports }: Host) => reports.find(({ app }) => app === name);
+  const members = hosts.map((host): AppMemberView => {
+    const known = { id: host.id, name: host.name, ...isolationOf(host) };
+    if (!isAdmitted(record, host)) {
+      return { ...known, state: "unapproved", release: null, programs: [] };
+    }
+    const { release = null, isCurrent = live === undefined, problem } = reportOf(host) ?? {};
+    const isOnLive = rolloutOf(record) !== undefined || release === (live?.number ?? null);
+    const progress = rolloutOf(record)?.members.find(({ id }) => id === host.id)?.state;
+    const lag = progress === "switching" || progress === "reverting" ? progress : "behind";
+    const state = !host.isPresent ? "away" : isCurrent && isOnLive ? "current" : lag;
+    return {
+      ...known,
+      state,
+      release,
+      programs: placed(host),
+      ...problem && { problem },
+      ...reportOf(host)?.isInMaintenance && { isInMaintenance: true },
+    };
+  });
+  // A member may have them if it has not reported to this master yet, or refuses to install them.
+  const isMarked = live !== undefined && needsIsolation(live.application);
+  const mayHold = (host: Host) =>
+    host.isTrusted && host.isPresent &&
+    (host.boot === undefined || (isMarked && !host.isolates) ||
+      (reportOf(host)?.isCurrent && reportOf(host)?.release === live?.number) ||
+      reportOf(host)?.installed.includes(live?.files.id ?? "") === true);
+  const lacksFiles = live !== undefined && !hosts.some(mayHold);
+  const notes = !lacksFiles ? [] : [
+    `No member that is up has the files of release ${live.number}. A backup does not hold ` +
+    "them: after a restore, deploy again",
+  ];
+  notes.push(...[strayNote(record) ?? []].flat(), ...moreNotes);
+  if (record.maintenance) {
+    notes.push(`It is in maintenance: to end that, run muster maintenance ${name} --off`);
+  }
+  const admitted = hosts.filter((host) => isAdmitted(record, host));
+  if (live !== undefined && needsProxyPort(live.application)) {
+    notes.push(
+      ...admitted.flatMap(({ isPresent, portProblems = [] }) => isPresent ? portProblems : []),
+    );
+  }
+  const shared = live === undefined ? [] : sharedHosts(live.application, all);
+  const warnings = live === undefined
+    ? []
+    : warningsOf(live.application, admitted, placement).concat(
+      shared,
+      bindWarnings(live.application, all),
+    );
+  const forwarders = hosts
+    .filter((host) => host.isTrusted && host.isPresent && reportOf(host)?.release)
+    .map(({ id, name }) => ({ id, name }));
+  const view: AppView = {
+    name,
+    ...siblingsView(record, all),
+    live: live?.number ?? null,
+    releases: record.releases.map((release) => releaseView(record, release)),
+    rollout: latest === undefined ? null : rolloutView(record, latest, showsOutput),
+    members,
+    approved,
+    notes,
+    ...lacksFiles && { lacksFiles },
+    ...record.maintenance && { maintenance: record.maintenance },
+    sites: live === undefined ? [] : sitesOf(live.application, forwarders),
+    ...availability,
+    ...warnings.length > 0 && { warnings },
+    ...cron.length > 0 && { cron },
+    ...volumes.length > 0 && { volumes },
+    ...certificates.length > 0 && { certificates },
+  };
+  return { ...view, problems: problemsOf(record, { ...view, notes: [...notes, ...shared] }) };
+}
+
+/** One note takes the place of all that is wrong only because the application is held. */
+export function heldView(view: AppView): AppView {
+  const { name, members, cron, placement = [], problems = [] } = view;
+  const message = `It is held after a restore: run muster resume ${name}, or muster resume for all`;
+  return {
+    ...view,
+    isHeld: true,
+    members: members.map((each) => each.state === "behind" ? { ...each, state: "current" } : each),
+    ...cron && { cron: cron.map(({ problem: _problem, ...each }) => each) },
+    placement: placement.map((each) => ({
+      ...each,
+      wanted: 0,
+      missing: 0,
+      summary: "held",
+      members: (each.members ?? []).map((copy) => ({
+        ...copy,
+        state: copy.state && "stopped",
+        ifFails: null,
+      })),
+    })),
+    risks: [],
+    notes: [message],
+    problems: [
+      { kind: "note", level: "doubtful", message },
+      ...problems.filter(({ kind }) => kind === "rollout" || kind === "volume"),
+    ],
+  };
+}
+
+/** Leaves out what grows with both programs and members, for a list of all applications. */
+export function listedView({ placement = [], ...view }: AppView): AppView {
+  return { ...view, placement: placement.map(({ members: _members, ...counts }) => counts) };
+}
+
+/** Describes what deploying an application would do. */
+export function planView(
+  record: AppRecord,
+  all: readonly AppRecord[],
+  application: Application,
+  hosts: readonly Host[],
+  { adopted, secrets, notes, placement }: {
+    readonly placement: Placement | undefined;
+    readonly adopted: readonly string[];
+    readonly secrets: { readonly areLive: boolean };
+    readonly notes: readonly string[];
+  },
+): DeployPlan {
+  const live = releaseOf(record, record.live);
+  const placed = placedNames(application, placement);
+  const changesOf = (field: "queues" | "schedules") =>
+    changes(live?.application[field] ?? {}, application[field]);
+  const queues = changesOf("queues");
+  const admitted = hosts.filter((host) => isAdmitted(record, host));
+  const runsLive = ({ reports }: Host) =>
+    reports.some(({ app, release, isCurrent, problem }) =>
+      app === record.name && release === live?.number && isCurrent && problem === undefined
+    );
+  // The mark is no change of the file.
+  const compared = live && needsIsolation(live.application)
+    ? withIsolationMark(application)
+    : application;
+  const isSame = live !== undefined && secrets.areLive &&
+    jsonEquals(compared as unknown as Json, live.application as unknown as Json);
+  return {
+    app: record.name,
+    after: record.rollouts[0]?.number ?? 0,
+    release: record.lastRelease + 1,
+    live: live === undefined ? null : releaseView(record, live),
+    isCurrent: isSame && admitted.every((host) => !host.isPresent || runsLive(host)),
+    members: admitted.map((host) => {
+      const { id, name, address, isTrusted, isPresent } = host;
+      return {
+        id,
+        name,
+        address,
+        isTrusted,
+        isAway: !isPresent,
+        programs: placed(host),
+        ...isolationOf(host),
+      };
+    }),
+    programs: changes(withEnv(live?.application), withEnv(compared)),
+    queues,
+    schedules: changesOf("schedules"),
+    warnings: warningsOf(application, admitted, placement)
+      .concat(sharedHosts(application, all), bindWarnings(application, all)),
+    notes: [
+      ...hosts.filter((host) => host.isPresent && !admitted.includes(host)).map(({ name }) =>
+        `${name} may not vote, so it gets nothing until you deploy with --approve ${name}`
+      ),
+      ...queues.removed.map((queue) => `The queue ${queue} is no longer declared, and is kept`),
+      ...adopted.map((name) => `The schedule ${name} exists, and is replaced by the declared one`),
+      ...hookNotes(application),
+      ...healthNotes(application),
+      ...live ? certificateNotes(application, live.application) : [],
+      ...forwardNotes(application, hosts, placed),
+      ...notes,
+    ],
+  };
+}
+
+/**
+ * The names of the members that may still run with secrets older than `versions`: a kept rollout
+ * went on without them, and they have not caught up. One that has left runs nothing.
+ */
+export function membersBehind(
+  record: AppRecord,
+  versions: SecretVersions,
+  hosts: readonly Host[],
+): string[] {
+  const live = releaseOf(record, record.live)?.application;
+  if (live === undefined) return [];
+  const programs = programsOf(live);
+  const placement = placementOf(record, record.live);
+  const hasMissed = ({ id }: Host, name: string) => {
+    const version = versions[name] as number;
+    const since = record.rollouts
+      .filter(({ step, to }) => step === "done" && (to?.secrets[name] ?? 0) >= version);
+    const isChange = ({ kind, from }: Rollout) =>
+      (from?.secrets[name] ?? (kind === "secrets" ? 0 : version)) < version;
+    return since.some(isChange) &&
+      !since.some(({ members }) =>
+        members.some((each) => each.id === id && each.state === "switched")
+      );
+  };
+  const mayBeOld = ({ isPresent, hasLeft, reports }: Host) =>
+    isPresent ? reports.some(({ app, isCurrent }) => app === record.name && !isCurrent) : !hasLeft;
+  return hosts.filter((host) =>
+    isAdmitted(record, host) && mayBeOld(host) &&
+    Object.keys(versions).some((name) =>
+      hasMissed(host, name) &&
+      programs.some((each) => isPlaced(each, host, placement) && getsSecret(live, each, name))
+    )
+  ).map(({ name }) => name);
+}
+
+/** Each program together with the top-level variables, whose change is a change of them all. */
+function withEnv(application: Application | undefined): Record<string, unknown> {
+  const { programs = {}, env = {}, secrets = [] } = application ?? {};
+  return Object.fromEntries(
+    Object.entries(programs).map(([name, each]) => [name, [each, env, secrets]]),
+  );
+}
+
+function isolationOf({ isolates }: Host): { isolates?: boolean } {
+  return isolates === undefined ? {} : { isolates };
+}
+
+function sitesOf(application: Application, forwarders: readonly NamedMember[]): SiteView[] {
+  return programsOf(application).flatMap(({ plan: { name: program, http } }) =>
+    http
+      ? {
+        program,
+        port: http.port,
+        hosts: http.hosts ?? [],
+        ...sitePrefix(http) && { path: sitePrefix(http) },
+        isTls: Boolean(http.tls),
+        ...http.forward && { forwarders },
+        ...http.bind && { bind: http.bind },
+      }
+      : []
+  );
+}
+
+function releaseView(record: AppRecord, release: Release): ReleaseView {
+  const { number, by, message, deployedAt, files, built, image, wasLive } = release;
+  const isDeploying = rolloutOf(record)?.to?.release === number;
+  const unproven = isDeploying ? "deploying" : "failed";
+  const state = record.live?.release === number ? "live" : wasLive ? "previous" : unproven;
+  return {
+    number,
+    state,
+    by,
+    message,
+    deployedAt,
+    files,
+    ...built && { built },
+    ...image &&
+      { image: { source: image.source, digest: image.digest, bytes: layerBytes(image.layers) } },
+    ...needsIsolation(release.application) && { needsIsolation: true },
+  };
+}
+
+/** Returns a function that names the programs placed on a member. */
+function placedNames(
+  application: Application | undefined,
+  placement: Placement | undefined,
+): (host: Host) => string[] {
+  const programs = application === undefined ? [] : programsOf(application);
+  return (host) =>
+    programs.filter((each) => isPlaced(each, host, placement)).map(({ plan }) => plan.name);
+}
+
+function changes(before: Record<string, unknown>, after: Record<string, unknown>): Changes {
+  const names = Object.keys(after);
+  const isKnown = (name: string) => Object.hasOwn(before, name);
+  return {
+    added: names.filter((name) => !isKnown(name)),
+    changed: names.filter((name) =>
+      isKnown(name) && !jsonEquals(before[name] as Json, after[name] as Json)
+    ),
+    removed: Object.keys(before).filter((name) => !Object.hasOwn(after, name)),
+  };
+}

@@ -1,0 +1,93 @@
+/** What is valid in an application's file, but probably a mistake. A warning refuses nothing. */
+import { autoHosts } from "../../certificate_users.ts";
+import {
+  type Application,
+  type AppProgram,
+  foreignSyntaxWarnings,
+  isSupervised,
+  programsOf,
+  schedulerAdvice,
+  volumePathWarnings,
+} from "../../config/mod.ts";
+import { entryOf, isEligible, type Placement } from "../../placement/mod.ts";
+import { kindOf } from "../../volumes/mod.ts";
+import { publicPathWarnings } from "../checks/mod.ts";
+import type { Host } from "../members/mod.ts";
+
+/** The warnings about an application on these members. Viewers see them: none quotes a command. */
+export function warningsOf(
+  application: Application,
+  hosts: readonly Host[],
+  placement: Placement | undefined,
+): string[] {
+  return programsOf(application).filter(isSupervised).flatMap((program) =>
+    [
+      volumeWarning(application, program),
+      schedulerWarning(application, program, hosts),
+      replicaWarning(program, placement),
+    ]
+      .flatMap((warning) => warning ? `${application.name}/${program.plan.name} ${warning}` : [])
+  ).concat(
+    volumePathWarnings(application.volumes),
+    publicPathWarnings(application),
+    foreignSyntaxWarnings(application),
+  );
+}
+
+function replicaWarning(program: AppProgram, placement: Placement | undefined): string | undefined {
+  const { replicas = 0 } = program;
+  const { members = [] } = entryOf(placement, program);
+  if (members.length >= replicas) return undefined;
+  return `runs ${members.length} of its ${replicas} replicas, until another member can take one`;
+}
+
+function volumeWarning({ volumes }: Application, { plan }: AppProgram): string | undefined {
+  const { replace, http, supervision: { protocol, workers: [, maxWorkers] } } = plan;
+  const stopsFirst = replace !== undefined || (protocol === "none" && http === undefined);
+  // Several workers share the files all the time.
+  if (volumes === undefined || plan.static || stopsFirst || maxWorkers > 1) return undefined;
+  return "runs twice on the same volume while a deploy, rollback, secret change or reload " +
+    'replaces it: unless two copies can share its files, set "replace": "stop-first"';
+}
+
+function schedulerWarning(
+  { volumes = {} }: Application,
+  program: AppProgram,
+  hosts: readonly Host[],
+): string | undefined {
+  const { command, group, supervision: { workers: [workers] } } = program.plan;
+  const placed = hosts.filter(({ tags, hasLeft }) => !hasLeft && isEligible(program, tags));
+  const isOnOne = group !== undefined || Object.values(volumes).map(kindOf).includes("single");
+  const members = isOnOne ? 1 : Math.min(placed.length, program.replicas ?? Infinity);
+  const advice = schedulerAdvice(command.join(" "));
+  if (advice === undefined || members * workers <= 1) return undefined;
+  const fixes = [...workers > 1 ? ['set "workers": 1'] : [], ...members > 1 ? [advice] : []];
+  return `runs a scheduler, and each of its ${members * workers} copies starts every periodic ` +
+    `task: ${fixes.join("; ")}`;
+}
+
+/**
+ * Says what a deploy cannot verify. A request of our own could have effects in a program that has
+ * named no path for it.
+ */
+export function healthNotes(application: Application): string[] {
+  return programsOf(application).filter(({ plan }) =>
+    plan.http && !plan.http.health && !plan.static
+  )
+    .map(({ plan }) =>
+      `${application.name}/${plan.name} has no "health" path in "http", so it goes live once its ` +
+      "port is open, even if every request fails"
+    );
+}
+
+/** Says that a running application's new names may not work yet when its deploy succeeds. */
+export function certificateNotes(application: Application, live: Application): string[] {
+  const hostsOf = ({ programs }: Application) =>
+    new Set(Object.values(programs).flatMap(autoHosts));
+  const added = [...hostsOf(application).difference(hostsOf(live))].join(", ");
+  const removed = [...hostsOf(live).difference(hostsOf(application))].join(", ");
+  if (added === "") return [];
+  const note =
+    `A missing certificate for ${added} is ordered only after the rollout: see muster certs`;
+  return [removed === "" ? note : `${note}. To serve ${removed} until then, use "redirectFrom"`];
+}

@@ -1,0 +1,14 @@
+/**
+ * The master's handlers of requests that move, adopt, restore or delete a volume.
+ *
+ * | owns                                      | file                 |
+ * |-------------------------------------------|----------------------|
+ * | requests about any volume                 | `volume_requests.ts` |
+ * | replacing a volume with a backup          | `volume_restores.ts` |
+ * | requests about a volume with `copies`     | `copy_requests.ts`   |
+ * | volumes whose first start did not succeed | `first_starts.ts`    |
+ *
+ * @module
+ */
+export { VolumeRequests } from "./volume_requests.ts";
+export { type RestoreTarget, VolumeRestores } from "./volume_restores.ts";

@@ -1,0 +1,405 @@
+import { ClusterError, isLive, type NodeId } from "../../../../base/core/mod.ts";
+import { suggestion } from "../../../../base/core/shapes/mod.ts";
+import { type CopiedVolume, copyOf, copyViews, primaryOf } from "../../copies/mod.ts";
+import { type Application, programsOf } from "../../config/mod.ts";
+import { APPS } from "../../limits.ts";
+import { holderCandidates, isEligible } from "../../placement/mod.ts";
+import type { AppRequest, VolumeList, VolumeView } from "../../protocol/mod.ts";
+import { type AppRecord, hasVolumes, isAdmitted, releaseOf } from "../../records.ts";
+import {
+  afterMove,
+  askMember,
+  copyOn,
+  isCopyOf,
+  KEPT_VOLUMES,
+  named,
+  needsWholeSetup,
+  planVolumes,
+  PREVIOUS_COPIES,
+  type PreviousCopy,
+  previousOn,
+  surveyVolumes,
+  unfinishedRefusal,
+  VOLUME_VIEW_MS,
+  type VolumeHost,
+  type VolumePlace,
+  type VolumePlan,
+  volumeViews,
+  withVolume,
+} from "../../volumes/mod.ts";
+import { movedCopy, movesWithFiles } from "./copy_requests.ts";
+import type { Driver, MasterGround } from "../driver.ts";
+import { firstStartNotes, setupStateOn } from "./first_starts.ts";
+import { checkIdle, newRecord, strayNote } from "../starts.ts";
+
+/** The master's decisions about volumes. Each rests on a fresh survey of the members. */
+export class VolumeRequests {
+  readonly #ground: MasterGround;
+  readonly #driver: Driver;
+  readonly #apps: ReadonlyMap<string, AppRecord>;
+
+  /** Serves one request, on these records. */
+  constructor(ground: MasterGround, driver: Driver, apps: ReadonlyMap<string, AppRecord>) {
+    this.#ground = ground;
+    this.#driver = driver;
+    this.#apps = apps;
+  }
+
+  /** The volumes of those applications that have any on record. */
+  async views(records: readonly AppRecord[]): Promise<VolumeView[]> {
+    const wanted = records.filter(hasVolumes);
+    if (wanted.length === 0) return [];
+    const hosts = await this.survey(wanted.flatMap(liveOf), { timeoutMs: VOLUME_VIEW_MS });
+    return wanted.flatMap((record) => volumeViews(record, hosts));
+  }
+
+  /** See `planVolumes`. An application that has never had a volume needs no plan. */
+  async plan(
+    kind: "deploy" | "rollback",
+    record: AppRecord,
+    application: Application,
+    node?: string,
+  ): Promise<VolumePlan | undefined> {
+    if ((application.volumes ?? node) === undefined && !hasVolumes(record)) return undefined;
+    const hosts = await this.survey([application]);
+    const newId = () => this.#ground.node.ports.ids.next();
+    const candidates = holderCandidates(this.#driver.placer.nextInput(record, application));
+    const wanted = node === undefined ? undefined : this.hostIn(hosts, node);
+    const plan = planVolumes({ kind, record, application, hosts, candidates, wanted, newId });
+    plan.notes.push(...await firstStartNotes(this.#ground.rpc.client, record, application, hosts));
+    return plan;
+  }
+
+  /** Creates a deploy's new volumes. */
+  async prepare(record: AppRecord, application: Application, plan: VolumePlan): Promise<void> {
+    for (const request of plan.requests) await askMember(this.#ground.rpc.client, ...request);
+    const prepared = { ...record, volumes: plan.volumes };
+    const isNew = (name: string) => named(record.volumes, name) === undefined;
+    // Only now can it be seen whether all members have mounted the same directory.
+    if (Object.keys(plan.volumes).some(isNew)) await this.plan("deploy", prepared, application);
+  }
+
+  /** Lists volumes, including those that only a member's disk knows of. */
+  async list({ app, sizes = false }: { app?: string; sizes?: boolean }): Promise<VolumeList> {
+    const hosts = await this.survey([...this.#apps.values()].flatMap(liveOf), { counts: sizes });
+    const onDisk = hosts.flatMap(({ copies = [], previous = [] }) => [...copies, ...previous])
+      .map((copy) => copy.app);
+    const names = [...new Set([...this.#apps.keys(), ...onDisk])].sort();
+    const volumes = names.filter((name) => name === (app ?? name))
+      .flatMap((name) => volumeViews(this.recordOf(name), hosts));
+    return { volumes, silent: hosts.filter(({ copies }) => !copies).map(({ name }) => name) };
+  }
+
+  /** Starts a move, and returns its target. Naming the holder cancels one. */
+  async move(request: AppRequest<"move-volume">): Promise<NodeId> {
+    const { app, volume: name, node, from } = request;
+    const record = this.recordOf(app);
+    const volume = named(record.volumes, name);
+    if (volume === undefined) throw notFound(record, name);
+    const { holder, movingTo, moveFailure: _failure, ...kept } = volume;
+    const refuse = (why: string) => refusal(`Cannot move ${app}/${name}: ${why}`);
+    if (holder === undefined) throw refuse(`a volume with "${volume.kind}" has no one member`);
+    const hosts = await this.survey([]);
+    const target = this.hostIn(hosts, node);
+    if (volume.replacement?.isDecided) {
+      throw refuse(`it is being restored on ${movingTo?.name}: start that member, or remove it`);
+    }
+    if (from !== undefined && !volume.copies) throw refuse('--from is for a volume with "copies"');
+    if (volume.copies && !movingTo) {
+      if (volume.copies.needsAdoption) throw refuse("it waits for muster volume adopt");
+      const copies = this.#driver.copies.views(record);
+      const canRun = this.#driver.copies.candidates(record).some(({ id }) => id === target.id);
+      if (movesWithFiles(request, volume as CopiedVolume, copies, canRun)) {
+        if (!target.isTrusted) throw refuse(`${target.name} must be able to vote`);
+      } else {
+        checkQuiet(record);
+        const moved = movedCopy(request, volume as CopiedVolume, copies, target, canRun);
+        await this.#driver.write(record, withVolume(record, name, moved));
+        return target.id;
+      }
+    }
+    if (!volume.replacement && target.id === (movingTo ?? holder).id) return target.id;
+    if (target.id === holder.id) {
+      const canceled = afterMove(volume, "it was canceled");
+      await this.#driver.write(record, withVolume(record, name, canceled));
+      return target.id;
+    }
+    checkQuiet(record);
+    checkTarget(record, target);
+    const report = this.#driver.roster.host(target.id)?.reports.find((each) => each.app === app);
+    const behind = record.releases.find(({ number }) => number === report?.release);
+    const wouldStart = behind === undefined ||
+      programsOf(behind.application).some((program) => isEligible(program, target.tags));
+    // Its programs would start on files that a later release may have migrated.
+    if (report?.release && report.release !== record.live?.release && wouldStart) {
+      throw refuse(
+        `${target.name} still has release ${report.release}: see muster releases ${app}`,
+      );
+    }
+    const copy = copyOn(hosts.find(({ id }) => id === holder.id), { app, name });
+    if (!isCopyOf(volume, copy?.marker)) {
+      throw refuse(`${holder.name} does not answer, or has lost it: see muster volume list ${app}`);
+    }
+    if (copy?.hasCommands) throw refuse(`a command or cron run is using it on ${holder.name}`);
+    // The new member would not know that the files are incomplete.
+    const isGuarded = record.releases.some(({ application }) => needsWholeSetup(application));
+    if (isGuarded && await this.#isUnfinished(holder, { app, name })) {
+      throw refusal(unfinishedRefusal({ app, name }, holder.name));
+    }
+    const other = copyOn(target, { app, name });
+    if (other !== undefined) {
+      const command = `muster volume delete ${app}/${name} --node ${target.name}`;
+      if (!isCopyOf(volume, other.marker)) {
+        throw refuse(`${target.name} has another copy, which ${command} deletes`);
+      }
+      if (target.keepsOnePrevious) {
+        throw refuse(
+          `${target.name} has an old copy, which its version cannot set aside: upgrade it, or ` +
+            `return to that copy with muster volume adopt ${app}/${name} ${target.name} --previous`,
+        );
+      }
+      checkCanSetAside(target, { app, name });
+    }
+    const moving = { holder, movingTo: { id: target.id, name: target.name } };
+    const next = { ...kept, ...moving, epoch: volume.epoch + 1 };
+    await this.#driver.write(record, withVolume(record, name, next));
+    return target.id;
+  }
+
+  /** Makes a member's directory the volume, in place of one that is lost or although unfinished. */
+  async adopt(
+    { app, volume: name, node }: AppRequest<"adopt-volume">,
+  ): Promise<Pick<VolumeList, "warnings">> {
+    const record = this.recordOf(app);
+    const known = named(record.volumes, name);
+    const { kind = "single", path = "", holder } = known ?? {};
+    const place = { app, name, source: named(liveOf(record)[0]?.volumes, name)?.source };
+    const refuse = (why: string) => refusal(`Cannot adopt ${app}/${name}: ${why}`);
+    if (kind === "perMember") throw refuse("each member has its own");
+    if (kind === "source" && !place.source) throw refuse("no live release names its source");
+    if (known === undefined && this.isFull(record)) {
+      throw refuse("there are too many volumes: delete one");
+    }
+    checkQuiet(record);
+    const hosts = await this.survey(liveOf(record));
+    const target = this.hostIn(hosts, node);
+    const intact = hosts.filter((host) =>
+      host.id === (holder ?? host).id && known && isCopyOf(known, copyOn(host, place)?.marker)
+    );
+    if (intact.includes(target)) {
+      const marker = copyOn(target, place)?.marker;
+      if (marker && holder && await this.#isUnfinished(target, place)) {
+        await askMember(this.#ground.rpc.client, target.id, { op: "adopt", ...place, marker });
+      }
+      return {};
+    }
+    if (intact[0] !== undefined) {
+      const advice = holder && copyOn(target, place)
+        ? `to use another copy, first rename ${copyOn(intact[0], place)?.directory} there`
+        : `${holder ? "move" : "mount"} that instead`;
+      throw refuse(`it is intact on ${intact[0].name}: ${advice}`);
+    }
+    this.checkHolderAnswers(hosts, holder?.id);
+    const found = copyOn(target, place)?.marker;
+    for (const host of hosts) {
+      const { marker, directory } = copyOn(host, place) ?? {};
+      if (found === undefined || marker?.id !== found.id || marker.epoch <= found.epoch) continue;
+      throw refuse(`${host.name} has a newer copy: adopt that, or first rename ${directory} there`);
+    }
+    const epochs = hosts.map((host) => copyOn(host, place)?.marker?.epoch ?? 0);
+    // Another application may share a mount, and with it the marker.
+    const marker = kind === "source" && found ? found : {
+      id: known?.id ?? found?.id ?? this.#ground.node.ports.ids.next(),
+      epoch: holder || !known ? Math.max(known?.epoch ?? 0, ...epochs) + 1 : known.epoch,
+    };
+    const request = { op: "adopt", ...place, marker } as const;
+    const warning = await askMember(this.#ground.rpc.client, target.id, request);
+    const held = kind === "single" && { holder: { id: target.id, name: target.name } };
+    await this.#driver.write(record, withVolume(record, name, { kind, path, ...marker, ...held }));
+    return typeof warning === "string" ? { warnings: [warning] } : {};
+  }
+
+  async #isUnfinished(member: Pick<VolumeHost, "id">, place: VolumePlace): Promise<boolean> {
+    return await setupStateOn(this.#ground.rpc.client, member, place) === "unfinished";
+  }
+
+  /** Deletes a volume that no live release declares, or with `node` a copy that is not in use. */
+  async delete({ app, volume: name, node }: AppRequest<"delete-volume">): Promise<void> {
+    const record = this.recordOf(app);
+    const volume = named(record.volumes, name);
+    const refuse = (why: string) => refusal(`Cannot delete ${app}/${name}: ${why}`);
+    checkQuiet(record);
+    const all = await this.survey([]);
+    const only = node === undefined ? undefined : this.hostIn(all, node);
+    const hosts = (only ? [only] : all).filter((host) => copyOn(host, { app, name }));
+    const keepers = only ? [] : all.filter((host) => previousOn(host, { app, name }).length > 0);
+    if (only !== undefined) {
+      if (copyOf(volume, only.id)) {
+        throw refuse(
+          `the copy on ${only.name} is in use: first replace it with muster volume move`,
+        );
+      }
+      if (only.id === volume?.holder?.id) throw refuse(`${only.name} has the current copy`);
+      const why = only.copies === undefined ? "does not answer" : "has no copy";
+      const hint = previousOn(only, { app, name })[0]
+        ? " other than previous ones: add --previous"
+        : "";
+      if (hosts.length === 0) throw refuse(`${only.name} ${why}${hint}`);
+      checkKeepsPrevious(only, { app, name });
+      if (lacksCurrentCopy(record, name, all)) {
+        throw refuse("the current copy is missing or away, so this one may be the last");
+      }
+    } else {
+      if (volume === undefined && hosts.length + keepers.length === 0) throw notFound(record, name);
+      if (named(liveOf(record)[0]?.volumes, name) !== undefined) {
+        throw refuse(`it is in use. Deploy without it, or undeploy ${app}; --node deletes a copy`);
+      }
+      this.checkHolderAnswers(all, volume?.holder?.id);
+      const busy = hosts.find((host) => copyOn(host, { app, name })?.hasCommands);
+      if (busy !== undefined) throw refuse(`a command or cron run is using it on ${busy.name}`);
+    }
+    if (volume !== undefined) {
+      const { [name]: _deleted, ...others } = record.volumes ?? {};
+      // The write fails after a rollout, move or adoption that the checks have not seen.
+      await this.#driver.write(record, only ? record : { ...record, volumes: others });
+    }
+    for (const host of hosts) {
+      const marker = copyOn(host, { app, name })?.marker;
+      await askMember(this.#ground.rpc.client, host.id, { op: "delete", app, name, marker });
+    }
+    for (const host of keepers) await this.deletePrevious(host, previousOn(host, { app, name }));
+  }
+
+  /** Names each copy, so that a request that arrives late deletes none that is newer. */
+  async deletePrevious(host: VolumeHost, copies: readonly PreviousCopy[]): Promise<void> {
+    for (const { app, name, id } of copies) {
+      const request = {
+        op: "delete-previous",
+        app,
+        name,
+        ...!host.keepsOnePrevious && { id },
+      } as const;
+      await askMember(this.#ground.rpc.client, host.id, request);
+    }
+  }
+
+  /**
+   * Returns the list from after a `delete`, or throws if a copy is left: a member that was skipped
+   * as silent may answer again. A `perMember` volume that is in use may have a new copy already.
+   */
+  confirmDeleted({ app, volume, node }: AppRequest<"delete-volume">, list: VolumeList): VolumeList {
+    const only = node === undefined ? undefined : this.#ground.membership.directory.findOnly(node);
+    const { copies = [], previousCopies = [] } = list.volumes.find(({ name }) => name === volume) ??
+      {};
+    const unused = copies.filter(({ state }) => state === "old" || state === "unclaimed");
+    const left = only
+      ? unused.filter(({ member }) => member.id === only.id)
+      : [...unused, ...previousCopies];
+    if (left.length === 0) return list;
+    const names = [...new Set(left.map(({ member }) => member.name))].join(", ");
+    const reason = `${app}/${volume} is still on ${names}: delete it again`;
+    throw new ClusterError("FAILED", reason);
+  }
+
+  /** Whether a record has no room for another volume. */
+  isFull(record: AppRecord): boolean {
+    return Object.keys(record.volumes ?? {}).length >= KEPT_VOLUMES ||
+      (record.version === 0 && [...this.#apps.values()].filter(hasVolumes).length >= APPS);
+  }
+
+  /** A holder that is only cut off still runs the programs on its copy. */
+  checkHolderAnswers(hosts: readonly VolumeHost[], holder: NodeId | undefined): void {
+    const member = holder === undefined ? undefined : this.#ground.membership.member(holder);
+    const host = hosts.find(({ id }) => id === holder);
+    if (member === undefined || (host ? host.copies : member.removed || !isLive(member.state))) {
+      return;
+    }
+    throw refusal(
+      `${member.name} holds the volume, and does not answer: start it with --deploys, or if that ` +
+        `machine is gone for good, run muster remove ${member.name}`,
+    );
+  }
+
+  /** An application's record; an empty one if it has none. */
+  recordOf(app: string): AppRecord {
+    return this.#apps.get(app) ?? newRecord(app);
+  }
+
+  /** Asks the members for their copies. */
+  survey(
+    apps: readonly Application[],
+    options?: Parameters<typeof surveyVolumes>[3],
+  ): Promise<VolumeHost[]> {
+    return surveyVolumes(this.#ground.rpc.client, this.#driver.roster.hosts(), apps, options);
+  }
+
+  /** The member that an operator names. */
+  hostIn(hosts: readonly VolumeHost[], node: string): VolumeHost {
+    const { id, name } = this.#ground.membership.directory.findOnly(node);
+    const host = hosts.find((each) => each.id === id);
+    if (host !== undefined) return host;
+    throw refusal(`${name} does not accept deploys: start it with --deploys`);
+  }
+}
+
+function liveOf(record: AppRecord): Application[] {
+  return [releaseOf(record, record.live)?.application ?? []].flat();
+}
+
+/** Throws while a rollout, a move or a `migrate` may be in progress. */
+export function checkQuiet(record: AppRecord): void {
+  checkIdle(record);
+  const stray = strayNote(record);
+  if (stray !== undefined) throw new ClusterError("ROLLOUT_CONFLICT", stray);
+}
+
+/** Whether the holder of a volume has lost it or does not answer, or no copy is the primary. */
+export function lacksCurrentCopy(
+  record: AppRecord,
+  name: string,
+  hosts: readonly VolumeHost[],
+): boolean {
+  const volume = named(record.volumes, name);
+  if (volume?.copies) {
+    return !primaryOf(copyViews(record, (id) => hosts.find((host) => host.id === id)));
+  }
+  const holder = hosts.find(({ id }) => id === volume?.holder?.id);
+  const current = copyOn(holder, { app: record.name, name });
+  return volume?.holder !== undefined && !isCopyOf(volume, current?.marker);
+}
+
+/** Throws unless a member can keep one more previous copy of a volume. */
+export function checkCanSetAside(host: VolumeHost, place: VolumePlace): void {
+  checkKeepsPrevious(host, place);
+  const { length } = previousOn(host, place);
+  if (length < PREVIOUS_COPIES) return;
+  const title = `${place.app}/${place.name}`;
+  throw refusal(
+    `${host.name} has ${length} previous copies of ${title}, and keeps no more: see muster ` +
+      `volume list ${place.app}, then run muster volume delete ${title} --copy ID`,
+  );
+}
+
+function checkKeepsPrevious(host: VolumeHost, { app, name }: VolumePlace): void {
+  if (!host.keepsOnePrevious || previousOn(host, { app, name }).length === 0) return;
+  throw refusal(
+    `${host.name} has an older version, which would delete its previous copy of ${app}/${name}: ` +
+      `upgrade it, or first run muster volume delete ${app}/${name} --previous --node ${host.name}`,
+  );
+}
+
+function checkTarget(record: AppRecord, target: VolumeHost): void {
+  const { name, copies } = target;
+  if (copies === undefined) throw refusal(`${name} does not answer, or has an older version`);
+  if (isAdmitted(record, target)) return;
+  throw refusal(`${name} may not vote, so first deploy ${record.name} with --approve ${name}`);
+}
+
+function notFound({ name: app, volumes = {} }: AppRecord, name: string): ClusterError {
+  const hint = suggestion(name, Object.keys(volumes)) || ": see muster volume list";
+  return new ClusterError("APP_NOT_FOUND", `${app} has no volume "${name}"${hint}`);
+}
+
+function refusal(reason: string): ClusterError {
+  return new ClusterError("BAD_REQUEST", reason);
+}

@@ -1,0 +1,64 @@
+/**
+ * Deploys: one command puts an application on every member that accepts it.
+ *
+ *     operator ─ muster.apps ─► any member ─► the master ─ writes ─► the release table
+ *                                               ▲     │
+ *                                       reports │     ▼ assignments
+ *                                         each member's agent ─► files, hooks, programs
+ *
+ * The design is level-triggered: the table says what each member should run, and agents ask for it
+ * and reconcile. Catching up after downtime is therefore the ordinary path.
+ *
+ * | owns                                       | file                         |
+ * |--------------------------------------------|------------------------------|
+ * | the node's part: services and lazy loading | `apps_part.ts`, `ground.ts`  |
+ * | the replicated table and its records       | `app_table.ts`, `records.ts` |
+ * | the records that a held cluster begins with | `restored_apps.ts`          |
+ * | operators' requests and views              | `protocol/`                  |
+ * | messages between members and the master    | `sync.ts`                    |
+ * | the pure rollout machine                   | `rollout/`                   |
+ * | which members run which program            | `placement/`                 |
+ * | the master's side                          | `master/`                    |
+ * | a member's side                            | `agent/`                     |
+ * | the environment of a one-off process       | `live_command.ts`            |
+ * | `muster exec`                              | `exec/`                      |
+ * | programs with `cron`                       | `cron/`                      |
+ * | whose proxies a member's proxy trusts      | `peers/`                     |
+ * | Patroni's store, for programs with `etcd`  | `patroni_store/`             |
+ * | volumes                                    | `volumes/`                   |
+ * | the rules of volumes with `copies`         | `copies/`                    |
+ * | reading and validating `services.json`     | `config/`                    |
+ * | the files of releases                      | `files/`                     |
+ * | container images and their layers          | `images/`                    |
+ * | which program or hook gets which secret    | `secret_scope.ts`            |
+ * | which names need a certificate, and where  | `certificate_users.ts`       |
+ * | which member may have which secret         | `secret_users.ts`            |
+ * | bounds                                     | `limits.ts`                  |
+ *
+ * @module
+ */
+export {
+  APP_FIELDS_0_6_GATE,
+  APP_FIELDS_GATE,
+  APP_TABLE,
+  type AppCommand,
+  type AppTable,
+  type DrainCommand,
+  type WriteCommand,
+} from "./app_table.ts";
+export { Apps } from "./apps_part.ts";
+export { APP_STORE_TABLE } from "./patroni_store/mod.ts";
+export type { CommandSource } from "./exec/mod.ts";
+export { appAllows, type AppDependencies, isAppPrincipal, type ProxyIdentity } from "./ground.ts";
+export type { ProxyPortOptions } from "./peers/mod.ts";
+export * from "./records.ts";
+export { withoutOldMembers } from "./restored_apps.ts";
+export {
+  hookSecrets,
+  isSharedSecret,
+  namedSecrets,
+  programSecrets,
+  proxySecrets,
+} from "./secret_scope.ts";
+export type * from "./sync.ts";
+export { HOOK_MS } from "./limits.ts";

@@ -1,0 +1,85 @@
+import type { NodeId } from "../../../base/core/mod.ts";
+import type { PeerMember, SharedProgram } from "../../web/mod.ts";
+import { copiedVolume, copyId } from "../copies/mod.ts";
+import { proxiedPrograms } from "../config/mod.ts";
+import { isEligible, type Tags } from "../placement/mod.ts";
+import { type AppRecord, holdersOf } from "../records.ts";
+import { applicationsOf } from "../secret_users.ts";
+import type { PeerDirectory } from "../sync.ts";
+
+/** A member that accepts deploys. */
+export interface DirectoryHost extends PeerMember {
+  /** They decide which programs it may run. */
+  readonly tags?: Tags;
+}
+
+/**
+ * A member's directory; `undefined` if it needs no proxy port. One that may not vote learns only of
+ * the programs that it may serve or use.
+ *
+ * @param hosts lists the members that accept deploys.
+ */
+export function directoryOf(
+  self: NodeId,
+  records: readonly AppRecord[],
+  hosts: () => readonly DirectoryHost[],
+): PeerDirectory | undefined {
+  const all = records.flatMap((record) =>
+    sharedPrograms(record, records).map((shared) => ({ shared, record }))
+  );
+  if (all.length === 0) return undefined;
+  const everyone = hosts();
+  const own = everyone.find(({ id }) => id === self);
+  const programs = all.filter(({ shared }) => own !== undefined && takesPart(own, shared))
+    .map(({ shared, record }) => ({ ...shared, hosts: hostsOf(record, shared, everyone) }));
+  const members = everyone.filter((member) =>
+    member !== own && programs.some((shared) => takesPart(member, shared))
+  ).map(({ id, name, mayVote }) => ({ id, name, mayVote }));
+  return members.length === 0 ? undefined : { members, programs };
+}
+
+/** Those of the live release, and of the one that is being rolled out. */
+function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedProgram[] {
+  const approvedIn = ({ approved }: AppRecord): NodeId[] => approved.map(({ id }) => id);
+  const usersOf = (program: string): NodeId[] =>
+    all.filter((other) =>
+      other === record ||
+      applicationsOf(other).some(({ application }) => application.uses?.includes(program))
+    ).flatMap(approvedIn);
+  const both = applicationsOf(record).flatMap(({ application }) => proxiedPrograms(application));
+  const distinct = new Map(both.map((each) => [`${each.kind} ${each.program}`, each]));
+  const [, volume] = copiedVolume(record) ?? [];
+  const copies = volume?.copies.placed.map((copy) => [copy.member.id, copyId(volume, copy)]);
+  return Array.from(distinct.values(), ({ kind, program, hasCopies }) => ({
+    program,
+    kind,
+    ...hasCopies && { copies: Object.fromEntries(copies ?? []) },
+    servers: approvedIn(record),
+    // A forwarder is believed about its client's address.
+    users: kind === "http" ? [] : [...new Set(usersOf(program))],
+  }));
+}
+
+/** The members that run a program or may take it over, as when a replica or a volume moves. */
+function hostsOf(
+  record: AppRecord,
+  { program, servers }: SharedProgram,
+  everyone: readonly DirectoryHost[],
+): NodeId[] {
+  const name = program.slice(record.name.length + 1);
+  const admitted = everyone.filter(({ id, mayVote }) => mayVote || servers.includes(id));
+  const placed = applicationsOf(record).flatMap(
+    ({ application }): readonly { id: NodeId }[] => {
+      const entry = application.programs[name];
+      if (entry === undefined) return [];
+      const holders = holdersOf(record, application);
+      return holders.length > 0 ? holders : admitted.filter(({ tags }) => isEligible(entry, tags));
+    },
+  );
+  const coming = Object.values(record.volumes ?? {}).flatMap(({ movingTo }) => movingTo ?? []);
+  return [...new Set([...placed, ...coming].map(({ id }) => id))];
+}
+
+function takesPart({ id, mayVote }: PeerMember, { servers, users }: SharedProgram): boolean {
+  return mayVote || servers.includes(id) || users.includes(id);
+}

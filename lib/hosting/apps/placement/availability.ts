@@ -1,0 +1,126 @@
+import type { NodeId } from "../../../base/core/mod.ts";
+import { availableFor, type Candidate, type PlacementInput, reportOf } from "./candidates.ts";
+import { isReported } from "./place.ts";
+import type { Placeable } from "./placement.ts";
+import { explain, type MemberReason } from "./reasons.ts";
+
+/**
+ * The state of a program on a member where it is placed. `up`: the member has the release, and does
+ * not report on single programs. `standby`: it waits for the lock. `stopped`: by an operator.
+ */
+export type CopyState = "ready" | "up" | "starting" | "standby" | "failing" | "stopped" | "down";
+
+/** `stops`: until the member returns. `pauses`: until another member has taken over. */
+export type FailureEffect = "stops" | "pauses";
+
+/** One member's part in a program. */
+export interface MemberCopy extends MemberReason {
+  /** `null` unless the program is placed on it. */
+  readonly state: CopyState | null;
+  /** What its failure would do to the program; `null` for no interruption. */
+  readonly ifFails: FailureEffect | null;
+}
+
+/** How many copies of a program run. */
+export interface CopyCount {
+  /** Its name in the application. */
+  readonly program: string;
+  /** What decides the count. `each`: it runs on every member that matches `on`. */
+  readonly mode: "each" | "replicas" | "singleton" | "volume" | "copies" | "cron";
+  /** The copies that should run, without those that an operator has stopped; 0 with `cron`. */
+  readonly wanted: number;
+  /** How many of those do not run. */
+  readonly missing: number;
+}
+
+/** A program's copies, and what each member's failure would do to it. */
+export interface Availability extends CopyCount {
+  /** All members that accept deploys. */
+  readonly members: readonly MemberCopy[];
+}
+
+/** Assesses the committed placement. `critical` are the members that the quorum cannot lose. */
+export function availabilityOf(
+  input: PlacementInput,
+  program: Placeable,
+  critical: readonly NodeId[],
+): Availability {
+  const copies = explain(input, program).map((reason, at) => ({
+    ...reason,
+    state: reason.isPlaced ? stateOf(input, input.members[at] as Candidate, program) : null,
+  }));
+  const idsOf = (...states: (CopyState | null)[]) =>
+    copies.filter(({ state }) => states.includes(state)).map(({ id }) => id);
+  const mode = modeOf(input, program);
+  const running = idsOf("ready", "up");
+  const active = running.length > 0 ? running : idsOf("starting");
+  const spare = mode === "replicas" ? availableFor(input, program).map(({ id }) => id) : [];
+  const takers = idsOf("ready", "up", "standby")
+    .concat(idsOf(null, "starting").filter((id) => spare.includes(id)));
+  const effectOf = (id: NodeId): FailureEffect | null => {
+    if (active.length === 0) return null;
+    const losesQuorum = critical.includes(id);
+    if (mode === "copies") return effectOnCopies(input, program, id, losesQuorum);
+    if (losesQuorum && (mode === "singleton" || mode === "cron")) return "stops";
+    // Any member of a group that does not report on it may hold the lock.
+    if (!active.includes(id) || (active.length > 1 && mode !== "singleton")) return null;
+    return !losesQuorum && takers.some((other) => other !== id) ? "pauses" : "stops";
+  };
+  const placed = copies.length - idsOf(null).length;
+  const stopped = idsOf("stopped").length;
+  const wanted = mode === "cron" || (stopped > 0 && stopped === placed)
+    ? 0
+    : mode === "singleton"
+    ? 1
+    : Math.max(1, (program.replicas ?? placed) - stopped);
+  return {
+    program: program.plan.name,
+    mode,
+    wanted,
+    missing: Math.max(0, wanted - running.length),
+    members: copies.map((copy) => ({ ...copy, ifFails: effectOf(copy.id) })),
+  };
+}
+
+/** Writes need the primary and a standby, and a change of either needs a quorum. */
+function effectOnCopies(
+  { members, holders = [] }: PlacementInput,
+  program: Placeable,
+  id: NodeId,
+  losesQuorum: boolean,
+): FailureEffect | null {
+  const ready = members.flatMap((member) => {
+    const copy = holders.includes(member.id) ? reportOf(member, program)?.copy : undefined;
+    return copy?.isReady || copy?.isPrimary ? { ...copy, node: member.id } : [];
+  });
+  const own = ready.find(({ node }) => node === id);
+  if (own === undefined) return losesQuorum && ready.length < holders.length ? "stops" : null;
+  const hasSuccessor = ready.some(({ canTakeOver }) => canTakeOver);
+  if (losesQuorum || ready.length < 3 || (own.isPrimary && !hasSuccessor)) return "stops";
+  return own.isPrimary || own.canTakeOver ? "pauses" : null;
+}
+
+function modeOf({ holders = [] }: PlacementInput, program: Placeable): CopyCount["mode"] {
+  if (program.cron) return "cron";
+  if (program.plan.group !== undefined) return "singleton";
+  if (program.plan.tcp?.primary !== undefined) return "copies";
+  if (holders.length > 0) return "volume";
+  return program.replicas === undefined ? "each" : "replicas";
+}
+
+function stateOf({ programs }: PlacementInput, member: Candidate, program: Placeable): CopyState {
+  if (member.presence !== "up") return "down";
+  if (program.cron) return member.hasRelease ? "up" : "starting";
+  const report = reportOf(member, program);
+  if (report === undefined) {
+    if (!member.hasRelease || programs.some(isReported)) {
+      return member.hasProblem ? "failing" : "starting";
+    }
+    // The member's problem does not say which program it concerns.
+    const isOnly = programs.every((other) => other === program || other.cron);
+    return member.hasProblem && isOnly ? "failing" : "up";
+  }
+  if (report.override?.isStopped) return "stopped";
+  if (report.isStandby) return "standby";
+  return report.isReady ? "ready" : report.isFailing ? "failing" : "starting";
+}

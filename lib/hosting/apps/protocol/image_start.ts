@@ -1,0 +1,35 @@
+/** How an image's configuration and a program's fields combine. */
+import { STOP_SIGNALS, type StopSignal } from "../../../base/core/mod.ts";
+import type { ImageConfig } from "./images.ts";
+
+/** Linux's numbers of the signals that can stop a program. */
+const SIGNAL_NUMBERS: Readonly<Record<StopSignal, number>> = {
+  SIGHUP: 1,
+  SIGINT: 2,
+  SIGQUIT: 3,
+  SIGUSR1: 10,
+  SIGUSR2: 12,
+  SIGTERM: 15,
+  SIGWINCH: 28,
+};
+
+/** The entrypoint, followed by a command or else by `CMD`. */
+export function throughEntrypoint(
+  { entrypoint, cmd }: ImageConfig,
+  command: readonly string[],
+): string[] {
+  return [...entrypoint, ...command.length > 0 ? command : cmd];
+}
+
+/** The port that a program listens on if it has no `listen`. */
+export function onlyPortOf({ ports }: ImageConfig): number | undefined {
+  return ports.length === 1 ? ports[0] : undefined;
+}
+
+/** Its `STOPSIGNAL`, if it has one that is supported. */
+export function stopSignalOf({ stopSignal }: ImageConfig): StopSignal | undefined {
+  const given = stopSignal.toUpperCase();
+  return STOP_SIGNALS.find((name) =>
+    name === given || name === `SIG${given}` || SIGNAL_NUMBERS[name] === Number(given)
+  );
+}

@@ -1,0 +1,122 @@
+import type { NodeId } from "../../../base/core/mod.ts";
+import type { CopyStatus } from "../../../base/wire/mod.ts";
+
+/**
+ * `single`: on one member. `perMember`: a separate one on each. `source`: the operator's mount.
+ * `copies`: on several, which the program replicates.
+ */
+export type VolumeKind = "single" | "perMember" | "source" | "copies";
+
+/** One of the copies of a volume with `copies`. */
+export interface CopyView extends Omit<CopyStatus, "isPrimary"> {
+  /** From 1. */
+  readonly number: number;
+  /** Where it is. */
+  readonly member: { readonly id: NodeId; readonly name: string };
+  /** `away`: its member is down or silent. `stopped`: by an operator, or as `note` says. */
+  readonly role: "primary" | "standby" | "stopped" | "away";
+  /** Its member has not reported to this master yet, so it may be ready, or even the primary. */
+  readonly isUnreported?: boolean;
+}
+
+/** How a volume with `copies` is replicated. */
+export interface ReplicationView {
+  /** How many copies there should be. */
+  readonly wanted: number;
+  /** Those that are placed, by number. */
+  readonly copies: readonly CopyView[];
+  /**
+   * Why there is no primary. `beginning`: a generation's first copy is starting. `stranded`: the
+   * only copy's member does not match `on`.
+   */
+  readonly phase?: "beginning" | "stranded";
+  /** What needs attention, apart from the volume's `problem`. */
+  readonly warnings: readonly string[];
+  /** The last time that a primary was replaced because it had failed. */
+  readonly failover?: Failover;
+}
+
+/** A change of primary that no operator has asked for. */
+export interface Failover {
+  /** When the master saw the new primary, in Unix milliseconds. */
+  readonly at: number;
+  /** The name of the old primary's member. */
+  readonly from: string;
+  /** That of the new one's. */
+  readonly to: string;
+}
+
+/** A member's directory for a volume. */
+export interface VolumeCopyView {
+  /** The member. */
+  readonly member: { readonly id: NodeId; readonly name: string };
+  /**
+   * `current`: programs use it. `old`: a move has left it behind. `unclaimed`: it is not in use,
+   * and no newer one is known. `missing`: the member should have the volume, and does not. `away`:
+   * it should, but is down or gone.
+   */
+  readonly state: "current" | "old" | "unclaimed" | "missing" | "away";
+  /** Its disk space when that was last counted; `null` if unknown, or for a `source`. */
+  readonly bytes: number | null;
+  /** Its absolute path on the member; `null` if unknown. */
+  readonly directory: string | null;
+  /** The path of the newest of the `previousCopies` on that member. */
+  readonly previous?: string;
+}
+
+/** A copy that a restore or move has set aside. It stays until an operator deletes it. */
+export interface PreviousCopyView extends Pick<VolumeCopyView, "member" | "bytes" | "directory"> {
+  /** When it was set aside, like `20260102T030405Z`; `undated` if version 0.5.0 did that. */
+  readonly id: string;
+}
+
+/** A volume of an application. */
+export interface VolumeView {
+  /** The application, which may be undeployed. */
+  readonly app: string;
+  /** Its name. */
+  readonly name: string;
+  /** Where it is kept. */
+  readonly kind: VolumeKind;
+  /** Where it appears in the live release; `null` if that does not declare it. */
+  readonly path: string | null;
+  /** Its directories, by member name. */
+  readonly copies: readonly VolumeCopyView[];
+  /** By member name, newest first. Absent if there are none, or the master is older than 0.6.0. */
+  readonly previousCopies?: readonly PreviousCopyView[];
+  /** Set for the kind `copies`. */
+  readonly replication?: ReplicationView;
+  /** The name of the member that it is being moved to. */
+  readonly movingTo?: string;
+  /** Why the last move failed. */
+  readonly moveFailure?: string;
+  /** When a backup last replaced its files, in Unix milliseconds. */
+  readonly restoredAt?: number;
+  /** Why it cannot be used, in one line. */
+  readonly problem?: string;
+}
+
+/** The reply to a request about volumes. */
+export interface VolumeList {
+  /** By application and name. */
+  readonly volumes: readonly VolumeView[];
+  /** The members that accept deploys and did not answer, by name. */
+  readonly silent: readonly string[];
+  /** After an adoption, what may keep programs from using the files. */
+  readonly warnings?: readonly string[];
+  /** After the adoption of one of several copies, how far each had got. */
+  readonly positions?: readonly string[];
+}
+
+/** The first volume that keeps a member from running a command. It checks again at the start. */
+export function volumeLacking(
+  { volumes = [] }: { readonly volumes?: readonly VolumeView[] },
+  member: NodeId,
+): VolumeView | undefined {
+  // A busy member may have missed the survey.
+  const mayUse = (copy: VolumeCopyView) =>
+    copy.member.id === member && (copy.state === "current" || copy.state === "away");
+  return volumes.find(({ kind, path, copies, movingTo }) =>
+    path !== null && kind !== "perMember" && (movingTo !== undefined || !copies.some(mayUse))
+  );
+}

@@ -1,0 +1,270 @@
+import type { NodeId } from "../../base/core/mod.ts";
+import type { SecretVersions } from "../secrets/mod.ts";
+import type { Application } from "./config/mod.ts";
+import type { ReleaseFiles } from "./files/mod.ts";
+import { onHolders, type Placement } from "./placement/mod.ts";
+import type {
+  Author,
+  Failover,
+  MaintenanceView,
+  ReleaseImage,
+  RolloutView,
+  VolumeKind,
+} from "./protocol/mod.ts";
+
+/** What a member needs to run a release. */
+export interface ReleaseContents {
+  /** Counts the application's releases, from 1. */
+  readonly number: number;
+  /** Tells releases apart whose numbers repeat, as they do after a restore. */
+  readonly id: string;
+  /** The application file. */
+  readonly application: Application;
+  /** The hash of the manifest. The manifest itself stays out of the log. */
+  readonly files: ReleaseFiles;
+  /** Set if the application has `image` or `runtime`. */
+  readonly image?: ReleaseImage;
+  /** Set once a build's outputs are among the files. */
+  readonly built?: {
+    /** The id of the files without them. */
+    readonly uploaded: string;
+    /** The architecture and operating system that it ran on. */
+    readonly platform: string;
+  };
+}
+
+/** A row of the release table. */
+export interface Release extends ReleaseContents {
+  /** Who deployed it. */
+  readonly by: Author;
+  /** The message of the deploy. */
+  readonly message: string;
+  /** When it was deployed, in Unix milliseconds. */
+  readonly deployedAt: number;
+  /** Whether it has been live, and so has passed `migrate`. */
+  readonly wasLive: boolean;
+}
+
+/** A release, with the versions of the secrets that it runs with. */
+export interface Target {
+  /** The release's number. */
+  readonly release: number;
+  /** The version of each secret that it names. */
+  readonly secrets: SecretVersions;
+}
+
+/** A rollout, in progress or finished. Its members are listed with the trusted ones first. */
+export interface Rollout
+  extends Omit<RolloutView, "app" | "version" | "from" | "to" | "live" | "notes"> {
+  /** The id of the request that started it. */
+  readonly id: string;
+  /** What was live before. */
+  readonly from: Target | null;
+  /** What it switches to. */
+  readonly to: Target | null;
+  /** The trusted members that must hold the files before anything else happens. */
+  readonly quorum: number;
+  /** The member to which the files were uploaded, or which has built them. */
+  readonly source?: NodeId;
+  /** The new release, until `quorum` members hold its files and it becomes a row. */
+  readonly pending?: Release | undefined;
+  /** Schedules that it takes over from an operator. A failure must not delete them. */
+  readonly adopted?: readonly string[];
+  /**
+   * The one process that may run `migrate`. It is committed before that process hears of it, and
+   * never changes, so the hook runs at most once.
+   */
+  readonly migration?: { readonly node: NodeId; readonly boot: string };
+  /** The members that have the volumes which `migrate` needs; absent if it needs none. */
+  readonly migrateOn?: readonly NodeId[] | undefined;
+  /** The members whose copy of a volume was unready before it switched. It may stay so. */
+  readonly unready?: readonly NodeId[];
+  /** Set if the primary was one of them. A cause such as too many clients follows that role. */
+  readonly hadUnreadyPrimary?: true;
+  /** Set by a restore or a forced cluster, which may have lost `migration`. */
+  readonly isInterrupted?: true;
+  /** Set once an operator has canceled it. */
+  readonly canceledBy?: Author;
+}
+
+/** A run of `migrate` whose deploy has failed before it was seen to end. */
+export interface StrayMigration {
+  /** The member that may still be running it. */
+  readonly node: NodeId;
+  /** That member's name. */
+  readonly name: string;
+  /** The release that it belongs to. */
+  readonly release: number;
+  /** The id of its rollout. */
+  readonly rollout: string;
+  /** By when its time limit has ended it, in Unix milliseconds. */
+  readonly endsBy: number;
+  /** Whether an operator wants it stopped. Otherwise it may run to its end. */
+  readonly isCanceled: boolean;
+}
+
+/** A member, with the name that it had when it was recorded. */
+export interface NamedMember {
+  /** Its id. */
+  readonly id: NodeId;
+  /** Its name. */
+  readonly name: string;
+}
+
+/** Says which directory is a volume. Only `muster volume delete` removes it. */
+export interface VolumeRecord {
+  /** Where it is kept. That never changes. */
+  readonly kind: VolumeKind;
+  /** Where it appeared in the last release that was deployed with it. */
+  readonly path: string;
+  /** Whether that release had `"backup": false`. */
+  readonly isLeftOut?: boolean;
+  /** Tells it from any other volume of that name, and from an empty directory. */
+  readonly id: string;
+  /** Grows with each move and adoption. */
+  readonly epoch: number;
+  /** The member that has a `single` volume. With `copies`, that of the last primary. */
+  readonly holder?: NamedMember;
+  /** Set for the kind `copies`. */
+  readonly copies?: CopySet;
+  /** While it is set, nothing runs on the volume. */
+  readonly movingTo?: NamedMember;
+  /** Set if that member has the files already. */
+  readonly replacement?: Replacement;
+  /** The id of the last request for one. Repeating it must not swap the copies again. */
+  readonly replacedBy?: string;
+  /** When a backup last replaced its files, in Unix milliseconds. */
+  readonly restoredAt?: number;
+  /** Why the last move failed. */
+  readonly moveFailure?: string;
+}
+
+/** The directories of a volume with `copies`. */
+export interface CopySet {
+  /** How many there should be. It only grows. */
+  readonly wanted: number;
+  /** The epoch of the copy that began this history. */
+  readonly generation: number;
+  /** Whether that copy has been the primary. Until then, there is no other. */
+  readonly hasBegun: boolean;
+  /** By number, on different members. */
+  readonly placed: readonly CopyRecord[];
+  /** The member that an operator wants the next copy on. */
+  readonly next?: NodeId;
+  /** Set while it is unknown which copy is the latest. Nothing runs on any then. */
+  readonly needsAdoption?: true;
+  /** The last unplanned change of primary. Only alerts depend on it. */
+  readonly failover?: Failover;
+}
+
+/** One of those directories. */
+export interface CopyRecord {
+  /** From 1. A replacement gets the same. */
+  readonly number: number;
+  /** What its marker had when it was recorded. No other copy has the same. */
+  readonly epoch: number;
+  /** Where it is. */
+  readonly member: NamedMember;
+}
+
+/** A copy that takes the place of a volume's current one. */
+export interface Replacement {
+  /** The id of a copy from a backup; `previous-ID`, or `previous` for the newest; or `own`. */
+  readonly copy: string;
+  /** Set once no program runs on the current copy. It can then no longer be canceled. */
+  readonly isDecided: boolean;
+  /** Why the member has been failing to swap the copies. It is asked until it succeeds. */
+  readonly problem?: string;
+}
+
+/** An application's volumes, by name. */
+export type VolumeRecords = Readonly<Record<string, VolumeRecord>>;
+
+/** All that the cluster stores about an application. */
+export interface AppRecord {
+  /** The application's name. */
+  readonly name: string;
+  /** Counts the changes of this record. */
+  readonly version: number;
+  /** The highest release number so far. */
+  readonly lastRelease: number;
+  /** What members run, unless a rollout has switched them. Its release is in `releases`. */
+  readonly live: Target | null;
+  /** Newest first. */
+  readonly releases: readonly Release[];
+  /** Newest first. Only the first can be in progress. */
+  readonly rollouts: readonly Rollout[];
+  /** The members that may not vote, but may run it. */
+  readonly approved: readonly NamedMember[];
+  /** The versions of secrets whose rollout failed, and is not repeated. */
+  readonly failedSecrets: SecretVersions;
+  /** The secrets that it had before a restore, until each is set again or deleted. */
+  readonly lostSecrets?: readonly string[];
+  /** While it is set, no other `migrate` starts. */
+  readonly strayMigration?: StrayMigration | null;
+  /** Set while it is in maintenance. */
+  readonly maintenance?: MaintenanceView | null;
+  /** Absent until it has had a volume. */
+  readonly volumes?: VolumeRecords;
+  /** The digest of the image that was live at the last undeploy, and so has written `volumes`. */
+  readonly undeployedDigest?: string | null;
+  /** By number, for the live release and that of a rollout, unless tags alone decide. */
+  readonly placements?: Readonly<Record<number, Placement>>;
+}
+
+/** The rollout in progress, if any. */
+export function rolloutOf({ rollouts: [latest] }: AppRecord): Rollout | undefined {
+  return latest?.endedAt === null ? latest : undefined;
+}
+
+/** Ends the rollout in progress as failed. */
+export function afterFailure(record: AppRecord, rollout: Rollout, wallTime: number): AppRecord {
+  const { kind, from, to } = rollout;
+  const tried = Object.entries(kind === "secrets" ? to?.secrets ?? {} : {})
+    .filter(([name, version]) => version !== from?.secrets[name]);
+  const failedSecrets = { ...record.failedSecrets, ...Object.fromEntries(tried) };
+  // A failed release displaces only the failed one before it.
+  const latest = record.releases.find(({ wasLive }) => !wasLive);
+  const releases = record.releases.filter((release) => release.wasLive || release === latest);
+  const failed = { ...rollout, step: "failed", endedAt: wallTime } as const;
+  return { ...record, releases, failedSecrets, rollouts: record.rollouts.with(0, failed) };
+}
+
+/** The release of a target, which may still be pending. */
+export function releaseOf(record: AppRecord, target: Target | null): Release | undefined {
+  return [rolloutOf(record)?.pending, ...record.releases]
+    .find((release) => release !== undefined && release.number === target?.release);
+}
+
+/** The committed placement of a target, in which its programs follow their volumes. */
+export function placementOf(record: AppRecord, target: Target | null): Placement | undefined {
+  if (target === null) return undefined;
+  const application = releaseOf(record, target)?.application;
+  const programs = Object.keys(application?.programs ?? {});
+  return onHolders(programs, holdersOf(record, application), record.placements?.[target.release]);
+}
+
+/** Whether an application has volumes, which outlast an undeploy. */
+export function hasVolumes(record: AppRecord | undefined): boolean {
+  return Object.keys(record?.volumes ?? {}).length > 0;
+}
+
+/** The members that hold an application's copies, or else its default volumes. */
+export function holdersOf(
+  { volumes = {} }: Pick<AppRecord, "volumes">,
+  application: Application | undefined,
+): NamedMember[] {
+  const all = Object.keys(application?.volumes ?? {}).flatMap((name) => {
+    const { copies, holder = [] } = volumes[name] ?? {};
+    return copies?.placed[0] ? copies.placed.map(({ member }) => member) : holder;
+  });
+  return [...new Map(all.map((holder) => [holder.id, holder])).values()];
+}
+
+/** Whether a member may have an application's files and secrets. */
+export function isAdmitted(
+  { approved }: AppRecord,
+  member: { readonly id: NodeId; readonly isTrusted: boolean },
+): boolean {
+  return member.isTrusted || approved.some(({ id }) => id === member.id);
+}

@@ -1,0 +1,208 @@
+import type { NodeId } from "../../../base/core/mod.ts";
+import type { SecretVersions } from "../../secrets/mod.ts";
+import type { HttpOptions } from "../../workers/mod.ts";
+import type { PrivatePort } from "../config/mod.ts";
+import type { ReleaseFiles } from "../files/mod.ts";
+import type { MemberProgress } from "../protocol/mod.ts";
+import {
+  type AppRecord,
+  type ReleaseContents,
+  releaseOf,
+  type Rollout,
+  rolloutOf,
+  type StrayMigration,
+  type Target,
+  type VolumeRecords,
+} from "../records.ts";
+import type { Placement, ProgramReport } from "../placement/mod.ts";
+
+/**
+ * A step that members carry out, one at a time. `wait` and `stop` do nothing, so their outcome
+ * shows that an earlier `migrate` has ended. `stop` interrupts it first.
+ */
+export type TaskStep =
+  | "copy"
+  | "build"
+  | "install"
+  | "migrate"
+  | "switch"
+  | "revert"
+  | "wait"
+  | "stop";
+
+/** A target, with all that a member needs to run it. */
+export interface Deployment {
+  /** The release. */
+  readonly release: ReleaseContents;
+  /** The versions of its secrets. */
+  readonly secrets: SecretVersions;
+  /** Where its programs run, unless tags alone decide. It is no part of its identity. */
+  readonly placement?: Placement | undefined;
+}
+
+/** What a member does once, and reports on. A step includes `copy` and `install`. */
+export interface Task {
+  /** Names the rollout and the step. */
+  readonly key: string;
+  /** The step. */
+  readonly step: TaskStep;
+  /** What it applies to; `null` stops the application. */
+  readonly to: Deployment | null;
+  /** The member that had the files first. */
+  readonly source?: NodeId | undefined;
+}
+
+/** What the master wants of one member for one application. */
+export interface Assignment {
+  /** The application. */
+  readonly app: string;
+  /** What the member should run. While it has no task, it keeps trying to. */
+  readonly run: Deployment | null;
+  /** Its part in the rollout in progress. */
+  readonly task?: Task | undefined;
+  /** The releases whose files it keeps, in addition to the one that it runs. */
+  readonly keep: readonly { readonly number: number; readonly files: ReleaseFiles }[];
+  /** Which directories are its volumes. */
+  readonly volumes?: VolumeRecords;
+  /** The ports of the programs in `uses`. A used port cannot change, so the stamp lacks them. */
+  readonly usedPorts?: readonly PrivatePort[];
+  /** The sites of the live release, which `run` omits while it is held or being replaced. */
+  readonly liveSites?: readonly HttpOptions[];
+  /** Set while the member is drained. */
+  readonly isDrained?: true;
+  /** Set while the application is in maintenance. */
+  readonly isInMaintenance?: true;
+}
+
+/** What a build with outputs has made. */
+export interface Built {
+  /** The release's files, with the outputs. */
+  readonly files: ReleaseFiles;
+  /** The member's architecture and operating system. */
+  readonly platform: string;
+}
+
+/** How a task ended. */
+export interface Outcome {
+  /** The task's key. */
+  readonly key: string;
+  /** Why it failed; absent if it succeeded. */
+  readonly error?: string | undefined;
+  /** The last lines of output of what failed, or of the hooks that succeeded. */
+  readonly output?: readonly string[] | undefined;
+  /** The result of the step `build`. */
+  readonly built?: Built | undefined;
+}
+
+/** What a member tells the master about one application. */
+export interface AppReport {
+  /** The application. */
+  readonly app: string;
+  /** The release that it runs. */
+  readonly release: number | null;
+  /** Whether that is what it was told to run. */
+  readonly isCurrent: boolean;
+  /** The ids of the files of the releases that it has installed. */
+  readonly installed: readonly string[];
+  /** The outcome of its current task, once that has ended. */
+  readonly outcome?: Outcome | undefined;
+  /** Why its last attempt to start or catch up failed, or which program is crash-looping. */
+  readonly problem?: string | undefined;
+  /** Set while its proxy answers with the maintenance page. */
+  readonly isInMaintenance?: boolean;
+  /** The programs that it has; only if it was sent a placement, as an older master refuses it. */
+  readonly programs?: readonly ProgramReport[] | undefined;
+}
+
+/** A member keeps its finished task until the next, so that it starts no catch-up in between. */
+const TASKS: Readonly<Partial<Record<MemberProgress, TaskStep>>> = {
+  copying: "copy",
+  copied: "copy",
+  building: "build",
+  installing: "install",
+  installed: "install",
+  migrating: "migrate",
+  switching: "switch",
+  switched: "switch",
+  reverting: "revert",
+  reverted: "revert",
+};
+
+/** The key of the task of a member in that state. */
+export function taskKey({ number, id, pending }: Rollout, state: MemberProgress): string {
+  // The files are copied a second time after a build.
+  return `${number}/${id}/${TASKS[state]}${pending?.built ? "-built" : ""}`;
+}
+
+/** The task by which a member shows that a stray `migrate` has ended. */
+export function strayTask({ rollout, isCanceled }: StrayMigration): Pick<Task, "key" | "step"> {
+  const step = isCanceled ? "stop" : "wait";
+  return { key: `${rollout}/${step}`, step };
+}
+
+/** What a member's process, identified by `boot`, should do for an application. */
+export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Assignment {
+  const rollout = rolloutOf(record);
+  const keep = [...record.releases, ...rollout?.pending === undefined ? [] : [rollout.pending]]
+    .map(({ number, files }) => ({ number, files }));
+  const { name: app, strayMigration: stray, volumes } = record;
+  const idle = {
+    app,
+    run: deploymentOf(record, record.live),
+    keep,
+    ...volumes && { volumes },
+    ...record.maintenance && { isInMaintenance: true as const },
+  };
+  if (stray?.node === node) return { ...idle, task: { ...strayTask(stray), to: idle.run } };
+  const state = rollout?.members.find(({ id }) => id === node)?.state ?? "away";
+  const step = TASKS[state];
+  if (rollout === undefined || step === undefined) return idle;
+  // A restarted process cannot know whether its predecessor ran the hook.
+  const isForOther = rollout.migration?.boot !== boot || rollout.isInterrupted === true;
+  if (step === "migrate" && isForOther) return idle;
+  const to = step === "revert" ? idle.run : deploymentOf(record, rollout.to);
+  const task = { key: taskKey(rollout, state), step, to, source: rollout.source };
+  return { ...idle, run: step === "switch" ? to : idle.run, task };
+}
+
+/** The `liveSites` of an application's assignments, if it has any. */
+export function liveSites(record: AppRecord): Pick<Assignment, "liveSites"> {
+  const programs = Object.values(releaseOf(record, record.live)?.application.programs ?? {});
+  const sites = programs.flatMap(({ http }) => http ? [http as unknown as HttpOptions] : []);
+  return sites.length === 0 ? {} : { liveSites: sites };
+}
+
+/** A string that is equal for equal deployments. */
+export function identityOf(deployment: Deployment | null): string {
+  if (deployment === null) return "";
+  const { release: { number, id }, secrets } = deployment;
+  return `${number}/${id}/${Object.entries(secrets).sort().join()}`;
+}
+
+/** A string that changes whenever the assignments do. */
+export function stampOf(assignments: readonly Assignment[]): string {
+  return assignments.map((
+    { app, run, task, keep, isDrained, isInMaintenance, liveSites, volumes = {} },
+  ) =>
+    [app, identityOf(run), task?.key, keep.map(({ number }) => number)]
+      .concat(run?.placement ? JSON.stringify(run.placement) : [], isDrained ? "drained" : [])
+      .concat(isInMaintenance ? "maintenance" : [], liveSites && !run ? "reserved" : [])
+      .concat(Object.values(volumes).map(({ id, epoch }) => `${id}/${epoch}`))
+      .concat(Object.values(volumes).flatMap(({ copies }) => JSON.stringify(copies) ?? [])).join(
+        " ",
+      )
+  ).join(";");
+}
+
+function deploymentOf(record: AppRecord, target: Target | null): Deployment | null {
+  const release = releaseOf(record, target);
+  if (target === null || release === undefined) return null;
+  const { number, id, application, files, built, image } = release;
+  // A member follows the volumes by their records, as every version does.
+  const placement = record.placements?.[number];
+  return {
+    release: { number, id, application, files, ...built && { built }, ...image && { image } },
+    secrets: target.secrets,
+    ...placement && { placement },
+  };
+}

@@ -1,0 +1,66 @@
+/** Decides which member has an application's default volumes, and so runs all its programs. */
+import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
+import { hasCopies, isEligible } from "../placement/mod.ts";
+import { type AppRecord, holdersOf, isAdmitted } from "../records.ts";
+import { kindOf } from "./rules.ts";
+import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
+
+/** What the choice depends on. */
+export interface HomeInput {
+  /** The application's record. */
+  readonly record: AppRecord;
+  /** What it switches to. */
+  readonly application: Application;
+  /** The surveyed members. */
+  readonly hosts: readonly VolumeHost[];
+  /** See `holderCandidates`. */
+  readonly candidates: readonly NodeId[];
+  /** The member that the operator wants the default volumes on. */
+  readonly wanted?: VolumeHost | undefined;
+}
+
+/**
+ * The member on which a rollout's default volumes have to be; `undefined` if it declares none. That
+ * is their holder, unless the programs cannot run there: the caller then asks for a move.
+ *
+ * @throws {ClusterError} `BAD_REQUEST` if the wanted member, or each, cannot run every program.
+ */
+export function homeOf(rollout: HomeInput): VolumeHost | undefined {
+  const { record, application, hosts, candidates, wanted } = rollout;
+  const names = Object.entries(application.volumes ?? {})
+    .filter(([, options]) => ["single", "copies"].includes(kindOf(options))).map(([name]) => name);
+  const obstacleOn = (host: VolumeHost) => {
+    const program = strandedProgram(application, host);
+    if (program !== undefined) return `it does not match the "on" of ${program}`;
+    if (hasCopies(programsOf(application)) && !host.isTrusted) return "it may not vote";
+    return isAdmitted(record, host) ? undefined : `it needs --approve ${host.name}`;
+  };
+  if (wanted !== undefined) {
+    const obstacle = names.length === 0
+      ? `${record.name} declares no volume that is kept on one member`
+      : obstacleOn(wanted);
+    if (obstacle === undefined) return wanted;
+    throw new ClusterError("BAD_REQUEST", `Cannot put volumes on ${wanted.name}: ${obstacle}`);
+  }
+  if (names.length === 0) return undefined;
+  const hostsOf = (ids: readonly string[]) =>
+    ids.flatMap((id) => hosts.find((host) => host.id === id) ?? []);
+  const holders = hostsOf(holdersOf(record, application).map(({ id }) => id));
+  const best = hostsOf(candidates);
+  const home = holders.find((host) => obstacleOn(host) === undefined) ??
+    best.find((host) => names.some((name) => copyOn(host, { app: record.name, name }))) ??
+    best.find(({ copies }) => copies !== undefined) ?? best[0];
+  if (home !== undefined) return home;
+  const eligible = namesOf(eligibleHosts(record, application, hosts));
+  throw new ClusterError(
+    "BAD_REQUEST",
+    `The volume ${names[0]} is on one member, but none of ${eligible} matches the "on" of every ` +
+      "program: deploy those that need no files as another application",
+  );
+}
+
+/** A program that could not follow its volumes to a member, because of its `on`. */
+export function strandedProgram(application: Application, host: VolumeHost): string | undefined {
+  return programsOf(application).find((each) => !isEligible(each, host.tags))?.plan.name;
+}

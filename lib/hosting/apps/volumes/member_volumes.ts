@@ -1,0 +1,134 @@
+import { ClusterError, type NodeId, Semaphore } from "../../../base/core/mod.ts";
+import { copyOf } from "../copies/mod.ts";
+import type { Application } from "../config/mod.ts";
+import type { VolumeRecord, VolumeRecords } from "../records.ts";
+import { awaitSetup } from "./first_start.ts";
+import { linkVolume } from "./links.ts";
+import type { VolumePlace } from "./messages.ts";
+import { isCopyOf, isCopyOn, kindOf, named, pathOf } from "./rules.ts";
+import type { VolumeDisk } from "./volume_disk.ts";
+
+/** A member must not use a volume. Any other error of a check leaves that open. */
+export class UnusableVolume extends ClusterError {
+  /** `why` continues "the volume NAME". */
+  constructor(name: string, why: string) {
+    super("UNAVAILABLE", `the volume "${name}" ${why}`, { retryable: false });
+  }
+}
+
+/** Decides whether this member may start a process on an application's volumes. */
+export class MemberVolumes {
+  /** Their directories. */
+  readonly disk: VolumeDisk;
+  /** Orders the changes of markers, and the reads that they depend on. */
+  readonly changes: Semaphore = new Semaphore(1);
+  readonly #self: NodeId;
+  /** The last change of links in each release. Its programs can slow that, but no other's. */
+  readonly #linking = new Map<string, Promise<unknown>>();
+
+  /** `self` is this member. */
+  constructor(self: NodeId, disk: VolumeDisk) {
+    this.#self = self;
+    this.disk = disk;
+  }
+
+  /** Links the volumes into a release's directory: see `linkVolume`. */
+  async link(
+    { name: app, volumes = {}, image }: Application,
+    directory: string,
+    isFresh: boolean,
+  ): Promise<void> {
+    // Its sandbox mounts them instead.
+    if (image !== undefined) return;
+    for (const [name, options] of Object.entries(volumes)) {
+      const target = this.disk.directoryOf({ app, name, source: options.source });
+      const link = () =>
+        linkVolume(this.disk.filesIn(directory), directory, pathOf(options), target, isFresh);
+      const linked = this.#linking.get(directory)?.then(link, link) ?? link();
+      this.#linking.set(directory, linked);
+      const obstacle = await linked.finally(() => {
+        if (this.#linking.get(directory) === linked) this.#linking.delete(directory);
+      });
+      if (obstacle !== undefined) throw new UnusableVolume(name, `cannot be used: ${obstacle}`);
+    }
+  }
+
+  /**
+   * Resolves if a process in the release's directory would see the current data of every volume.
+   *
+   * @param records as last heard from the master, perhaps before a restart.
+   * @throws {UnusableVolume} if it would not.
+   */
+  async check(
+    application: Application,
+    directory: string,
+    records: VolumeRecords | undefined,
+  ): Promise<void> {
+    const { disk, changes } = this;
+    for (const [name, options] of Object.entries(application.volumes ?? {})) {
+      const place = { app: application.name, name, source: options.source };
+      const record = named(records, name);
+      if (record?.kind !== kindOf(options)) throw new UnusableVolume(name, "has been deleted");
+      if (record.holder !== undefined) await changes.run(() => this.#checkHeld(place, record));
+      else if (record.kind === "perMember") {
+        await changes.run(async () => await disk.find(place) ?? await disk.create(place));
+      } else await this.#checkMount(place, record, directory);
+    }
+    await this.link(application, directory, false);
+  }
+
+  /**
+   * Gives a volume its first files, unless it has been seen with any or came from elsewhere.
+   *
+   * @param fill writes them durably into an empty directory. Absent if there are none.
+   */
+  async seed(place: VolumePlace, fill?: (directory: string) => Promise<void>): Promise<void> {
+    const { disk, changes } = this;
+    if (disk.isSeeded(place)) return;
+    // An adoption, a restore and a move each raise the epoch.
+    const isNew = async () => {
+      const found = await disk.find(place);
+      return found !== undefined && !found.marker?.epoch && await disk.isEmpty(place);
+    };
+    await using seed = fill && await isNew() ? await disk.scratch() : undefined;
+    if (seed !== undefined) await fill?.(seed.path);
+    await changes.run(async () => {
+      const hasFiles = seed !== undefined && (await disk.files.list(seed.path)).length > 0;
+      if (hasFiles && await isNew()) {
+        await disk.replaceIfEmpty(place, seed.path);
+        await awaitSetup(disk, place);
+      }
+      if (!await isNew()) await disk.markSeeded(place);
+    });
+  }
+
+  async #checkMount(place: VolumePlace, record: VolumeRecord, release: string): Promise<void> {
+    const found = await this.disk.find(place);
+    if (found === undefined || !isCopyOf(record, found.marker)) {
+      throw new UnusableVolume(place.name, `is not mounted at ${place.source}`);
+    }
+    const refusal = this.disk.claim(place, found, release);
+    if (refusal !== undefined) throw new UnusableVolume(place.name, `cannot be used: ${refusal}`);
+  }
+
+  async #checkHeld(place: VolumePlace, record: VolumeRecord): Promise<void> {
+    const { id, epoch, holder, movingTo } = record;
+    const unusable = (why: string) => new UnusableVolume(place.name, why);
+    if (record.replacement !== undefined) throw unusable("is being restored");
+    if (movingTo !== undefined) throw unusable(`is being moved to ${movingTo.name}`);
+    if (record.copies?.needsAdoption) throw unusable("waits for muster volume adopt");
+    const isHere = record.copies ? copyOf(record, this.#self) : holder?.id === this.#self;
+    if (!isHere) {
+      throw unusable(record.copies ? "has no copy here" : `is on another member, ${holder?.name}`);
+    }
+    const found = await this.disk.find(place);
+    if (found === undefined) await this.disk.unmarkIfLost(place).catch(() => {});
+    const marker = found?.marker;
+    if (marker?.id !== id) throw unusable(`is missing from ${this.disk.directoryOf(place)}`);
+    if (!isCopyOn(record, this.#self, marker)) {
+      throw unusable("may have been moved to another member");
+    }
+    // The copy in use has the highest epoch, which tells it from older ones after a restore.
+    if (marker.epoch < epoch && !record.copies) await this.disk.mark(place, record).catch(() => {});
+  }
+}

@@ -1,0 +1,159 @@
+import {
+  array,
+  boolean,
+  integer,
+  matching,
+  nullable,
+  object,
+  tagged,
+} from "../../../base/core/shapes/mod.ts";
+import { VOLUMES_SERVICE } from "../sync.ts";
+import { LISTED_COPIES, VOLUME_CALL_MS } from "./limits.ts";
+import type { Marker } from "./rules.ts";
+
+/** Names a volume. With `source`, it is in that directory, and not in the data directory. */
+export interface VolumePlace {
+  /** The application. */
+  readonly app: string;
+  /** The volume. */
+  readonly name: string;
+  /** The operator's mount. */
+  readonly source?: string | undefined;
+}
+
+/** A directory that a member has for a volume. */
+export interface Copy extends VolumePlace {
+  /** Absent if it is `perMember`, or an operator has made it. */
+  readonly marker?: Marker | undefined;
+  /** Where its files are. */
+  readonly directory: string;
+  /** Where the files of its newest previous copy are. */
+  readonly previous?: string;
+  /** How far it has got, if its program has written that down. */
+  readonly position?: string;
+  /** The disk space that it took when it was last counted. */
+  readonly bytes: number | null;
+  /** Whether a command or cron run of its application is in progress. */
+  readonly hasCommands: boolean;
+}
+
+/** Names a previous copy of a volume. */
+export interface PreviousPlace extends VolumePlace {
+  /** When it was set aside, like `20260102T030405Z`; or `UNDATED`. */
+  readonly id: string;
+}
+
+/** A copy that a restore or move has set aside. */
+export interface PreviousCopy extends PreviousPlace, Pick<Copy, "directory" | "bytes"> {}
+
+/** All that a member has of volumes. */
+export interface Inventory {
+  /** At most one for each volume. */
+  readonly copies: readonly Copy[];
+  /** Each volume's newest comes first. */
+  readonly previous: readonly PreviousCopy[];
+}
+
+/** Asks for the copies in the data directory, and for those of `sources` that exist. */
+export interface ListRequest {
+  /** The reply to `list`, which is all that version 0.5.0 knows, is only `Inventory.copies`. */
+  readonly op: "inventory" | "list";
+  /** The mounts to look at. */
+  readonly sources: readonly VolumePlace[];
+  /** How long to wait for them, and for sizes. */
+  readonly waitMs: number;
+  /** Whether to count the sizes now. */
+  readonly counts: boolean;
+}
+
+/**
+ * What the master asks of a member. `create` makes an empty copy, `adopt` marks an existing
+ * directory, and `send` and `receive` are the two streams of a move. In a `Replacement`, `release`
+ * waits for the programs to stop, and `replace` answers whether the copy is now in place.
+ * `renew` is `create` for one of several `copies`, and sets an earlier directory aside.
+ * `setup` is answered with a `SetupState`.
+ */
+export type VolumeRequest =
+  | ListRequest
+  | VolumePlace & {
+    readonly op: "create" | "renew" | "adopt" | "send" | "receive" | "release";
+    readonly marker: Marker;
+  }
+  | VolumePlace & { readonly op: "replace"; readonly marker: Marker; readonly copy: string }
+  | VolumePlace & { readonly op: "setup" }
+  | VolumePlace & { readonly op: "delete-previous"; readonly id?: string | undefined }
+  | VolumePlace & { readonly op: "delete"; readonly marker?: Marker | undefined };
+
+const name = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
+const path = matching("a path", /^[^\0]{1,4096}$/);
+const id = matching("an id", /^[\w-]{1,64}$/);
+const marker = object({ id, epoch: integer(0, 2 ** 48) });
+const place = { app: name, name };
+
+const listing = object({
+  sources: array(object({ ...place, source: path }), LISTED_COPIES),
+  waitMs: integer(0, VOLUME_CALL_MS),
+  counts: boolean,
+});
+
+const request = tagged("op", {
+  inventory: listing,
+  list: listing,
+  create: object({ ...place, marker }),
+  renew: object({ ...place, marker }),
+  adopt: object({ ...place, marker }, { source: path }),
+  send: object({ ...place, marker }),
+  receive: object({ ...place, marker }),
+  release: object({ ...place, marker }),
+  replace: object({ ...place, marker, copy: id }),
+  setup: object(place),
+  "delete-previous": object(place, { id }),
+  delete: object(place, { marker }),
+});
+
+const copies = array(
+  object({ ...place, directory: path, bytes: nullable(integer(0)), hasCommands: boolean }, {
+    source: path,
+    previous: path,
+    position: matching("a position", /^[ -~]{1,1024}$/),
+    marker,
+  }),
+  2 * LISTED_COPIES,
+);
+
+const previous = object({ ...place, id, directory: path, bytes: nullable(integer(0)) });
+const inventory = object({ copies, previous: array(previous, LISTED_COPIES) });
+
+/** Validates a request, or throws `BAD_REQUEST`. */
+export function parseVolumeRequest(body: unknown): VolumeRequest {
+  request(body, VOLUMES_SERVICE);
+  return body as VolumeRequest;
+}
+
+/** Validates the reply to `list`, which may come from a member that is not trusted. */
+export function parseCopies(reply: unknown): Copy[] {
+  copies(reply, "copies");
+  return reply as Copy[];
+}
+
+/** Likewise for `inventory`. */
+export function parseInventory(reply: unknown): Inventory {
+  inventory(reply, "inventory");
+  return reply as Inventory;
+}
+
+/** The contents of a marker file. */
+export function markerText({ id, epoch }: Marker): string {
+  return `${JSON.stringify({ format: 1, id, epoch })}\n`;
+}
+
+/** Reads a marker file. One that is damaged or of another format identifies nothing. */
+export function parseMarker(text: string): Marker | undefined {
+  try {
+    const { format, ...fields } = JSON.parse(text);
+    marker(fields, "marker");
+    return format === 1 ? fields : undefined;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,199 @@
+import {
+  type Clock,
+  type Json,
+  messageOf,
+  type Millis,
+  type NodeId,
+  retry,
+} from "../../../base/core/mod.ts";
+import type { MemberCalls } from "../../../base/rpc/mod.ts";
+import { openStream, type Stream } from "../../../base/streams/mod.ts";
+import { newGeneration } from "../copies/mod.ts";
+import { DEPLOY_TICK_MS, MEMBER_SILENT_MS } from "../limits.ts";
+import type { AppRecord, NamedMember, Replacement, VolumeRecord } from "../records.ts";
+import { VOLUMES_SERVICE } from "../sync.ts";
+import { MOVE_IDLE_MS, VOLUME_CALL_MS, VOLUME_ERROR_CHARACTERS } from "./limits.ts";
+import type { VolumePlace } from "./messages.ts";
+import { isFromBackup } from "./replacement.ts";
+
+/** This master's attempt at a move. */
+interface Attempt {
+  readonly key: string;
+  readonly abort: AbortController;
+  /** When a chunk last passed. A stream does not time out while its reader is stuck. */
+  progressAt: Millis;
+  /** The last error of a step that is repeated. */
+  problem?: string;
+  outcome?: { readonly failure?: string };
+}
+
+/** The name and record of the volume that is being moved. An application has at most one. */
+export function movingVolume({ volumes = {} }: AppRecord): [string, VolumeRecord] | undefined {
+  return Object.entries(volumes).find(([, { movingTo }]) => movingTo !== undefined);
+}
+
+/** Replaces the record of one volume. */
+export function withVolume(record: AppRecord, name: string, volume: VolumeRecord): AppRecord {
+  return { ...record, volumes: { ...record.volumes, [name]: volume } };
+}
+
+/** Ends a move. Its epoch marks the source and the next the new copy, so the holder's is above. */
+export function afterMove(moving: VolumeRecord, failure?: string): VolumeRecord {
+  const { movingTo, replacement: _replacement, ...volume } = moving;
+  const ended = { ...volume, epoch: volume.epoch + 2 };
+  if (failure !== undefined) return { ...ended, moveFailure: shortened(failure) };
+  const holder = movingTo as NamedMember;
+  const copies = volume.copies && newGeneration(volume.copies.wanted, holder, volume.epoch + 1);
+  return { ...ended, holder, ...copies && { copies } };
+}
+
+/** The member whose programs must stop first. A new generation shuts the other copies out. */
+function sourceOf(
+  { copies, replacement, holder, movingTo }: VolumeRecord,
+): NamedMember | undefined {
+  return copies && replacement ? movingTo : holder;
+}
+
+function shortened(error: string): string {
+  return error.slice(0, VOLUME_ERROR_CHARACTERS).toWellFormed();
+}
+
+/**
+ * Carries out the moves that the records ask for. The files pass through the master, so that no
+ * member has to trust one that may not vote. The next master starts the copy again.
+ */
+export class Moves {
+  readonly #clock: Clock;
+  readonly #calls: MemberCalls;
+  readonly #over: AbortSignal;
+  readonly #ended: () => void;
+  /** By application. */
+  readonly #attempts = new Map<string, Attempt>();
+
+  /** Works until `over` aborts. `ended` asks for another `step`. */
+  constructor(clock: Clock, calls: MemberCalls, over: AbortSignal, ended: () => void) {
+    this.#clock = clock;
+    this.#calls = calls;
+    this.#over = over;
+    this.#ended = ended;
+  }
+
+  /**
+   * Starts or stops an application's copy. Returns another record once its move has advanced.
+   *
+   * @param hostOf `undefined` for a member that is gone.
+   */
+  step(
+    record: AppRecord,
+    hostOf: (member: NodeId) => { readonly isPresent: boolean } | undefined,
+  ): AppRecord {
+    const [name = "", volume] = movingVolume(record) ?? [];
+    const key = `${name} ${volume?.id} ${volume?.epoch} ${volume?.replacement?.isDecided}`;
+    if (this.#attempts.get(record.name)?.key !== key) {
+      this.#attempts.get(record.name)?.abort.abort();
+      this.#attempts.delete(record.name);
+    }
+    if (volume === undefined) return record;
+    const { movingTo, replacement } = volume;
+    const { outcome, progressAt, problem } = this.#attempts.get(record.name) ??
+      this.#start(key, { app: record.name, name }, volume);
+    const idleMs = this.#clock.now() - progressAt;
+    const away = [sourceOf(volume), movingTo].find((each) => each && !hostOf(each.id)?.isPresent);
+    const failure = replacement?.isDecided
+      // A new master may not have heard of the member yet.
+      ? idleMs > MEMBER_SILENT_MS && !hostOf(movingTo?.id as NodeId) && `${movingTo?.name} is gone`
+      : away
+      ? `${away.name} is down or silent`
+      : idleMs > MOVE_IDLE_MS && "the copy is stuck";
+    const result = outcome ?? (failure && { failure });
+    if (result) return withVolume(record, name, this.#after(volume, result.failure));
+    if (!problem || !replacement || replacement.problem || idleMs <= MEMBER_SILENT_MS) {
+      return record;
+    }
+    return withVolume(record, name, { ...volume, replacement: { ...replacement, problem } });
+  }
+
+  #after(volume: VolumeRecord, failure: string | undefined): VolumeRecord {
+    const { replacement } = volume;
+    if (replacement === undefined || failure !== undefined) return afterMove(volume, failure);
+    if (!replacement.isDecided) {
+      return { ...volume, replacement: { ...replacement, isDecided: true } };
+    }
+    const { restoredAt: _before, ...ended } = afterMove(volume);
+    if (!isFromBackup(replacement.copy)) return ended;
+    return { ...ended, restoredAt: Math.floor(this.#clock.wallTime()) };
+  }
+
+  #start(key: string, place: VolumePlace, volume: VolumeRecord): Attempt {
+    const attempt: Attempt = { key, abort: new AbortController(), progressAt: this.#clock.now() };
+    this.#attempts.set(place.app, attempt);
+    const signal = AbortSignal.any([attempt.abort.signal, this.#over]);
+    const work = volume.replacement === undefined
+      ? this.#copy(place, volume, attempt, signal)
+      : this.#replace(place, volume, volume.replacement, attempt, signal);
+    void work.then(() => ({}), (error) => ({ failure: messageOf(error) })).then((outcome) => {
+      if (!signal.aborted) attempt.outcome = outcome;
+      this.#ended();
+    });
+    return attempt;
+  }
+
+  async #replace(
+    { app, name }: VolumePlace,
+    volume: VolumeRecord,
+    { copy, isDecided }: Replacement,
+    attempt: Attempt,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { id, epoch, movingTo } = volume;
+    const ask = (member: NamedMember | undefined, body: Json, timeoutMs: Millis) =>
+      this.#calls.call(member?.id as NodeId, { service: VOLUMES_SERVICE, body, timeoutMs, signal });
+    if (!isDecided) {
+      return void await ask(
+        sourceOf(volume),
+        { op: "release", app, name, marker: { id, epoch } },
+        MOVE_IDLE_MS,
+      );
+    }
+    const request = { op: "replace", app, name, copy, marker: { id, epoch: epoch + 1 } };
+    // After an error, either copy may be in place.
+    const mayPass = (error: unknown) => {
+      attempt.problem = shortened(messageOf(error));
+      return true;
+    };
+    const options = { pauseMs: DEPLOY_TICK_MS, signals: [signal], mayPass };
+    if (await retry(this.#clock, () => ask(movingTo, request, VOLUME_CALL_MS), options)) return;
+    throw new Error(`${movingTo?.name} no longer has the copy`);
+  }
+
+  async #copy(
+    { app, name }: VolumePlace,
+    volume: VolumeRecord,
+    attempt: Attempt,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const open = (member: NamedMember | undefined, op: string, epoch: number): Stream => {
+      const body: Json = { op, app, name, marker: { id: volume.id, epoch } };
+      return openStream(
+        { signal, idleMs: 0 },
+        (all) => {
+          // Without a clock, a stream to this member itself would get no credit.
+          all.pipe.watchIdle(this.#clock, VOLUMES_SERVICE);
+          return this.#calls.call(member?.id as NodeId, { service: VOLUMES_SERVICE, body, ...all });
+        },
+      );
+    };
+    await using source = open(volume.holder, "send", volume.epoch);
+    await using target = open(volume.movingTo, "receive", volume.epoch + 1);
+    const relay = async () => {
+      // Its result says why the target takes no more.
+      for await (const chunk of source) {
+        await target.send(chunk).catch(() => target.result);
+        attempt.progressAt = this.#clock.now();
+      }
+      target.end();
+      await target.result;
+    };
+    await Promise.race([target.result, relay()]);
+  }
+}

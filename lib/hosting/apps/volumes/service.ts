@@ -1,0 +1,311 @@
+import {
+  ClusterError,
+  diskMessageOf,
+  type Json,
+  type Millis,
+  onAbort,
+  type Processes,
+  Semaphore,
+  sleep,
+} from "../../../base/core/mod.ts";
+import type { NodeContext } from "../../../base/part/mod.ts";
+import type { ServedCall } from "../../../base/rpc/mod.ts";
+import { ChunkWriter } from "../../../base/streams/mod.ts";
+import { setupStateOf } from "./first_start.ts";
+import { MOVE_POLL_MS, PREVIOUS_COPIES, SIZE_REST_FACTOR, VOLUME_SIZE_MS } from "./limits.ts";
+import type { MemberVolumes } from "./member_volumes.ts";
+import {
+  type Copy,
+  type Inventory,
+  type ListRequest,
+  parseVolumeRequest,
+  type VolumePlace,
+  type VolumeRequest,
+} from "./messages.ts";
+import { previousOf } from "./previous.ts";
+import { replaceCopy } from "./replacement.ts";
+import type { Marker } from "./rules.ts";
+import { diskUsage, receiveArchive, sendArchive, type ToolSetting } from "./tools.ts";
+
+/** What may have a volume's files open on this member. Commands take precedence. */
+export type VolumeUse = "commands" | "programs" | undefined;
+
+type Marked = VolumePlace & { readonly marker: Marker };
+
+interface Size {
+  bytes: number | null;
+  freshUntil: Millis;
+  isCounting: boolean;
+}
+
+/** Carries out the master's requests about the volumes on this member. */
+export class VolumeService {
+  readonly #node: NodeContext;
+  readonly #processes: Processes;
+  readonly #volumes: MemberVolumes;
+  readonly #useOf: (place: VolumePlace) => VolumeUse;
+  readonly #over = new AbortController();
+  readonly #running = new Set<Promise<unknown>>();
+  /** By directory. */
+  readonly #sizes = new Map<string, Size>();
+  readonly #counts = new Semaphore(1);
+
+  /** `useOf` says what runs on a volume now. */
+  constructor(
+    node: NodeContext,
+    processes: Processes,
+    volumes: MemberVolumes,
+    useOf: (place: VolumePlace) => VolumeUse,
+  ) {
+    this.#node = node;
+    this.#processes = processes;
+    this.#volumes = volumes;
+    this.#useOf = useOf;
+  }
+
+  /** Serves a request of a member that may vote. */
+  async serve(body: Json, call: ServedCall): Promise<Json> {
+    const request = parseVolumeRequest(body);
+    const signal = AbortSignal.any([call.signal, this.#over.signal]);
+    try {
+      signal.throwIfAborted();
+      return await this.#track(this.#perform(request, call, signal)) as unknown as Json ?? null;
+    } catch (cause) {
+      const what = "name" in request
+        ? `${request.op} the volume ${request.name}`
+        : "list its volumes";
+      const reason = `${this.#node.self.name} cannot ${what}`;
+      const isDenied = "name" in request && (cause as { code?: unknown })?.code === "EACCES";
+      const advice = isDenied ? `; ${this.#volumes.disk.ownerAdvice(request)}` : "";
+      const message = `${reason}: ${diskMessageOf(cause)}${advice}`;
+      throw new ClusterError("STORE_FAILED", message, { cause });
+    }
+  }
+
+  /** Ends the moves and counts in progress. */
+  async stop(): Promise<void> {
+    this.#over.abort(new Error("the node is stopping"));
+    await Promise.allSettled(this.#running);
+    await this.#volumes.disk.stop();
+  }
+
+  #track<Result>(work: Promise<Result>): Promise<Result> {
+    this.#running.add(work);
+    return work.finally(() => this.#running.delete(work));
+  }
+
+  async #perform(
+    request: VolumeRequest,
+    { pipe, incoming }: ServedCall,
+    signal: AbortSignal,
+  ): Promise<Inventory | readonly Copy[] | string | boolean | void> {
+    const { disk, changes } = this.#volumes;
+    switch (request.op) {
+      case "list":
+        return (await this.#list(request, signal)).copies;
+      case "inventory":
+        return await this.#list(request, signal);
+      case "create":
+        return await this.#create(request);
+      case "setup":
+        return await setupStateOf(disk, request);
+      case "renew":
+        return await changes.run(() => this.#renew(request));
+      case "adopt":
+        return await this.#adopt(request);
+      case "delete":
+        return await changes.run(() => this.#delete(request, request.marker));
+      case "delete-previous":
+        return await changes.run(() => this.#deletePrevious(request, request.id));
+      case "release":
+        return await this.#release(request, signal, true);
+      case "replace":
+        return await changes.run(() => replaceCopy(disk, request, request.copy, request.marker));
+    }
+    if (pipe === undefined) throw new Error("a move needs a stream");
+    pipe.onClose(onAbort(signal, () => pipe.fail(ClusterError.from(signal.reason))));
+    if (request.op === "receive") return await this.#receive(request, incoming, signal);
+    await this.#send(request, new ChunkWriter(pipe, pipe.output), signal);
+  }
+
+  /** It may be repeated for as long as the directory is empty. */
+  async #create(request: Marked): Promise<void> {
+    const { disk } = this.#volumes;
+    const found = await disk.find(request);
+    if (found?.marker?.id !== request.marker.id) return await disk.create(request, request.marker);
+    if (await disk.isEmpty(request)) return;
+    throw new Error("it has files of it already: see muster volume adopt");
+  }
+
+  /** Returns a warning, if there is one. */
+  async #adopt(request: Marked): Promise<string | undefined> {
+    const { disk, changes } = this.#volumes;
+    const found = await disk.find(request);
+    if (found === undefined) throw new Error(`it has no directory ${disk.directoryOf(request)}`);
+    const refusal = disk.claim(request, found);
+    if (refusal !== undefined) throw new Error(refusal);
+    const mark = () => disk.mark(request, request.marker);
+    // Programs can make that slow in a source, and the starts of others wait for `changes`.
+    await (request.source === undefined ? changes.run(mark) : mark());
+    if (request.source === undefined && !await disk.isEmpty(request).catch(() => false)) {
+      await disk.endSetup(request);
+    }
+    if (!await disk.hasForeignFiles(request).catch(() => true)) return undefined;
+    const message = `Files of ${request.app}/${request.name} on ${this.#node.self.name} belong ` +
+      `to another user, so programs may be unable to change them; ${disk.ownerAdvice(request)}`;
+    this.#node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
+    return message;
+  }
+
+  #setting(directory: string, signal: AbortSignal): ToolSetting {
+    const isIsolated = this.#volumes.disk.files.confinedTo !== undefined;
+    return { processes: this.#processes, isIsolated, directory, signal };
+  }
+
+  async #list({ sources, waitMs, counts }: ListRequest, signal: AbortSignal): Promise<Inventory> {
+    const { disk } = this.#volumes;
+    const { clock } = this.#node.ports;
+    const endAt = clock.now() + waitMs;
+    const own = await disk.list();
+    const sizes = own.map((place) => this.#sizeOf(disk.directoryOf(place), counts));
+    const aside = (await disk.listPrevious()).map((place) => {
+      const directory = disk.directoryOf(previousOf(place));
+      // Its files do not change, so only a request for sizes counts them.
+      const size = counts ? this.#sizeOf(directory, false) : this.#sizes.get(directory);
+      return { ...place, directory, size };
+    });
+    const counted = [...sizes, ...aside.flatMap(({ size }) => size ?? [])];
+    const places = [...own, ...sources];
+    // One unreadable directory must not hide the others.
+    const found = await Promise.all(
+      places.map((place) => disk.find(place, waitMs).catch(() => undefined)),
+    );
+    const positions = await Promise.all(own.map((each) => disk.positionOf(each).catch(() => "")));
+    while (counts && clock.now() < endAt && counted.some(({ isCounting }) => isCounting)) {
+      signal.throwIfAborted();
+      await sleep(clock, MOVE_POLL_MS, signal);
+    }
+    const previous = aside.map(({ size, ...copy }) => ({ ...copy, bytes: size?.bytes ?? null }));
+    const copies = places.flatMap((place, at) => {
+      const newest = previous.find(({ app, name }) => app === place.app && name === place.name);
+      return found[at] === undefined ? [] : {
+        ...place,
+        ...found[at].marker && { marker: found[at].marker },
+        directory: disk.directoryOf(place),
+        ...newest && place.source === undefined && { previous: newest.directory },
+        ...positions[at] && { position: positions[at] },
+        bytes: sizes[at]?.bytes ?? null,
+        hasCommands: this.#useOf(place) === "commands",
+      };
+    });
+    return { copies, previous };
+  }
+
+  /** Returns the last count, and starts another if that is old. */
+  #sizeOf(directory: string, isWantedNow: boolean): Size {
+    const { clock } = this.#node.ports;
+    const size = this.#sizes.get(directory) ??
+      { bytes: null, freshUntil: -Infinity, isCounting: false };
+    this.#sizes.set(directory, size);
+    const isFresh = !isWantedNow && clock.now() < size.freshUntil;
+    if (size.isCounting || isFresh) return size;
+    size.isCounting = true;
+    void this.#track(this.#counts.run(async () => {
+      const { signal } = this.#over;
+      const startedAt = clock.now();
+      const bytes = await diskUsage(this.#setting(directory, signal));
+      const restMs = Math.max(VOLUME_SIZE_MS, SIZE_REST_FACTOR * (clock.now() - startedAt));
+      Object.assign(size, { bytes, freshUntil: clock.now() + restMs, isCounting: false });
+    }));
+    return size;
+  }
+
+  /** A request that arrives late must not displace a later copy. */
+  async #renew(request: Marked): Promise<void> {
+    const { disk } = this.#volumes;
+    const { id, epoch } = request.marker;
+    const found = await disk.find(request);
+    if (found?.marker?.id === id && found.marker.epoch >= epoch) {
+      throw new Error("it has a later copy");
+    }
+    const use = this.#useOf(request);
+    if (use !== undefined) throw new Error(`${use} of ${request.app} are using its old copy`);
+    if (found && await disk.isEmpty(request)) return await disk.mark(request, request.marker);
+    if ((await disk.previous(request)).length >= PREVIOUS_COPIES) {
+      throw new Error(`it has ${PREVIOUS_COPIES} previous copies: delete one`);
+    }
+    await disk.setAside(request);
+    await disk.create(request, request.marker);
+  }
+
+  /** A request that arrives late must not delete a copy that has been created or adopted since. */
+  async #delete(place: VolumePlace, expected: Marker | undefined): Promise<void> {
+    const { disk } = this.#volumes;
+    const found = await disk.find(place);
+    if (found === undefined) return;
+    const isSame = found.marker?.id === expected?.id && found.marker?.epoch === expected?.epoch;
+    if (!isSame) throw new Error("it has changed meanwhile");
+    const use = this.#useOf(place);
+    if (use !== undefined) throw new Error(`${use} of ${place.app} are using it`);
+    await disk.delete(place);
+    this.#sizes.delete(disk.directoryOf(place));
+  }
+
+  /** A master of version 0.5.0 gives no id, and knows only of the newest. */
+  async #deletePrevious(place: VolumePlace, id: string | undefined): Promise<void> {
+    const { disk } = this.#volumes;
+    const found = (await disk.previous(place)).find((each) => id === undefined || each.id === id);
+    if (found === undefined) return;
+    await disk.delete(previousOf(found));
+    this.#sizes.delete(disk.directoryOf(previousOf(found)));
+  }
+
+  /** The new marker keeps any process from starting, even after a reboot without a master. */
+  async #release(request: Marked, signal: AbortSignal, mayBeLost = false): Promise<void> {
+    const { disk, changes } = this.#volumes;
+    const { id, epoch } = request.marker;
+    await changes.run(async () => {
+      const { marker } = await disk.find(request) ?? {};
+      if (marker?.id !== id && mayBeLost) return;
+      if (marker?.id !== id || marker.epoch > epoch) throw new Error("it does not hold it");
+      await disk.mark(request, request.marker);
+    });
+    while (this.#useOf(request) !== undefined) {
+      signal.throwIfAborted();
+      await sleep(this.#node.ports.clock, MOVE_POLL_MS, signal);
+    }
+  }
+
+  async #send(request: Marked, writer: ChunkWriter, signal: AbortSignal): Promise<void> {
+    await this.#release(request, signal);
+    const setting = this.#setting(this.#volumes.disk.directoryOf(request), signal);
+    await sendArchive(setting, (chunk) => writer.write(chunk));
+  }
+
+  async #receive(request: Marked, chunks: AsyncIterable<Json>, signal: AbortSignal): Promise<void> {
+    const { disk } = this.#volumes;
+    const { id, epoch } = request.marker;
+    const found = await disk.find(request);
+    // An earlier master has completed the copy, but not recorded that.
+    if (found?.marker?.id === id && found.marker.epoch >= epoch) return;
+    await disk.create(request, request.marker, async (directory) => {
+      const checkRoom = (bytes: number) => {
+        if (bytes > (disk.files.room(directory) ?? Infinity)) throw new Error("its disk is full");
+      };
+      await receiveArchive(this.#setting(directory, signal), chunks, checkRoom);
+      await this.#volumes.changes.run(() => this.#setOldCopyAside(request));
+    });
+  }
+
+  /** A move that ends late must not displace a copy that has been adopted or received since. */
+  async #setOldCopyAside(request: Marked): Promise<void> {
+    const { disk } = this.#volumes;
+    const found = await disk.find(request);
+    const { id, epoch } = request.marker;
+    const isOld = found?.marker?.id === id && found.marker.epoch < epoch;
+    if (found !== undefined && !isOld) throw new Error("it has another copy");
+    const use = found && this.#useOf(request);
+    if (use !== undefined) throw new Error(`${use} of ${request.app} are using its old copy`);
+    await disk.setAside(request);
+  }
+}

@@ -1,0 +1,99 @@
+import { ClusterError, type Json, type Millis, type NodeId } from "../../../base/core/mod.ts";
+import type { MemberCalls } from "../../../base/rpc/mod.ts";
+import type { CopyHost } from "../copies/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
+import { type AppRecord, isAdmitted, type NamedMember } from "../records.ts";
+import { VOLUMES_SERVICE } from "../sync.ts";
+import { isEligible } from "../placement/mod.ts";
+import { VOLUME_CALL_MS } from "./limits.ts";
+import {
+  type Copy,
+  parseCopies,
+  parseInventory,
+  type PreviousCopy,
+  type VolumePlace,
+  type VolumeRequest,
+} from "./messages.ts";
+import { UNDATED } from "./previous.ts";
+
+/** A member that accepts deploys. */
+export interface VolumeHost extends NamedMember, CopyHost {
+  /** They decide which programs are placed on it. */
+  readonly tags: Readonly<Record<string, string>>;
+  /** Whether it may vote. */
+  readonly isTrusted: boolean;
+  /** Its directories; absent unless it has answered a survey. */
+  readonly copies?: readonly Copy[];
+  /** The copies that it has set aside, likewise. */
+  readonly previous?: readonly PreviousCopy[];
+  /** Set for version 0.5.0, which deletes a previous copy as it replaces or deletes its own. */
+  readonly keepsOnePrevious?: true;
+}
+
+/** Sends a request to a member. */
+export function askMember(
+  calls: MemberCalls,
+  member: NodeId,
+  request: VolumeRequest,
+  timeoutMs: Millis = VOLUME_CALL_MS,
+): Promise<Json> {
+  const body = JSON.parse(JSON.stringify(request));
+  return calls.call(member, { service: VOLUMES_SERVICE, body, timeoutMs });
+}
+
+/** Asks the members that are up for their directories, and for the mounts of these applications. */
+export function surveyVolumes(
+  calls: MemberCalls,
+  hosts: readonly VolumeHost[],
+  apps: readonly Pick<Application, "name" | "volumes">[],
+  { timeoutMs = VOLUME_CALL_MS, counts = false }: { timeoutMs?: Millis; counts?: boolean } = {},
+): Promise<VolumeHost[]> {
+  const sources = apps.flatMap(({ name: app, volumes = {} }) =>
+    Object.entries(volumes).flatMap(([name, { source }]) => source ? { app, name, source } : [])
+  );
+  const survey = async (host: VolumeHost): Promise<VolumeHost> => {
+    const ask = (op: "inventory" | "list") =>
+      askMember(calls, host.id, { op, sources, waitMs: timeoutMs / 2, counts }, timeoutMs);
+    try {
+      return { ...host, ...parseInventory(await ask("inventory")) };
+    } catch (error) {
+      // Older versions have no code for an unknown operation.
+      if (ClusterError.from(error).code !== "BAD_REQUEST") throw error;
+    }
+    const copies = parseCopies(await ask("list"));
+    const previous = copies.flatMap(({ app, name, previous: directory }) =>
+      directory === undefined ? [] : { app, name, id: UNDATED, directory, bytes: null }
+    );
+    return { ...host, copies, previous, keepsOnePrevious: true };
+  };
+  return Promise.all(hosts.map((host) => host.isPresent ? survey(host).catch(() => host) : host));
+}
+
+/** The previous copies of a volume that a member has reported, newest first. */
+export function previousOn({ previous = [] }: VolumeHost, place: VolumePlace): PreviousCopy[] {
+  return previous.filter(({ app, name }) => app === place.app && name === place.name);
+}
+
+/** A member's directory for a volume, if it has reported one. */
+export function copyOn(host: VolumeHost | undefined, place: VolumePlace): Copy | undefined {
+  return host?.copies?.find(({ app, name, source }) =>
+    app === place.app && name === place.name && source === place.source
+  );
+}
+
+/** The members that may have an application, and match the `on` of any of its programs. */
+export function eligibleHosts(
+  record: AppRecord,
+  application: Application,
+  hosts: readonly VolumeHost[],
+): VolumeHost[] {
+  const programs = programsOf(application);
+  return hosts.filter((host) =>
+    isAdmitted(record, host) && programs.some((program) => isEligible(program, host.tags))
+  );
+}
+
+/** Lists members in a sentence. */
+export function namesOf(members: readonly NamedMember[]): string {
+  return members.map(({ name }) => name).join(", ");
+}

@@ -1,0 +1,144 @@
+/**
+ * Copies and measures directories with `tar` and `du`. They keep times, hard links, sparse files
+ * and names that are not UTF-8, and a million files cost the node no time or memory.
+ */
+import { createHash } from "node:crypto";
+import {
+  isJsonObject,
+  type Json,
+  onAbort,
+  type Processes,
+  type ProgramStart,
+} from "../../../base/core/mod.ts";
+import { base64Pieces } from "../protocol/mod.ts";
+import { VOLUME_ERROR_CHARACTERS } from "./limits.ts";
+
+/** Where a tool runs, and what stops it. */
+export interface ToolSetting {
+  /** Starts it. */
+  readonly processes: Processes;
+  /** Whether it runs in a sandbox, where it can write only the directory. */
+  readonly isIsolated?: boolean;
+  /** What it works on. */
+  readonly directory: string;
+  /** Stops it. */
+  readonly signal: AbortSignal;
+}
+
+/** The standard streams of a tool. */
+export interface ToolStreams {
+  /** What it reads. */
+  readonly input?: AsyncIterable<Uint8Array> | Iterable<Uint8Array> | undefined;
+  /** Takes its standard output. */
+  readonly output?: (bytes: Uint8Array) => Promise<void> | void;
+  /** Takes its standard error. */
+  readonly errors?: (bytes: Uint8Array) => void;
+}
+
+/** Sends an archive in base64, and then `{sha256}` if it is complete. */
+export async function sendArchive(
+  setting: ToolSetting,
+  send: (chunk: Json) => Promise<void> | void,
+): Promise<void> {
+  const hash = createHash("sha256");
+  await run(setting, ["tar", "-cSf", "-", "--format=pax", "."], {
+    async output(bytes) {
+      hash.update(bytes);
+      for (const piece of base64Pieces(bytes)) await send(piece);
+    },
+  });
+  await send({ sha256: hash.digest("hex") });
+}
+
+/**
+ * Unpacks what `sendArchive` sends into an empty directory, durably.
+ *
+ * @param checkRoom throws unless that many more bytes fit.
+ */
+export async function receiveArchive(
+  setting: ToolSetting,
+  chunks: AsyncIterable<Json>,
+  checkRoom: (bytes: number) => void,
+): Promise<void> {
+  // `tar` accepts an archive that is cut off between two files.
+  async function* verified(): AsyncGenerator<Uint8Array> {
+    const hash = createHash("sha256");
+    for await (const chunk of chunks) {
+      if (isJsonObject(chunk) && chunk["sha256"] === hash.digest("hex")) return;
+      if (typeof chunk !== "string") break;
+      const bytes = Uint8Array.fromBase64(chunk);
+      checkRoom(bytes.length);
+      hash.update(bytes);
+      yield bytes;
+    }
+    throw new Error("the copy arrived incomplete or corrupted");
+  }
+  // A sandbox has only one user.
+  const owner = setting.isIsolated ? ["--no-same-owner"] : [];
+  await run(setting, ["tar", "-xpf", "-", ...owner], { input: verified() });
+  await syncFiles(setting);
+}
+
+/** Makes all files in a directory durable. */
+export function syncFiles(setting: ToolSetting): Promise<void> {
+  return run(setting, ["sync", "-f", "."], {});
+}
+
+/** The disk space that a directory takes; `null` if it cannot be measured. */
+export async function diskUsage(setting: ToolSetting): Promise<number | null> {
+  let text = "";
+  const output = (bytes: Uint8Array) => void (text += new TextDecoder().decode(bytes));
+  // It fails if a file is deleted meanwhile, but still prints the total.
+  await run(setting, ["du", "-sk", "."], { output }).catch(() => {});
+  return /^\d+\s/.test(text) ? 1_024 * parseInt(text) : null;
+}
+
+async function run(
+  { processes, isIsolated, directory: cwd, signal }: ToolSetting,
+  command: readonly string[],
+  streams: ToolStreams,
+): Promise<void> {
+  let said = "";
+  // The node's own PATH may have a relative entry, which would lead into the volume.
+  const env: Record<string, string> = isIsolated ? { PATH: "/usr/bin:/bin" } : { TAR_OPTIONS: "" };
+  // As root, `tar` expects that it can unpack into a read-only directory.
+  const hidesRoot = streams.input !== undefined;
+  const isolation = isIsolated ? { release: cwd, home: cwd, volumes: [], hidesRoot } : undefined;
+  const code = await runTool(processes, { command, cwd, env, isolation }, signal, {
+    ...streams,
+    errors(bytes) {
+      said = (said + new TextDecoder().decode(bytes)).slice(-VOLUME_ERROR_CHARACTERS / 2);
+    },
+  });
+  if (code !== 0) throw new Error(said.trim() || `${command[0]} exited with status ${code}`);
+}
+
+/** Runs a process at low priority, and returns its exit code. An abort stops it, and is thrown. */
+export async function runTool(
+  processes: Processes,
+  start: ProgramStart,
+  signal: AbortSignal,
+  { input, output, errors }: ToolStreams,
+): Promise<number> {
+  signal.throwIfAborted();
+  const process = await processes.startCommand({ ...start, priority: "background" }, {
+    bytes: async (stream, bytes) => await (stream === "out" ? output : errors)?.(bytes),
+  });
+  const stopListening = onAbort(signal, () => process.stop());
+  try {
+    signal.throwIfAborted();
+    for await (const bytes of input ?? []) {
+      // `tar` need not read the padding at the end.
+      const early = await process.write(bytes).catch(() => process.ended);
+      if (early && early.code !== 0) break;
+    }
+    process.end();
+    const { code } = await process.ended;
+    signal.throwIfAborted();
+    return code;
+  } finally {
+    stopListening();
+    process.stop();
+    await process.ended;
+  }
+}

@@ -1,0 +1,353 @@
+import { posix } from "node:path";
+import {
+  type EntryOperations,
+  type FileSystem,
+  type Millis,
+  sleep,
+} from "../../../base/core/mod.ts";
+import type { NodeContext } from "../../../base/part/mod.ts";
+import { isAppName } from "../config/mod.ts";
+import { LISTED_COPIES, MARKER_BYTES, OWNER_SAMPLES, VOLUME_CALL_MS } from "./limits.ts";
+import { markerText, parseMarker, type PreviousPlace, type VolumePlace } from "./messages.ts";
+import { nextPreviousId, previousAmong, previousOf } from "./previous.ts";
+import type { Marker } from "./rules.ts";
+import { SourceGuard } from "./source_guard.ts";
+
+const MARKER = ".muster-volume";
+const SEEDED = `${MARKER}.seeded`;
+const SETUP = `${MARKER}.setup`;
+const POSITION = ".muster-position";
+
+/** A directory that exists. */
+export interface Found {
+  /** Its marker, if it has a valid one. */
+  readonly marker?: Marker | undefined;
+  /** Where a `source` really is, on a node with `--isolate`. */
+  readonly realPath?: string | undefined;
+}
+
+/** A temporary directory. */
+export interface Scratch extends AsyncDisposable {
+  /** Its absolute path. */
+  readonly path: string;
+}
+
+/**
+ * The directories of volumes on a member:
+ *
+ *     volumes/APP/NAME/data/           the files
+ *     volumes/APP/NAME/.muster-volume  the marker, beside them so that they start empty
+ *     volumes/APP/NAME/.muster-volume.seeded  exists once no image may fill them
+ *     volumes/APP/NAME/.muster-volume.setup   exists until a first start on them has succeeded
+ *     volumes/APP/NAME.restored/       likewise, a copy from a backup that is not in use yet
+ *     volumes/APP/NAME.previous-TIME/  likewise, a copy that a restore or move has set aside
+ *     volumes/APP/NAME/copies/         during a backup, consistent copies of some of the files
+ *     volumes/.muster-tmp/             copies that are arriving, or being deleted
+ *     SOURCE/.muster-volume            a mount's marker, which is absent while it is not mounted
+ */
+export class VolumeDisk {
+  /** The file operations. */
+  readonly files: FileSystem;
+  readonly #ports: NodeContext["ports"];
+  readonly #root: string;
+  readonly #sources: SourceGuard;
+  /** One read at a time for each mount, since a hung one holds a thread. */
+  readonly #reading = new Map<string, Promise<Found | undefined>>();
+  #removals: Promise<unknown> = Promise.resolve();
+
+  /** Creates nothing until a volume is used. */
+  constructor(ports: NodeContext["ports"], files: FileSystem, data: string) {
+    this.files = files;
+    this.#ports = ports;
+    this.#root = `${data}/volumes`;
+    this.#sources = new SourceGuard(files, data);
+  }
+
+  /** The file operations for a directory that programs can write, if one is given. */
+  filesIn(directory: string | undefined): EntryOperations {
+    return directory === undefined ? this.files : this.files.confinedTo?.(directory) ?? this.files;
+  }
+
+  /** Why isolated programs must not get a directory: see `SourceGuard.claim`. */
+  claim({ source }: VolumePlace, { realPath }: Found, release?: string): string | undefined {
+    return source && realPath && this.#sources.claim(source, realPath, release);
+  }
+
+  /** Where a volume's files are. */
+  directoryOf(place: VolumePlace): string {
+    return place.source ?? `${this.#homeOf(place)}/data`;
+  }
+
+  /** The volumes that may have a directory in the data directory, with this `suffix`. */
+  async list(suffix = ""): Promise<VolumePlace[]> {
+    const places: VolumePlace[] = [];
+    for (const app of (await this.files.list(this.#root)).filter(isAppName)) {
+      const listed = await this.files.list(`${this.#root}/${app}`).catch(() => []);
+      const names = listed.filter((name) => name.endsWith(suffix))
+        .map((name) => name.slice(0, name.length - suffix.length)).filter(isAppName);
+      places.push(...names.slice(0, LISTED_COPIES - places.length).map((name) => ({ app, name })));
+    }
+    return places;
+  }
+
+  /** The previous copies of a volume, newest first. */
+  async previous({ app, name }: VolumePlace): Promise<PreviousPlace[]> {
+    const all = previousAmong(app, await this.files.list(`${this.#root}/${app}`));
+    return all.filter((each) => each.name === name);
+  }
+
+  /** The previous copies of all volumes, also of those that have no other copy here. */
+  async listPrevious(): Promise<PreviousPlace[]> {
+    const places: PreviousPlace[] = [];
+    for (const app of (await this.files.list(this.#root)).filter(isAppName)) {
+      const listed = await this.files.list(`${this.#root}/${app}`).catch(() => []);
+      const found = previousAmong(app, listed).filter(({ name }) => isAppName(name));
+      places.push(...found.slice(0, LISTED_COPIES - places.length));
+    }
+    return places;
+  }
+
+  /** Looks for a volume's directory. It throws if that cannot be told. */
+  async find(place: VolumePlace, waitMs: Millis = VOLUME_CALL_MS): Promise<Found | undefined> {
+    const { source } = place;
+    if (source === undefined) {
+      const isThere = this.files.info(this.directoryOf(place))?.kind === "directory";
+      return isThere ? { marker: await this.#readMarker(place) } : undefined;
+    }
+    const answered = new AbortController();
+    const earlier = this.#reading.get(source);
+    const reading = earlier ?? this.#findMount(place, source);
+    this.#reading.set(source, reading);
+    const done = () => answered.abort();
+    reading.finally(() => earlier ?? this.#reading.delete(source)).then(done, done);
+    await sleep(this.#ports.clock, waitMs, answered.signal);
+    if (answered.signal.aborted) return await reading;
+    throw new Error(`${source} does not answer`);
+  }
+
+  /** Uses no synchronous call, which a hung mount would stop the node in. */
+  async #findMount(place: VolumePlace, source: string): Promise<Found | undefined> {
+    const marker = await this.#readMarker(place);
+    const isThere = marker !== undefined ||
+      (await this.files.list(posix.dirname(source))).includes(posix.basename(source));
+    if (!isThere) return undefined;
+    return { marker, realPath: await this.files.confinedTo?.(source).realPath() };
+  }
+
+  async #readMarker(place: VolumePlace): Promise<Marker | undefined> {
+    const buffer = new Uint8Array(MARKER_BYTES);
+    const files = this.filesIn(place.source);
+    const bytes = await files.readAt(`${this.#homeOf(place)}/${MARKER}`, 0, buffer);
+    return parseMarker(new TextDecoder().decode(buffer.subarray(0, bytes)));
+  }
+
+  /** The line in which a program with `tcp.primary` says how far its copy has got. */
+  async positionOf(place: VolumePlace): Promise<string | undefined> {
+    const directory = this.directoryOf(place);
+    const path = `${directory}/${POSITION}`;
+    if (place.source !== undefined || this.files.info(path)?.kind !== "file") return undefined;
+    const buffer = new Uint8Array(MARKER_BYTES);
+    const bytes = await this.filesIn(directory).readAt(path, 0, buffer);
+    return /^[ -~]+/.exec(new TextDecoder().decode(buffer.subarray(0, bytes)))?.[0];
+  }
+
+  /** Whether a copy in the data directory has top-level files that only another user may write. */
+  async hasForeignFiles(place: VolumePlace): Promise<boolean> {
+    const user = this.#user;
+    // Root has no privileges in a sandbox.
+    if (place.source !== undefined || (user === 0 && !this.files.confinedTo)) return false;
+    const directory = this.directoryOf(place);
+    return [".", ...await this.files.list(directory)].slice(0, OWNER_SAMPLES).some((name) => {
+      const info = this.files.info(`${directory}/${name}`);
+      return info !== undefined && info.owner !== user && (info.mode & 0o002) === 0;
+    });
+  }
+
+  /** How to give a volume's files to the node's user. */
+  ownerAdvice({ source }: VolumePlace): string {
+    if (source !== undefined) return `let the user with id ${this.#user} write ${source}`;
+    return `as root, run chown -R ${this.#user} '${this.#root.replaceAll("'", "'\\''")}/'`;
+  }
+
+  /** The node's user id, from a directory that it has made: asking needs another permission. */
+  get #user(): number | undefined {
+    return this.files.info(`${posix.dirname(this.#root)}/apps/.tmp`)?.owner;
+  }
+
+  /** Replaces the marker of an existing directory, atomically and durably. */
+  mark(place: VolumePlace, marker: Marker): Promise<void> {
+    return this.#writeMarker(this.filesIn(place.source), this.#homeOf(place), marker);
+  }
+
+  /** Removes a marker whose directory is gone, so that it cannot vouch for a new, empty one. */
+  async unmarkIfLost(place: VolumePlace): Promise<void> {
+    const marker = `${this.#homeOf(place)}/${MARKER}`;
+    if (!this.files.info(marker) || this.files.info(this.directoryOf(place))) return;
+    await this.files.remove(marker);
+    await this.files.syncDirectory(this.#homeOf(place));
+  }
+
+  #writeMarker(files: EntryOperations, home: string, marker: Marker): Promise<void> {
+    return this.#replaceFile(files, `${home}/${MARKER}`, markerText(marker));
+  }
+
+  async #replaceFile(files: EntryOperations, path: string, text: string): Promise<void> {
+    const unfinished = `${path}.new`;
+    await files.remove(unfinished);
+    await files.create(unfinished, 0o644, [new TextEncoder().encode(text)]);
+    await files.rename(unfinished, path);
+    await files.syncDirectory(posix.dirname(path));
+  }
+
+  /** Creates a copy, which appears only once `fill` has made its files durable. */
+  async create(
+    place: VolumePlace,
+    marker?: Marker,
+    fill?: (directory: string) => Promise<void>,
+  ): Promise<void> {
+    const { files } = this;
+    const [home, unfinished] = [this.#homeOf(place), await this.#temporary()];
+    try {
+      await this.#ensure(`${unfinished}/data`, 0o755);
+      await fill?.(`${unfinished}/data`);
+      if (fill === undefined) await files.create(`${unfinished}/${SETUP}`, 0o644, []);
+      if (marker !== undefined) await this.#writeMarker(files, unfinished, marker);
+      await this.#ensure(posix.dirname(home));
+      // The rename fails if anything else is left there, so it never replaces files.
+      const left = await files.list(home);
+      if (left.every((name) => [MARKER, SEEDED, SETUP].includes(name))) {
+        for (const name of left) await files.remove(`${home}/${name}`);
+      }
+      await files.rename(unfinished, home);
+      await files.syncDirectory(posix.dirname(home));
+    } finally {
+      await files.remove(unfinished);
+    }
+  }
+
+  /**
+   * Replaces an empty copy's directory with a `scratch` one. A single rename means that nothing
+   * sees half of the files, and that the kernel refuses if a program has written any meanwhile.
+   */
+  async replaceIfEmpty(place: VolumePlace, directory: string): Promise<void> {
+    try {
+      await this.files.rename(directory, this.directoryOf(place));
+    } catch (error) {
+      if (await this.isEmpty(place)) throw error;
+    }
+  }
+
+  /** Whether it is too late for an image to fill a copy. */
+  isSeeded(place: VolumePlace): boolean {
+    return this.files.info(`${this.#homeOf(place)}/${SEEDED}`) !== undefined;
+  }
+
+  /** Records that durably. */
+  async markSeeded(place: VolumePlace): Promise<void> {
+    if (this.isSeeded(place)) return;
+    // The files come first, or a power failure could leave the mark alone.
+    await this.files.syncDirectory(this.#homeOf(place));
+    await this.files.create(`${this.#homeOf(place)}/${SEEDED}`, 0o644, []);
+    await this.files.syncDirectory(this.#homeOf(place));
+  }
+
+  /** A copy's fingerprint from before its first start; empty until then, and absent afterwards. */
+  async readSetup(place: VolumePlace): Promise<string | undefined> {
+    const path = `${this.#homeOf(place)}/${SETUP}`;
+    if (this.files.info(path) === undefined) return undefined;
+    const buffer = new Uint8Array(MARKER_BYTES);
+    return new TextDecoder().decode(buffer.subarray(0, await this.files.readAt(path, 0, buffer)));
+  }
+
+  /** Replaces that fingerprint durably. */
+  writeSetup(place: VolumePlace, fingerprint: string): Promise<void> {
+    return this.#replaceFile(this.files, `${this.#homeOf(place)}/${SETUP}`, fingerprint);
+  }
+
+  /** Records durably that a copy needs no first setup. */
+  async endSetup(place: VolumePlace): Promise<void> {
+    const path = `${this.#homeOf(place)}/${SETUP}`;
+    if (this.files.info(path) === undefined) return;
+    await this.files.remove(path);
+    await this.files.syncDirectory(this.#homeOf(place));
+  }
+
+  /** Whether a copy has no files. */
+  async isEmpty(place: VolumePlace): Promise<boolean> {
+    return (await this.files.list(this.directoryOf(place))).length === 0;
+  }
+
+  /** Deletes a copy in the data directory: at once by its name, and its files in the background. */
+  async delete({ app, name }: VolumePlace): Promise<void> {
+    if (this.files.info(this.#homeOf({ app, name })) === undefined) return;
+    const doomed = await this.#temporary();
+    await this.files.rename(this.#homeOf({ app, name }), doomed);
+    await this.files.syncDirectory(`${this.#root}/${app}`);
+    this.#removeLater(doomed);
+  }
+
+  /** Frees the name of `copy`, and keeps its files as the newest previous copy of a volume. */
+  async setAside(volume: VolumePlace, copy: VolumePlace = volume): Promise<void> {
+    const names = await this.files.list(this.#homeOf(copy));
+    // An operator may have given the directory `data` another name.
+    const hasFiles = names.some((name) => name !== "copies" && !name.startsWith(MARKER));
+    if (!hasFiles) return await this.delete(copy);
+    const [newest] = await this.previous(volume);
+    const id = nextPreviousId(this.#ports.clock.wallTime(), newest?.id);
+    await this.rename(copy, previousOf({ ...volume, id }));
+  }
+
+  /** Gives a copy in the data directory another name. It fails if a copy has that name. */
+  async rename(from: VolumePlace, to: VolumePlace): Promise<void> {
+    await this.files.rename(this.#homeOf(from), this.#homeOf(to));
+    await this.files.syncDirectory(`${this.#root}/${to.app}`);
+  }
+
+  /** An empty directory on the volumes' disk, until it is disposed of. */
+  scratch(): Promise<Scratch>;
+  /** Likewise, `copies` beside a volume's files. */
+  scratch(place: VolumePlace): Promise<Scratch>;
+  async scratch(place?: VolumePlace): Promise<Scratch> {
+    const path = place ? `${this.#homeOf(place)}/copies` : await this.#temporary();
+    await this.files.remove(path);
+    await this.files.createDirectory(path, 0o700);
+    return { path, [Symbol.asyncDispose]: () => this.files.remove(path).catch(() => {}) };
+  }
+
+  /** Starts to delete what an earlier process has left unfinished. */
+  async cleanUp(): Promise<void> {
+    const temporaries = `${this.#root}/.muster-tmp`;
+    for (const name of await this.files.list(temporaries).catch(() => [])) {
+      this.#removeLater(`${temporaries}/${name}`);
+    }
+  }
+
+  /** Waits for the deletions in progress. */
+  async stop(): Promise<void> {
+    await this.#removals;
+  }
+
+  /** The next start tries again if it fails. */
+  #removeLater(path: string): void {
+    this.#removals = this.#removals.then(() => this.files.remove(path)).catch(() => {});
+  }
+
+  #homeOf({ app, name, source }: VolumePlace): string {
+    return source ?? `${this.#root}/${app}/${name}`;
+  }
+
+  async #temporary(): Promise<string> {
+    await this.#ensure(`${this.#root}/.muster-tmp`);
+    return `${this.#root}/.muster-tmp/${this.#ports.ids.next()}`;
+  }
+
+  async #ensure(directory: string, mode = 0o700): Promise<void> {
+    if (this.files.info(directory) !== undefined) return;
+    await this.#ensure(posix.dirname(directory));
+    await this.files.createDirectory(directory, mode).catch((error) => {
+      // Another volume may have needed it at the same time.
+      if (this.files.info(directory) === undefined) throw error;
+    });
+    await this.files.syncDirectory(posix.dirname(directory));
+  }
+}

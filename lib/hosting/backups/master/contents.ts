@@ -1,0 +1,255 @@
+import { backupCommandOf } from "../../apps/config/mod.ts";
+import { type AppRecord, releaseOf, rolloutOf } from "../../apps/mod.ts";
+import { ClusterError, RESERVED_TAG_PREFIX } from "../../../base/core/mod.ts";
+import { ALERTS_OWNER, CLUSTER_OWNER, type ExportedSecret } from "../../secrets/mod.ts";
+import { CONCURRENT_COMMANDS } from "../limits.ts";
+import type { Saved } from "../member/mod.ts";
+import type { BackedUpMember, Omission } from "../protocol/mod.ts";
+import {
+  type Manifest,
+  MANIFEST_FILE,
+  partReference,
+  reasonOf,
+  releasePart,
+  type Run,
+  TAG,
+  tagsOf,
+  volumePart,
+} from "../repository/mod.ts";
+import { type RecordedVolume, volumesOf } from "../status.ts";
+import { saveReleases } from "./releases.ts";
+import { membersOf, type Session, wallTime, write } from "./session.ts";
+import { openStateFile } from "./state_file.ts";
+import { saveInTurn } from "./volume_queue.ts";
+
+const IN_ETCD: Omission = {
+  part: "keys",
+  reason:
+    "keys, leases, locks, policies, routes, roles and transaction decisions are in etcd, so " +
+    "use etcdctl snapshot",
+};
+const IN_POSTGRES: Omission = {
+  part: "queues",
+  reason: "queues, jobs, workflows, schedules and cron runs are in PostgreSQL, so back that up",
+};
+
+/** The fields of a manifest that are known before the volumes are stored. */
+type Inventory = Omit<Manifest, "missed" | "notes">;
+
+/** Stores the parts of one run. Any but the state may fail, which makes the run partial. */
+export class RunContents {
+  readonly #session: Session;
+  readonly #run: Pick<Run, "number" | "startedAt">;
+  readonly #previous: Run | undefined;
+  /** The snapshot of each part. */
+  readonly #saved = new Map<string, string>();
+  /** Why each other part has none. */
+  readonly #missed = new Map<string, string>();
+  readonly #leftOut: Omission[] = [];
+  /** The members that are later than 0.5.0. */
+  readonly #upgraded = new Set<string>();
+  /** How many volumes the last interim manifest has. */
+  #interimVolumes = 0;
+  readonly #notes: string[] = [];
+
+  /** The releases of `previous` are reused, unless they have changed. */
+  constructor(session: Session, run: Pick<Run, "number" | "startedAt">, previous: Run | undefined) {
+    this.#session = session;
+    this.#run = run;
+    this.#previous = previous;
+  }
+
+  /** The state comes first, so a restore repeats a job rather than loses its effect. */
+  async save(about: Pick<Manifest, "ancestors" | "everyMs" | "keep">): Promise<Manifest> {
+    const session = this.#session;
+    const { state, backends, certificates } = session.ground;
+    const { apps, secrets } = await session.whenUnlocked(() => this.#saveState());
+    await this.#discardFetched();
+    const members = await this.#members();
+    const live = apps.filter(({ live }) => live !== null);
+    for (const record of live) {
+      await this.#attempt(releasePart(record.name), (part) => this.#saveRelease(part, record));
+    }
+    for (const { name } of apps.filter(rolloutOf)) {
+      this.#notes.push(`${name} was in a rollout: its volumes may be ahead of its live release`);
+    }
+    const volumes = apps.flatMap(volumesOf);
+    const wanted = volumes.filter(({ leftOut }) => leftOut === undefined);
+    const inventory: Inventory = {
+      format: secrets.some(({ app }) => app === ALERTS_OWNER) ? 2 : 1,
+      ...about,
+      members,
+      secrets,
+      certificates: await certificates.store.export()
+        .catch((error) => this.#miss("certificates", error) ?? null),
+      releases: live.map((record) => (
+        {
+          app: record.name,
+          release: Number(record.live?.release),
+          files: String(releaseOf(record, record.live)?.files.id),
+        }
+      )),
+      volumes: wanted.flatMap(({ app, name, volume: { id, holder } }) =>
+        holder ? { app, name, id, holder } : []
+      ),
+      leftOut: volumes.flatMap(({ app, name, leftOut: reason }) =>
+        reason ? { part: volumePart(app, name), reason } : []
+      ).concat(this.#leftOut, state.log ? [] : IN_ETCD, backends.queues ? IN_POSTGRES : []),
+    };
+    await this.#saveVolumes(wanted, inventory);
+    session.task.tell("manifest");
+    return await this.#saveManifest(inventory);
+  }
+
+  async #saveState(): Promise<{ apps: readonly AppRecord[]; secrets: ExportedSecret[] }> {
+    const { ground, restic, task } = this.#session;
+    task.tell("state");
+    const file = await openStateFile(ground);
+    // The versions that the state names are kept for a minute after they are replaced.
+    const all = (await ground.secrets.writer.export()).filter(({ app }) => app !== CLUSTER_OWNER);
+    const { snapshot, apps } = await file.store(restic, this.#tags("state"));
+    this.#saved.set("state", snapshot);
+    const secrets = all.flatMap(({ value, ...row }) =>
+      value === undefined
+        ? this.#miss(`secret:${row.app}/${row.name}`, "its value is corrupt") ?? []
+        : { ...row, value }
+    );
+    return { apps, secrets };
+  }
+
+  /** A member of 0.5.0 lacks the job, and keeps those files until it is upgraded. */
+  async #discardFetched(): Promise<void> {
+    const { ground, voters } = this.#session;
+    const volumes = [...ground.apps.records.values()].flatMap(volumesOf);
+    if (volumes.some(({ volume }) => volume.replacement)) return;
+    const job = { op: "discard-fetched" } as const;
+    await Promise.allSettled(voters.map((each) => this.#session.ask(each, job)));
+  }
+
+  async #members(): Promise<BackedUpMember[]> {
+    const { ground, voters } = this.#session;
+    return await Promise.all(
+      membersOf(ground).map(async ({ id, name, tags }) => {
+        const described = voters.some((each) => each.id === id) &&
+          await this.#session.ask({ id, name }, { op: "describe" }).catch((error) =>
+            void this.#notes.push(`Backups fail if ${name} becomes the master: ${reasonOf(error)}`)
+          );
+        if (described && described.versionProblem) {
+          this.#notes.push(`On ${name}, ${described.versionProblem}`);
+        }
+        if (described && described.revision !== undefined) this.#upgraded.add(id);
+        const own = Object.entries(tags).filter(([key]) => !key.startsWith(RESERVED_TAG_PREFIX));
+        const packages = described ? described.packages : [];
+        return { name, tags: Object.fromEntries(own), mayVote: ground.keys.mayVote(id), packages };
+      }),
+    );
+  }
+
+  async #saveRelease(part: string, record: AppRecord): Promise<Saved> {
+    const known = this.#previous?.parts.get(part);
+    const request = { record, known, tags: this.#tags(part), upgraded: this.#upgraded };
+    const { missed, leftOut, ...saved } = await saveReleases(this.#session, request);
+    for (const { part, reason } of missed) this.#miss(part, reason);
+    this.#leftOut.push(...leftOut);
+    return saved;
+  }
+
+  async #saveVolumes(volumes: readonly RecordedVolume[], inventory: Inventory): Promise<void> {
+    const { clock } = this.#session.ground.node.ports;
+    for (const each of volumes) this.#miss(partOf(each), "it was still being stored");
+    let interim: Promise<void> | undefined;
+    const onSlow = () => {
+      // If this fails, the final manifest makes up for it or reports the same fault.
+      interim ??= this.#saveInterim(volumes, inventory).catch(() => {})
+        .finally(() => interim = undefined);
+    };
+    const byHolder = Map.groupBy(volumes, ({ volume }) => volume.holder?.id ?? "");
+    await Promise.all([...byHolder].map(([holder, own]) => {
+      const queue = own.map((each) => ({
+        hasCommand: Boolean(backupCommandOf(each.options)),
+        save: (isConcurrent: boolean) =>
+          this.#attempt(partOf(each), (part) => this.#saveVolume(part, each, isConcurrent)),
+      }));
+      return saveInTurn(clock, queue, this.#upgraded.has(holder) ? CONCURRENT_COMMANDS : 1, onSlow);
+    }));
+    await interim;
+  }
+
+  /** Makes the volumes that have been stored so far restorable, as a partial run. */
+  async #saveInterim(volumes: readonly RecordedVolume[], inventory: Inventory): Promise<void> {
+    const { ground } = this.#session;
+    const stored = volumes.filter((each) => this.#saved.has(partOf(each)));
+    if (stored.length === this.#interimVolumes) return;
+    await this.#saveManifest(inventory, { interim: 1 });
+    this.#interimVolumes = stored.length;
+    const backedUpAt = { ...ground.table.copy.record.backedUpAt };
+    for (const { volume } of stored) backedUpAt[volume.id] = this.#run.startedAt;
+    await write(ground, { backedUpAt });
+  }
+
+  async #saveVolume(
+    part: string,
+    { app, name, volume, options }: RecordedVolume,
+    isConcurrent: boolean,
+  ): Promise<Saved> {
+    const { ground } = this.#session;
+    const { driver } = await ground.apps.onMaster();
+    const { id, epoch, holder, movingTo } = volume;
+    const host = holder && driver.roster.host(holder.id);
+    if (movingTo) throw new Error(`it is being moved to ${movingTo.name}`);
+    if (!host?.isPresent) throw new Error(`it is on ${holder?.name}, which is down or gone`);
+    const release = (await driver.read()).get(app)?.live?.release ?? 0;
+    const tags = this.#tags(part, {
+      volume: id,
+      epoch: volume.copies?.generation ?? epoch,
+      release,
+    });
+    const job = { op: "save-volume", app, name, volume, options, tags, isConcurrent } as const;
+    ground.saving.set(id, wallTime(ground));
+    return await this.#session.ask(host, job, part).finally(() => ground.saving.delete(id));
+  }
+
+  async #saveManifest(inventory: Inventory, more: { interim?: 1 } = {}): Promise<Manifest> {
+    const { restic } = this.#session;
+    const missed = [...this.#missed].map(([part, reason]) => ({ part, reason }));
+    const manifest = { ...inventory, missed, notes: this.#notes };
+    const tags = this.#tags("manifest", {
+      started: this.#run.startedAt,
+      has: [...this.#saved].map(([part, snapshot]) => partReference(part, snapshot)),
+      missed: missed.map(({ part }) => part),
+      ...more,
+    });
+    const bytes = new TextEncoder().encode(JSON.stringify(manifest));
+    await this.#session.whenUnlocked(() => restic.storeWhole(MANIFEST_FILE, tags, bytes));
+    return manifest;
+  }
+
+  /** Returns why it has failed, if it has. */
+  async #attempt(
+    part: string,
+    save: (part: string) => Promise<Saved>,
+  ): Promise<string | undefined> {
+    try {
+      const { snapshot, note } = await this.#session.whenUnlocked(() => save(part));
+      this.#saved.set(part, snapshot);
+      this.#missed.delete(part);
+      if (note !== undefined) this.#notes.push(reasonOf(`In ${part}, ${note}`));
+    } catch (error) {
+      this.#miss(part, ClusterError.from(error));
+    }
+    return this.#missed.get(part);
+  }
+
+  #miss(part: string, error: unknown): undefined {
+    this.#missed.set(part, reasonOf(error));
+  }
+
+  #tags(part: string, more: Parameters<typeof tagsOf>[0] = {}): string[] {
+    const { cluster } = this.#session.ground;
+    return [TAG, ...tagsOf({ cluster, run: this.#run.number, part, ...more })];
+  }
+}
+
+function partOf({ app, name }: RecordedVolume): string {
+  return volumePart(app, name);
+}

@@ -1,0 +1,149 @@
+import type { NamedMember } from "../../apps/mod.ts";
+import { ClusterError, isoTime, messageOf } from "../../../base/core/mod.ts";
+import { BackupReader } from "../../../cluster/state/backup_file/mod.ts";
+import { LISTED_CHARACTERS, REPORTED_PARTS } from "../limits.ts";
+import type { BackupRequest, Omission, RunChoice, TaskResults } from "../protocol/mod.ts";
+import {
+  historyOf,
+  lineReader,
+  readManifest,
+  reasonOf,
+  type Run,
+  runsOf,
+  runView,
+  selectRun,
+  STATE_FILE,
+  tagged,
+  taggedNumber,
+  type VolumeCopy,
+  volumePart,
+} from "../repository/mod.ts";
+import { volumesOf } from "../status.ts";
+import { type Session, write } from "./session.ts";
+
+/** Lists the runs. If they do not fit a reply, they come without their parts. */
+export async function listRuns(session: Session): Promise<TaskResults["list"]> {
+  const { cluster } = session.ground;
+  let skipped: string | undefined;
+  const runs = (await runsBy(session, { at: Infinity }, (problem) => skipped = problem)).map(
+    runView,
+  );
+  if (runs.length === 0 && skipped !== undefined) throw new ClusterError("FAILED", skipped);
+  const list = { cluster, runs, ...skipped && { skipped } };
+  if (JSON.stringify(runs).length <= LISTED_CHARACTERS) return list;
+  const short = runs.map((run) => ({ ...run, parts: [], missed: run.missed.slice(0, 1) }));
+  return { ...list, runs: short };
+}
+
+/** Downloads every part of a run, which restic checks against its hashes. */
+export async function verifyRun(
+  session: Session,
+  choice: RunChoice,
+): Promise<TaskResults["verify"]> {
+  const { restic, task, ground } = session;
+  const damaged: Omission[] = [];
+  const note = (part: string) => (error: unknown) => {
+    task.signal.throwIfAborted();
+    if (damaged.length < REPORTED_PARTS) damaged.push({ part, reason: reasonOf(error) });
+  };
+  const selection = selectRun(await runsBy(session, choice, note("snapshots")), choice);
+  if (selection === undefined) throw noBackup("", choice, damaged[0]?.reason);
+  const { run, warnings } = selection;
+  const view = runView(run);
+  await readManifest(restic, run.manifest).catch(note("manifest"));
+  let bytes = 0;
+  for (const [part, { id }] of run.parts) {
+    const reader = new BackupReader();
+    task.tell(part, bytes, view.bytes);
+    await (part === "state"
+      ? restic.dump(id, `/${STATE_FILE}`, lineReader((line) => reader.read(line)))
+        .then(() => reader.finish())
+      : restic.dump(id, "/", ({ length }) => task.tell(part, bytes += length, view.bytes)))
+      .catch(note(part));
+  }
+  if (isLatest(choice)) await write(ground, { damaged: damaged.map(({ part }) => part) });
+  return { run: view, damaged, warnings };
+}
+
+/** Replaces a volume with its backup. */
+export async function restoreVolume(
+  session: Session,
+  { app, volume: name, node, ...choice }: BackupRequest<"restore-volume">,
+): Promise<TaskResults["restore-volume"]> {
+  const { restores } = await session.ground.apps.onMaster();
+  const { record, target } = await restores.plan({ app, name }, node);
+  const part = volumePart(app, name);
+  let skipped: string | undefined;
+  const selection = selectRun(
+    await runsBy(session, choice, (problem) => skipped = problem),
+    choice,
+    part,
+  );
+  const snapshot = selection?.run.parts.get(part);
+  if (!selection || !snapshot) throw noBackup(` of ${app}/${name}`, choice, skipped);
+  const source = { app, name, snapshot: snapshot.id, bytes: taggedNumber(snapshot, "bytes") };
+  const warnings = await replaceVolume(session, source, target, tagged(snapshot, "volume")[0]);
+  warnings.push(...selection.warnings);
+  if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
+  const release = taggedNumber(snapshot, "release");
+  const live = record.live?.release;
+  if (release > 0 && live !== undefined && release !== live) {
+    warnings.push(
+      `The backup is from release ${release}, and ${live} is live: migrate has not run`,
+    );
+  }
+  return { run: runView(selection.run), member: target.name, warnings };
+}
+
+/** Has a member fetch a snapshot while the programs run, and then switches them to it. */
+export async function replaceVolume(
+  session: Session,
+  { app, name, snapshot, bytes }: VolumeCopy,
+  target: NamedMember,
+  volumeId?: string,
+): Promise<string[]> {
+  const { ground: { apps, node }, task } = session;
+  const { driver, restores } = await apps.onMaster();
+  const copy = node.ports.ids.next();
+  const id = volumeId ?? copy;
+  try {
+    const job = { op: "fetch-volume", app, name, snapshot, bytes, copy } as const;
+    await session.ask(target, job, volumePart(app, name)).catch((error) => {
+      throw new ClusterError("FAILED", `${app}/${name} is unchanged: ${messageOf(error)}`);
+    });
+    task.tell(`waiting for the programs and commands of ${app} to stop`);
+    return await restores.replace({ app, name }, { node: target.id, copy, id }, task.signal);
+  } catch (error) {
+    const volumes = [...(await driver.read()).values()].flatMap(volumesOf);
+    if (!volumes.some(({ volume }) => volume.replacement)) {
+      await session.ask(target, { op: "discard-fetched" }).catch(() => {});
+    }
+    throw error;
+  }
+}
+
+/** Only a choice reaches what an earlier cluster stored after the run that this one began with. */
+async function runsBy(
+  { ground, restic }: Session,
+  choice: RunChoice,
+  onSkipped?: (problem: string) => void,
+): Promise<Run[]> {
+  const { lineage } = (await ground.table.read()).record;
+  const runs = runsOf(await restic.snapshots(onSkipped));
+  if (isLatest(choice)) return historyOf(runs, lineage);
+  return historyOf(runs, lineage.map(({ cluster }) => ({ cluster, run: Infinity })));
+}
+
+function isLatest({ at, id }: RunChoice): boolean {
+  return at === undefined && id === undefined;
+}
+
+function noBackup(of: string, { at, id }: RunChoice, skipped?: string): ClusterError {
+  if (skipped !== undefined) return new ClusterError("FAILED", skipped);
+  const when = at === undefined ? "" : ` from ${isoTime(at)} or earlier`;
+  const which = id === undefined ? when : ` with the id ${id}`;
+  return new ClusterError(
+    "BAD_REQUEST",
+    `There is no backup${of}${which}: see muster backups list`,
+  );
+}

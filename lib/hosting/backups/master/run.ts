@@ -1,0 +1,135 @@
+import { ClusterError, sleep } from "../../../base/core/mod.ts";
+import type { BackupRecord } from "../backups_table.ts";
+import { KEPT_ANCESTORS, REPORTED_PARTS } from "../limits.ts";
+import type { RunReport, TaskResults } from "../protocol/mod.ts";
+import {
+  type Expiry,
+  historyOf,
+  lastCopy,
+  planExpiry,
+  reasonOf,
+  type Run,
+  runsOf,
+  volumePart,
+} from "../repository/mod.ts";
+import { EXPOSED, volumesOf } from "../status.ts";
+import { RunContents } from "./contents.ts";
+import { prune } from "./deletion.ts";
+import { type BackupsGround, Session, storedRepository, wallTime, write } from "./session.ts";
+import type { Task } from "./tasks.ts";
+
+/** Makes a run, reports it, and deletes the runs that are no longer kept. */
+export async function backUp(ground: BackupsGround, task: Task): Promise<TaskResults["run"]> {
+  const { cluster, table, hold } = ground;
+  const { settings, lineage, damaged } = (await table.read()).record;
+  if (hold.isHeld) {
+    throw new ClusterError(
+      "BAD_REQUEST",
+      "A restored cluster makes no backups until muster resume",
+    );
+  }
+  if (settings === null) await storedRepository(ground);
+  const ancestors = lineage.filter((each) => each.cluster !== cluster).slice(-KEPT_ANCESTORS);
+  const latest = lineage.find((each) => each.cluster === cluster)?.run ?? 0;
+  let running = { number: latest + 1, startedAt: await startTime(ground, task) };
+  const claim = () =>
+    write(ground, { running, lineage: [...ancestors, { cluster, run: running.number }] });
+  await claim();
+  let ended: { session: Session; last: RunReport; expiry: Expiry };
+  let skipped: string | undefined;
+  try {
+    const { access, isExposed, settings: { everyMs, keep } } = await storedRepository(ground);
+    if (isExposed) throw new Error(EXPOSED);
+    const session = await Session.open(ground, task, access);
+    const before = (await session.restic.snapshots()).filter((each) => each.cluster === cluster);
+    const previous = runsOf(before).at(-1);
+    // A cluster that was forced from one member may have forgotten its latest runs.
+    if (previous && previous.number >= running.number) {
+      running = { ...running, number: previous.number + 1 };
+      await claim();
+    }
+    const contents = new RunContents(session, running, damaged[0] ? undefined : previous);
+    const { missed, leftOut, notes } = await contents.save({ ancestors, everyMs, keep });
+    const snapshots = await session.restic.snapshots((problem) => skipped = problem);
+    const history = historyOf(runsOf(snapshots), table.copy.record.lineage);
+    const run = history.find((each) => each.cluster === cluster && each.number === running.number);
+    if (run === undefined) throw new Error("the repository does not list it");
+    const last: RunReport = {
+      ...running,
+      endedAt: wallTime(ground),
+      state: run.missed.length === 0 ? "complete" : "partial",
+      missed: run.missed.slice(0, REPORTED_PARTS).map((part) =>
+        missed.find((each) => each.part === part) ??
+          { part, reason: "its member has stored it in another repository at that address" }
+      ),
+      leftOut: leftOut.slice(-REPORTED_PARTS),
+      notes: notes.slice(0, REPORTED_PARTS),
+    };
+    await report(ground, last, agesOf(ground, history));
+    const expiry = planExpiry(snapshots, cluster, run.number, keep, table.copy.record.forgotten);
+    ended = { session, last, expiry };
+  } catch (error) {
+    return await reportFailure(ground, running, error);
+  }
+  const pruneError = await prune(ended.session, ended.expiry, skipped);
+  return { ...ended.last, ...pruneError && { pruneError } };
+}
+
+/** In whole seconds, as operators see it and give it to `--at`, and not that of the last run. */
+async function startTime(ground: BackupsGround, { signal }: Task): Promise<number> {
+  const second = () => Math.floor(wallTime(ground) / 1_000) * 1_000;
+  while (second() === ground.table.copy.record.last?.startedAt && !signal.aborted) {
+    await sleep(ground.node.ports.clock, 1_000 - wallTime(ground) % 1_000, signal);
+  }
+  return second();
+}
+
+/** Records that a run has failed. */
+export async function reportFailure(
+  ground: BackupsGround,
+  running: Pick<RunReport, "number" | "startedAt">,
+  error: unknown,
+): Promise<RunReport> {
+  const last: RunReport = {
+    ...running,
+    endedAt: wallTime(ground),
+    state: "failed",
+    error: reasonOf(error),
+    missed: [],
+    leftOut: [],
+    notes: [],
+  };
+  await report(ground, last, {});
+  return last;
+}
+
+/** When these runs last held everything, and each volume. */
+export function agesOf(
+  { apps }: BackupsGround,
+  history: readonly Run[],
+): Pick<BackupRecord, "completeAt" | "backedUpAt"> {
+  const times = [...apps.records.values()].flatMap(volumesOf).flatMap(({ app, name, volume }) => {
+    const run = lastCopy(history, volumePart(app, name), volume.id);
+    return run ? [[volume.id, run.startedAt]] : [];
+  });
+  return {
+    completeAt: history.findLast(({ missed }) => missed.length === 0)?.startedAt ?? null,
+    backedUpAt: Object.fromEntries(times),
+  };
+}
+
+async function report(
+  ground: BackupsGround,
+  last: RunReport,
+  fields: Partial<BackupRecord>,
+): Promise<void> {
+  await write(ground, { ...fields, last, running: null });
+  if (last.state === "complete") return;
+  // Any token can watch events, so the reasons stay out.
+  const message = `Backup ${last.number} ${last.state === "failed" ? "failed" : "is partial"}`;
+  ground.node.events.emit({
+    event: "warning",
+    code: "FAILED",
+    message: `${message}: see muster status`,
+  });
+}

@@ -1,0 +1,145 @@
+import type { NamedMember } from "../../apps/mod.ts";
+import { ClusterError, isLive, type Json, retry, supersededOf } from "../../../base/core/mod.ts";
+import type { Member } from "../../../cluster/membership/swim/mod.ts";
+import type { NodeContext } from "../../../base/part/mod.ts";
+import { CLUSTER_OWNER } from "../../secrets/mod.ts";
+import type { AgreedTable } from "../../../cluster/state/mod.ts";
+import { openStream } from "../../../base/streams/mod.ts";
+import type { BackupRecord, BackupSettings, BackupsTable, BackupsWrite } from "../backups_table.ts";
+import { BACKUP_JOBS_SERVICE, type BackupsParts } from "../ground.ts";
+import { LOCK_RETRY_MS, PROGRESS_MS, REPOSITORY_LOCK_MS } from "../limits.ts";
+import type { Job, Jobs } from "../member/mod.ts";
+import type { RepositoryAccess } from "../protocol/mod.ts";
+import { isFault, Restic, type ResticHost } from "../repository/mod.ts";
+import type { Task } from "./tasks.ts";
+
+/** What the master works with. */
+export interface BackupsGround extends BackupsParts {
+  readonly node: NodeContext;
+  readonly table: AgreedTable<BackupsTable, BackupsWrite>;
+  /** This cluster's id. */
+  readonly cluster: string;
+  /** Aborted when this node is no longer the master. */
+  readonly over: AbortSignal;
+  /** The ids of the volumes that a run is storing now, and since when. */
+  readonly saving: Map<string, number>;
+  host(): Promise<ResticHost>;
+}
+
+/** The stored repository. */
+export interface Stored {
+  readonly settings: BackupSettings;
+  readonly access: RepositoryAccess;
+  /** Whether it was stored before `ca --rotate --stolen`. */
+  readonly isExposed: boolean;
+}
+
+/** Changes the table. Tasks write one at a time, so only another master can interfere. */
+export async function write(
+  { table, over }: BackupsGround,
+  fields: Partial<BackupRecord>,
+): Promise<void> {
+  const { revision: base } = await table.read();
+  over.throwIfAborted();
+  await table.propose({ type: "backups-write", base, fields });
+}
+
+/** The master's time, in whole Unix milliseconds. */
+export function wallTime({ node }: BackupsGround): number {
+  return Math.floor(node.ports.clock.wallTime());
+}
+
+/** Decrypts the repository's credentials. */
+export async function storedRepository({ table, secrets }: BackupsGround): Promise<Stored> {
+  const { settings } = (await table.read()).record;
+  const { value, isExposed = false } = (await secrets.writer.export())
+    .find(({ app, name }) => app === CLUSTER_OWNER && name === settings?.secret) ?? {};
+  if (settings && value) return { settings, access: JSON.parse(value), isExposed };
+  throw new ClusterError("BAD_REQUEST", "No repository is set up: run muster backups setup");
+}
+
+/** The members that have not been removed or replaced. */
+export function membersOf({ membership }: BackupsGround): Member[] {
+  const all = membership.members();
+  const replaced = supersededOf(all);
+  return all.filter(({ id, removed }) => !removed && !replaced.has(id));
+}
+
+/** One task's access to a repository, here and through the other members. */
+export class Session {
+  readonly ground: BackupsGround;
+  readonly task: Task;
+  readonly restic: Restic;
+  readonly #access: RepositoryAccess;
+
+  private constructor(ground: BackupsGround, task: Task, access: RepositoryAccess, restic: Restic) {
+    this.ground = ground;
+    this.task = task;
+    this.restic = restic;
+    this.#access = access;
+  }
+
+  /** By default, for the stored repository. */
+  static async open(ground: BackupsGround, task: Task, given?: RepositoryAccess): Promise<Session> {
+    const access = given ?? (await storedRepository(ground)).access;
+    return new Session(ground, task, access, new Restic(await ground.host(), access, task.signal));
+  }
+
+  /** The members that may vote, and are up. */
+  get voters(): Member[] {
+    return membersOf(this.ground)
+      .filter(({ id, state }) => isLive(state) && this.ground.keys.mayVote(id));
+  }
+
+  /** Has a member do a job, whose progress is shown as `step`. An error names the member. */
+  async ask<Given extends Job>(
+    { id, name }: NamedMember,
+    job: Given,
+    step?: string,
+  ): Promise<Jobs[Given["op"]][1]> {
+    const { keys, rpc, node: { ports: { clock } } } = this.ground;
+    const { signal, tell } = this.task;
+    try {
+      if (keys.isCompromised) throw new Error("the compromised CA is still being replaced");
+      if (!keys.mayVote(id)) throw new Error("only a member that may vote can use the repository");
+      const body = { ...job, access: this.#access } as unknown as Json;
+      await using stream = openStream({ signal }, (all) => {
+        // Without a clock, a stream to this member itself would get no credit.
+        all.pipe.watchIdle(clock, BACKUP_JOBS_SERVICE);
+        return rpc.client.call(id, { service: BACKUP_JOBS_SERVICE, body, ...all });
+      });
+      for await (const progress of stream) if (step) tell(step, ...progress as [number, number]);
+      return await stream.result as Jobs[Given["op"]][1];
+    } catch (error) {
+      signal.throwIfAborted();
+      const { code, message, details: { fault } = {} } = ClusterError.from(error);
+      const why = code === "UNKNOWN_SERVICE" ? "its version has no backups: upgrade it" : message;
+      throw new ClusterError("FAILED", `on ${name}, ${why}`, { details: { fault: fault ?? null } });
+    }
+  }
+
+  /**
+   * Repeats work while the repository is locked. Only the machine of a killed restic can tell that
+   * its lock is stale, so all are asked.
+   */
+  whenUnlocked<Result>(work: () => Promise<Result>, waitMs = REPOSITORY_LOCK_MS): Promise<Result> {
+    const { clock } = this.ground.node.ports;
+    let giveUpAt: number | undefined;
+    return retry(clock, async (failures) => {
+      if (failures > 0) {
+        giveUpAt ??= clock.now() + waitMs;
+        await Promise.allSettled(this.voters.map((each) => this.ask(each, { op: "unlock" })));
+      }
+      return await work();
+    }, {
+      pauseMs: PROGRESS_MS,
+      longestPauseMs: LOCK_RETRY_MS,
+      signals: [this.task.signal],
+      mayPass: (error) => {
+        if (!isFault(error, "locked")) return false;
+        this.task.tell("waiting for a lock on the repository");
+        return clock.now() < (giveUpAt ?? Infinity);
+      },
+    });
+  }
+}

@@ -1,0 +1,180 @@
+import type { Accepting } from "../../apps/agent/mod.ts";
+import { discardRestored } from "../../apps/volumes/mod.ts";
+import { ClusterError, type Json, sleep } from "../../../base/core/mod.ts";
+import type { ServedCall } from "../../../base/rpc/mod.ts";
+import { ChunkWriter } from "../../../base/streams/mod.ts";
+import { PROGRESS_MS } from "../limits.ts";
+import { REPOSITORY_ACCESS, type RepositoryAccess } from "../protocol/mod.ts";
+import {
+  type OnProgress,
+  readSmallFile,
+  reasonOf,
+  Restic,
+  type ResticHost,
+  tagsOf,
+} from "../repository/mod.ts";
+import type { Description, Job, LackingRelease, SavedReleases } from "./jobs.ts";
+import { VolumeJobs } from "./volume_jobs.ts";
+
+/** Where `muster machine` lists the packages of `--install`. */
+const PACKAGES_FILE = "/etc/muster/packages";
+
+/** Serves the master's jobs on this member. */
+export class MemberJobs {
+  readonly #host: ResticHost;
+  readonly #accepting: Accepting | undefined;
+  /** The jobs that have not ended, by what stops them. */
+  readonly #open = new Map<AbortController, Promise<object>>();
+
+  /** `accepting` is absent without `--deploys`. */
+  constructor(host: ResticHost, accepting: Accepting | undefined) {
+    this.#host = host;
+    this.#accepting = accepting;
+  }
+
+  /** Runs a job, and streams its progress. */
+  async serve(body: Json, { pipe }: ServedCall, given: AbortSignal): Promise<Json> {
+    const { access, ...job } = body as unknown as Job & { access: RepositoryAccess };
+    REPOSITORY_ACCESS(access, "access");
+    if (pipe === undefined) throw new ClusterError("BAD_REQUEST", "A job needs a stream");
+    const own = new AbortController();
+    const signal = AbortSignal.any([given, own.signal]);
+    let progress = [0, 0];
+    const writer = new ChunkWriter(pipe, pipe.output);
+    const report = async () => {
+      while (!signal.aborted) {
+        await writer.write(progress);
+        await sleep(this.#host.clock, PROGRESS_MS, signal);
+      }
+    };
+    report().catch((error) => own.abort(error));
+    const perform = () => this.#perform(job, access, signal, (...now) => progress = now);
+    try {
+      if (job.op === "unlock") return await perform() as Json;
+      const isConcurrent = job.op === "save-volume" && job.isConcurrent;
+      const result = isConcurrent ? perform() : this.#endOpenJobs().then(perform);
+      this.#open.set(own, result);
+      return await result as Json;
+    } catch (error) {
+      const { details } = ClusterError.from(error);
+      throw new ClusterError("FAILED", reasonOf(error), { ...details && { details } });
+    } finally {
+      own.abort();
+      this.#open.delete(own);
+    }
+  }
+
+  /** The master has given up on them, or it would not have sent another. */
+  async #endOpenJobs(): Promise<void> {
+    for (const job of this.#open.keys()) job.abort(new Error("another job has begun"));
+    await Promise.allSettled(this.#open.values());
+  }
+
+  async #perform(
+    job: Job,
+    access: RepositoryAccess,
+    signal: AbortSignal,
+    progress: OnProgress,
+  ): Promise<object> {
+    const restic = new Restic(this.#host, access, signal);
+    const volumes = () => new VolumeJobs(this.#host, access, this.#accepted(), signal, progress);
+    switch (job.op) {
+      case "discard-fetched":
+        return await this.#discardFetched() ?? {};
+      case "describe":
+        // A master of 0.5.0 asks for both jobs in one request.
+        if ("tidies" in job && job.tidies) await this.#discardFetched();
+        return await this.#describe(restic);
+      case "prove": {
+        const { id } = await restic.identify();
+        const snapshot = job.tags && await restic.store("probe", job.tags, [new Uint8Array(1)]);
+        return { id, ...snapshot && { snapshot } };
+      }
+      case "unlock":
+        return await restic.unlock() ?? {};
+      case "save-release":
+        return await this.#saveRelease(job, restic, signal, progress);
+      case "fetch-release":
+        return await this.#fetchRelease(job, restic, progress) ?? {};
+      case "save-volume":
+        return await volumes().save(job);
+      case "fetch-volume":
+        return await volumes().fetch(job) ?? {};
+      default:
+        throw new Error("its version lacks that job: upgrade it");
+    }
+  }
+
+  async #describe(restic: Restic): Promise<Description> {
+    const versionProblem = await restic.versionProblem();
+    const listed = await readSmallFile(this.#host.files, PACKAGES_FILE).catch(() => "");
+    return {
+      revision: 2,
+      packages: listed.match(/\S+/g) ?? [],
+      ...versionProblem && { versionProblem },
+    };
+  }
+
+  /** No program can write `objects`, so this needs no sandbox. */
+  async #saveRelease(
+    { app, files: live, tags, earlier, sources = [] }: Job<"save-release">,
+    restic: Restic,
+    signal: AbortSignal,
+    progress: OnProgress,
+  ): Promise<SavedReleases> {
+    const { files } = this.#accepted();
+    const soundLayers = new Set<string>();
+    const directory = await files.verify(app, live, signal, soundLayers);
+    const held = [live];
+    const lacking: LackingRelease[] = [];
+    for (const release of earlier ?? []) {
+      const obtain = async () => {
+        // A member has only the releases that were live since it joined.
+        await files.fetch(app, release, { sources, signal });
+        await files.verify(app, release, signal, soundLayers);
+      };
+      try {
+        // The first attempt deletes a corrupt file, which the second then fetches.
+        await obtain().catch(obtain);
+        held.push(release);
+      } catch (error) {
+        signal.throwIfAborted();
+        const isUnavailable = ClusterError.from(error).code === "UNREACHABLE";
+        lacking.push({ id: release.id, reason: reasonOf(error), isUnavailable });
+      }
+    }
+    const checked = earlier ? tagsOf({ kept: held.map(({ id }) => id), checked: 1 }) : [];
+    const source = { directory, paths: ["objects"] };
+    const snapshot = await restic.backUp(source, [...tags, ...checked], progress);
+    for (const release of held) {
+      if (!await files.holds(app, release)) throw new Error("a release was deleted meanwhile");
+    }
+    return { snapshot, lacking };
+  }
+
+  async #fetchRelease(
+    { app, releases: [live, ...earlier], snapshot }: Job<"fetch-release">,
+    restic: Restic,
+    progress: OnProgress,
+  ): Promise<void> {
+    const { files, held: { disk } } = this.#accepted();
+    if (live === undefined) return;
+    const held = await Promise.all([live, ...earlier].map((each) => files.holds(app, each)));
+    if (held.every(Boolean)) return;
+    await using scratch = await disk.scratch();
+    await restic.restore(snapshot, scratch.path, progress);
+    const objects = `${scratch.path}/objects`;
+    await files.import(app, live, objects);
+    for (const each of earlier) await files.import(app, each, objects).catch(() => {});
+  }
+
+  async #discardFetched(): Promise<void> {
+    const held = this.#accepting?.held;
+    await held?.changes.run(() => discardRestored(held.disk));
+  }
+
+  #accepted(): Accepting {
+    if (this.#accepting !== undefined) return this.#accepting;
+    throw new Error("it does not accept deploys: start it with --deploys");
+  }
+}

@@ -1,0 +1,291 @@
+import { posix } from "node:path";
+import { type Accepting, runHook } from "../../apps/agent/mod.ts";
+import { backupCommandOf } from "../../apps/config/mod.ts";
+import {
+  diskUsage,
+  isCopyOf,
+  runTool,
+  stageRestored,
+  syncFiles,
+  type ToolSetting,
+  type VolumeDisk,
+} from "../../apps/volumes/mod.ts";
+import { formatAge, messageOf, sleep } from "../../../base/core/mod.ts";
+import { ownExecutable } from "../../web/mod.ts";
+import { COPIES_MS, PROGRESS_MS, VOLUME_READS } from "../limits.ts";
+import type { RepositoryAccess } from "../protocol/mod.ts";
+import { lineReader, type OnProgress, Restic, type ResticHost } from "../repository/mod.ts";
+import { COPIES_SOURCE, type CopiesReports } from "./copies/mod.ts";
+import type { Job, Saved } from "./jobs.ts";
+import { changesNote, notesOf, savedWith } from "./notes.ts";
+import { NO_PIPEFAIL, withPipefail } from "./pipefail.ts";
+
+/** How a compiled binary is told to run `copies/`. `main.ts` repeats it. */
+const COPIES_ARGUMENT = "internal-backup-copies";
+const DENO_FLAGS = ["--quiet", "--no-config", "--no-lock", "--no-npm", "--allow-all", "--ext=js"];
+/** `chown` clears setuid even if the owner stays, so it gets only the files of others. */
+const TAKE_OVER = "find . ( ! -user 0 -o ! -group 0 ) -exec chown -h 0:0 {} +".split(" ");
+
+type BackupCommand = NonNullable<ReturnType<typeof backupCommandOf>>;
+
+/** One read of a volume by restic. */
+interface Read {
+  readonly snapshot: string;
+  readonly prepared: CopiesReports["make"];
+  readonly changes: CopiesReports["check"];
+}
+
+/** One backup or download of a volume. With `--isolate`, only sandboxes read one in use. */
+export class VolumeJobs {
+  readonly #host: ResticHost;
+  readonly #member: Accepting;
+  readonly #disk: VolumeDisk;
+  readonly #failed = new AbortController();
+  readonly #signal: AbortSignal;
+  readonly #restic: Restic;
+  readonly #progress: OnProgress;
+
+  constructor(
+    host: ResticHost,
+    access: RepositoryAccess,
+    member: Accepting,
+    signal: AbortSignal,
+    progress: OnProgress,
+  ) {
+    this.#host = host;
+    this.#member = member;
+    this.#disk = member.held.disk;
+    this.#signal = AbortSignal.any([signal, this.#failed.signal]);
+    this.#restic = new Restic(host, access, this.#signal);
+    this.#progress = progress;
+  }
+
+  /** Stores the volume as `data`, with `copies` beside it. */
+  async save(job: Job<"save-volume">): Promise<Saved> {
+    const isCurrent = async () => isCopyOf(job.volume, (await this.#disk.find(job))?.marker);
+    if (!await isCurrent()) throw new Error("it is missing: see muster volume list");
+    const command = backupCommandOf(job.options);
+    const saved = await (command ? this.#saveOutput(job, command) : this.#saveFiles(job));
+    if (await isCurrent()) return saved;
+    throw new Error("it was moved or deleted meanwhile");
+  }
+
+  /** Fetches a snapshot into a new directory. The current copy is not touched. */
+  async fetch({ app, name, snapshot, bytes, copy }: Job<"fetch-volume">): Promise<void> {
+    const { files } = this.#disk;
+    await using scratch = await this.#disk.scratch();
+    const setting = this.#setting(scratch.path);
+    await this.#download(snapshot, bytes, scratch.path);
+    if (setting.isIsolated && files.info(scratch.path)?.owner === 0) {
+      // Root restores the old owners, whose files it could not use in a sandbox.
+      const start = { command: TAKE_OVER, cwd: scratch.path };
+      const code = await runTool(setting.processes, start, this.#signal, {});
+      if (code !== 0) throw new Error(`chown exited with status ${code}`);
+    }
+    if (files.info(`${scratch.path}/copies`)) await this.#runCopies(scratch.path, "merge");
+    const data = `${scratch.path}/data`;
+    if (files.info(data)?.kind !== "directory") throw new Error("the backup has no files of it");
+    await syncFiles(setting);
+    await stageRestored(this.#disk, { app, name }, copy, data);
+  }
+
+  async #download(snapshot: string, bytes: number, directory: string): Promise<void> {
+    const restic = this.#restic;
+    const room = this.#disk.files.room(directory) ?? Infinity;
+    const isSparse = await restic.canRestoreSparse();
+    // Version 0.5.0 counted every hard link in `bytes`.
+    const withHoles = isSparse && bytes <= room ? bytes : await restic.restoreSize(snapshot);
+    if (bytes <= room && withHoles > room) {
+      throw new Error(`${lackOf(withHoles)}: restic 0.15 or later needs less for sparse files`);
+    }
+    const restore = () => restic.restore(snapshot, directory, this.#progress, { isSparse });
+    await this.#withRoom(directory, Math.min(bytes, withHoles), restore);
+  }
+
+  /** If files change during a read, the next one starts with copies of them. */
+  async #saveFiles(job: Job<"save-volume">): Promise<Saved> {
+    const since = String(Math.floor(this.#host.clock.wallTime()));
+    const busy = new Set<string>();
+    for (let attempt = 1;; attempt++) {
+      const isLast = attempt === VOLUME_READS;
+      const { snapshot, prepared, changes } = await this.#readFiles(job, since, [...busy], isLast);
+      for (const directory of changes.busy) busy.add(directory);
+      if (!isLast && (changes.busy.length > 0 || changes.loss)) continue;
+      if (changes.loss) throw new Error(changes.loss);
+      return savedWith(snapshot, [changesNote(changes), ...notesOf(prepared)]);
+    }
+  }
+
+  async #readFiles(
+    job: Job<"save-volume">,
+    since: string,
+    busy: readonly string[],
+    isLast: boolean,
+  ): Promise<Read> {
+    const { files } = this.#disk;
+    await using copies = await this.#disk.scratch(job);
+    const home = posix.dirname(copies.path);
+    const work = `${copies.path}/work`;
+    await files.createDirectory(work, 0o700);
+    await files.writeAt(`${work}/busy.json`, 0, utf8(JSON.stringify(busy)), false);
+    const prepared = await this.#runCopies(
+      home,
+      "make",
+      String(files.room(home) ?? Infinity),
+      since,
+    );
+    const snapshot = await this.#restic.backUp(
+      { ...this.#setting(home), paths: ["data", "copies"], excludeFile: "copies/exclude" },
+      [...job.tags, `bytes=${prepared.bytes}`],
+      this.#progress,
+    );
+    let changes = await this.#runCopies(home, "check", since);
+    if (changes.needsListing && (isLast || changes.busy.length === 0)) {
+      await this.#writeListing(snapshot, `${work}/stored`);
+      changes = await this.#runCopies(home, "check", since);
+    }
+    return { snapshot, prepared, changes };
+  }
+
+  /** restic skips files that vanish, so only the snapshot itself tells what it holds. */
+  async #writeListing(snapshot: string, file: string): Promise<void> {
+    const rows: string[] = [];
+    const parse = lineReader((line) => {
+      const { path, size = 0, mtime } = line.startsWith("{") ? JSON.parse(line) : {};
+      if (path) rows.push(`${JSON.stringify([path, size, Date.parse(String(mtime))])}\n`);
+    });
+    let position = 0;
+    await this.#restic.list(snapshot, async (output) => {
+      parse(output);
+      const bytes = utf8(rows.splice(0).join(""));
+      await this.#disk.files.writeAt(file, position, bytes, false);
+      position += bytes.length;
+    });
+  }
+
+  async #saveOutput(job: Job<"save-volume">, command: BackupCommand): Promise<Saved> {
+    const { files } = this.#disk;
+    const volume = this.#disk.directoryOf(job);
+    await using scratch = await this.#disk.scratch();
+    const output = `${scratch.path}/data`;
+    // PostgreSQL refuses a directory that others can read.
+    await files.createDirectory(output, (files.info(volume)?.mode ?? 0) & 0o777 | 0o700);
+    const needed = await diskUsage(this.#setting(volume)) ?? 0;
+    const run = () => this.#runCommand(job.app, command, output);
+    const warning = await this.#withRoom(output, needed, run);
+    const setting = this.#setting(scratch.path);
+    const prepared = await this.#runCopies(scratch.path, "measure");
+    if (prepared.isEmpty || files.info(output)?.kind !== "directory") {
+      throw new Error("its backup command wrote nothing into $MUSTER_BACKUP_DIR");
+    }
+    const snapshot = await this.#restic.backUp(
+      { ...setting, paths: ["data", "copies"] },
+      [...job.tags, `bytes=${prepared.bytes}`],
+      this.#progress,
+    );
+    return savedWith(snapshot, [warning, ...notesOf(prepared)]);
+  }
+
+  /** Returns a warning, if there is one. */
+  async #runCommand(
+    app: string,
+    { words, timeoutMs }: BackupCommand,
+    output: string,
+  ): Promise<string | undefined> {
+    using live = await this.#member.command(app, this.#signal);
+    const { release, isolation } = live;
+    const { words: command, note } = withPipefail(words);
+    // The path on the host could be inside a volume of the image.
+    const to = isolation?.image ? "/.muster-backup" : output;
+    const mounts = [...isolation?.mounts ?? [], { from: output, to }];
+    const setting = {
+      ...live,
+      env: { ...live.env, MUSTER_BACKUP_DIR: to },
+      isolation: isolation && { ...isolation, mounts },
+    };
+    let last = "";
+    let warning = note;
+    const print = (text: string) => {
+      if (text === NO_PIPEFAIL) warning = text;
+      else if (text.trim() !== "") last = `: ${text}`;
+      this.#member.logs.add({ app, release, source: "backup", text });
+    };
+    const { clock, processes } = this.#host;
+    const hook = { name: "backup", command, setting, limitMs: timeoutMs, print };
+    await runHook(clock, processes, hook, this.#signal)
+      .catch((error) => {
+        this.#signal.throwIfAborted();
+        const reason = `its backup command failed, as ${messageOf(error)}${last}`;
+        throw new Error(reason, { cause: error });
+      });
+    return warning;
+  }
+
+  /** Refuses or stops work that would leave the programs and the node without disk space. */
+  async #withRoom<Value>(
+    directory: string,
+    bytes: number,
+    work: () => Promise<Value>,
+  ): Promise<Value> {
+    const room = () => this.#disk.files.room(directory) ?? Infinity;
+    if (bytes > room()) throw new Error(lackOf(bytes));
+    const done = new AbortController();
+    const watch = async () => {
+      while (!done.signal.aborted) {
+        if (room() < 0) this.#failed.abort(new Error("the disk is full"));
+        await sleep(this.#host.clock, PROGRESS_MS, done.signal);
+      }
+    };
+    const [, value] = await Promise.all([watch(), work().finally(() => done.abort())]);
+    return value;
+  }
+
+  async #runCopies<Mode extends keyof CopiesReports>(
+    cwd: string,
+    mode: Mode,
+    ...args: string[]
+  ): Promise<CopiesReports[Mode]> {
+    const { clock, processes } = this.#host;
+    const { isolates } = this.#member;
+    const from = ownExecutable("the backup of a volume");
+    const to = isolates ? "/run/muster" : from;
+    const how = Deno.build.standalone ? [COPIES_ARGUMENT] : ["run", ...DENO_FLAGS, "-"];
+    const mounts = [{ from, to, isReadOnly: true }];
+    // Deno caches each blob under a new name.
+    await using cache = isolates ? undefined : await this.#disk.scratch();
+    const start = {
+      command: [to, ...how, mode, ...args],
+      cwd,
+      env: {
+        DENO_DIR: cache?.path ?? "/tmp",
+        DENO_NO_UPDATE_CHECK: "1",
+        ...isolates && { PATH: "/usr/bin:/bin" },
+      },
+      isolation: isolates ? { release: cwd, home: cwd, volumes: [], mounts } : undefined,
+    };
+    const late = new Error(`its databases were not copied within ${formatAge(COPIES_MS)}`);
+    const limit = clock.setTimer(COPIES_MS, () => this.#failed.abort(late));
+    let printed = "";
+    let said = "";
+    const code = await runTool(processes, start, this.#signal, {
+      input: [utf8(COPIES_SOURCE)],
+      output: lineReader((line) => printed = line),
+      errors: lineReader((line) => said ||= line),
+    }).finally(() => limit.cancel());
+    if (code === 0) return JSON.parse(printed);
+    throw new Error(said || `the copy of its databases ended with status ${code}`);
+  }
+
+  #setting(directory: string): ToolSetting {
+    const { processes } = this.#host;
+    return { processes, isIsolated: this.#member.isolates, directory, signal: this.#signal };
+  }
+}
+
+function lackOf(bytes: number): string {
+  return `the disk lacks ${Math.ceil(bytes / 2 ** 20) || 1} MiB for a second copy`;
+}
+
+function utf8(text: string): Uint8Array {
+  return new TextEncoder().encode(text);
+}

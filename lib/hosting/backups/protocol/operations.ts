@@ -1,0 +1,123 @@
+import type { Need } from "../../../base/core/mod.ts";
+import {
+  boolean,
+  integer,
+  matching,
+  needsOfOperation,
+  object,
+  operation,
+  reply,
+  requestsOf,
+  type Signatures,
+  tagged,
+} from "../../../base/core/shapes/mod.ts";
+import { REPOSITORY_ACCESS } from "./access.ts";
+import { KEPT_RUNS, LONGEST_INTERVAL_MS, SHORTEST_INTERVAL_MS } from "./limits.ts";
+import type { BackupStatus, TaskView } from "./views.ts";
+
+/** The service for backups, which only the members of a secured cluster have. */
+export const BACKUPS_SERVICE = "muster.backups";
+/** What is said of a cluster that has applications, and no repository. */
+export const NO_BACKUPS = "The applications have no backups: see muster backups setup --help";
+/** The id of a run: the end of its cluster's id, and its number. */
+export const RUN_ID = /^[\w-]{1,8}-\d{1,15}$/;
+
+const id = matching("the id of a run", RUN_ID);
+const name = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
+const task = matching("an id", /^[\w-]{1,64}$/);
+const count = integer(0, KEPT_RUNS);
+const at = integer(0, 2 ** 48);
+const theTask = reply<TaskView>("the task");
+
+/** The operations of {@linkcode BACKUPS_SERVICE}. The caller chooses the id of a `task`. */
+export const BACKUP_OPERATIONS = {
+  status: operation({
+    description: "Describes the settings, the last run and the age of each volume's backup.",
+    request: object({}),
+    reply: reply<BackupStatus>("the status"),
+    rights: ["see"],
+  }),
+  setup: operation({
+    description: "Starts to check and store a repository, a schedule, or both.",
+    request: object({ task }, {
+      access: REPOSITORY_ACCESS,
+      isNew: boolean,
+      everyMs: integer(SHORTEST_INTERVAL_MS, LONGEST_INTERVAL_MS),
+      keep: object({}, { hourly: count, daily: count, weekly: count }),
+    }),
+    reply: theTask,
+    rights: ["admin"],
+    audited: true,
+  }),
+  off: operation({
+    description: "Stops backups, and deletes the stored credentials. The repository stays.",
+    request: object({ task }),
+    reply: theTask,
+    rights: ["admin"],
+    audited: true,
+  }),
+  run: operation({
+    description: "Starts a run, after the one in progress.",
+    request: object({ task }),
+    reply: theTask,
+    rights: ["operate"],
+    audited: true,
+  }),
+  list: operation({
+    description: "Starts to list the runs of this cluster, and of those it was restored from.",
+    request: object({ task }),
+    reply: theTask,
+    rights: ["operate"],
+  }),
+  verify: operation({
+    description: "Starts to read back the latest run, or that of `at` or `id`.",
+    request: object({ task }, { at, id }),
+    reply: theTask,
+    rights: ["operate"],
+  }),
+  "restore-volume": operation({
+    description: "Starts to replace a volume with its latest backup, or that of `at` or `id`.",
+    request: object({ task, app: name, volume: name }, {
+      at,
+      id,
+      node: matching("a member", /^.{1,256}$/),
+    }),
+    reply: theTask,
+    rights: ["admin"],
+    audited: true,
+  }),
+  forget: operation({
+    description: "Starts to delete the last backups of a deleted application or volume.",
+    request: object({ task, app: name }, { volume: name }),
+    reply: theTask,
+    rights: ["admin"],
+    audited: true,
+  }),
+  follow: operation({
+    description: "Describes a task, once it has ended or after half a second.",
+    request: object({ task }),
+    reply: theTask,
+    rights: ["operate"],
+  }),
+};
+
+/** Every operation by name, as a pair of its arguments and its reply. */
+export type BackupOperations = Signatures<typeof BACKUP_OPERATIONS>;
+
+/** A request, as it travels. */
+export type BackupRequest<Op extends keyof BackupOperations = keyof BackupOperations> = {
+  [Name in Op]: { op: Name } & BackupOperations[Name][0];
+}[Op];
+
+const anyRequest = tagged("op", requestsOf(BACKUP_OPERATIONS));
+
+/** Validates a request, or throws `BAD_REQUEST`. */
+export function parseBackupRequest(body: unknown): BackupRequest {
+  anyRequest(body, BACKUPS_SERVICE);
+  return body as BackupRequest;
+}
+
+/** The rights that a request needs. */
+export function needsOfBackupRequest(request: BackupRequest): Need[] {
+  return needsOfOperation(BACKUP_OPERATIONS[request.op], request);
+}

@@ -1,0 +1,185 @@
+/**
+ * A run is some snapshots, and a last one, its manifest, whose tags name them. So one listing shows
+ * all runs, and a snapshot that no manifest names, such as a fragment, is never used.
+ *
+ *     every snapshot   muster-1  cluster=ID  run=NUMBER  part=PART
+ *     release:APP      bytes=SIZE  files=HASH  kept=HASH…  checked=1, by which later runs reuse it
+ *     volume:APP/NAME  bytes=SIZE  volume=ID  epoch=EPOCH  release=NUMBER
+ *     manifest         started=UNIX_MS  has=PART@SNAPSHOT…  missed=PART…  [interim=1 | trimmed=1]
+ *
+ * Until the next deletion, a run can have several manifests, of which one counts.
+ */
+import { isJsonObject } from "../../../base/core/mod.ts";
+import type { RunView } from "../protocol/mod.ts";
+
+/** Marks the snapshots of this format. Any others in the repository are ignored. */
+export const TAG = "muster-1";
+/** The latest time that a manifest can have, which is still a valid date. */
+const LATEST_TIME = 2 ** 48;
+
+/** One of our snapshots. */
+export interface Snapshot {
+  /** restic's id. */
+  readonly id: string;
+  /** The cluster that made it. */
+  readonly cluster: string;
+  /** The number of the run that made it. */
+  readonly run: number;
+  /** What it holds. */
+  readonly part: string;
+  /** All its tags. */
+  readonly tags: readonly string[];
+}
+
+/** A run that has a manifest. */
+export interface Run extends Pick<RunView, "cluster" | "number" | "startedAt" | "missed"> {
+  /** The id of the manifest's snapshot. */
+  readonly manifest: string;
+  /** Whether retention has deleted its state and secrets. */
+  readonly isTrimmed: boolean;
+  /** Whether it is still in progress, or was interrupted. */
+  readonly isInterim: boolean;
+  /** Its snapshots that exist, by part. The others count as missed. */
+  readonly parts: ReadonlyMap<string, Snapshot>;
+}
+
+/** A cluster that another was restored from. */
+export interface Ancestor {
+  /** Its id. */
+  readonly cluster: string;
+  /** The run that was restored. It may have made later ones. */
+  readonly run: number;
+}
+
+/** A volume's files in the repository. */
+export interface VolumeCopy {
+  /** The application. */
+  readonly app: string;
+  /** The volume. */
+  readonly name: string;
+  /** The id of their snapshot. */
+  readonly snapshot: string;
+  /** Their size. */
+  readonly bytes: number;
+}
+
+/** The name of a volume's part. */
+export function volumePart(app: string, name: string): string {
+  return `volume:${app}/${name}`;
+}
+
+/** The name of the part with an application's releases. */
+export function releasePart(app: string): string {
+  return `release:${app}`;
+}
+
+/** Tags for a snapshot. A field with an array gives several. */
+export function tagsOf(fields: Record<string, string | number | readonly string[]>): string[] {
+  return Object.entries(fields)
+    .flatMap(([name, values]) => [values].flat().map((value) => `${name}=${value}`));
+}
+
+/** The values of a snapshot's tags with that name. */
+export function tagged({ tags }: Pick<Snapshot, "tags">, name: string): string[] {
+  return tags.filter((tag) => tag.startsWith(`${name}=`)).map((tag) => tag.slice(name.length + 1));
+}
+
+/** The value of a numeric tag; 0 if there is none. */
+export function taggedNumber(snapshot: Pick<Snapshot, "tags">, name: string): number {
+  return Number(tagged(snapshot, name).find((value) => /^\d{1,15}$/.test(value)) ?? 0);
+}
+
+/** Whether a snapshot of releases is known to hold all that its `kept` tags name. */
+export function isChecked(snapshot: Snapshot): boolean {
+  const [live] = tagged(snapshot, "files");
+  return taggedNumber(snapshot, "checked") === 1 ||
+    tagged(snapshot, "kept").every((id) => id === live);
+}
+
+/** The value of a manifest's `has` tag. */
+export function partReference(part: string, snapshot: string): string {
+  return `${part}@${snapshot.slice(0, 16)}`;
+}
+
+/** Reads the output of `restic snapshots --json`. */
+export function parseSnapshots(listed: unknown): Snapshot[] {
+  return (Array.isArray(listed) ? listed : []).filter(isJsonObject).flatMap((each) => {
+    const { id, tags: given } = each;
+    const tags = Array.isArray(given) ? given.map(String) : [];
+    const [cluster] = tagged({ tags }, "cluster");
+    const [part] = tagged({ tags }, "part");
+    const run = taggedNumber({ tags }, "run");
+    const isOurs = typeof id === "string" && /^[0-9a-f]{64}$/.test(id) && tags.includes(TAG);
+    if (!isOurs || !cluster || !part || run === 0) return [];
+    // `restic tag` and `restic copy` give a snapshot another id.
+    return { id, cluster, run, part, tags: [...tags, `original=${each["original"] ?? id}`] };
+  });
+}
+
+/** All runs. Those of one cluster are in the order of their numbers, whatever its clocks said. */
+export function runsOf(snapshots: readonly Snapshot[]): Run[] {
+  const byPart = Map.groupBy(snapshots, ({ cluster, part }) => `${cluster} ${part}`);
+  return manifestsOf(snapshots).map((manifest): Run => {
+    const { id, cluster, run: number } = manifest;
+    const parts = new Map<string, Snapshot>();
+    const missed = tagged(manifest, "missed");
+    for (const [part = "", prefix] of tagged(manifest, "has").map((each) => each.split("@"))) {
+      const found = prefix &&
+        byPart.get(`${cluster} ${part}`)?.find((each) =>
+          each.id.startsWith(prefix) || each.tags.at(-1)?.startsWith(`original=${prefix}`)
+        );
+      if (found) parts.set(part, found);
+      else missed.push(part);
+    }
+    const startedAt = Math.min(taggedNumber(manifest, "started"), LATEST_TIME);
+    const isTrimmed = taggedNumber(manifest, "trimmed") === 1;
+    const isInterim = taggedNumber(manifest, "interim") === 1;
+    return { cluster, number, startedAt, manifest: id, isTrimmed, isInterim, parts, missed };
+  }).sort((a, b) => a.number - b.number);
+}
+
+/** Each run's manifest with most parts. An interim one ranks last, as it may lack a kept part. */
+function manifestsOf(snapshots: readonly Snapshot[]): Snapshot[] {
+  const ranked = snapshots.filter(({ part }) => part === "manifest").sort((a, b) =>
+    taggedNumber(a, "interim") - taggedNumber(b, "interim") ||
+    tagged(b, "has").length - tagged(a, "has").length
+  );
+  const keyOf = (each: Snapshot) => `${each.cluster} ${each.run} ${tagged(each, "started")}`;
+  return [...Map.groupBy(ranked, keyOf).values()].map(([best]) => best as Snapshot);
+}
+
+/** The runs that lead up to the last of these clusters, oldest first. */
+export function historyOf(runs: readonly Run[], lineage: readonly Ancestor[]): Run[] {
+  return lineage.flatMap(({ cluster, run }) =>
+    runs.filter((each) => each.cluster === cluster && each.number <= run)
+  );
+}
+
+/** The last of these runs that holds a volume. One of another id had only the same name. */
+export function lastCopy(runs: readonly Run[], part: string, id?: string): Run | undefined {
+  return runs.findLast(({ parts }) => {
+    const snapshot = parts.get(part);
+    return snapshot !== undefined && (id === undefined || tagged(snapshot, "volume")[0] === id);
+  });
+}
+
+/** What operators call a run. The end of a cluster's id is random. */
+export function runId({ cluster, number }: Run): string {
+  return `${cluster.slice(-8)}-${number}`;
+}
+
+/** What operators see of a run. */
+export function runView(run: Run): RunView {
+  const { cluster, number, startedAt, parts, missed, isTrimmed } = run;
+  const bytes = parts.values().reduce((sum, each) => sum + taggedNumber(each, "bytes"), 0);
+  const view = {
+    id: runId(run),
+    cluster,
+    number,
+    startedAt,
+    parts: [...parts.keys()],
+    missed,
+    bytes,
+  };
+  return isTrimmed ? { ...view, isTrimmed } : view;
+}

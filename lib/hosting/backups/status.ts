@@ -1,0 +1,161 @@
+/** What the records say about backups: ages, problems and the schedule. */
+import { backupCommandOf, type VolumeOptions } from "../apps/config/mod.ts";
+import { type AppRecord, releaseOf, type VolumeRecord } from "../apps/mod.ts";
+import { formatAge, type Metric, type Millis } from "../../base/core/mod.ts";
+import type { BackupRecord } from "./backups_table.ts";
+import { FAILED_RUN_PAUSE_MS, LATE_VOLUME_MS } from "./limits.ts";
+import {
+  type BackupFault,
+  type BackupStatus,
+  NO_BACKUPS,
+  type PendingPart,
+  type RunReport,
+} from "./protocol/mod.ts";
+
+/** Why no run starts after `ca --rotate --stolen`. */
+export const EXPOSED = "The thief of the CA key may have the repository's key, which cannot " +
+  "change, so backups have stopped: run muster backups setup with a new repository and password";
+
+/** A volume on record. */
+export interface RecordedVolume {
+  readonly app: string;
+  readonly name: string;
+  readonly volume: VolumeRecord;
+  readonly options: VolumeOptions;
+  readonly leftOut: string | undefined;
+}
+
+/** What a status is made from. */
+export interface StatusInput {
+  readonly record: BackupRecord;
+  readonly apps: readonly AppRecord[];
+  readonly now: Millis;
+  /** The ids of the volumes that a run is storing now, and since when. */
+  readonly saving?: ReadonlyMap<string, number> | undefined;
+  /** What a restore has yet to fetch. */
+  readonly pending?: readonly PendingPart[];
+  readonly isHeld: boolean;
+  readonly isExposed: boolean;
+  /** Whether to include the address, and errors, which may quote files and programs. */
+  readonly seesDetails: boolean;
+}
+
+/** An application's volumes. One that its live release does not declare is stored as files. */
+export function volumesOf(record: AppRecord): RecordedVolume[] {
+  const declared = new Map(
+    Object.entries(releaseOf(record, record.live)?.application.volumes ?? {}),
+  );
+  return Object.entries(record.volumes ?? {}).map(([name, volume]) => {
+    const options = declared.get(name) ?? { path: volume.path, backup: !volume.isLeftOut };
+    const leftOut = volume.kind !== "single" && volume.kind !== "copies"
+      ? `it has "${volume.kind}"`
+      : options.backup === false
+      ? 'it has "backup": false'
+      : undefined;
+    return { app: record.name, name, volume, options, leftOut };
+  });
+}
+
+/** Whether the schedule calls for a run. So does a clock that was set back. */
+export function isRunDue({ settings, last }: BackupRecord, now: Millis): boolean {
+  if (settings === null || last === null) return settings !== null;
+  const isRetryDue = last.state === "failed" && now - last.endedAt >= FAILED_RUN_PAUSE_MS;
+  return isRetryDue || Math.abs(now - last.startedAt) >= settings.everyMs;
+}
+
+/** The status, without the work in progress. */
+export function statusOf(input: StatusInput): Omit<BackupStatus, "progress" | "pending"> {
+  const { record: { settings, last, completeAt, backedUpAt }, apps, now, seesDetails } = input;
+  const faults = [
+    ...input.pending?.map(pendingFault) ?? [],
+    ...faultsOf(input),
+    ...lateVolumes(input).map((text): BackupFault => ({ kind: "note", text })),
+  ];
+  return {
+    now,
+    settings: settings && {
+      ...seesDetails && { repository: settings.repository },
+      everyMs: settings.everyMs,
+      keep: settings.keep,
+    },
+    completeAt,
+    last: last && (seesDetails ? last : withoutDetails(last)),
+    volumes: apps.flatMap(volumesOf).map(({ app, name, volume, leftOut }) => {
+      const runningSince = input.saving?.get(volume.id);
+      return {
+        app,
+        name,
+        backedUpAt: backedUpAt[volume.id] ?? null,
+        ...leftOut && { leftOut },
+        ...runningSince !== undefined && { runningSince },
+      };
+    }),
+    problems: faults.map(({ text, reason }) => reason === undefined ? text : `${text}: ${reason}`),
+    faults,
+  };
+}
+
+/** The gauges, which only the master reports. */
+export function* metricsOf(record: BackupRecord, apps: readonly AppRecord[]): Iterable<Metric> {
+  const { settings, completeAt, pruneError, backedUpAt } = record;
+  if (settings === null && !apps.some(({ live }) => live)) return;
+  yield ["muster_backup_timestamp_seconds", (completeAt ?? 0) / 1_000];
+  if (settings !== null) yield ["muster_backup_interval_seconds", settings.everyMs / 1_000];
+  yield ["muster_backup_prune_failing", Number(pruneError !== null)];
+  for (const { app, name, volume, leftOut } of apps.flatMap(volumesOf)) {
+    const seconds = (backedUpAt[volume.id] ?? 0) / 1_000;
+    if (!leftOut) yield ["muster_volume_backup_timestamp_seconds", seconds, { app, volume: name }];
+  }
+}
+
+function lateVolumes({ record: { settings }, apps, now, saving }: StatusInput): string[] {
+  const limitMs = Math.min(LATE_VOLUME_MS, settings?.everyMs ?? Infinity);
+  return apps.flatMap(volumesOf).flatMap(({ app, name, volume, options }) => {
+    const waitedMs = now - (saving?.get(volume.id) ?? now);
+    if (waitedMs < limitMs) return [];
+    const advice = backupCommandOf(options) ? `: see muster logs ${app}/backup` : "";
+    return `The backup of ${app}/${name} has been running for ${formatAge(waitedMs)}${advice}`;
+  });
+}
+
+function withoutDetails({ error: _error, ...run }: RunReport): RunReport {
+  return { ...run, missed: run.missed.map(({ part }) => ({ part, reason: "" })), notes: [] };
+}
+
+function* faultsOf(input: StatusInput): Iterable<BackupFault> {
+  const { record, apps, now, isHeld, isExposed, seesDetails } = input;
+  const { settings, last, completeAt, pruneError, damaged } = record;
+  const fault = (kind: BackupFault["kind"], text: string, reason?: string): BackupFault => (
+    { kind, text, ...seesDetails && reason !== undefined && { reason } }
+  );
+  if (isHeld) return;
+  if (settings === null) {
+    if (apps.some(({ live }) => live)) yield fault("unset", NO_BACKUPS);
+    return;
+  }
+  if (isExposed) return yield fault("exposed", EXPOSED);
+  if (completeAt === null) yield fault("none", "There is no complete backup yet");
+  const runningMs = now - Math.min(now, ...input.saving?.values() ?? []);
+  if (completeAt === null && runningMs > 2 * settings.everyMs) {
+    yield fault("overdue", `The first backup has not ended after ${formatAge(runningMs)}`);
+  }
+  const ageMs = now - (completeAt ?? now);
+  if (ageMs > 2 * settings.everyMs) {
+    yield fault("overdue", `The last complete backup is ${formatAge(ageMs)} old`);
+  }
+  if (last?.state === "failed") yield fault("failed", "The last backup failed", last.error);
+  for (const { part, reason } of last?.missed ?? []) {
+    yield fault("failed", `The last backup lacks ${part}`, reason);
+  }
+  for (const note of last?.notes ?? []) {
+    if (seesDetails) yield fault("note", "The last backup notes", note);
+  }
+  if (pruneError !== null) yield fault("prune", "Old backups could not be deleted", pruneError);
+  if (damaged.length > 0) {
+    yield fault("damaged", `muster backups verify could not read ${damaged.join(", ")}`);
+  }
+}
+
+function pendingFault({ part, problem }: PendingPart): BackupFault {
+  return { kind: "note", text: `Not restored yet: ${part}`, ...problem && { reason: problem } };
+}

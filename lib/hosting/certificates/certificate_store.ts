@@ -1,0 +1,202 @@
+import { type Clock, ClusterError, retry } from "../../base/core/mod.ts";
+import type { VoterKeys } from "../../cluster/security/mod.ts";
+import type { AgreedTable } from "../../cluster/state/mod.ts";
+import type {
+  Account,
+  CertificatesWrite,
+  CertificateTable,
+  Change,
+  HostRow,
+  StoredCertificate,
+} from "./certificate_table.ts";
+import { CERTS_CHECK_MS, CERTS_REQUEST_MS, CERTS_RETIRED_KEYS } from "./limits.ts";
+import { afterSetup } from "./schedule.ts";
+import type { CaSettings } from "./types.ts";
+
+/** What the account's key is bound to. No host name has a space. */
+export const ACCOUNT_CONTEXT = "ACME account";
+
+/** Only suggested: no default may contact a real CA. */
+const LETS_ENCRYPT = "https://acme-v02.api.letsencrypt.org/directory";
+
+type Table = Pick<AgreedTable<CertificateTable, CertificatesWrite>, "copy" | "read" | "propose">;
+
+/** @internal The account and the certificates with their private keys, for a backup. */
+export interface ExportedCertificates {
+  /** The CA. */
+  readonly settings: CaSettings;
+  /** Absent until the first order. */
+  readonly accountKey?: string | undefined;
+  /** Without unfinished orders. */
+  readonly certificates: (Omit<StoredCertificate, "sealed"> & { host: string; key: string })[];
+}
+
+/** The table, with the encryption of its private keys. Only the master writes. */
+export class CertificateStore {
+  readonly #clock: Clock;
+  readonly #table: Table;
+  readonly #keys: VoterKeys;
+  /** A key that was offered but not proposed. Offering it again leaves no pile of unused keys. */
+  #offered: Account["key"] | undefined;
+
+  constructor(clock: Clock, table: Table, keys: VoterKeys) {
+    this.#clock = clock;
+    this.#table = table;
+    this.#keys = keys;
+  }
+
+  get copy(): CertificateTable {
+    return this.#table.copy;
+  }
+
+  /** Why no certificate can be stored now. */
+  get obstacle(): string | undefined {
+    const { account } = this.copy;
+    if (account === undefined) {
+      return "No CA is set up: run muster certs setup --email ADDRESS --directory URL";
+    }
+    if (this.#keys.isCompromised) return "The cluster's compromised CA is still being replaced";
+    if (this.#keys.has(account.key)) return undefined;
+    return "The master cannot get the certificates' encryption key: start a member that may " +
+      "vote and has it. If the key is lost, run muster certs setup with --reset";
+  }
+
+  seal(text: string, context: string): string {
+    return this.#keys.encrypt((this.copy.account as Account).key, text, context);
+  }
+
+  /** `undefined` if there is nothing to decrypt, or it was modified. */
+  open(sealed: string | undefined, context: string): string | undefined {
+    return sealed && this.#keys.decrypt((this.copy.account as Account).key, sealed, context);
+  }
+
+  /** Commits what `decide` makes of the current table, and returns it. Retries after a conflict. */
+  change<Made extends Change | undefined>(
+    decide: (table: CertificateTable) => Made,
+  ): Promise<Made> {
+    return retry(this.#clock, async () => {
+      const table = await this.#table.read();
+      const change = decide(table);
+      if (change === undefined) return change;
+      await this.#table.propose({ type: "certificates-write", base: table.revision, ...change });
+      return change;
+    }, {
+      pauseMs: CERTS_CHECK_MS,
+      giveUpAt: this.#clock.now() + CERTS_REQUEST_MS,
+      mayPass: (error) => ClusterError.from(error).code === "COMPARE_FAILED",
+    });
+  }
+
+  /** Keeps the CA unless another is named. `isReset` discards the account and all certificates. */
+  async setup(
+    { email, directory, directoryCa }: Pick<CaSettings, "email"> & Partial<CaSettings>,
+    isReset: boolean,
+  ): Promise<void> {
+    const isFirst = (await this.#table.read()).account === undefined;
+    if (isFirst && directory === undefined) {
+      throw new ClusterError(
+        "BAD_REQUEST",
+        `The first certs setup needs --directory URL. For Let's Encrypt, that is ${LETS_ENCRYPT}`,
+      );
+    }
+    const key = isFirst || isReset ? await this.#newKey() : undefined;
+    await this.change(({ account, rows }): Change => {
+      const settings: CaSettings = directory === undefined
+        ? { ...(account as Account).settings, email }
+        : { email, directory, ...directoryCa && { directoryCa } };
+      if (key !== undefined) {
+        return { account: { settings, ...replacing(account, key) }, drop: [...rows.keys()] };
+      }
+      const isSameCa = account?.settings.directory === settings.directory;
+      const put = [...rows.values()].map((row) => afterSetup(row, isSameCa));
+      return { account: { ...account as Account, settings }, put };
+    });
+  }
+
+  /** Decrypts everything; `null` if no CA is set up. */
+  async export(): Promise<ExportedCertificates | null> {
+    const { account, rows } = await this.#table.read();
+    if (account === undefined) return null;
+    if (this.obstacle !== undefined) throw new ClusterError("UNAVAILABLE", this.obstacle);
+    const certificates = [...rows.values()].flatMap(({ host, certificate }) => {
+      if (certificate === undefined) return [];
+      const { sealed, ...fields } = certificate;
+      const key = this.open(sealed, host);
+      return key === undefined ? [] : { ...fields, host, key };
+    });
+    const accountKey = this.open(account.sealed, ACCOUNT_CONTEXT);
+    return { settings: account.settings, accountKey, certificates };
+  }
+
+  /** Stores another cluster's account and certificates, unless a CA is set up here. */
+  async import({ settings, accountKey, certificates }: ExportedCertificates): Promise<void> {
+    if ((await this.#table.read()).account !== undefined) return;
+    const key = await this.#newKey();
+    const put = certificates.map(({ host, key: own, ...fields }): HostRow => ({
+      host,
+      attempts: 0,
+      certificate: { ...fields, sealed: this.#keys.encrypt(key, own, host) },
+    }));
+    const sealed = accountKey && this.#keys.encrypt(key, accountKey, ACCOUNT_CONTEXT);
+    const account = { settings, key, retired: [], ...sealed && { sealed } };
+    await this.change((table) => table.account === undefined ? { account, put } : undefined);
+  }
+
+  /** Re-encrypts after a rotation of the cluster's CA. After a theft, all keys are replaced. */
+  async rotate(): Promise<void> {
+    if (this.copy.account?.key.authority === this.#keys.authority?.pin) return;
+    const key = await this.#newKey();
+    const isExposed = this.#keys.authority?.isBreak === true;
+    const reseal = (sealed: string | undefined, context: string) => {
+      const text = this.open(sealed, context);
+      return text && this.#keys.encrypt(key, text, context);
+    };
+    await this.change(({ account, rows }) => {
+      if (account === undefined || account.key.authority === key.authority) return undefined;
+      const put = [...rows.values()].map(({ certificate, order, ...rest }): HostRow => {
+        const orderKey = isExposed ? undefined : reseal(order?.sealed, rest.host);
+        const row = order && orderKey ? { ...rest, order: { ...order, sealed: orderKey } } : rest;
+        const sealed = reseal(certificate?.sealed, row.host);
+        if (certificate === undefined || sealed === undefined) return row;
+        return {
+          ...row,
+          certificate: { ...certificate, sealed, ...isExposed && { isStale: true } },
+        };
+      });
+      const sealed = isExposed ? undefined : reseal(account.sealed, ACCOUNT_CONTEXT);
+      return {
+        account: {
+          settings: account.settings,
+          ...replacing(account, key),
+          ...sealed && { sealed },
+        },
+        put,
+      };
+    });
+  }
+
+  async #newKey(): Promise<Account["key"]> {
+    await this.#keys.refresh();
+    const authority = this.#keys.authority?.pin;
+    // A key that is shared while a compromised CA is trusted could reach an impostor.
+    if (authority === undefined || this.#keys.isCompromised) {
+      throw new ClusterError("NOT_READY", "Try again when muster ca shows one CA");
+    }
+    const key = this.#offered?.authority === authority
+      ? this.#offered
+      : { ...this.#keys.create("certificates"), authority };
+    this.#offered = key;
+    await this.#keys.store(key);
+    this.#offered = undefined;
+    return key;
+  }
+}
+
+function replacing(
+  account: Account | undefined,
+  key: Account["key"],
+): Pick<Account, "key" | "retired"> {
+  const before = account === undefined ? [] : [account.key.seal, ...account.retired];
+  // Concurrent requests may bring the same key, which must not retire itself.
+  return { key, retired: before.filter((seal) => seal !== key.seal).slice(0, CERTS_RETIRED_KEYS) };
+}

@@ -1,0 +1,38 @@
+import { type Clock, ClusterError, isJsonObject } from "../../base/core/mod.ts";
+import { AcmeTransport, CaError } from "./acme_transport.ts";
+import { DIRECTORY_CHECK_MS } from "./limits.ts";
+import type { Order } from "./types.ts";
+
+/** Deno reports a failed verification only in its message. */
+const UNTRUSTED = /invalid peer certificate.*/;
+
+/**
+ * Reads a CA's directory before `certs setup` stores it.
+ *
+ * @returns a warning if the CA is unavailable, which may pass.
+ * @throws {ClusterError} `BAD_REQUEST` if no order could succeed with these settings.
+ */
+export async function checkDirectory(
+  clock: Clock,
+  settings: Pick<Order, "directory" | "directoryCa" | "signal">,
+): Promise<string | undefined> {
+  const { directory } = settings;
+  const refusal = (why: string) =>
+    new ClusterError("BAD_REQUEST", `Nothing has changed: ${directory} ${why}`);
+  using transport = new AcmeTransport(clock, settings);
+  try {
+    const { data } = await transport.request(directory, "GET", undefined, DIRECTORY_CHECK_MS);
+    if (isJsonObject(data) && typeof data["newOrder"] === "string") return undefined;
+  } catch (error) {
+    if (!(error instanceof CaError)) throw error;
+    const [untrusted] = UNTRUSTED.exec(error.message) ?? [];
+    if (untrusted !== undefined) {
+      throw refusal(`is not trusted (${untrusted}); for a private CA, pass --directory-ca FILE`);
+    }
+    if (error.isLimit || (error.isTransient && error.status !== 404)) {
+      return `${error.message}. The settings are stored unverified: check muster certs later`;
+    }
+    throw refusal(`is not an ACME directory (it answered ${error.status}); check --directory`);
+  }
+  throw refusal("is not an ACME directory; check --directory");
+}

@@ -1,0 +1,253 @@
+import {
+  askEach,
+  type AskedMember,
+  type SilentMember,
+  type SurveyAccess,
+} from "../../../messaging/client/surveys/mod.ts";
+import {
+  ACCESS_CODES,
+  type Clock,
+  ClusterError,
+  findMember,
+  isLive,
+  RESERVED_TAG_PREFIX,
+  sleep,
+} from "../../../base/core/mod.ts";
+import { type MemberView, readMembersView } from "../../../base/wire/mod.ts";
+import { LOG_GATHER_MS, LOG_MEMBERS_MS, LOG_PAGE_LINES, LOG_POLL_MS } from "../limits.ts";
+import { type LogFilter, parseLogRequest } from "../protocol/mod.ts";
+import { askPage, type FoundLine, pagesOf } from "./member_log.ts";
+
+/** Where a {@linkcode LogSearch} looks, and who hears of members that fail. */
+export interface SearchOptions {
+  /** The only member to ask. */
+  readonly node?: string | undefined;
+  /** Members that have just failed to answer, and are not waited for again. */
+  readonly silent?: readonly SilentMember[];
+  /** Ends the search. */
+  readonly signal?: AbortSignal;
+  /** Called when a member stops answering, while lines are being followed. */
+  readonly onSilent?: (silent: SilentMember) => void;
+}
+
+interface Source {
+  readonly member: AskedMember;
+  /** The position after its lines at the start of the search, or after those followed since. */
+  end: number;
+  isKnown: boolean;
+}
+
+/** One search of an application's log on all members. */
+export class LogSearch {
+  readonly #access: SurveyAccess;
+  readonly #clock: Clock;
+  readonly #filter: LogFilter;
+  readonly #options: SearchOptions;
+  /** By member name, like `#silent`. */
+  readonly #sources = new Map<string, Source>();
+  readonly #silent = new Map<string, SilentMember>();
+
+  private constructor(
+    access: SurveyAccess,
+    clock: Clock,
+    filter: LogFilter,
+    options: SearchOptions,
+  ) {
+    this.#access = access;
+    this.#clock = clock;
+    this.#filter = filter;
+    this.#options = options;
+  }
+
+  /**
+   * Asks each member where its log ends, so that a search ends however much is written meanwhile.
+   *
+   * @throws {ClusterError} `BAD_REQUEST`, `UNKNOWN_MEMBER`, or the refusal of the caller's token.
+   */
+  static async open(
+    access: SurveyAccess,
+    clock: Clock,
+    filter: LogFilter,
+    options: SearchOptions = {},
+  ): Promise<LogSearch> {
+    const search = new LogSearch(access, clock, parseLogRequest(filter), options);
+    const members = await search.#members();
+    const { answers, silent } = await askEach(access, members, async (member, timeoutMs) => {
+      if (!isLive(member.state)) {
+        throw new ClusterError("UNREACHABLE", `Its state is "${member.state}"`);
+      }
+      const failed = options.silent?.find((each) => each.member.id === member.id);
+      if (failed !== undefined) throw failed.error;
+      return await askPage(access, member, { app: filter.app }, timeoutMs).catch((error) => {
+        if (ClusterError.from(error).code !== "UNKNOWN_SERVICE" || !deploys(member)) throw error;
+        const reason = "Stored logs need version 0.4.0 on it, and on the member that was contacted";
+        throw new ClusterError("NOT_SUPPORTED", reason);
+      });
+    });
+    // One member's refusal must not hide the others' lines.
+    const refusal = silent.find(({ error }) =>
+      [...ACCESS_CODES].some((code) => code === error.code)
+    );
+    if (refusal !== undefined && answers.length === 0) throw refusal.error;
+    for (const { member, answer: { end, isKnown } } of answers) {
+      search.#sources.set(member.name, { member, end, isKnown });
+    }
+    for (const each of silent) search.#silent.set(each.member.name, each);
+    return search;
+  }
+
+  /** The members that have a log of the application. */
+  get members(): AskedMember[] {
+    return [...this.#sources.values()].filter(({ isKnown }) => isKnown).map(({ member }) => member);
+  }
+
+  /** The members whose lines are missing, wholly or in part. */
+  get silent(): SilentMember[] {
+    return [...this.#silent.values()];
+  }
+
+  /** All matching lines, oldest first, in batches. */
+  all(): AsyncGenerator<FoundLine[]> {
+    return this.#merged(this.#filter, true);
+  }
+
+  /** The newest `count` matching lines before the newest `skip`, oldest first. */
+  async last(count: number, skip = 0): Promise<FoundLine[]> {
+    const lines: FoundLine[] = [];
+    if (count === 0) return lines;
+    for await (const batch of this.#merged(this.#filter, false, count + skip)) {
+      for (const line of batch) if (skip-- <= 0) lines.push(line);
+    }
+    return lines.reverse();
+  }
+
+  /** Whether the application, or its program, has any line, whatever the other filters. */
+  async hasLog(): Promise<boolean> {
+    const { app, program } = this.#filter;
+    if (program === undefined) return this.members.length > 0;
+    return !(await this.#merged({ app, program }, false, 1).next()).done;
+  }
+
+  /** The lines written since the search began, until `signal` aborts. Members may come and go. */
+  async *follow(signal: AbortSignal): AsyncGenerator<FoundLine[]> {
+    const startedAt = Math.floor(this.#clock.wallTime());
+    const since = Math.max(this.#filter.since ?? 0, startedAt);
+    const late = new Set<string>();
+    const asking = new Set<string>();
+    let arrived: FoundLine[] = [];
+    let followed: string[] = [];
+    let isBehind = false;
+    let woken = new AbortController();
+    const ask = async (source: Source) => {
+      const { member, end: after } = source;
+      const request = { ...this.#filter, ...late.has(member.name) && { since }, after };
+      asking.add(member.name);
+      try {
+        // A member that was silent answers at once, to show that it is back.
+        const waitMs = this.#silent.has(member.name) ? 0 : LOG_POLL_MS;
+        const timeoutMs = waitMs + this.#access.timeoutMs;
+        const page = await askPage(this.#access, member, { ...request, waitMs }, timeoutMs, signal);
+        this.#silent.delete(member.name);
+        source.end = page.next;
+        isBehind ||= page.next > after && page.next < page.end;
+        arrived.push(...page.lines);
+        source.isKnown ||= page.isKnown;
+        // A member that stores no logs does not wait.
+        if (!page.isKnown) await sleep(this.#clock, LOG_MEMBERS_MS, signal);
+      } catch (thrown) {
+        const error = ClusterError.from(thrown);
+        if (error.code !== "UNKNOWN_SERVICE") this.#fail(member, error, this.#options.onSilent);
+        await sleep(this.#clock, LOG_MEMBERS_MS, signal);
+      }
+      asking.delete(member.name);
+      woken.abort();
+    };
+    for (let lookAt = this.#clock.now(); !signal.aborted;) {
+      if (this.#clock.now() >= lookAt) {
+        const members = await this.#members();
+        for (const { id, name } of members) {
+          const source = this.#sources.get(name);
+          if (source === undefined) late.add(name);
+          if (source?.member.id === id) continue;
+          this.#sources.set(name, { end: 0, isKnown: false, ...source, member: { id, name } });
+        }
+        followed = members.map(({ name }) => name);
+        lookAt = this.#clock.now() + LOG_MEMBERS_MS;
+      }
+      woken = new AbortController();
+      if (arrived.length === 0) {
+        for (const name of followed) {
+          if (!asking.has(name)) void ask(this.#sources.get(name) as Source);
+        }
+        await sleep(this.#clock, LOG_MEMBERS_MS, woken.signal, signal);
+        if (!isBehind) await sleep(this.#clock, LOG_GATHER_MS, signal);
+      }
+      const lines = arrived.sort((a, b) => a.at - b.at);
+      [arrived, isBehind] = [[], false];
+      if (lines.length > 0) yield lines;
+    }
+  }
+
+  /** A member that accepts deploys counts until it is removed, since its disk may hold lines. */
+  async #members(): Promise<MemberView[]> {
+    const { members } = readMembersView(await this.#access.ask({ type: "members" }));
+    if (this.#options.node !== undefined) return [findMember(members, this.#options.node)];
+    const living = members.filter(({ state }) => isLive(state));
+    const down = members.filter((member) =>
+      !isLive(member.state) && deploys(member) && !member.removed &&
+      !living.some(({ name }) => name === member.name)
+    );
+    return [...living, ...down];
+  }
+
+  /** Merges the members' pages by time, holding one page of each. */
+  async *#merged(
+    filter: LogFilter,
+    isForward: boolean,
+    most = Infinity,
+  ): AsyncGenerator<FoundLine[]> {
+    const { signal } = this.#options;
+    const heads = [...this.#sources.values()].filter(({ isKnown }) => isKnown).map(
+      ({ member, end }) => {
+        const ask = (cursor: object) => {
+          const request = { ...filter, ...cursor, lines: Math.min(most, LOG_PAGE_LINES) };
+          return askPage(this.#access, member, request, this.#access.timeoutMs, signal);
+        };
+        const pages = pagesOf(this.#clock, ask, end, isForward);
+        return { member, pages, page: [] as readonly FoundLine[], index: 0 };
+      },
+    );
+    type Head = typeof heads[number];
+    const refill = async (head: Head) => {
+      const next = await head.pages.next().catch((error) => this.#fail(head.member, error));
+      [head.page, head.index] = [next?.value ?? [], 0];
+    };
+    const timeOf = ({ page, index }: Head) => page[index]?.at as number;
+    await Promise.all(heads.map(refill));
+    for (let batch: FoundLine[] = [], left = most; left > 0;) {
+      let first: Head | undefined;
+      for (const head of heads) {
+        if (head.page.length === 0) continue;
+        // Backwards, ties go the other way, so that both directions give one order.
+        if (first === undefined || timeOf(head) < timeOf(first) === isForward) first = head;
+      }
+      if (first === undefined) return;
+      batch.push(first.page[first.index++] as FoundLine);
+      if (--left > 0 && first.index < first.page.length) continue;
+      yield batch;
+      batch = [];
+      if (left > 0) await refill(first);
+    }
+  }
+
+  #fail(member: AskedMember, thrown: unknown, tell?: SearchOptions["onSilent"]): undefined {
+    if (this.#options.signal?.aborted || this.#silent.has(member.name)) return;
+    const silent = { member, error: ClusterError.from(thrown) };
+    this.#silent.set(member.name, silent);
+    tell?.(silent);
+  }
+}
+
+function deploys({ tags }: MemberView): boolean {
+  return `${RESERVED_TAG_PREFIX}deploys` in tags;
+}

@@ -1,0 +1,119 @@
+/**
+ * The application that `muster postgres` deploys: Python scripts that run Patroni and PostgreSQL on
+ * each member with a copy. The commands themselves are in `lib/cli/postgres`.
+ *
+ * | owns                                       | file                                     |
+ * | ------------------------------------------ | ---------------------------------------- |
+ * | a copy's program                           | `serve.py`, `patroni_main.py`            |
+ * | its answers to the node                    | `monitor.py`, `health.py`                |
+ * | creating, cloning and backing up its files | `files.py`                               |
+ * | the settings that it starts with           | `configuration.py`                       |
+ * | the commands' side on a member             | `admin.py`, `settings.py`                |
+ * | checking and applying a new setting        | `setting_rules.py`, `setting_rollout.py` |
+ * | switchovers, and who may be promoted       | `roles.py`                               |
+ * | replication slots                          | `slots.py`                               |
+ * | the packages that a host needs             | `requirements.py`                        |
+ * | paths, connections and the store           | `layout.py`, `sessions.py`, `store.py`   |
+ *
+ * @module
+ */
+import { type Application, readApplication } from "../apps/config/mod.ts";
+import { type Packed, packTexts } from "../apps/files/mod.ts";
+import admin from "./admin.py" with { type: "text" };
+import configuration from "./configuration.py" with { type: "text" };
+import files from "./files.py" with { type: "text" };
+import health from "./health.py" with { type: "text" };
+import layout from "./layout.py" with { type: "text" };
+import monitor from "./monitor.py" with { type: "text" };
+import patroniMain from "./patroni_main.py" with { type: "text" };
+import requirements from "./requirements.py" with { type: "text" };
+import roles from "./roles.py" with { type: "text" };
+import serve from "./serve.py" with { type: "text" };
+import sessions from "./sessions.py" with { type: "text" };
+import settingRollout from "./setting_rollout.py" with { type: "text" };
+import settingRules from "./setting_rules.py" with { type: "text" };
+import settings from "./settings.py" with { type: "text" };
+import slots from "./slots.py" with { type: "text" };
+import store from "./store.py" with { type: "text" };
+
+/** What differs between databases. */
+export interface TemplateOptions {
+  /** The application's name. */
+  readonly name: string;
+  /** How many members keep the data. */
+  readonly copies: number;
+  /** Where clients reach the primary. */
+  readonly port: number;
+  /** The tags of the members that may have a copy. */
+  readonly on: Readonly<Record<string, string>>;
+  /** PostgreSQL's version, if the database is new. By default the newest that is installed. */
+  readonly major?: number | undefined;
+}
+
+/** The secret from which the passwords of linked applications are derived. */
+export const LINK_KEY = "POSTGRES_LINK_KEY";
+/** The system's packages are for this Python, whichever comes first on the `PATH`. */
+export const PYTHON: readonly string[] = ["/usr/bin/python3", "-B"];
+/** How many ports a database takes, from its own on. */
+export const PORT_SPAN = 34;
+
+const SCRIPTS = {
+  admin,
+  configuration,
+  files,
+  health,
+  layout,
+  monitor,
+  patroni_main: patroniMain,
+  requirements,
+  roles,
+  serve,
+  sessions,
+  setting_rollout: settingRollout,
+  setting_rules: settingRules,
+  settings,
+  slots,
+  store,
+};
+const NO_PYTHON = "Packages are missing: run muster machine upgrade --install " +
+  "postgresql,patroni,python3-etcd";
+
+/** The files of a database's release. */
+export function packScripts(): Packed {
+  const texts = Object.entries(SCRIPTS).map(([name, text]) => [`${name}.py`, text]);
+  return packTexts(Object.fromEntries(texts));
+}
+
+/** What a database's `services.json` would say. */
+export function applicationOf({ name, copies, port, on, major }: TemplateOptions): Application {
+  const each = { PORT: port + 8, API_PORT: port + 18, STATUS_PORT: port + 28 };
+  return readApplication({
+    name,
+    secrets: [LINK_KEY],
+    env: {
+      PGHOST: "$MUSTER_TCP_HOST",
+      PGPORT: String(port),
+      PGUSER: "postgres",
+      PGPASSFILE: "data/pgpass",
+      PATRONICTL_CONFIG_FILE: "data/patroni.json",
+      EACH_PORT: String(each.PORT),
+      EACH_API_PORT: String(each.API_PORT),
+      EACH_STATUS_PORT: String(each.STATUS_PORT),
+      ...major !== undefined && { POSTGRES_MAJOR: String(major) },
+    },
+    install: `test -x ${PYTHON[0]} || { echo '${NO_PYTHON}'; exit 1; }; ` +
+      `${PYTHON.join(" ")} requirements.py`,
+    volumes: { data: { path: "data", copies, backup: [...PYTHON, "admin.py", "backup"] } },
+    programs: {
+      postgres: {
+        command: [...PYTHON, "serve.py"],
+        etcd: true,
+        tcp: { port, each, primary: "http://127.0.0.1:$STATUS_PORT/" },
+        on,
+        minHealthyMs: 1_000,
+        startTimeoutMs: 260_000,
+        stopTimeoutMs: 120_000,
+      },
+    },
+  });
+}

@@ -1,0 +1,400 @@
+import {
+  ClusterError,
+  type Json,
+  type JsonObject,
+  lacksAdmin,
+  needToDeploy,
+  type NodeId,
+  Signal,
+  sleep,
+} from "../../base/core/mod.ts";
+import type { Leadership } from "../../cluster/consensus/mod.ts";
+import type { NodeContext, Part, SystemServices } from "../../base/part/mod.ts";
+import type { MemberCalls, ServedCall } from "../../base/rpc/mod.ts";
+import type { SealedData, SealRecord, VoterKeys } from "../../cluster/security/mod.ts";
+import type { AgreedTable, SharedState } from "../../cluster/state/mod.ts";
+import type { AppSecrets, SecretUsers, SecretValues, SecretVersions } from "./app_secrets.ts";
+import { HOLDER_TIMEOUT_MS, ROLL_POLL_MS, SECRET_REQUEST_MS, UPKEEP_MS } from "./limits.ts";
+import { loginWarnings } from "./login_warnings.ts";
+import {
+  checked,
+  SECRET_VALUES_SERVICE,
+  SECRETS_MASTER_SERVICE,
+  SECRETS_REQUEST,
+  SECRETS_SERVICE,
+  type SecretsRequest,
+  type SecretView,
+  VALUES_REQUEST,
+} from "./requests.ts";
+import {
+  bindingOf,
+  CLUSTER_OWNER,
+  idOf,
+  isApp,
+  SECRETS_TABLE,
+  SecretsTable,
+  type SecretsWrite,
+} from "./secrets_table.ts";
+import { SecretsWriter, versionIn } from "./secrets_writer.ts";
+
+/** The parts that secrets depend on. */
+export interface SecretsParts {
+  /** Leader election and replication. */
+  readonly consensus: Leadership;
+  /** The shared state. */
+  readonly state: SharedState;
+  /** Calls to specific members. */
+  readonly rpc: { readonly client: MemberCalls };
+}
+
+/** The part of a secured member that stores secrets, and hands them to members that need them. */
+export class Secrets implements Part, AppSecrets, SealedData {
+  /** The part's name. */
+  readonly name = "secrets";
+  /** See {@linkcode AppSecrets.onChange}. */
+  readonly onChange: Signal<[app: string]> = new Signal();
+  /** Only the last returns values, and no client can call it. */
+  readonly services: SystemServices = {
+    [SECRETS_SERVICE]: {
+      from: "anyone",
+      needs: (body) => [needToDeploy(body)],
+      token: "direct",
+      serve: (body, call) => this.#relay(body, call),
+    },
+    [SECRETS_MASTER_SERVICE]: {
+      from: "voter",
+      serve: (body, { from, signal }) => this.#serve(body, String(from), signal) as Promise<Json>,
+    },
+    [SECRET_VALUES_SERVICE]: {
+      from: "member",
+      serve: (body, { from = this.#node.id }) => {
+        const { app, versions, isolates = false } = checked(VALUES_REQUEST, body);
+        return this.#decryptFor(from, app, versions, isolates);
+      },
+    },
+  };
+  readonly #node: NodeContext;
+  readonly #keys: VoterKeys;
+  readonly #below: SecretsParts;
+  readonly #users: SecretUsers;
+  readonly #table: AgreedTable<SecretsTable, SecretsWrite>;
+  readonly #writer: SecretsWriter;
+  readonly #over = new AbortController();
+  /** The copy that `onChange` last reported on. */
+  #seen: SecretsTable = new SecretsTable();
+
+  /** Does nothing before the node is a member. */
+  constructor(node: NodeContext, keys: VoterKeys, below: SecretsParts, users: SecretUsers) {
+    const table = below.state.table<SecretsTable, SecretsWrite>(SECRETS_TABLE);
+    this.#node = node;
+    this.#keys = keys;
+    this.#below = below;
+    this.#users = users;
+    this.#table = table;
+    const inUse = (app: string) => users.inUse(app);
+    const parts = { clock: node.ports.clock, table, log: below.state.log, keys, inUse };
+    this.#writer = new SecretsWriter(parts, this.#over.signal);
+    below.consensus.onApplied.subscribe(() => this.#follow());
+  }
+
+  /** @internal On the master: direct access, which only backups and alerts have. */
+  get writer(): Pick<SecretsWriter, "set" | "delete" | "export" | "import"> {
+    return this.#writer;
+  }
+
+  /** The cluster's own credentials, from the local copy. */
+  own(
+    owner: string = CLUSTER_OWNER,
+  ): readonly { readonly name: string; readonly isExposed?: boolean }[] {
+    return this.#table.copy.latest(owner);
+  }
+
+  /** @internal The value of one of those, if this member has the key. It needs no majority. */
+  ownValue(owner: string, name: string): string | undefined {
+    const { key } = this.#table.copy;
+    const row = this.#table.copy.latest(owner).find((each) => each.name === name);
+    if (row === undefined || key === undefined || !this.#keys.has(key)) return undefined;
+    return this.#keys.decrypt(key, row.sealed, bindingOf(row));
+  }
+
+  /** See {@linkcode SealedData.keysInUse}. */
+  keysInUse(): readonly SealRecord[] {
+    const { key } = this.#table.copy;
+    return key === undefined ? [] : [key];
+  }
+
+  /** See {@linkcode SealedData.exposed}. */
+  exposed(): JsonObject {
+    return this.#table.copy.names();
+  }
+
+  /** Starts the background task. */
+  joined(): void {
+    void this.#run(this.#over.signal);
+  }
+
+  /** Stops it. */
+  stop(): void {
+    this.#over.abort();
+  }
+
+  /** See {@linkcode AppSecrets.latest}. */
+  latest(app: string): SecretVersions {
+    const rows = this.#table.copy.latest(app);
+    return Object.fromEntries(rows.map(({ name, version }) => [name, version]));
+  }
+
+  /** See {@linkcode AppSecrets.isDeletion}. */
+  isDeletion(app: string, name: string, version: number): boolean {
+    return this.#table.copy.rows.get(idOf({ app, name, version }))?.isDeleted === true;
+  }
+
+  /** See {@linkcode AppSecrets.has}. */
+  has(app: string, versions: SecretVersions): boolean {
+    return this.#table.copy.has(app, versions);
+  }
+
+  /** See {@linkcode AppSecrets.needingIsolation}. */
+  needingIsolation(app: string, versions: SecretVersions): string | undefined {
+    const { rows } = this.#table.copy;
+    return Object.entries(versions)
+      .find(([name, version]) => rows.get(idOf({ app, name, version }))?.needsIsolation)?.[0];
+  }
+
+  /** See {@linkcode AppSecrets.loginWarnings}. */
+  loginWarnings(app: string, names: readonly string[]): string[] {
+    const { key } = this.#table.copy;
+    if (key === undefined || !this.#keys.has(key)) return [];
+    return this.#table.copy.latest(app)
+      .filter(({ name, isDeleted }) => names.includes(name) && !isDeleted)
+      .flatMap((row) =>
+        loginWarnings(row.name, this.#keys.decrypt(key, row.sealed, bindingOf(row)) ?? "")
+      );
+  }
+
+  /** See {@linkcode AppSecrets.refresh}. */
+  async refresh(): Promise<void> {
+    await this.#table.read();
+  }
+
+  /** See {@linkcode AppSecrets.values}. */
+  async values(
+    app: string,
+    versions: SecretVersions,
+    signal?: AbortSignal,
+    isolates = false,
+  ): Promise<SecretValues> {
+    if (Object.keys(versions).length === 0) return {};
+    const { consensus: { leader, view }, rpc } = this.#below;
+    const { id } = this.#node;
+    const body = { app, versions };
+    const request = { service: SECRET_VALUES_SERVICE, body, timeoutMs: HOLDER_TIMEOUT_MS, signal };
+    // An older holder refuses the field, so it is sent only to one that asks for it.
+    const ask = (holder: NodeId) =>
+      rpc.client.call(holder, request).catch((error) => {
+        if (!isolates || !ClusterError.from(error).details?.["needsIsolation"]) throw error;
+        return rpc.client.call(holder, { ...request, body: { ...body, isolates } });
+      });
+    let refusal: ClusterError | undefined;
+    for (const holder of new Set([id, leader ?? id, ...view.voters, ...this.#keys.others])) {
+      try {
+        return holder === id
+          ? this.#decryptFor(id, app, versions, isolates)
+          : await ask(holder) as SecretValues;
+      } catch (thrown) {
+        const error = ClusterError.from(thrown);
+        const isRefusal = error.code === "FORBIDDEN" || error.code === "BAD_REQUEST";
+        // Only the master's copy is sure to be current.
+        if (signal?.aborted === true || (isRefusal && holder === leader)) throw error;
+        if (isRefusal) refusal = error;
+      }
+    }
+    throw refusal ??
+      new ClusterError("UNAVAILABLE", "No member that holds the secrets' key is reachable");
+  }
+
+  #decryptFor(
+    node: NodeId,
+    app: string,
+    versions: SecretVersions,
+    isolates: boolean,
+  ): SecretValues {
+    const { key, rows } = this.#table.copy;
+    const isDoubtful = this.#keys.isCompromised && node !== this.#node.id;
+    if (key === undefined || !this.#keys.has(key) || isDoubtful) {
+      throw new ClusterError("UNAVAILABLE", "This member cannot hand out secrets now");
+    }
+    return Object.fromEntries(
+      Object.entries(versions).flatMap(([name, version]) => {
+        if (!this.#users.mayHave(node, app, name)) {
+          const reason = `No program of ${app} that uses ${name} is placed on this member`;
+          throw new ClusterError("FORBIDDEN", reason);
+        }
+        const row = rows.get(idOf({ app, name, version }));
+        if (row?.needsIsolation && !isolates) {
+          const reason =
+            `The secret ${name}, until an admin sets it, needs a member with --isolate`;
+          throw new ClusterError("FORBIDDEN", reason, { details: { needsIsolation: true } });
+        }
+        if (row?.isDeleted) return [];
+        const value = row && this.#keys.decrypt(key, row.sealed, bindingOf(row));
+        if (value !== undefined) return [[name, value]];
+        const fault = row === undefined ? "does not exist" : "is corrupt";
+        throw new ClusterError("BAD_REQUEST", `Version ${version} of the secret ${name} ${fault}`);
+      }),
+    );
+  }
+
+  /** Reports new versions, and deletes replaced keys. */
+  #follow(): void {
+    const table = this.#table.copy;
+    if (table.revision === this.#seen.revision) return;
+    const [before, now] = [this.#seen.latest(), table.latest()];
+    this.#seen = table.clone();
+    this.#keys.forget(table.retired);
+    const same = new Set(before.map(idOf)).intersection(new Set(now.map(idOf)));
+    const changed = [...before, ...now].filter((row) => !same.has(idOf(row)));
+    for (const app of new Set(changed.map(({ app }) => app))) this.onChange.emit(app);
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      this.#follow();
+      // A failure is retried in the next round, by whichever node leads then.
+      if (this.#below.consensus.isLeading) await this.#writer.upkeep().catch(() => {});
+      await sleep(this.#node.ports.clock, UPKEEP_MS, signal);
+    }
+  }
+
+  /** Passes on a client's request. */
+  async #relay(body: Json, { rights, signal }: ServedCall): Promise<Json> {
+    const { op } = checked(SECRETS_REQUEST, body);
+    const isRepeatable = op === "list" || op === "rolled";
+    // An older master refuses the field, and so stores nothing without its mark.
+    const isRestricted = !isRepeatable && lacksAdmin(rights);
+    const relayed = { ...body as JsonObject, ...isRestricted && { isRestricted } };
+    const { leaderCalls } = this.#below.state;
+    return await leaderCalls
+      .call(SECRETS_MASTER_SERVICE, relayed, SECRET_REQUEST_MS, signal, isRepeatable);
+  }
+
+  async #serve(body: Json, from: NodeId, signal: AbortSignal): Promise<object> {
+    await this.#keys.refresh();
+    if (!this.#keys.mayVote(from)) {
+      throw new ClusterError("FORBIDDEN", "Ask a member that may vote");
+    }
+    const { isRestricted, ...given } = { ...body as JsonObject };
+    const needsIsolation = isRestricted === true;
+    const request = checked(SECRETS_REQUEST, given);
+    // A replica that is down counts as older, and only `set` can be the table's first write.
+    if (request.op === "set") await this.#checkVersions();
+    if (needsIsolation) await this.#users.checkIsolated?.();
+    switch (request.op) {
+      case "set": {
+        const set = await this.#writer.set(
+          request.app,
+          request.values,
+          needsIsolation,
+          request.keep,
+        );
+        const logins = this.#users.inUse(request.app)?.logins ?? [];
+        const warnings = Object.entries(request.values)
+          .flatMap(([name, value]) => logins.includes(name) ? loginWarnings(name, value) : []);
+        return {
+          ...set,
+          ...warnings.length > 0 && { warnings },
+          ...set.rolling.length === 0 && await this.#behind(request.app, set.versions),
+        };
+      }
+      case "delete": {
+        const wasLost = await this.#users.forget?.(request.app, request.name);
+        const deletion = wasLost
+          ? undefined
+          : await this.#writer.delete(request.app, request.name, needsIsolation);
+        return { app: request.app, deleted: request.name, ...deletion };
+      }
+      case "list": {
+        const secrets = this.#list(await this.#table.read(), request.app);
+        const lost = [...await this.#users.lost?.() ?? []]
+          .filter(([app, names]) => names.length > 0 && app === (request.app ?? app));
+        return { secrets, ...lost.length > 0 && { lost: Object.fromEntries(lost) } };
+      }
+      case "rolled":
+        return await this.#rolled(request, signal);
+    }
+  }
+
+  /** Throws `NOT_READY` while a member that may vote has a version without secrets. */
+  async #checkVersions(): Promise<void> {
+    const { state: { log }, rpc, consensus } = this.#below;
+    if (log !== undefined) return log.checkKnown(SECRETS_TABLE);
+    if (this.#table.copy.revision > 0) return;
+    // With the etcd backend nothing diverges, but an older master would serve no secrets.
+    const request = { service: SECRET_VALUES_SERVICE, body: {}, timeoutMs: HOLDER_TIMEOUT_MS };
+    await Promise.all(
+      this.#keys.others.map((node) =>
+        rpc.client.call(node, request).catch((error) => {
+          if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") return;
+          const name = consensus.nameOf(node);
+          const reason = `${name} runs a version without secrets: upgrade it, or remove it`;
+          throw new ClusterError("NOT_READY", reason, { details: { missing: [name] } });
+        })
+      ),
+    );
+  }
+
+  #list(table: SecretsTable, only: string | undefined): SecretView[] {
+    const key = table.key && this.#keys.has(table.key) ? table.key : undefined;
+    return table.latest(only).flatMap((row): SecretView | [] => {
+      const { app, name, version, setAt, isExposed = false, isDeleted } = row;
+      const isEmpty = key !== undefined && !isDeleted &&
+        this.#keys.decrypt(key, row.sealed, bindingOf(row)) === "";
+      const inUse = this.#users.inUse(app);
+      const { live, rolling } = inUse ?? {};
+      const pinned = versionIn(live, name) ?? 0;
+      const used = table.rows.get(idOf({ app, name, version: pinned }));
+      const liveVersion = used === undefined || used.isDeleted ? null : pinned;
+      if (!isApp(app) || (isDeleted && liveVersion === null)) return [];
+      const isWanted = !isDeleted && liveVersion === null && inUse?.isOptional?.(name) === true;
+      const isRolling = liveVersion !== version && versionIn(rolling, name) === version;
+      return {
+        app,
+        name,
+        version,
+        setAt,
+        liveVersion,
+        isRolling,
+        isExposed,
+        ...isEmpty && { isEmpty },
+        ...isDeleted && { isDeleted },
+        ...row.needsIsolation && { needsIsolation: true },
+        ...isWanted && { isWanted },
+      };
+    }).sort((a, b) => `${a.app} ${a.name}` < `${b.app} ${b.name}` ? -1 : 1);
+  }
+
+  async #behind(app: string, versions: SecretVersions): Promise<{ behind?: string[] }> {
+    const behind = this.#users.inUse(app) && await this.#users.behind(app, versions);
+    return behind?.length ? { behind } : {};
+  }
+
+  /** A long poll. The reply is `{isLive: false}` if the rollout goes on. */
+  async #rolled(
+    { app, versions }: Extract<SecretsRequest, { op: "rolled" }>,
+    signal: AbortSignal,
+  ): Promise<{ isLive: boolean; behind?: string[] }> {
+    const poll = new AbortController();
+    const timer = this.#node.ports.clock.setTimer(ROLL_POLL_MS, () => poll.abort());
+    try {
+      await this.refresh();
+      await this.#users.rolled(app, versions, AbortSignal.any([signal, poll.signal]));
+      if (poll.signal.aborted) return { isLive: false };
+      return { isLive: true, ...await this.#behind(app, versions) };
+    } catch (error) {
+      if (poll.signal.aborted) return { isLive: false };
+      throw error;
+    } finally {
+      timer.cancel();
+    }
+  }
+}

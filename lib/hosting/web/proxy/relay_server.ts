@@ -1,0 +1,47 @@
+import { formatAddress } from "../../../base/core/mod.ts";
+import type { Peers } from "../peers/mod.ts";
+import type { RelayFailures, RelayState } from "../relay_types.ts";
+import { RelayPort } from "./relay_port.ts";
+import { TcpCopies } from "./tcp_copies.ts";
+
+/** The proxy's private ports. They ignore its phase, since programs need them until they end. */
+export class RelayServer {
+  readonly #copies: TcpCopies;
+  /** By address. */
+  readonly #ports = new Map<string, RelayPort>();
+
+  constructor(peers: Peers) {
+    this.#copies = new TcpCopies(peers);
+    peers.onChange(() => this.retry());
+  }
+
+  get failures(): RelayFailures {
+    return [...this.#ports].flatMap(([address, { failure }]) =>
+      failure === undefined ? [] : [[address, failure] as const]
+    );
+  }
+
+  /** Opens and closes ports to match the node's state. Calls must not overlap. */
+  async apply({ relays, workers }: RelayState): Promise<void> {
+    this.#copies.workers = workers;
+    this.#copies.confirmedAt = performance.now();
+    const wanted = Map.groupBy(relays, (relay) => formatAddress(relay));
+    for (const [address, port] of this.#ports) {
+      if (wanted.has(address)) continue;
+      this.#ports.delete(address);
+      await port.close();
+    }
+    for (const [address, same] of wanted) {
+      const port = this.#ports.get(address) ?? new RelayPort(same[0]!, this.#copies);
+      port.programs = [...new Set(same.map(({ program }) => program))];
+      this.#ports.set(address, port);
+    }
+    this.retry();
+  }
+
+  /** See `RelayPort.retry`. */
+  retry(now: number = performance.now()): void {
+    this.#copies.primaries.review();
+    for (const port of this.#ports.values()) port.retry(now);
+  }
+}

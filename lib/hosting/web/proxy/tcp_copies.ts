@@ -1,0 +1,120 @@
+import { type JsonObject, type NodeId, programOfRoute } from "../../../base/core/mod.ts";
+import { PRIMARY_CLAIM_MS, RELAY_CONNECT_MS, RELAY_CONNECTIONS } from "../limits.ts";
+import type { IncomingStream, Peers, StreamService } from "../peers/mod.ts";
+import type { TcpWorker } from "../relay_types.ts";
+import { FramedStream } from "./framed_stream.ts";
+import { type Claim, PrimaryRoutes } from "./primary_routes.ts";
+import { LocalEnd, type RelayEnd, splice } from "./splice.ts";
+
+/** Connects to the ready copies of programs with `tcp`, for this member's relays and its peers. */
+export class TcpCopies implements StreamService {
+  /** The ready workers on this member. */
+  workers: readonly TcpWorker[] = [];
+  /** When the node last confirmed them. */
+  confirmedAt = 0;
+  readonly primaries: PrimaryRoutes = new PrimaryRoutes((program) => this.#claimsOf(program));
+  readonly #peers: Peers;
+  /** The peers' streams, by program. */
+  readonly #incoming = new Map<string, number>();
+
+  constructor(peers: Peers) {
+    this.#peers = peers;
+    peers.serve("tcp", this);
+  }
+
+  ready(): Iterable<readonly [string, JsonObject]> {
+    const isStale = this.#isStale;
+    return new Map(
+      this.workers.map((
+        { program, copy },
+      ): [string, JsonObject] => [program, copy ? { copy, isStale } : {}]),
+    );
+  }
+
+  async receive(incoming: IncomingStream): Promise<void> {
+    const { program } = incoming;
+    const isFull = this.#count(program, 1) > RELAY_CONNECTIONS;
+    const worker = isFull ? undefined : await this.#connectHere(program);
+    const stream = worker && incoming.accept();
+    if (worker === undefined) {
+      incoming.refuse(`${program} ${isFull ? "has too many connections" : "is not ready"}`);
+    } else if (stream === undefined) worker.close();
+    else await splice(new FramedStream(stream), worker);
+    this.#count(program, -1);
+  }
+
+  /** Tries each copy once, this member's first. No data has been sent, so that is safe. */
+  async connect(program: string): Promise<RelayEnd | undefined> {
+    if (this.#claimsOf(program).length > 0) return await this.primaries.connect(program);
+    return await this.#connectHere(program) ?? await firstOf(
+      this.#peers.copiesOf("tcp", program),
+      ({ id }) => this.#connectPeer(id, program),
+    );
+  }
+
+  /**
+   * Why a program's clients get no connection: its hosts are `down`, or it is `unready` on hosts
+   * that are up. A replicated program is never `unready`, since a failover may end at any moment.
+   */
+  outageOf(program: string): "down" | "unready" | undefined {
+    const isReady = this.workers.some((each) => each.program === program) ||
+      this.#peers.copiesOf("tcp", program).length > 0;
+    if (isReady) return undefined;
+    const { isDown, copies } = this.#peers.planOf("tcp", program) ?? {};
+    if (isDown) return "down";
+    return copies === undefined ? "unready" : undefined;
+  }
+
+  get #isStale(): boolean {
+    return performance.now() - this.confirmedAt > PRIMARY_CLAIM_MS;
+  }
+
+  #claimsOf(program: string): Claim[] {
+    if (program !== programOfRoute(program)) return [];
+    const own = this.workers.flatMap((worker) => {
+      if (worker.program !== program || worker.copy === undefined) return [];
+      return { copy: worker.copy, isStale: this.#isStale, open: () => connectWorker(worker) };
+    });
+    const others = this.#peers.copiesOf("tcp", program).flatMap(({ id, details }) => {
+      const { copy, isStale } = details;
+      if (typeof copy !== "string") return [];
+      return { copy, isStale: isStale === true, open: () => this.#connectPeer(id, program) };
+    });
+    return [...own, ...others];
+  }
+
+  async #connectPeer(id: NodeId, program: string): Promise<RelayEnd> {
+    return new FramedStream(await this.#peers.connect(id, "tcp", program));
+  }
+
+  #connectHere(program: string): Promise<RelayEnd | undefined> {
+    return firstOf(this.workers.filter((each) => each.program === program), connectWorker);
+  }
+
+  #count(program: string, change: number): number {
+    const count = (this.#incoming.get(program) ?? 0) + change;
+    if (count === 0) this.#incoming.delete(program);
+    else this.#incoming.set(program, count);
+    return count;
+  }
+}
+
+/** Begins at a random copy, which spreads the connections. */
+async function firstOf<Copy>(
+  copies: readonly Copy[],
+  open: (copy: Copy) => Promise<RelayEnd>,
+): Promise<RelayEnd | undefined> {
+  const first = Math.floor(Math.random() * copies.length);
+  for (const copy of [...copies.slice(first), ...copies.slice(0, first)]) {
+    const end = await open(copy).catch(() => undefined);
+    if (end !== undefined) return end;
+  }
+  return undefined;
+}
+
+async function connectWorker({ port }: TcpWorker): Promise<RelayEnd> {
+  const late = new AbortController();
+  const timer = setTimeout(() => late.abort(), RELAY_CONNECT_MS);
+  const connected = Deno.connect({ hostname: "127.0.0.1", port, signal: late.signal });
+  return new LocalEnd(await connected.finally(() => clearTimeout(timer)));
+}

@@ -1,0 +1,810 @@
+/** The table of the fields of `services.json`. Applications extend it at the top level. */
+import {
+  SERVICE_NAME_CHARACTERS,
+  SERVICES_PER_NODE,
+  SIZE_PATTERN,
+  STOP_SIGNALS,
+} from "../../../base/core/mod.ts";
+import type { CacheOptions, ServiceFeatures } from "../../../base/rpc/mod.ts";
+import { ROLE_RULES } from "../../../cluster/security/rules/mod.ts";
+import type { HttpOptions, StaticOptions } from "../../web/mod.ts";
+import {
+  CALLS_PER_WORKER,
+  CALLS_QUEUED,
+  CHECK_RESTART_MAX_MS,
+  CHECK_RESTART_MS,
+  COPY_PORTS,
+  DAEMON_STOP_MS,
+  HTTP_IDLE_MAX_MS,
+  MIN_HEALTHY_MAX_MS,
+  MIN_HEALTHY_MS,
+  PHASE_MAX_MS,
+  PROGRAMS,
+  REPLICAS,
+  VOLUME_COPIES,
+  WEB_CONCURRENCY,
+  WEB_START_MS,
+  WORKER_LEAST_BYTES,
+  WORKER_STOP_MS,
+  WORKERS_PER_PROGRAM,
+} from "../limits.ts";
+import type { ProgramOptions, TcpOptions } from "../program_options.ts";
+import {
+  BOOLEAN,
+  type Field,
+  type FieldTable,
+  integer,
+  milliseconds,
+  NULL,
+  object,
+  oneOf,
+  string,
+  strings,
+  type ValueType,
+} from "./field.ts";
+import {
+  allowFault,
+  HOST_MISTAKES,
+  isAddressRange,
+  isHost,
+  memoryBytes,
+  PORT_MISTAKES,
+  workerRange,
+  WORKERS_PATTERN,
+} from "./values.ts";
+
+/** `http` as a file describes it. */
+export interface HttpEntry extends HttpOptions {
+  /** The names of a public HTTPS site. Reading an application replaces it with other fields. */
+  readonly domain?: string | readonly string[];
+}
+
+/** A program as a file describes it. */
+export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
+  /** A shell command, or the executable and its arguments. */
+  command?: string | readonly string[];
+  /** In place of `command`: a directory of the release for the proxy to serve. */
+  static?: string | StaticOptions;
+  /** Makes it a web program. */
+  http?: HttpEntry;
+  /** Makes it a daemon that listens on `PORT`, behind a private port. */
+  tcp?: TcpOptions;
+  /** With `image`: the port that it listens on in its own network. */
+  listen?: number;
+  /** With `image` or `runtime`: its user, as in a Dockerfile's `USER`. */
+  user?: string | number;
+  /** The tags that a member must have to run it. */
+  on?: Readonly<Record<string, string>>;
+  /** On how many of those members it runs. */
+  replicas?: number;
+  /** Whether it gets its application's store for Patroni. */
+  etcd?: boolean;
+  /** The names of the secrets that it gets. */
+  secrets?: readonly string[];
+  /** Patterns of the files for which `muster dev` reloads it. */
+  watch?: readonly string[];
+  /** Makes it a program that runs to completion at these times. */
+  cron?: string;
+  /** The IANA time zone of `cron`. */
+  timeZone?: string;
+  /** Milliseconds after which a run of `cron` is stopped. */
+  timeoutMs?: number;
+}
+
+/** A `services.json` for `--services`. */
+export interface ServicesFile {
+  /** The programs, by name. */
+  programs: Readonly<Record<string, ProgramEntry>>;
+  /** The singleton groups, by name. */
+  groups?: Readonly<Record<string, { singleton: true }>>;
+  /** Variables for all programs. */
+  env?: Readonly<Record<string, string>>;
+  /** Where an editor finds the JSON Schema. */
+  $schema?: string;
+}
+
+/** A type with a further test, which fails with the same message as the type. */
+function refined<Value>(
+  type: ValueType,
+  isValid: (value: NonNullable<Value>) => boolean,
+): Omit<Field<Value>, "description"> {
+  return { ...type, fault: (value) => isValid(value) ? undefined : `expected ${type.expected}` };
+}
+
+const WITHOUT_NUL = { type: "string", pattern: "^[^\\u0000]*$" };
+const TIMEOUT = milliseconds(1, PHASE_MAX_MS);
+const PEM_FILE = string("the path of a PEM file");
+
+/** A program's or hook's command. An argument may be empty, as in `redis-server --save ""`. */
+export const COMMAND: Omit<Field<string | readonly string[]>, "description"> = refined({
+  schema: {
+    type: ["string", "array"],
+    pattern: "^\\s*[^\\s\\u0000][^\\u0000]*$",
+    items: WITHOUT_NUL,
+    minItems: 1,
+  },
+  expected: "a shell command, or a program and its arguments as an array of strings",
+}, (command) => command[0] !== "");
+
+const ENVIRONMENT = {
+  schema: {
+    type: "object",
+    propertyNames: { pattern: "^[^=\\u0000]+$" },
+    additionalProperties: WITHOUT_NUL,
+  },
+  expected: "an object of strings, one for each variable",
+  hiddenValueAdvice: 'write {"NAME": "value"}, with quotes around numbers too',
+  tolerated: NULL,
+  default: {},
+};
+
+const SECRET_NAME = { pattern: "^[A-Za-z_]\\w{0,127}$" };
+const SECRET_ADVICE = "store the value with muster secret set";
+const PEM_SECRET = {
+  ...string('the name of a secret, like "TLS_KEY"', SECRET_NAME),
+  hiddenValueAdvice: SECRET_ADVICE,
+  isApplicationOnly: true,
+  since: "0.4.0",
+} as const;
+
+/** Not absolute, not the whole release, and without `..`. */
+const INSIDE = "^(?![/~]|[./]*$|(.*/)?\\.\\.(/|$))[^\\\\]+$";
+/** Likewise, or the whole release. */
+const SITE_DIRECTORY = `^\\./?$|${INSIDE}`;
+const SITE_FILE = string('a file in that directory, like "index.html"', { pattern: INSIDE });
+/** They describe the connection, or the bytes that the proxy selects. */
+const PROXY_HEADER =
+  /^(?:(?:proxy-)?connection|keep-alive|te|trailer|transfer-encoding|upgrade|content-(?:length|range)|accept-ranges|etag)$/i;
+
+const STATIC_FIELDS: FieldTable<StaticOptions> = {
+  directory: {
+    ...string('a directory inside the release, like "dist"', { pattern: SITE_DIRECTORY }),
+    description: "The directory to serve; one that `build` creates must be in its `outputs`.",
+    isRequired: true,
+  },
+  fallback: {
+    ...SITE_FILE,
+    description: "The page for paths without a file, as a single-page application needs.",
+  },
+  notFound: {
+    ...SITE_FILE,
+    description: "The page that is sent with a 404.",
+    whenAbsent: "`404.html`, if it exists",
+  },
+  headers: {
+    schema: {
+      type: "object",
+      propertyNames: { pattern: "^/[^*]*$" },
+      additionalProperties: {
+        type: "object",
+        propertyNames: { pattern: "^[A-Za-z][\\w-]*$" },
+        additionalProperties: { type: "string", pattern: "^[!-~]([ -~]*[!-~])?$" },
+      },
+    },
+    expected:
+      'files or directories without wildcards, each with ASCII headers, like {"/assets/": {"Cache-Control": "max-age=3600"}}',
+    description: "Response headers for a file, or with a final slash for all in a directory.",
+    fault(rules) {
+      const name = Object.values(rules).flatMap(Object.keys).find((each) =>
+        PROXY_HEADER.test(each)
+      );
+      return name && `only the proxy sets ${name}`;
+    },
+  },
+};
+
+function isHostPattern(host: string): boolean {
+  return isHost(host.replace(/^\*\./, ""));
+}
+
+const HTTP_FIELDS: FieldTable<HttpEntry> = {
+  domain: {
+    ...refined<string | readonly string[]>({
+      schema: { type: ["string", "array"], items: { type: "string" }, minItems: 1 },
+      expected:
+        'an ASCII name without a scheme, port or path, like "example.com", or an array of them',
+    }, (domain) => [domain].flat().every(isHostPattern)),
+    mistakes: HOST_MISTAKES,
+    description:
+      'Stands for `hosts`, `"port": 443`, `"bind": "0.0.0.0"`, `"tls": "auto"` and `"forward": true`.',
+    isApplicationOnly: true,
+    since: "0.6.0",
+  },
+  port: {
+    ...integer(0, 65_535),
+    expected: "a port from 0 to 65535",
+    mistakes: PORT_MISTAKES,
+    description: "The port that the proxy listens on; 0 picks a free one.",
+    isRequired: true,
+    alternative: "domain",
+    flag: "--web",
+  },
+  bind: {
+    ...refined<string>(string('an IP address or a host name, like "0.0.0.0"'), isHost),
+    description: "The address that the proxy listens on.",
+    whenAbsent: "the node's address",
+    flag: "--web",
+  },
+  hosts: {
+    ...refined<readonly string[]>(
+      strings('host names without a scheme or port, like "*.example.com"', { minItems: 1 }),
+      (hosts) => hosts.every(isHostPattern),
+    ),
+    mistakes: HOST_MISTAKES,
+    description: "The names that the program serves, so that several programs can share a port.",
+    whenAbsent: "all that no other program serves",
+    flag: "--web-host",
+  },
+  path: {
+    ...string('a path of letters, digits and - . _ ~ @ without wildcards, like "/api"', {
+      pattern: "^(/(?!\\.\\.?(/|$))[\\w.~@-]+)*/?$",
+      maxLength: 256,
+    }),
+    description: "The path prefix that it serves, so that several programs can share a host.",
+    default: "/",
+    since: "0.5.0",
+  },
+  stripPath: {
+    ...BOOLEAN,
+    description: "Removes `path` from requests, and names it in `X-Forwarded-Prefix`.",
+    default: false,
+    since: "0.5.0",
+  },
+  redirectFrom: {
+    ...refined<readonly string[]>(
+      strings('host names without a scheme, port or wildcard, like "www.example.com"'),
+      (hosts) => hosts.every(isHost),
+    ),
+    mistakes: HOST_MISTAKES,
+    description: "Other names, which are redirected to the first of `hosts`.",
+    since: "0.5.0",
+  },
+  upstream: {
+    ...oneOf("h2c"),
+    description: "Speaks HTTP/2 without TLS to the workers, as gRPC needs.",
+    whenAbsent: "HTTP/1.1",
+    since: "0.5.0",
+  },
+  maintenancePage: {
+    ...string('an HTML file in the release, like "public/503.html"', { pattern: INSIDE }),
+    description: "The page that visitors get during `muster maintenance`.",
+    whenAbsent: "a built-in page",
+    isApplicationOnly: true,
+    since: "0.5.0",
+  },
+  health: {
+    ...string('a URL-encoded path, like "/up"', { pattern: "^/[!-~]*$" }),
+    description: "A path that answers 2xx when a worker is ready.",
+    whenAbsent: "ready when its port accepts",
+    flag: "--health",
+  },
+  tls: {
+    schema: { type: ["object", "string"], pattern: "^auto$" },
+    expected: 'an object like {"cert": "cert.pem", "key": "key.pem"}, or "auto"',
+    description: "Serves HTTPS with two files, which a reload rereads, or two secrets. " +
+      'In an application, `"auto"` gets a certificate for each of `hosts`.',
+    flag: "--web-cert",
+    since: "0.4.0",
+    newValues: { type: "string" },
+    fields: {
+      cert: {
+        ...PEM_FILE,
+        description: "The certificate and its chain, relative to `cwd`.",
+        flag: "--web-cert",
+      },
+      key: {
+        ...PEM_FILE,
+        description: "The unencrypted private key, relative to `cwd`.",
+        flag: "--web-key",
+      },
+      certSecret: { ...PEM_SECRET, description: "The secret to use instead of `cert`." },
+      keySecret: { ...PEM_SECRET, description: "The secret to use instead of `key`." },
+    },
+  },
+  basicAuth: {
+    ...string('the name of a secret of user:password lines, like "TESTERS"', SECRET_NAME),
+    hiddenValueAdvice: SECRET_ADVICE,
+    description: "A secret of `user:password` lines, one of which every request needs.",
+    whenAbsent: "the site is public",
+    isApplicationOnly: true,
+    since: "0.6.0",
+  },
+  trustedProxies: {
+    ...refined<readonly string[]>(
+      strings('IP addresses or CIDR ranges, like "10.0.0.0/8"'),
+      (ranges) => ranges.every(isAddressRange),
+    ),
+    description: "The peers whose `X-Forwarded-*` headers are kept.",
+    flag: "--trusted-proxy",
+  },
+  assets: {
+    schema: {
+      type: "object",
+      propertyNames: { pattern: "^/([^\\s?#*]+/)?$" },
+      additionalProperties: { type: "string", pattern: INSIDE },
+    },
+    expected:
+      'URL prefixes that end in a slash, each with a directory in the release, like {"/assets/": "public/assets"}',
+    description: "Serves a file from another release if a worker answers 404 under a prefix.",
+    isApplicationOnly: true,
+    since: "0.4.0",
+  },
+  accessLog: {
+    ...BOOLEAN,
+    description: "Adds a line for each request to the program's log, as worker 0.",
+    default: false,
+    tolerated: NULL,
+    flag: "--access-log",
+  },
+  responseTimeoutMs: {
+    ...TIMEOUT,
+    description: "The time for a worker to begin its response before a 504.",
+    default: 60_000,
+  },
+  idleTimeoutMs: {
+    ...milliseconds(1, HTTP_IDLE_MAX_MS),
+    description: "How long a client's connection stays open after its last response.",
+    default: 75_000,
+    since: "0.4.0",
+  },
+  maxBodyBytes: {
+    ...integer(1),
+    description: "The largest request body; a larger one gets 413.",
+    whenAbsent: "no limit",
+    since: "0.4.0",
+  },
+  http2: {
+    ...BOOLEAN,
+    description: "With `tls`: `false` turns HTTP/2 off, for all programs on the port.",
+    default: true,
+    since: "0.4.0",
+  },
+  affinity: {
+    ...oneOf("address"),
+    description: "Sends each client address to one worker, for as long as that worker is ready.",
+    whenAbsent: "the least busy worker",
+    since: "0.4.0",
+  },
+  forward: {
+    ...BOOLEAN,
+    description: "Serves it on every member that may vote, which forwards to those that run it.",
+    default: false,
+    isApplicationOnly: true,
+    since: "0.5.0",
+  },
+  shutdownDelayMs: {
+    ...milliseconds(0, PHASE_MAX_MS),
+    description: "How long `/.muster/up` fails before a stopping or drained node stops serving.",
+    whenAbsent: "7000 if that path is being polled, otherwise 0",
+  },
+};
+
+const CACHE_FIELDS: FieldTable<CacheOptions> = {
+  ttlMs: {
+    ...milliseconds(1),
+    description: "How long a reply is reused, counted from the start of its call.",
+    isRequired: true,
+  },
+  key: {
+    ...strings('JSON pointers, like "/id"', { items: { type: "string", pattern: "^(/|$)" } }),
+    description: "The parts of a request that its reply depends on.",
+    whenAbsent: "the whole request",
+  },
+  on: {
+    ...strings("topic patterns"),
+    description: "Events that empty this service's cache.",
+  },
+  shared: {
+    ...BOOLEAN,
+    description: "Whether callers with different tokens share replies.",
+    default: false,
+  },
+};
+
+/** The fields that configure one service. `readFeatures` checks the syntax of their strings. */
+export const FEATURE_FIELDS: FieldTable<ServiceFeatures> = {
+  schema: {
+    schema: { type: ["object", "boolean"] },
+    expected: "a JSON Schema (2020-12)",
+    description: "Requests that violate it fail with `BAD_REQUEST` before the handler runs.",
+  },
+  cache: {
+    ...object('{"ttlMs": 60000}'),
+    description: "Caches the service's replies; not together with `subscribe`.",
+    fields: CACHE_FIELDS,
+  },
+  subscribe: {
+    ...strings("topic patterns, or of objects with a pattern and a group", {
+      items: { type: ["string", "object"], minLength: 1 },
+    }),
+    description: "Calls the service with each matching event, as `{topic, body}`.",
+    each: "item",
+    fields: {
+      pattern: {
+        ...string('a topic pattern, like "orders.>"'),
+        description: "The events to receive.",
+        isRequired: true,
+      },
+      group: {
+        ...string("the name of a subscriber group"),
+        description: "Each event goes to only one subscriber in this group.",
+      },
+    },
+  },
+};
+
+/** The fields of a program, in the order of error messages and the reference. */
+export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
+  command: {
+    ...COMMAND,
+    description: "What to run: an array runs without a shell, and a string with `sh -c`. With " +
+      "`image`, it is optional and replaces `CMD`, and a string is split into words.",
+    isRequired: true,
+    alternative: "static",
+  },
+  static: {
+    schema: { type: ["string", "object"], pattern: SITE_DIRECTORY },
+    expected: `${STATIC_FIELDS.directory.expected}, or an object with "directory"`,
+    description: "In place of `command`: a directory that the proxy serves as a static site.",
+    isApplicationOnly: true,
+    since: "0.5.0",
+    fields: STATIC_FIELDS,
+  },
+  services: {
+    ...strings(`1 to ${SERVICES_PER_NODE} services`, { maxItems: SERVICES_PER_NODE }),
+    description: "The services that it offers; a daemon or web program has none.",
+    whenAbsent: "the program's name",
+    flag: "NAME",
+    fault(services) {
+      const twice = services.find((service, at) => services.indexOf(service) !== at);
+      return twice && `it names "${twice}" twice`;
+    },
+  },
+  workers: {
+    ...refined<number | string>({
+      schema: {
+        ...integer(1, WORKERS_PER_PROGRAM).schema,
+        type: ["integer", "string"],
+        pattern: WORKERS_PATTERN.source,
+      },
+      expected: `a number of processes from 1 to ${WORKERS_PER_PROGRAM}, or a range like "1..4"`,
+    }, (workers) => workerRange(workers) !== undefined),
+    description: "The processes on each member; a range grows while calls or requests wait.",
+    default: 1,
+    tolerated: NULL,
+    flag: "--workers",
+  },
+  concurrency: {
+    ...integer(1, CALLS_PER_WORKER),
+    description: "Concurrent calls per worker, or for a web program, the requests per worker " +
+      "above which a range of `workers` grows; not for a filter or daemon.",
+    default: 1,
+    defaultFor: { web: WEB_CONCURRENCY },
+    flag: "--concurrency",
+  },
+  queue: {
+    ...integer(0, CALLS_QUEUED),
+    description: "The calls that may wait for a worker; further calls fail with `OVERLOADED`.",
+    default: 256,
+    flag: "--queue",
+  },
+  sendAhead: {
+    ...BOOLEAN,
+    description: "Lets short calls wait at a busy worker: faster, but its crash fails them too.",
+    default: false,
+    flag: "--send-ahead",
+    since: "0.5.0",
+  },
+  protocol: {
+    ...oneOf("messages", "plain", "none"),
+    description: "`messages` for a worker, `plain` (`--plain`) for a filter that prints a line " +
+      "for each line, and `none` for a daemon that takes no calls.",
+    default: "messages",
+    defaultFor: { web: "none" },
+    tolerated: NULL,
+    flag: "--daemon",
+  },
+  cwd: {
+    ...string("a directory"),
+    description: "The working directory; in an application, a relative one stays in the release.",
+    whenAbsent: "the node's, or the release's",
+    flag: "--cwd",
+  },
+  env: {
+    ...ENVIRONMENT,
+    description: "Environment variables, which override `envFile` and the top-level `env`.",
+    flag: "--env",
+  },
+  envFile: {
+    ...string("the path of a .env file"),
+    description: "A file with more variables, relative to `cwd`, which a reload rereads.",
+    flag: "--env-file",
+  },
+  allow: {
+    ...strings(`at most ${ROLE_RULES} rules, like ["consume:mail"]`, { maxItems: ROLE_RULES }),
+    description: "Gives the program its node's address and a token with these rights, which " +
+      "are those of a role, except `deploy`, `operate` and `admin`.",
+    flag: "--allow",
+    fault: allowFault,
+  },
+  maxMemory: {
+    ...refined<number | string>({
+      schema: {
+        type: ["number", "string"],
+        minimum: WORKER_LEAST_BYTES,
+        pattern: SIZE_PATTERN.source,
+      },
+      expected: 'a size from 1M, like "300M" or "1.5G", or a number of bytes',
+    }, (size) => memoryBytes(size) !== undefined),
+    description: "Replaces a worker that, with its children, uses more memory.",
+    whenAbsent: "no limit",
+    // A fraction is rounded, and `["300M"]` is read as its item.
+    tolerated: { type: ["number", "array"], minimum: WORKER_LEAST_BYTES - 0.5, maxItems: 1 },
+    flag: "--max-memory",
+  },
+  startTimeoutMs: {
+    ...TIMEOUT,
+    description:
+      "The time for a worker to become ready. In an image or on a new volume, the default may be longer.",
+    default: 10_000,
+    defaultFor: { web: WEB_START_MS },
+    flag: "--start-timeout",
+  },
+  drainTimeoutMs: {
+    ...TIMEOUT,
+    description: "The time for calls or requests in flight to finish before a worker stops.",
+    default: 30_000,
+    flag: "--drain-timeout",
+  },
+  stopTimeoutMs: {
+    ...TIMEOUT,
+    description: "The time from `stopSignal` to SIGKILL.",
+    default: WORKER_STOP_MS,
+    defaultFor: { daemon: DAEMON_STOP_MS, web: DAEMON_STOP_MS },
+    flag: "--stop-timeout",
+  },
+  stopSignal: {
+    ...oneOf(...STOP_SIGNALS),
+    description: "The signal that asks it to stop, such as `SIGINT` for PostgreSQL.",
+    default: "SIGTERM",
+    since: "0.5.0",
+  },
+  check: {
+    ...COMMAND,
+    description: "For a daemon: a command that exits with 0 while it is ready.",
+    whenAbsent: "with `tcp`, ready when its port accepts",
+    since: "0.5.0",
+  },
+  checkRestartMs: {
+    ...milliseconds(1, CHECK_RESTART_MAX_MS),
+    description: "How long a daemon with `check` or `tcp` may be failing before it is restarted.",
+    default: CHECK_RESTART_MS,
+    since: "0.5.0",
+  },
+  hungAfterMs: {
+    ...TIMEOUT,
+    description: "The time past an unanswered call's deadline before its worker is killed.",
+    default: 30_000,
+  },
+  http: {
+    ...object('{"port": 3000}'),
+    mistakes: PORT_MISTAKES,
+    description: "Makes it a web program, which serves HTTP on the port in `PORT`, behind a proxy.",
+    flag: "--web",
+    fields: HTTP_FIELDS,
+  },
+  tcp: {
+    ...object('{"port": 15432}'),
+    mistakes: PORT_MISTAKES,
+    description: "Makes it a daemon that listens on the port in `PORT`, behind a private port.",
+    isApplicationOnly: true,
+    since: "0.5.0",
+    fields: {
+      port: {
+        ...integer(1, 65_535),
+        expected: "a port from 1 to 65535",
+        mistakes: PORT_MISTAKES,
+        description: "Where its application, and each that `uses` it, reaches it on any member.",
+        isRequired: true,
+      },
+      each: {
+        schema: {
+          type: "object",
+          maxProperties: COPY_PORTS,
+          propertyNames: { pattern: "^(?!MUSTER_)([A-Z][A-Z0-9_]{0,31}_)?PORT$" },
+          additionalProperties: integer(1, 65_535 - VOLUME_COPIES).schema,
+        },
+        expected: `an object like {"PORT": 15440, "API_PORT": 15450}, with at most ${COPY_PORTS} ` +
+          "names that end in PORT",
+        description: "Variables that get a free port. The copies reach that of copy N at the " +
+          "given port plus N.",
+        since: "0.6.0",
+      },
+      primary: {
+        ...string('a URL like "http://127.0.0.1:$API_PORT/primary"', {
+          pattern: "^http://127\\.0\\.0\\.1:\\$(\\w+|\\{\\w+\\})(/[!-~]{0,256})?$",
+        }),
+        description: "With `copies`: where a worker answers 200 while it is the primary, to " +
+          "which `port` then leads.",
+        since: "0.6.0",
+      },
+    },
+  },
+  minHealthyMs: {
+    ...milliseconds(0, MIN_HEALTHY_MAX_MS),
+    description: "How long a new version must stay up on a member before it counts as working.",
+    default: 0,
+    defaultFor: { daemon: MIN_HEALTHY_MS, web: MIN_HEALTHY_MS },
+    flag: "--min-healthy",
+  },
+  replace: {
+    ...oneOf("stop-first"),
+    description: "Stops the old version before the new one starts, for a program that locks " +
+      "its files.",
+    whenAbsent: "`stop-first` with `tcp` and a volume",
+    flag: "--replace",
+    since: "0.4.0",
+  },
+  after: {
+    ...strings("names of programs"),
+    description: "The programs in this file that must be ready before it starts.",
+    default: [],
+  },
+  singleton: {
+    ...BOOLEAN,
+    description: "Runs at most one process of it in the cluster, and none without a quorum.",
+    default: false,
+    since: "0.5.0",
+  },
+  group: {
+    ...string("the name of a group"),
+    description: "Its singleton group, whose programs run together on one member at a time.",
+    flag: "--group",
+  },
+  fenced: {
+    ...BOOLEAN,
+    description: "Declares that it refuses to work with a stale `MUSTER_GROUP_TOKEN`, which a " +
+      "daemon or web program in a group must do.",
+    default: false,
+    // It is ignored where it is not required.
+    tolerated: {},
+    flag: "--fenced",
+  },
+  ...FEATURE_FIELDS,
+  perService: {
+    schema: { type: "object" },
+    expected: "an object with a field for each service",
+    description: "The `schema`, `cache` and `subscribe` of each service, if it has several.",
+    each: "value",
+    fields: FEATURE_FIELDS,
+  },
+  on: {
+    schema: { type: "object", additionalProperties: { type: "string" } },
+    expected: 'tags with string values, like {"role": "worker"}',
+    description: "Runs it only on the members that have all of these tags.",
+    default: {},
+    tolerated: NULL,
+    isApplicationOnly: true,
+  },
+  listen: {
+    ...integer(1, 65_535),
+    mistakes: PORT_MISTAKES,
+    description: "With `image`, and `http` or `tcp`: the port that it listens on, and its `PORT`.",
+    whenAbsent: "the image's only `EXPOSE`",
+    isApplicationOnly: true,
+    since: "0.6.0",
+  },
+  user: {
+    schema: {
+      type: ["string", "integer"],
+      pattern: "^[\\w.-]{1,64}(:[\\w.-]{1,64})?$",
+      minimum: 0,
+      maximum: 2 ** 31 - 1,
+    },
+    expected: 'a name or an id, like "node" or "1000:1000"',
+    description: "With `image` or `runtime`: the user that it runs as, who owns every file.",
+    whenAbsent: "chosen from the image, and never root",
+    isApplicationOnly: true,
+    since: "0.6.0",
+  },
+  replicas: {
+    ...integer(1, REPLICAS),
+    description:
+      "Runs it on this many of the members that match `on`, and replaces one that fails.",
+    whenAbsent: "all of them",
+    isApplicationOnly: true,
+    since: "0.5.0",
+  },
+  etcd: {
+    ...BOOLEAN,
+    description: "Gives it the application's store for Patroni, at `$MUSTER_ETCD`.",
+    default: false,
+    isApplicationOnly: true,
+    since: "0.6.0",
+  },
+  secrets: {
+    ...strings('variable names, like ["DATABASE_URL"]', {
+      items: { type: "string", pattern: "^[A-Za-z_]\\w*$" },
+    }),
+    description: "The secrets that it gets as environment variables; `env` must not set them too.",
+    default: [],
+    tolerated: NULL,
+    isApplicationOnly: true,
+    // A value may have been put here by mistake.
+    hiddenValueAdvice: "set their values with muster secret",
+  },
+  watch: {
+    ...strings("patterns as in .gitignore"),
+    description: "The files whose changes restart it in `muster dev`; a deploy ignores it.",
+    whenAbsent: "the source files",
+    isApplicationOnly: true,
+  },
+  cron: {
+    ...string('a cron expression, like "0 3 * * *"'),
+    description: "Runs it to completion at these times, on one of its members.",
+    whenAbsent: "it runs all the time",
+    isApplicationOnly: true,
+    since: "0.4.0",
+  },
+  timeZone: {
+    ...string('an IANA time zone, like "Europe/Berlin"'),
+    description: "The time zone of `cron`.",
+    default: "UTC",
+    isApplicationOnly: true,
+    since: "0.4.0",
+  },
+  timeoutMs: {
+    ...milliseconds(1),
+    description: "The time after which a run of `cron` is stopped, and fails.",
+    whenAbsent: "no limit",
+    isApplicationOnly: true,
+    since: "0.4.0",
+  },
+};
+
+/** The top-level fields that every `services.json` may have. */
+export const SERVICES_FIELDS: FieldTable<ServicesFile> = {
+  programs: {
+    schema: { type: "object", minProperties: 1, maxProperties: PROGRAMS },
+    expected: `an object with a field for each program, at least 1 and at most ${PROGRAMS}`,
+    description: "The programs to run, by name.",
+    isRequired: true,
+    each: "value",
+    names: {
+      ...string(`1 to ${SERVICE_NAME_CHARACTERS} characters without spaces`, {
+        maxLength: SERVICE_NAME_CHARACTERS,
+        pattern: "^[^\\s\\u0000-\\u001f\\u007f-\\u009f]*$",
+      }),
+      noun: "program name",
+    },
+    fields: PROGRAM_FIELDS,
+  },
+  groups: {
+    schema: { type: "object" },
+    expected: "an object with a field for each group",
+    description: "The singleton groups that programs name in `group`.",
+    default: {},
+    tolerated: NULL,
+    each: "value",
+    fields: {
+      singleton: {
+        schema: { type: "boolean", enum: [true] },
+        expected: 'true (only singleton groups are supported; use "after" to order programs)',
+        description: "The group's programs run on the one member that holds its lock.",
+        isRequired: true,
+      },
+    },
+  },
+  env: {
+    ...ENVIRONMENT,
+    description: "Environment variables for all programs, and for an application's hooks.",
+    since: "0.4.0",
+  },
+  $schema: {
+    ...string("the path of a JSON Schema"),
+    description: "Where an editor finds the schema of this file; Muster ignores it.",
+  },
+};
+
+/** The rule for {@linkcode workerRange}, for error messages. */
+export const WORKERS_RULE: string = `expected ${PROGRAM_FIELDS.workers.expected}`;

@@ -1,0 +1,181 @@
+import { splitAssignments } from "../../../base/core/mod.ts";
+import { readFeatures } from "../../../messaging/middleware/mod.ts";
+import { isSystemService, type ServiceFeatures } from "../../../base/rpc/mod.ts";
+import type { ProgramPlan } from "../program_options.ts";
+import type { SupervisionOptions } from "../supervision/mod.ts";
+import { checkCopyProgram } from "./copy_rules.ts";
+import type { ProgramKind } from "./field.ts";
+import { checkFields, checkName, FieldReader, type PlaceOf, within } from "./field_reader.ts";
+import { FEATURE_FIELDS, PROGRAM_FIELDS, type ProgramEntry, SERVICES_FIELDS } from "./fields.ts";
+import { checkSingleton } from "./singleton_rules.ts";
+import { checkSite, staticPlanOf } from "./site_rules.ts";
+import { checkTls } from "./tls_rules.ts";
+import { commandWords, memoryBytes, workerRange } from "./values.ts";
+
+const FEATURES = Object.keys(FEATURE_FIELDS) as (keyof ServiceFeatures)[];
+
+/**
+ * Validates a program's options, and fills in the defaults.
+ *
+ * @throws {TypeError} naming the field, its value and the rule that it breaks.
+ */
+export function readProgram(
+  name: string,
+  given: unknown,
+  placeOf: PlaceOf = (path) => path || "The configuration",
+): ProgramPlan {
+  checkName(SERVICES_FIELDS.programs, name);
+  checkFields(PROGRAM_FIELDS, given, placeOf, false);
+  return planOf(name, new FieldReader(PROGRAM_FIELDS, given, placeOf), false);
+}
+
+/** Checks the rules between a program's fields, and fills in the defaults. */
+export function planOf(
+  name: string,
+  fields: FieldReader<ProgramEntry>,
+  isApplication: boolean,
+): ProgramPlan {
+  const { cwd, envFile, allow, group, http, tcp, replace, protocol } = fields.given;
+  const { singleton, check, stopSignal } = fields.given;
+  const site = staticPlanOf(fields);
+  if (http) checkSite(http, fields.placeOf);
+  if (singleton) checkSingleton(fields);
+  if (http) checkTls(http, fields.placeOf, isApplication);
+  if (tcp && http) throw fields.wrong("tcp", 'a program has one $PORT: use "tcp" or "http"');
+  if (tcp && (protocol ?? "none") !== "none") {
+    throw fields.wrong("protocol", 'a program with "tcp" is a daemon');
+  }
+  checkCopyProgram(fields);
+  const kind = http !== undefined ? "web" : tcp || protocol === "none" ? "daemon" : undefined;
+  const supervision = supervisionOf(fields, kind);
+  if (group !== undefined && kind !== undefined && fields.value("fenced") !== true) {
+    if (fields.value("fenced") !== false) throw fields.wrong("fenced", "expected true or false");
+    throw fields.wrong(
+      "group",
+      "a program that does not read its input may outlive its node, and run twice: it must " +
+        "refuse to work under an old MUSTER_GROUP_TOKEN; " +
+        `set ${fields.placeOf("fenced")} if it does`,
+    );
+  }
+  const { command, env } = splitAssignments(commandWords(fields.given.command ?? []));
+  const services = servicesOf(name, fields, kind);
+  const minHealthyMs = site ? 0 : fields.value("minHealthyMs", kind);
+  return {
+    name,
+    command,
+    services,
+    ...featuresOf(services, fields),
+    cwd,
+    env: { ...fields.value("env"), ...env },
+    ...envFile !== undefined && { envFile },
+    ...allow && { allow },
+    after: fields.value("after"),
+    group,
+    ...http && { http: structuredClone(http) },
+    ...site && { static: site },
+    ...tcp && { tcp: structuredClone(tcp) },
+    ...minHealthyMs > 0 && { minHealthyMs },
+    ...replace && { replace },
+    ...singleton && { isSingleton: true, group: name, replace: "stop-first" },
+    ...check && { check: commandWords(check) },
+    ...stopSignal && { stopSignal },
+    supervision,
+  };
+}
+
+function supervisionOf(fields: FieldReader<ProgramEntry>, kind?: ProgramKind): SupervisionOptions {
+  const { concurrency, hungAfterMs, maxMemory } = fields.given;
+  const protocol = kind === "daemon" ? "none" : fields.value("protocol", kind);
+  if (kind === "web" && protocol !== "none") {
+    throw fields.wrong("protocol", `a program with ${fields.placeOf("http")} serves only HTTP`);
+  }
+  if (protocol === "plain" && concurrency !== undefined) {
+    throw fields.wrong("concurrency", "a plain program answers one call at a time");
+  }
+  if (kind === "daemon" && fields.value("concurrency") > 1) {
+    throw fields.wrong("concurrency", 'a program with the protocol "none" serves no calls');
+  }
+  return {
+    protocol,
+    ...kind === "web" && { isWeb: true },
+    workers: workerRange(fields.value("workers", kind)) as [number, number],
+    concurrency: fields.value("concurrency", kind),
+    queue: fields.value("queue", kind),
+    ...fields.given.sendAhead === true && { sendsAhead: true },
+    startTimeoutMs: fields.value("startTimeoutMs", kind),
+    drainTimeoutMs: fields.value("drainTimeoutMs", kind),
+    stopTimeoutMs: fields.value("stopTimeoutMs", kind),
+    hungAfterMs: fields.value("hungAfterMs", kind),
+    ...hungAfterMs !== undefined && { isHungAfterSet: true },
+    ...protocol === "plain" && hungAfterMs === undefined && { maySkipCalls: true },
+    maxMemoryBytes: memoryBytes(maxMemory),
+    ...checksOf(fields, kind),
+  };
+}
+
+function checksOf(
+  fields: FieldReader<ProgramEntry>,
+  kind?: ProgramKind,
+): Pick<SupervisionOptions, "checkRestartMs" | "hasCheckCommand"> {
+  const { check, checkRestartMs } = fields.given;
+  if (check !== undefined && kind !== "daemon") {
+    const advice = kind === "web" ? 'use "health" in "http"' : 'set "protocol": "none" or "tcp"';
+    throw fields.wrong("check", `it applies only to a daemon: ${advice}`);
+  }
+  // `CopyWorkers` runs its check.
+  if (fields.given.tcp?.primary !== undefined) return {};
+  const isChecked = check !== undefined || fields.given.tcp !== undefined;
+  if (!isChecked && checkRestartMs !== undefined) {
+    throw fields.wrong("checkRestartMs", 'it applies only to a daemon with "check" or "tcp"');
+  }
+  return {
+    ...isChecked && { checkRestartMs: fields.value("checkRestartMs") },
+    ...check && { hasCheckCommand: true },
+  };
+}
+
+function servicesOf(
+  name: string,
+  fields: FieldReader<ProgramEntry>,
+  kind?: ProgramKind,
+): readonly string[] {
+  const { services = kind === undefined ? [name] : [] } = fields.given;
+  if (kind !== undefined && services.length > 0) {
+    const what = kind === "web" ? "a web program" : 'a program with the protocol "none"';
+    throw fields.wrong("services", `${what} serves no calls`);
+  }
+  if (kind === undefined && services.length === 0) {
+    throw fields.wrong("services", `expected ${PROGRAM_FIELDS.services.expected}`);
+  }
+  const taken = services.find(isSystemService);
+  if (taken === undefined) return services;
+  const place = fields.placeOf("services");
+  throw new TypeError(`${place} has "${taken}": every node has that service already`);
+}
+
+function featuresOf(
+  services: readonly string[],
+  fields: FieldReader<ProgramEntry>,
+): Pick<ProgramPlan, "features"> {
+  const read = (from: ServiceFeatures, placeOf: PlaceOf): ServiceFeatures => {
+    readFeatures(from, placeOf);
+    return Object.fromEntries(FEATURES.map((field) => [field, from[field]]));
+  };
+  const { given, given: { perService }, placeOf } = fields;
+  const direct = FEATURES.find((field) => given[field] !== undefined);
+  if (direct !== undefined) {
+    if (services.length === 1 && perService === undefined) {
+      return { features: { [String(services)]: read(given, placeOf) } };
+    }
+    const rule = 'this needs exactly one service; for several, use only "perService"';
+    throw fields.wrong(direct, rule);
+  }
+  if (perService === undefined) return {};
+  const entries = Object.entries(perService).map(([service, features]) => {
+    const path = `perService.${service}`;
+    if (services.includes(service)) return [service, read(features, within(path, placeOf))];
+    const offered = services.join(", ") || "none";
+    throw new TypeError(`${placeOf(path)} is not a service of the program: it offers ${offered}`);
+  });
+  return { features: Object.fromEntries(entries) };
+}

@@ -1,0 +1,84 @@
+import {
+  type Clock,
+  messageOf,
+  type Processes,
+  type ProgramStart,
+  type RunningProcess,
+  setAwakeTimer,
+} from "../../../base/core/mod.ts";
+import { CHECK_OUTPUT_LINES, CHECK_TIMEOUT_MS } from "../limits.ts";
+import { describeEnd } from "../supervision/mod.ts";
+
+/** Runs one worker's `check`. The supervision machine decides when, and never asks for two. */
+export class CheckCommand {
+  readonly #clock: Clock;
+  readonly #processes: Processes;
+  readonly #start: ProgramStart;
+  readonly #log: (line: string) => void;
+  #running: { readonly process: RunningProcess; readonly ended: Promise<unknown> } | undefined;
+  #lastFailure: string | undefined;
+  #isClosed = false;
+
+  /** `start` is the worker's own, with the check's command. */
+  constructor(
+    clock: Clock,
+    processes: Processes,
+    start: ProgramStart,
+    log: (line: string) => void,
+  ) {
+    this.#clock = clock;
+    this.#processes = processes;
+    this.#start = { ...start, stopTimeoutMs: 0, isProbe: true };
+    this.#log = log;
+  }
+
+  /**
+   * Resolves with the reason if the check fails; never rejects. Viewers see that reason, so the
+   * command's output goes only to the log, once for each run of the same failure.
+   */
+  async run(): Promise<string | undefined> {
+    if (this.#isClosed) return "the worker has ended";
+    const lines: string[] = [];
+    const failure = await this.#attempt((line) => {
+      lines.push(line);
+      if (lines.length > CHECK_OUTPUT_LINES) lines.shift();
+    }).catch((error) => {
+      lines.push(messageOf(error));
+      return "its check could not be started";
+    });
+    if (failure !== undefined && failure !== this.#lastFailure) {
+      for (const line of lines) this.#log(`check: ${line}`);
+    }
+    return this.#lastFailure = failure;
+  }
+
+  /** Kills the check that is running, if any, and returns its end. No further one starts. */
+  close(): Promise<unknown> | undefined {
+    this.#isClosed = true;
+    this.#running?.process.kill("KILL");
+    return this.#running?.ended;
+  }
+
+  async #attempt(line: (text: string) => void): Promise<string | undefined> {
+    const { promise: ended, resolve } = Promise.withResolvers<string | undefined>();
+    let timeout: string | undefined;
+    const process = this.#processes.spawn(this.#start, {
+      line,
+      errorLine: line,
+      tooLong() {},
+      writable() {},
+      ended: (how) =>
+        resolve(how.code === 0 ? undefined : timeout ?? describeEnd(how, "its check")),
+    });
+    process.end();
+    this.#running = { process, ended };
+    const timer = setAwakeTimer(this.#clock, CHECK_TIMEOUT_MS, () => {
+      timeout = `its check did not end within ${CHECK_TIMEOUT_MS / 1_000} s`;
+      process.kill("KILL");
+    });
+    const failure = await ended;
+    timer.cancel();
+    this.#running = undefined;
+    return failure;
+  }
+}

@@ -1,0 +1,64 @@
+import { request } from "node:http";
+import {
+  type Clock,
+  isInteger,
+  isJsonObject,
+  onAbort,
+  setAwakeTimer,
+} from "../../../base/core/mod.ts";
+import { COPY_NOTE_CHARACTERS, type CopyStatus } from "../../../base/wire/mod.ts";
+import { CHECK_TIMEOUT_MS, COPY_ANSWER_CHARACTERS } from "../limits.ts";
+
+type Answer = Omit<CopyStatus, "id">;
+
+/** Asks a worker at its `tcp.primary`. Resolves to `undefined` if it does not answer in time. */
+export function askCopy(
+  clock: Clock,
+  url: string,
+  signal: AbortSignal,
+): Promise<Answer | undefined> {
+  return new Promise((resolve) => {
+    const end = (answer?: Answer): void => {
+      timer.cancel();
+      stopListening();
+      attempt.destroy();
+      resolve(answer);
+    };
+    const headers = { "user-agent": "muster-health-check", connection: "close" };
+    const attempt = request(url, { headers, agent: false }, (response) => {
+      let body = "";
+      const finish = (): void => end(readAnswer(response.statusCode, body));
+      response.setEncoding("utf8").on("error", () => end()).on("end", finish).on("data", (text) => {
+        body += text;
+        if (body.length > COPY_ANSWER_CHARACTERS) finish();
+      });
+    }).on("error", () => end()).end();
+    const timer = setAwakeTimer(clock, CHECK_TIMEOUT_MS, () => end());
+    const stopListening = onAbort(signal, () => end());
+  });
+}
+
+/** Reads a worker's response. Its body is optional, and so is each field. */
+export function readAnswer(status: number | undefined, body: string): Answer {
+  const { ready, failing, canTakeOver, lagBytes, note } = fieldsOf(body);
+  const isPrimary = status === 200;
+  const isReady = ready !== false;
+  return {
+    isPrimary,
+    isReady,
+    canTakeOver: !isPrimary && isReady && canTakeOver !== false,
+    ...!isReady && failing === true && { isFailing: true },
+    ...isInteger(lagBytes, 0) && { lagBytes },
+    ...typeof note === "string" && note !== "" &&
+      { note: note.slice(0, COPY_NOTE_CHARACTERS).toWellFormed() },
+  };
+}
+
+function fieldsOf(body: string): Readonly<Record<string, unknown>> {
+  try {
+    const parsed = JSON.parse(body);
+    return isJsonObject(parsed) ? parsed : {};
+  } catch {
+    return {};
+  }
+}

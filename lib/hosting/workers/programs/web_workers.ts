@@ -1,0 +1,271 @@
+import type { Clock, Millis, ProgramStart, Timer } from "../../../base/core/mod.ts";
+import type { HttpOptions, Route, RouteContext, WebRole } from "../../web/mod.ts";
+import { exposureText } from "../../../base/wire/mod.ts";
+import { TRAFFIC_SAMPLE_MS } from "../limits.ts";
+import type { ProgramPlan } from "../program_options.ts";
+import type { ProgramInput, WorkerNumber } from "../supervision/mod.ts";
+import { FailureStreak } from "./failure_streak.ts";
+import type { WebHost } from "./web_host.ts";
+
+/** What `WebWorkers` needs from its program. */
+export interface WebProgram extends RouteContext {
+  readonly name: string;
+  readonly http: HttpOptions;
+  readonly drainTimeoutMs: Millis;
+  /** Whether its number of workers follows the load. */
+  isScaling(): boolean;
+  /** Set if a worker's port accepts connections before it listens: says if it does not. */
+  readonly checkListening?: ((worker: WorkerNumber) => Promise<string | undefined>) | undefined;
+  /** Feeds the supervision state machine. */
+  input(input: ProgramInput): void;
+  /** Logs a warning about a worker, which continues a sentence that begins with the program. */
+  warn(worker: WorkerNumber, text: string): void;
+}
+
+/**
+ * How long requests may have to wait during a switch between these old and new programs. Each may
+ * take its time to stop and to start once, which includes going back.
+ */
+export function holdMsFor(plans: readonly Pick<ProgramPlan, "supervision">[]): Millis {
+  return plans.reduce(
+    (sum, { supervision: { drainTimeoutMs, stopTimeoutMs, startTimeoutMs } }) =>
+      sum + drainTimeoutMs + stopTimeoutMs + startTimeoutMs,
+    0,
+  );
+}
+
+/** The ports, checks and route of one version of a web program. It decides nothing itself. */
+export class WebWorkers {
+  readonly #host: WebHost;
+  readonly #clock: Clock;
+  readonly #program: WebProgram;
+  /** The workers from `prepare` until `ended`. */
+  readonly #workers = new Set<WorkerNumber>();
+  readonly #ports = new Map<WorkerNumber, number>();
+  /** The ports in the rotation. */
+  readonly #routed = new Set<number>();
+  /** The switches that keep the route open. */
+  readonly #holds = new Set<{ readonly ms: Millis }>();
+  #role: WebRole;
+  /** Whether the workers need the route: from `open` until `close`. */
+  #isNeeded = false;
+  #opening: Promise<Route> | undefined;
+  #route: Route | undefined;
+  #sampling: Timer | undefined;
+  /** From when this version takes requests. It outlasts workers that crash. */
+  #streak: FailureStreak | undefined;
+  /** Where the first worker that passed a check listened, if that was beyond loopback. */
+  #exposure: { readonly address: string | undefined } | undefined;
+
+  constructor(host: WebHost, clock: Clock, program: WebProgram, role: WebRole) {
+    this.#host = host;
+    this.#clock = clock;
+    this.#program = program;
+    this.#role = role;
+  }
+
+  /** The route, while the program's public port is open. */
+  get route(): Route | undefined {
+    return this.#route;
+  }
+
+  /** The address at which this version was found to listen beyond loopback, if it was. */
+  get exposedAt(): string | undefined {
+    return this.#exposure?.address;
+  }
+
+  /** Whether its latest requests have all got a 5xx, whatever its checks say. */
+  get isFailing(): boolean {
+    return this.#streak?.isFailing ?? false;
+  }
+
+  /** Takes the requests, or leaves them to another version. */
+  setActive(isActive: boolean): void {
+    if (isActive) this.#role = "active";
+    else if (this.#role === "active") this.#role = "standby";
+    this.#publish();
+  }
+
+  /** Opens the public port if necessary. Throws as `WebProxy.open`. */
+  async open(): Promise<void> {
+    this.#isNeeded = true;
+    await (this.#opening ??= this.#open());
+  }
+
+  /**
+   * Keeps the public port open, if it is, until the returned function is called: also after the
+   * workers have ended. Meanwhile each request waits up to `ms` for a worker of any version.
+   */
+  hold(ms: Millis): () => Promise<void> {
+    const hold = { ms };
+    this.#holds.add(hold);
+    this.#publish();
+    return () => {
+      this.#holds.delete(hold);
+      this.#publish();
+      return this.#closeIfUnused();
+    };
+  }
+
+  /**
+   * Opens the public port if necessary, and reserves a port for a new worker until `ended`.
+   *
+   * @throws {ClusterError} as `WebProxy.open`.
+   */
+  async prepare(worker: WorkerNumber): Promise<number> {
+    this.#workers.add(worker);
+    await this.open();
+    const port = await this.#host.reserve();
+    this.#ports.set(worker, port);
+    return port;
+  }
+
+  async check(worker: WorkerNumber): Promise<void> {
+    const { isExposed } = await this.#host.ports();
+    const port = this.#ports.get(worker);
+    const failure = port === undefined
+      ? "its port is not open yet"
+      : await this.#check(worker, port);
+    if (port !== undefined && failure === undefined && this.#exposure === undefined) {
+      const address = !this.#program.static && isExposed(port) ? `*:${port}` : undefined;
+      this.#exposure = { address };
+      if (address !== undefined) this.#program.warn(worker, exposureText(address));
+    }
+    this.#program.input({ type: "checked", worker, failure });
+  }
+
+  /** Checks all workers in the rotation now. Resolves with one that fails, if any. */
+  async checkAll(): Promise<{ worker: WorkerNumber; reason: string } | undefined> {
+    const routed = [...this.#ports].filter(([, port]) => this.#routed.has(port));
+    const failures = await Promise.all(routed.map(async ([worker, port]) => {
+      const reason = await this.#check(worker, port);
+      return reason === undefined ? undefined : { worker, reason };
+    }));
+    return failures.find((failure) => failure !== undefined);
+  }
+
+  async #check(worker: WorkerNumber, port: number): Promise<string | undefined> {
+    const { check } = await this.#host.ports();
+    const { http, checkListening } = this.#program;
+    if (this.#program.static) return undefined;
+    const unreachable = checkListening && await checkListening(worker);
+    return unreachable ?? await check(port, http);
+  }
+
+  setRouted(worker: WorkerNumber, isRouted: boolean): void {
+    const port = this.#ports.get(worker);
+    if (port === undefined || this.#routed.has(port) === isRouted) return;
+    if (isRouted) this.#routed.add(port);
+    else this.#routed.delete(port);
+    this.#publish();
+  }
+
+  /** Reports when a worker that has left the rotation has finished its requests. */
+  async drain(worker: WorkerNumber): Promise<void> {
+    const port = this.#ports.get(worker);
+    if (port !== undefined) await this.#route?.drained(port);
+    this.#program.input({ type: "drained", worker });
+  }
+
+  ended(worker: WorkerNumber): void {
+    this.setRouted(worker, false);
+    const port = this.#ports.get(worker);
+    if (port !== undefined) this.#host.release(port);
+    this.#ports.delete(worker);
+    this.#workers.delete(worker);
+  }
+
+  /**
+   * Closes the public port, now or at the end of a hold, unless a worker has been started again.
+   * The next worker opens it again.
+   */
+  close(): Promise<void> {
+    this.#isNeeded = this.#workers.size > 0;
+    if (!this.#isNeeded) this.#streak = undefined;
+    return this.#closeIfUnused();
+  }
+
+  async #closeIfUnused(): Promise<void> {
+    if (this.#route === undefined) await this.#opening?.catch(() => {});
+    if (this.#isNeeded || this.#holds.size > 0) return;
+    const route = this.#route;
+    this.#route = this.#opening = undefined;
+    this.#sampling?.cancel();
+    this.#sampling = undefined;
+    await route?.close(this.#program.drainTimeoutMs);
+  }
+
+  /** Watches the traffic, and reports the load while the number of workers depends on it. */
+  sample(): void {
+    const route = this.#route;
+    if (this.#sampling !== undefined || route === undefined) return;
+    const wasScaling = this.#program.isScaling();
+    this.#sampling = this.#clock.setTimer(TRAFFIC_SAMPLE_MS, () => {
+      this.#sampling = undefined;
+      const { inFlight, statuses } = route.statistics();
+      this.#streak?.observe(statuses);
+      const isScaling = this.#program.isScaling();
+      const requests = this.#role === "active" && isScaling ? inFlight : 0;
+      if (isScaling || wasScaling) this.#program.input({ type: "traffic", requests });
+      this.sample();
+    });
+  }
+
+  async #open(): Promise<Route> {
+    try {
+      const { proxy } = await this.#host.ports();
+      const { name, http } = this.#program;
+      this.#route = await proxy.open(name, http, { ...this.#program, role: this.#role });
+      // The role may have changed meanwhile.
+      this.#publish();
+      this.sample();
+      return this.#route;
+    } catch (error) {
+      this.#opening = undefined;
+      throw error;
+    }
+  }
+
+  #publish(): void {
+    if (this.#role !== "active") this.#streak = undefined;
+    else if (this.#route !== undefined && this.#routed.size > 0) {
+      this.#streak ??= new FailureStreak(this.#route.statistics().statuses);
+    }
+    const portsIf = (role: WebRole) => this.#role === role ? [...this.#routed] : [];
+    const holdMs = Math.max(0, ...[...this.#holds].map(({ ms }) => ms));
+    const standing = { role: this.#role, ...holdMs > 0 && { holdMs } };
+    void this.#route?.setUpstreams(portsIf("active"), portsIf("standby"), standing);
+  }
+}
+
+/**
+ * Gives a web worker its port: in `PORT`, and wherever an argument or one of `own`, the program's
+ * configured variables, has `$PORT` or `${PORT}`.
+ */
+export function withPort(
+  start: ProgramStart,
+  own: Readonly<Record<string, string>>,
+  port: number,
+  more: Readonly<Record<string, number>> = {},
+): ProgramStart {
+  const ports = { ...more, PORT: port };
+  const expand = (text: string) => expandPorts(text, ports);
+  const { command } = start;
+  // A shell expands it by its own rules.
+  const isScript = command[0] === "sh" && command[1] === "-c";
+  const env = { ...start.env };
+  for (const [name, value] of Object.entries(own)) {
+    if (env[name] === value) env[name] = expand(value);
+  }
+  for (const [name, value] of Object.entries(ports)) env[name] = String(value);
+  return { ...start, command: isScript ? command : command.map(expand), env };
+}
+
+/** Replaces `$NAME` and `${NAME}` for the names of these ports. */
+export function expandPorts(text: string, ports: Readonly<Record<string, number>>): string {
+  return text.replaceAll(
+    /\$(\w+)|\$\{(\w+)\}/g,
+    (whole, bare, braced) =>
+      Object.hasOwn(ports, bare ?? braced) ? `${ports[bare ?? braced]}` : whole,
+  );
+}

@@ -1,0 +1,43 @@
+import { ClusterError, type Json } from "../../base/core/mod.ts";
+import {
+  afterLostAttempt,
+  isUrgent,
+  QUEUE_SERVICE,
+  type QueueEngine,
+  waitOf,
+} from "../queues/protocol/mod.ts";
+import { Doubt } from "../../cluster/state/access/mod.ts";
+import type { FailoverClient } from "./failover_client.ts";
+
+/** Milliseconds to wait for one member before trying another. */
+const TRY_MS = 1_000;
+
+/** The cluster's queue engine, as a client reaches it through any member. */
+export function remoteQueues(client: FailoverClient): QueueEngine {
+  return {
+    async execute(request, { timeoutMs, signal, traceparent }): Promise<never> {
+      const patience = {
+        timeoutMs,
+        tryMs: TRY_MS,
+        signal,
+        traceparent,
+        isPaced: !isUrgent(request),
+      };
+      const doubt = new Doubt();
+      try {
+        const reply = await client.askMaster(
+          QUEUE_SERVICE,
+          request as unknown as Json,
+          patience,
+          waitOf(request),
+          doubt,
+        ) as never;
+        return doubt.isUnknown ? afterLostAttempt(request, reply) : reply;
+      } catch (error) {
+        if (!(error instanceof ClusterError) || error.code !== "UNKNOWN_SERVICE") throw error;
+        const message = `Queues need a newer version of Muster: ${error.message}`;
+        throw new ClusterError("NOT_READY", message, { details: error.details ?? {} });
+      }
+    },
+  };
+}

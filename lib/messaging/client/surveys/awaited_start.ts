@@ -1,0 +1,71 @@
+import {
+  type Clock,
+  ClusterError,
+  type JsonObject,
+  messageOf,
+  sleep,
+} from "../../../base/core/mod.ts";
+import { GROUP_LOCK_PREFIX, readPrograms } from "../../../base/wire/mod.ts";
+import type { AskedMember, SurveyAccess } from "./asked_members.ts";
+import { clusterLocks } from "./cluster_locks.ts";
+import { clusterPrograms, type MemberProgram } from "./cluster_programs.ts";
+import { ASKED_MS, START_POLL_MS, START_WAIT_MS } from "./limits.ts";
+
+/** The programs that a member's reply to a start shows as waiting instead of running. */
+export function waitingIn(member: AskedMember, reply: JsonObject = {}): MemberProgram[] {
+  return readPrograms({ programs: reply["programs"] ?? [reply["program"]] })
+    .filter(({ state }) => state === "waiting")
+    .map((program) => ({ ...program, member }));
+}
+
+/**
+ * Waits until these programs run: on any member if they have a group, and otherwise on their own.
+ *
+ * @returns by member ID, why one of them does not.
+ */
+export async function awaitStart(
+  access: SurveyAccess,
+  clock: Clock,
+  waiting: readonly MemberProgram[],
+): Promise<Map<string, ClusterError>> {
+  // Half of the caller's time is left for finding the reason.
+  const deadline = clock.now() + Math.min(START_WAIT_MS, access.timeoutMs / 2);
+  let left = waiting;
+  while (left.length > 0) {
+    const { programs } = await clusterPrograms(access);
+    left = left.filter((wanted) => !isSettled(wanted, programs));
+    if (left.length === 0 || clock.now() >= deadline) break;
+    await sleep(clock, START_POLL_MS);
+  }
+  const errors = left.map(async (program) => {
+    const reason = program.reason ?? await lockObstacle(access, program);
+    const message = `${reason}; it starts once that changes`;
+    return [program.member.id, new ClusterError("UNAVAILABLE", message)] as const;
+  });
+  return new Map(await Promise.all(errors));
+}
+
+/** Whether a program runs, or stands by for a member that has other programs in its group. */
+export function isSettled(wanted: MemberProgram, programs: readonly MemberProgram[]): boolean {
+  const started = programs.filter(({ state }) => state !== "waiting" && state !== "stopped");
+  const copies = programs.filter(({ program }) => program === wanted.program);
+  return started.some(({ program, group, member }) => {
+    if (wanted.group === null) return program === wanted.program && member.id === wanted.member.id;
+    const hasCopy = copies.some((copy) => copy.member.id === member.id);
+    return hasCopy ? program === wanted.program : group === wanted.group;
+  });
+}
+
+async function lockObstacle(access: SurveyAccess, { group }: MemberProgram): Promise<string> {
+  const lock = `${GROUP_LOCK_PREFIX}${group}`;
+  try {
+    const timeoutMs = Math.min(ASKED_MS, access.timeoutMs);
+    const { locks } = await clusterLocks({ ...access, timeoutMs }, lock);
+    const holder = locks.find(({ name }) => name === lock)?.holder;
+    if (holder === undefined) return `no member has acquired its lock "${lock}"`;
+    const owner = holder.owner ?? `lease ${holder.lease}`;
+    return `no member runs it, and ${owner} holds its lock "${lock}" (see muster locks)`;
+  } catch (error) {
+    return `its lock "${lock}" is unavailable: ${messageOf(error)}`;
+  }
+}

@@ -1,0 +1,52 @@
+/** What planned work on programs with `tcp.primary` has to wait for. */
+import { type Clock, ClusterError, sleep } from "../../../base/core/mod.ts";
+import { stopObstacle } from "../../../base/wire/mod.ts";
+import type { SurveyAccess } from "./asked_members.ts";
+import { clusterPrograms, type MemberProgram } from "./cluster_programs.ts";
+import { COPIES_CHECK_MS, COPIES_RETURN_MS } from "./limits.ts";
+
+/** Why no copy of these programs should be stopped now. Stopped ones are left out. */
+function copyObstacles(programs: readonly MemberProgram[]): string[] {
+  const running = programs.flatMap(({ copy, state, program, member }) =>
+    copy === undefined || state === "stopped" ? [] : { ...copy, program, member }
+  );
+  return [...Map.groupBy(running, ({ program }) => program)].flatMap(([program, copies]) =>
+    stopObstacle(program, copies, ({ member, note }) => {
+      const why = note === undefined ? "" : ` (${note})`;
+      return `the copy of ${program} on ${member.name} is not ready${why}`;
+    }) ?? []
+  );
+}
+
+/**
+ * Waits until the copies that were ready `before` are so again. Without a primary, there was
+ * nothing to protect.
+ *
+ * @throws {ClusterError} `UNAVAILABLE` if that takes too long.
+ */
+export async function awaitCopies(
+  access: SurveyAccess,
+  clock: Clock,
+  before: readonly MemberProgram[],
+): Promise<void> {
+  const primary = before.find(({ copy }) => copy?.isPrimary)?.copy;
+  if (primary === undefined || !before.some(({ copy }) => copy?.isReady)) return;
+  // An unready primary may still serve its clients, and the cause may follow it to its successor.
+  const excused = (each: MemberProgram): MemberProgram =>
+    each.copy?.isPrimary && !primary.isReady
+      ? { ...each, copy: { ...each.copy, isReady: true } }
+      : each;
+  const ready = before.map(excused).filter(({ copy }) => copy?.isReady);
+  const giveUpAt = clock.now() + COPIES_RETURN_MS;
+  while (true) {
+    const { programs } = await clusterPrograms(access);
+    const copies = programs.map(excused).filter(({ program, copy }) =>
+      before.some((each) => each.program === program) &&
+      (copy?.isReady || ready.some((each) => each.copy?.id === copy?.id))
+    );
+    const [obstacle] = copies.length < ready.length ? ["a copy is away"] : copyObstacles(copies);
+    if (obstacle === undefined) return;
+    if (clock.now() >= giveUpAt) throw new ClusterError("UNAVAILABLE", obstacle);
+    await sleep(clock, COPIES_CHECK_MS);
+  }
+}

@@ -1,0 +1,70 @@
+import type { MetricSample } from "../../../base/wire/mod.ts";
+
+/** A member's host, within the limits of its cgroup. Unreported values are `null`. */
+export interface HostNumbers {
+  /** CPU cores; a fraction under a quota. */
+  readonly cores: number | null;
+  /** Cores in use. `null` until the member has been polled twice. */
+  readonly cpu: number | null;
+  /** The size of its memory. */
+  readonly memoryBytes: number | null;
+  /** Memory that is free, or holds caches that the kernel can drop. */
+  readonly availableMemoryBytes: number | null;
+  /** The size of the data directory's disk. */
+  readonly diskBytes: number | null;
+  /** Free space on that disk. */
+  readonly freeDiskBytes: number | null;
+}
+
+/** What a program's workers and their descendants use on one member. */
+export interface ProgramNumbers {
+  /** Its name. */
+  readonly program: string;
+  /** The member's name. */
+  readonly member: string;
+  /** Cores in use. `null` until the member has been polled twice. */
+  readonly cpu: number | null;
+  /** Resident memory. */
+  readonly memoryBytes: number;
+}
+
+/** The host in a member's metrics, unless they say nothing about it. */
+export function hostNumbers(valueOf: (metric: string) => number | null): HostNumbers | undefined {
+  const host: HostNumbers = {
+    cores: valueOf("muster_host_cpu_cores"),
+    cpu: valueOf("muster_host_cpu_used_cores"),
+    memoryBytes: valueOf("muster_host_memory_bytes"),
+    availableMemoryBytes: valueOf("muster_host_memory_available_bytes"),
+    diskBytes: valueOf("muster_disk_size_bytes"),
+    freeDiskBytes: valueOf("muster_disk_free_bytes"),
+  };
+  return Object.values(host).some((value) => value !== null) ? host : undefined;
+}
+
+/** The shares of a host's CPU, memory and disk that are in use, from 0 to 1. */
+export function hostShares(
+  host: HostNumbers | undefined,
+): Record<"cpu" | "memory" | "disk", number | null> {
+  const used = (free?: number | null, all?: number | null): number | null =>
+    typeof free === "number" && all ? 1 - free / all : null;
+  return {
+    cpu: host?.cores && host.cpu !== null ? host.cpu / host.cores : null,
+    memory: used(host?.availableMemoryBytes, host?.memoryBytes),
+    disk: used(host?.freeDiskBytes, host?.diskBytes),
+  };
+}
+
+/** The programs in a member's metrics. */
+export function programNumbers(member: string, samples: readonly MetricSample[]): ProgramNumbers[] {
+  const valuesOf = (metric: string): [program: string, value: number][] =>
+    samples.filter(({ name }) => name === metric)
+      .map(({ labels, value }) => [String(labels["program"]), Number(value)]);
+  const cpus = new Map(valuesOf("muster_program_cpu_used_cores"));
+  return valuesOf("muster_program_memory_bytes")
+    .map(([program, memoryBytes]) => ({
+      program,
+      member,
+      cpu: cpus.get(program) ?? null,
+      memoryBytes,
+    }));
+}

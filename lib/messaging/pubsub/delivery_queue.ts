@@ -1,0 +1,92 @@
+import { ClusterError } from "../../base/core/mod.ts";
+import {
+  BACKLOG_CHARACTERS,
+  type EventBudget,
+  type EventHolder,
+  Fifo,
+  IN_FLIGHT_CHARACTERS,
+} from "./fanout/mod.ts";
+import type { Receipt } from "./messages.ts";
+
+interface Waiting {
+  readonly text: string;
+  readonly done: (outcome: Receipt | ClusterError) => void;
+}
+
+/** Deliveries to one member, in order. Few are in flight, so that calls do not wait behind them. */
+export class DeliveryQueue implements EventHolder {
+  sheddable = 0;
+  readonly #budget: EventBudget;
+  readonly #send: (text: string) => Promise<Receipt>;
+  readonly #waiting = new Fifo<Waiting>();
+  #limit = BACKLOG_CHARACTERS;
+  #inFlight = 0;
+  #emptied: PromiseWithResolvers<void> | undefined;
+
+  /** `send` makes the call. Nothing is ever sent twice. */
+  constructor(budget: EventBudget, send: (text: string) => Promise<Receipt>) {
+    this.#budget = budget;
+    this.#send = send;
+  }
+
+  /** Whether more may be added. Awaited events have a reserve, as in a subscriber's backlog. */
+  hasRoom(isAwaited: boolean): boolean {
+    return this.sheddable < this.#limit * (isAwaited ? 2 : 1);
+  }
+
+  /** Queues the JSON of a delivery. */
+  add(text: string, done: (outcome: Receipt | ClusterError) => void): void {
+    this.#waiting.push({ text, done });
+    this.#grow(text.length);
+    this.#pump();
+  }
+
+  /** Awaited events are dropped too, since they have not been acknowledged yet. */
+  shed(level: number): void {
+    this.#limit = level;
+    const error = new ClusterError("OVERLOADED", "it is too slow");
+    let seen = 0;
+    for (const waiting of this.#waiting.takeAll()) {
+      if (seen < level) this.#waiting.push(waiting);
+      else {
+        this.#grow(-waiting.text.length);
+        waiting.done(error);
+      }
+      seen += waiting.text.length;
+    }
+  }
+
+  /** Resolves when nothing is left. */
+  async emptied(): Promise<void> {
+    if (this.#inFlight > 0) await (this.#emptied ??= Promise.withResolvers()).promise;
+  }
+
+  #grow(characters: number): void {
+    this.sheddable += characters;
+    if (this.sheddable > 0) this.#budget.holders.add(this);
+    else {
+      this.#budget.holders.delete(this);
+      this.#limit = BACKLOG_CHARACTERS;
+    }
+    this.#budget.grow(characters);
+  }
+
+  #pump(): void {
+    while (this.#inFlight < IN_FLIGHT_CHARACTERS) {
+      const next = this.#waiting.shift();
+      if (next === undefined) return;
+      this.#grow(-next.text.length);
+      void this.#deliver(next);
+    }
+  }
+
+  async #deliver({ text, done }: Waiting): Promise<void> {
+    this.#inFlight += text.length;
+    done(await this.#send(text).catch(ClusterError.from));
+    this.#inFlight -= text.length;
+    this.#pump();
+    if (this.#inFlight > 0) return;
+    this.#emptied?.resolve();
+    this.#emptied = undefined;
+  }
+}

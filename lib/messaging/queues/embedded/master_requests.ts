@@ -1,0 +1,459 @@
+import { ClusterError, listing, type Millis, sleep, utf8Bytes } from "../../../base/core/mod.ts";
+import { heldError } from "../../../cluster/state/mod.ts";
+import {
+  checkPublication,
+  DEFAULT_QUEUE_OPTIONS,
+  JOB_BATCH_BYTES,
+  type JobInfo,
+  MAX_QUEUES,
+  type QueueCaller,
+  type QueueInfo,
+  type QueueReply,
+  type QueueRequest,
+  type Refusals,
+  storesWorkflows,
+} from "../protocol/mod.ts";
+import {
+  checkOptions,
+  consumerNotFound,
+  DEQUEUE_GATE,
+  isActive,
+  logJobs,
+  payloadText,
+  type PlainOp,
+  QUEUE_TABLE,
+  REPLIES_GATE,
+  type StoredQueue,
+  type Taken,
+  tokenOf,
+} from "../table/mod.ts";
+import { timetableOf } from "../timetable.ts";
+import { changeJobs } from "./bulk_requests.ts";
+import { cancel } from "./cancellation.ts";
+import { SMALL_BYTES } from "./history_space.ts";
+import { findJob, prepareLookups, withJobIds } from "./job_lookup.ts";
+import type { PollBounds } from "./long_polls.ts";
+import type { MasterTerm } from "./master_term.ts";
+import { enableOnePhase, fenceQueue } from "./one_phase.ts";
+import { putAll, putEach } from "./puts.ts";
+import { timelineOf } from "./timeline.ts";
+import {
+  deliveriesOf,
+  jobInfo,
+  jobPage,
+  orThrow,
+  queueInfo,
+  scheduleInfo,
+  stepPage,
+} from "./views.ts";
+import { admitSettlements, enableWorkflows, record, rerun, spawn } from "./workflow_requests.ts";
+
+/** The part of a caller's time that a poll leaves for its reply. */
+const REPLY_MS = 500;
+
+/** The operations that only read the table. */
+const VIEWS = [
+  "show",
+  "list",
+  "job",
+  "steps",
+  "timeline",
+  "peek",
+  "schedule-show",
+  "schedule-list",
+] as const;
+
+/** Executes a request on the master. The reply shares no object with the table. */
+export async function executeOnMaster(
+  term: MasterTerm,
+  request: QueueRequest,
+  caller: QueueCaller,
+): Promise<unknown> {
+  const { catalog, space } = term;
+  const { principal } = caller;
+  if (request.op === "publish") return await publish(term, request, caller);
+  if (catalog.record.epochs.length === 0) await checkFirstUse(term, request);
+  if (term.context.hold.isHeld && !caller.isResuming) {
+    return await executeWhileHeld(term, request, caller);
+  }
+  const lookups = prepareLookups(term, request);
+  if (lookups !== undefined) await lookups;
+  if (!catalog.hasWorkflows() && !isBatchOfDeliveries(request) && storesWorkflows(request)) {
+    await enableWorkflows(term, request, principal);
+  }
+  if (isView(request)) {
+    await term.confirm();
+    return read(term, request);
+  }
+  switch (request.op) {
+    case "put":
+      return await (request.each ? putEach : putAll)(term, request, caller);
+    case "take":
+      return await take(term, request, caller);
+    case "settle": {
+      if (!storesWorkflows(request)) return await proposeRequest(term, request, principal);
+      const { fields, refused } = await admitSettlements(term, request, principal);
+      const reply = await term.propose("settle", { queue: request.queue, ...fields }, principal);
+      return { refused: { ...(reply as QueueReply<"settle">).refused, ...refused } };
+    }
+    case "record":
+      return await record(term, request, principal);
+    case "spawn":
+      return await spawn(term, request, caller);
+    case "rerun":
+      return await rerun(term, request, principal);
+    case "signal": {
+      const bytes = JSON.stringify(request.value ?? null).length;
+      if (bytes > SMALL_BYTES) space.checkRoom(bytes);
+      return await proposeRequest(term, withJobIds(term, request), principal);
+    }
+    case "cancel":
+      return await cancel(term, withJobIds(term, request), principal);
+    case "open":
+      return { ...await proposeRequest(term, request, principal) as object, workflows: true };
+    case "heartbeat":
+      return await heartbeat(term, request, principal);
+    case "complete": {
+      const { queue, token, result, error, then } = request;
+      const done = [{ queue, token, ...error === undefined ? { result } : { error } }];
+      if (error !== undefined) await term.context.log.enable(REPLIES_GATE);
+      const { jobs, characters } = logJobs(then.jobs ?? [], caller);
+      // One job may always replace another, so that a pipeline drains when the disk is nearly full.
+      if (jobs.length > 1) space.checkRoom(characters);
+      return await term.admission.track(
+        { jobs: jobs.length, bytes: 3 * characters },
+        term.propose("complete", { ...then, jobs, done }, principal),
+      );
+    }
+    case "save":
+      checkRoomForCheckpoint(term, request, principal);
+      return await proposeRequest(term, request, principal);
+    case "create":
+    case "alter":
+    case "pause":
+    case "resume":
+      if ("options" in request && request.options?.replies) await enableReplies(term, request);
+      if ("options" in request && request.options?.onePhase) await enableOnePhase(term, request);
+      await proposeRequest(term, request, principal);
+      return describeQueue(term, orThrow(catalog.queue(request.queue)));
+    case "delete":
+      if (request.force) await fenceQueue(term, request.queue, boundsOf(term, Infinity, caller));
+      return await proposeRequest(term, request, principal);
+    case "retry":
+    case "move":
+    case "purge":
+      return await changeJobs(term, withJobIds(term, request), principal);
+    case "result":
+      return await awaitResult(term, request, caller);
+    case "schedule-set": {
+      const { name, options } = request;
+      const { now } = term.clocks.stamp();
+      const next = (await timetableOf(options, now))(now);
+      if (next === null) {
+        throw new ClusterError("BAD_REQUEST", `The cron expression "${options.cron}" never occurs`);
+      }
+      return structuredClone(
+        await term.propose("schedule-set", { name, options, next }, principal),
+      );
+    }
+    case "schedule-resume": {
+      await term.confirm();
+      const { info, revision } = orThrow(catalog.schedule(request.name));
+      const { now } = term.clocks.stamp();
+      const next = (await timetableOf(info, now))(now);
+      await term.propose("schedule-resume", { name: info.name, revision, next });
+      return read(term, { op: "schedule-show", name: info.name });
+    }
+    case "schedule-run": {
+      await term.confirm();
+      const info = scheduleInfo(orThrow(catalog.schedule(request.name)), term.context.allows);
+      if (info.problem !== undefined) throw new ClusterError("FORBIDDEN", info.problem);
+      space.checkRoom(JSON.stringify(info.body ?? null).length);
+      return await proposeRequest(term, request, principal);
+    }
+    case "migrate":
+      throw new ClusterError(
+        "NOT_SUPPORTED",
+        "This cluster uses the embedded engine: restart its members with --queues postgres://… first",
+      );
+    case "schedule-pause":
+      await proposeRequest(term, request, principal);
+      return read(term, { op: "schedule-show", name: request.name });
+    default:
+      return await proposeRequest(term, request, principal);
+  }
+}
+
+/** The restore has paused what is held, and only `muster resume` may undo that. */
+async function executeWhileHeld(
+  term: MasterTerm,
+  request: QueueRequest,
+  caller: QueueCaller,
+): Promise<unknown> {
+  const { hold } = term.context;
+  const { op } = request;
+  const item = "queue" in request
+    ? `queue:${request.queue}` as const
+    : "name" in request && `schedule:${request.name}` as const;
+  const execute = () => executeOnMaster(term, request, { ...caller, isResuming: true });
+  if (!item || !hold.holds(item)) return await execute();
+  if (op === "resume" || op === "schedule-resume") {
+    throw heldError(`The ${item.replace(":", " ")} stays paused`);
+  }
+  const reply = await execute();
+  if (op === "pause" || op === "schedule-pause") await hold.mark([item], "paused");
+  if (op === "delete" || op === "schedule-remove") await hold.mark([item], "resumed");
+  return reply;
+}
+
+/** Only a valid request passes the gate, which ends rollback. */
+async function enableReplies(
+  term: MasterTerm,
+  { op, queue, options }: QueueRequest<"create" | "alter">,
+): Promise<void> {
+  await term.confirm();
+  if (op === "alter") orThrow(term.catalog.queue(queue));
+  const stored = term.catalog.queues.get(queue)?.record.options ?? DEFAULT_QUEUE_OPTIONS;
+  orThrow(checkOptions({ ...stored, ...options }));
+  await term.context.log.enable(REPLIES_GATE);
+}
+
+function isView(request: QueueRequest): request is QueueRequest<typeof VIEWS[number]> {
+  return VIEWS.some((op) => op === request.op);
+}
+
+/** Whether the parts of a request are refused one by one. */
+function isBatchOfDeliveries({ op }: QueueRequest): boolean {
+  return op === "take" || op === "settle" || op === "record";
+}
+
+/** Describes a queue as the master sees it now. */
+export function describeQueue(term: MasterTerm, queue: StoredQueue): QueueInfo {
+  const { counts } = term.context.consensus;
+  const info = queueInfo(queue, term.clocks.stamp().now, (counts?.disks ?? 0) > 0);
+  const problem = term.serviceObjection(queue, queue.record.options.to);
+  return problem === undefined ? info : { ...info, problem };
+}
+
+/** The first queue command ends rollback to older versions: only a valid `create` may be that. */
+async function checkFirstUse(term: MasterTerm, request: QueueRequest): Promise<void> {
+  await term.confirm();
+  // A replica that is down counts as older, which must not keep anyone from looking.
+  if (!isView(request)) term.context.log.checkKnown(QUEUE_TABLE);
+  if (request.op === "create") {
+    return void orThrow(checkOptions({ ...DEFAULT_QUEUE_OPTIONS, ...request.options }));
+  }
+  if (request.op === "schedule-set") orThrow(term.catalog.queue(request.options.queue));
+  else if ("queue" in request) orThrow(term.catalog.queue(request.queue));
+  else if ("name" in request) orThrow(term.catalog.schedule(request.name));
+}
+
+async function publish(
+  term: MasterTerm,
+  { events, requestId }: QueueRequest<"publish">,
+  caller: QueueCaller,
+): Promise<QueueReply<"publish">> {
+  const { catalog } = term;
+  const { principal } = caller;
+  const topics = events.map(({ topic }) => topic);
+  let queues = catalog.boundTo(topics);
+  // Events that no queue wants stay out of the log, but a deposed master must not decide that.
+  if (queues.every(({ length }) => length === 0)) {
+    await term.confirm();
+    queues = catalog.boundTo(topics);
+  }
+  if (events.length === 0) {
+    const bound = new Set(
+      catalog.queues.values().flatMap(({ record }) => record.options.topics ?? []),
+    );
+    return { jobs: 0, topics: bound.size > MAX_QUEUES ? [">"] : [...bound] };
+  }
+  if (queues.every(({ length }) => length === 0)) return { jobs: 0 };
+  const { jobs } = logJobs(events.map((body) => ({ body })), caller);
+  const growth = { jobs: 0, bytes: 0 };
+  if (!catalog.isRepeated({ principal, queue: "", requestId })) {
+    for (const [at, job] of jobs.entries()) {
+      const copies = queues[at]?.length ?? 0;
+      growth.jobs += copies;
+      growth.bytes += copies * utf8Bytes(payloadText(job));
+    }
+    checkPublication(growth.jobs, growth.bytes);
+    term.admission.checkFanOut(growth);
+  }
+  const proposal = term.propose("publish", { topics, jobs, requestId }, principal);
+  return await term.admission.track(growth, proposal) as { jobs: number };
+}
+
+function checkRoomForCheckpoint(
+  term: MasterTerm,
+  request: QueueRequest<"save">,
+  principal: string | undefined,
+): void {
+  const bytes = utf8Bytes(JSON.stringify(request.checkpoint ?? null));
+  const queue = term.catalog.queues.get(request.queue);
+  const hold = queue?.deliveries.held(request.token, principal);
+  if (bytes <= SMALL_BYTES || hold === undefined || !("serial" in hold)) return;
+  const growth = bytes - (queue?.jobs.get(hold.serial)?.history?.checkpointBytes ?? 0);
+  if (growth > 0) term.space.checkRoom(growth);
+}
+
+function proposeRequest(
+  term: MasterTerm,
+  { op, ...fields }: QueueRequest<PlainOp | "settle">,
+  principal: string | undefined,
+): Promise<unknown> {
+  const proposal = term.propose(op, fields, principal);
+  const isUnsized = op === "create" || op === "alter";
+  return isUnsized ? term.admission.trackUnsized(proposal) : proposal;
+}
+
+function read(
+  term: MasterTerm,
+  request: QueueRequest<
+    "show" | "list" | "job" | "steps" | "timeline" | "peek" | "schedule-show" | "schedule-list"
+  >,
+): QueueReply {
+  const { catalog } = term;
+  switch (request.op) {
+    case "show":
+      return describeQueue(term, orThrow(catalog.queue(request.queue)));
+    case "list": {
+      const queues = byName(catalog.queues).map((queue) => describeQueue(term, queue));
+      return listing("queues", queues, ({ name }) => name, request.after);
+    }
+    case "job":
+    case "steps":
+    case "timeline": {
+      const queue = orThrow(catalog.queue(request.queue));
+      const job = findJob(term, queue, request.id);
+      if (request.op === "steps") return stepPage(catalog, job, request.from ?? 0, JOB_BATCH_BYTES);
+      return request.op === "job"
+        ? jobInfo(catalog, queue, job, true)
+        : timelineOf(term, queue, job);
+    }
+    case "peek":
+      return jobPage(catalog, request);
+    case "schedule-show":
+      return structuredClone(
+        scheduleInfo(orThrow(catalog.schedule(request.name)), term.context.allows),
+      );
+    case "schedule-list": {
+      const schedules = byName(catalog.schedules)
+        .map((schedule) => scheduleInfo(schedule, term.context.allows))
+        .map(({ body: _, ...info }) => structuredClone(info));
+      return listing("schedules", schedules, ({ name }) => name, request.after);
+    }
+  }
+}
+
+function byName<T>(items: ReadonlyMap<string, T>): T[] {
+  return [...items.keys()].sort().map((name) => items.get(name) as T);
+}
+
+function boundsOf(term: MasterTerm, waitMs: Millis | undefined, caller: QueueCaller): PollBounds {
+  const { timeoutMs, signal } = caller;
+  return { waitMs: Math.min(waitMs ?? 0, timeoutMs - REPLY_MS), signals: [signal, term.signal] };
+}
+
+async function take(
+  term: MasterTerm,
+  request: QueueRequest<"take">,
+  caller: QueueCaller,
+): Promise<QueueReply<"take">> {
+  const { catalog, clocks } = term;
+  const { cursor, settle = [], workflows: readsRecords = false, member, job } = request;
+  if (!catalog.queues.has(request.queue)) await term.confirm();
+  const queue = orThrow(catalog.queue(request.queue));
+  const { runTimeoutMs } = queue.record.options;
+  const consumer = queue.deliveries.consumer(request.consumer, caller.principal);
+  // An older member would run the job, and drop its reply.
+  const dropsReplies = () =>
+    queue.record.options.replies && consumer?.service && !term.context.deliversReplies(member);
+  const mayTake = () =>
+    term.serviceObjection(queue, consumer?.service) === undefined && !dropsReplies();
+  const max = mayTake() ? request.max : 0;
+  if (consumer !== undefined) term.oldConsumers[readsRecords ? "delete" : "add"](consumer);
+  const polls = term.pollsOf(queue);
+  if (job !== undefined) await term.context.log.enable(DEQUEUE_GATE);
+  if (settle.length > 0 || consumer === undefined || job !== undefined) polls.claimed += max;
+  else {
+    const bounds = boundsOf(term, request.waitMs, caller);
+    if (max === 0) {
+      await sleep(term.context.node.ports.clock, Math.max(0, bounds.waitMs), ...bounds.signals);
+    }
+    if (
+      max === 0 ||
+      !await polls.jobs({ consumer, cursor, max, readsRecords }, clocks.stamp().now, bounds)
+    ) {
+      term.check();
+      return { jobs: [], cursor, runTimeoutMs, refused: {} };
+    }
+  }
+  try {
+    const admitted = storesWorkflows(request)
+      ? await admitSettlements(term, request, caller.principal)
+      : undefined;
+    // The right may have been revoked during the wait.
+    const isAllowed = mayTake();
+    const fields = {
+      queue: request.queue,
+      consumer: request.consumer,
+      cursor,
+      max: isAllowed && (polls.selections === 0 || job !== undefined) ? max : 0,
+      settle,
+      ...admitted?.fields,
+      ...readsRecords && { workflows: true },
+      ...member !== undefined && { member },
+      ...job !== undefined && { job },
+    };
+    const taken = await term.propose("take", fields, caller.principal) as Taken & {
+      refused: Refusals;
+    };
+    term.check();
+    return {
+      jobs: deliveriesOf(catalog, queue, taken),
+      cursor: taken.cursor,
+      runTimeoutMs: queue.record.options.runTimeoutMs,
+      refused: admitted ? { ...taken.refused, ...admitted.refused } : taken.refused,
+    };
+  } finally {
+    polls.claimed -= max;
+    polls.wake(clocks.stamp().now);
+  }
+}
+
+async function heartbeat(
+  term: MasterTerm,
+  request: QueueRequest<"heartbeat">,
+  principal: string | undefined,
+): Promise<QueueReply<"heartbeat">> {
+  // A deposed master must not promise time that its successor is already counting down.
+  await term.confirm();
+  const consumer = orThrow(term.catalog.queue(request.queue)).deliveries.consumer(
+    request.consumer,
+    principal,
+  );
+  if (consumer === undefined || !term.leases.renew(consumer, term.context.node.ports.clock.now())) {
+    throw ClusterError.from(consumerNotFound(request.consumer).error);
+  }
+  return {
+    cancelled: [...consumer.holds.values()].filter((hold) => hold.isCancelled).map(tokenOf),
+    workflows: true,
+  };
+}
+
+async function awaitResult(
+  term: MasterTerm,
+  request: QueueRequest<"result">,
+  caller: QueueCaller,
+): Promise<JobInfo> {
+  const { catalog } = term;
+  await term.confirm();
+  const queue = orThrow(catalog.queue(request.queue));
+  const job = findJob(term, queue, request.id);
+  if (isActive(job)) {
+    await term.pollsOf(queue).end(job.serial, boundsOf(term, request.waitMs, caller));
+  }
+  term.check();
+  return jobInfo(catalog, queue, orThrow(catalog.job(queue, catalog.idOf(job.serial))), false);
+}

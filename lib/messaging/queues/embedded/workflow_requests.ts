@@ -1,0 +1,231 @@
+import {
+  ClusterError,
+  type ErrorData,
+  isJsonObject,
+  type Json,
+  utf8Bytes,
+} from "../../../base/core/mod.ts";
+import { CommandError } from "../../../cluster/state/store/mod.ts";
+import {
+  DEFAULT_QUEUE_OPTIONS,
+  type JobPayload,
+  type JobWrite,
+  type QueueCaller,
+  type QueueReply,
+  type QueueRequest,
+  recordName,
+  type Refusals,
+  type Settlement,
+} from "../protocol/mod.ts";
+import {
+  type Aliases,
+  basisOf,
+  type Catalog,
+  checkOptions,
+  checkRerun,
+  checkSignal,
+  isTooLargeToStore,
+  type JobRecord,
+  logJobs,
+  type QueueCommands,
+  WORKFLOWS_GATE,
+} from "../table/mod.ts";
+import { SMALL_BYTES } from "./history_space.ts";
+import { findJob, withJobIds } from "./job_lookup.ts";
+import type { MasterTerm } from "./master_term.ts";
+import { orThrow, read, stepPage } from "./views.ts";
+
+/**
+ * Passes the gate for a request. That ends rollback, so a request that is plainly wrong does not.
+ *
+ * @throws {ClusterError} `NOT_READY`, naming the replicas that are too old, or the request's error.
+ */
+export async function enableWorkflows(
+  term: MasterTerm,
+  request: QueueRequest,
+  principal: string | undefined,
+): Promise<void> {
+  const { catalog, context: { log } } = term;
+  await term.confirm();
+  if (request.op === "create") {
+    orThrow(checkOptions({ ...DEFAULT_QUEUE_OPTIONS, ...request.options }));
+  } else if ("queue" in request) {
+    const queue = orThrow(catalog.queue(request.queue));
+    if ("token" in request) orThrow(queue.deliveries.held(request.token, principal));
+    if ("id" in request) {
+      const job = findJob(term, queue, request.id);
+      if (request.op === "signal") orThrow(checkSignal(job, request.id));
+      if (request.op === "rerun") {
+        orThrow(checkRerun(queue, job, catalog));
+        planRerun(catalog, job, request.from);
+      }
+    }
+  }
+  log.checkKnown(WORKFLOWS_GATE);
+  await log.enable(WORKFLOWS_GATE);
+}
+
+/** Passes the gate for parts of a batch. Returns why they are refused if a replica is too old. */
+async function enableOrRefuse(
+  term: MasterTerm,
+  request: QueueRequest,
+  principal: string | undefined,
+): Promise<ErrorData | undefined> {
+  try {
+    if (!term.catalog.hasWorkflows()) await enableWorkflows(term, request, principal);
+    return undefined;
+  } catch (error) {
+    if (error instanceof ClusterError && error.code === "NOT_READY") return error.toJSON();
+    throw error;
+  }
+}
+
+/** Splits settlements into the fields of their command, and the parks that are refused already. */
+export async function admitSettlements(
+  term: MasterTerm,
+  request: QueueRequest<"take" | "settle">,
+  principal: string | undefined,
+): Promise<{ fields: Aliases & { settle: Settlement[] }; refused: Refusals }> {
+  const { queue, settle = [] } = request;
+  const parked = settle.flatMap(({ action, token }) => action === "park" ? [token] : []);
+  if (parked.length === 0) return { fields: { settle }, refused: {} };
+  const error = await enableOrRefuse(term, request, principal);
+  if (error === undefined) {
+    return {
+      fields: { settle, ...aliasesOf(term.catalog, queue, parked, principal) },
+      refused: {},
+    };
+  }
+  return {
+    fields: { settle: settle.filter(({ action }) => action !== "park") },
+    refused: Object.fromEntries(parked.map((token) => [token, error])),
+  };
+}
+
+/** A job from before the gate has its producer's id only in its payload, which no command reads. */
+function aliasesOf(
+  catalog: Catalog,
+  name: string,
+  tokens: readonly string[],
+  principal: string | undefined,
+): Aliases {
+  const queue = catalog.queues.get(name);
+  const aliases = tokens.flatMap((token) => {
+    const hold = queue?.deliveries.held(token, principal);
+    const job = hold instanceof CommandError ? undefined : hold && queue?.jobs.get(hold.serial);
+    if (job === undefined || job.flow?.alias || job.flow?.isWorkflow) return [];
+    const { dedupId } = read<JobPayload>(catalog, job.blob);
+    return dedupId === undefined ? [] : [[job.serial, dedupId] as const];
+  });
+  return aliases.length === 0 ? {} : { aliases };
+}
+
+/** Appends records and log lines. */
+export async function record(
+  term: MasterTerm,
+  request: QueueRequest<"record">,
+  principal: string | undefined,
+): Promise<QueueReply<"record">> {
+  const { queue } = request;
+  if (request.writes.length === 0) return { refused: {} };
+  const unready = term.catalog.hasWorkflows()
+    ? undefined
+    : await enableOrRefuse(term, request, principal);
+  const refusals: [string, ErrorData][] = [];
+  const writes = request.writes.filter((write) => {
+    const error = unready ?? refusalOf(term, queue, write, principal);
+    if (error !== undefined) refusals.push([write.token, error]);
+    return error === undefined;
+  });
+  const refused = Object.fromEntries(refusals);
+  if (writes.length === 0) return { refused };
+  const reply = await term.propose("record", { queue, writes }, principal) as QueueReply<"record">;
+  return { refused: { ...reply.refused, ...refused } };
+}
+
+function refusalOf(
+  term: MasterTerm,
+  queue: string,
+  { token, version, steps = [] }: JobWrite,
+  principal: string | undefined,
+): ErrorData | undefined {
+  const text = JSON.stringify(steps);
+  if (text.length <= SMALL_BYTES) return undefined;
+  const hold = term.catalog.queues.get(queue)?.deliveries.held(token, principal);
+  if (hold === undefined || hold instanceof CommandError || version <= hold.saved) return undefined;
+  if (isTooLargeToStore(text)) {
+    return new ClusterError("TOO_LARGE", "The value is too large once its quotes are escaped")
+      .toJSON();
+  }
+  try {
+    return void term.space.checkRoom(utf8Bytes(text));
+  } catch (error) {
+    // Anything else is transient, and the whole batch is sent again.
+    if (error instanceof ClusterError && error.code === "NO_SPACE") return error.toJSON();
+    throw error;
+  }
+}
+
+/** Enqueues a job's children. */
+export async function spawn(
+  term: MasterTerm,
+  request: QueueRequest<"spawn">,
+  caller: QueueCaller,
+): Promise<unknown> {
+  const { queue, token, version, name } = request;
+  const { principal } = caller;
+  const { jobs, characters } = logJobs(request.jobs, caller);
+  const hold = term.catalog.queues.get(queue)?.deliveries.held(token, principal);
+  if (hold !== undefined && "saved" in hold && version > hold.saved) {
+    term.space.checkRoom(characters);
+  }
+  const aliases = aliasesOf(term.catalog, queue, [token], principal);
+  return await term.admission.track(
+    { jobs: jobs.length, bytes: 3 * characters },
+    term.propose("spawn", { queue, token, version, name, jobs, ...aliases }, principal),
+  );
+}
+
+/** Runs a job again. Only the master can read the names of its steps. */
+export async function rerun(
+  term: MasterTerm,
+  request: QueueRequest<"rerun">,
+  principal: string | undefined,
+): Promise<unknown> {
+  const { catalog } = term;
+  await term.confirm();
+  const { op: _, from, ...fields } = withJobIds(term, request);
+  const job = findJob(term, orThrow(catalog.queue(request.queue)), fields.id);
+  // The first attempt of a repeated request has deleted the step that it names.
+  const isRepeated = catalog.hasRun({ ...fields, principal }, "rerun");
+  const plan = planRerun(catalog, job, isRepeated ? undefined : from);
+  const basis = isRepeated ? "" : basisOf(catalog, job);
+  return await term.propose("rerun", { ...fields, ...plan, basis }, principal);
+}
+
+function planRerun(
+  catalog: Catalog,
+  job: JobRecord,
+  from: string | undefined,
+): Pick<QueueCommands["rerun"], "index" | "checkpoint" | "staysCancelled"> {
+  if (from === undefined) return { index: 0, staysCancelled: false };
+  const blob = job.history?.checkpoint ?? 0;
+  const checkpoint = blob === 0 ? undefined : read(catalog, blob);
+  let staysCancelled = false;
+  for (const record of stepPage(catalog, job, 0, Infinity).records) {
+    if ("name" in record && record.name === from) {
+      return { index: record.index, staysCancelled, ...checkpoint !== undefined && { checkpoint } };
+    }
+    staysCancelled ||= record.type === "cancelled";
+  }
+  const saved = isJsonObject(checkpoint) ? Object.entries(checkpoint) : [];
+  const at = saved.findIndex(([key]) => recordName(key) === from);
+  if (at < 0) {
+    throw new ClusterError("BAD_REQUEST", `Job ${catalog.idOf(job.serial)} has no step "${from}"`);
+  }
+  return {
+    index: 0,
+    staysCancelled: false,
+    checkpoint: Object.fromEntries(saved.slice(0, at)) as Json,
+  };
+}

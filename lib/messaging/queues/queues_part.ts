@@ -1,0 +1,326 @@
+import {
+  capabilitiesIn,
+  type Capability,
+  ClusterError,
+  type Json,
+  type Metric,
+  type Millis,
+  onAbort,
+  OUTCOME_UNKNOWN,
+  unsupported,
+} from "../../base/core/mod.ts";
+import type { Leadership } from "../../cluster/consensus/mod.ts";
+import type { MembershipService } from "../../cluster/membership/mod.ts";
+import { isLive } from "../../cluster/membership/swim/mod.ts";
+import type { NodeContext, Part } from "../../base/part/mod.ts";
+import {
+  type CallTracer,
+  isTraceparent,
+  type Rpc,
+  type ServedCall,
+  type SystemServices,
+} from "../../base/rpc/mod.ts";
+import type { Hold, SharedState } from "../../cluster/state/mod.ts";
+import { callerOf, withoutHint } from "./authorization.ts";
+import { QueueClient } from "./client/mod.ts";
+import { createQueue, setSchedule } from "./definitions.ts";
+import { EmbeddedQueues } from "./embedded/mod.ts";
+import type { ExternalContext, ExternalEngine } from "./external_engine.ts";
+import {
+  checkNotCron,
+  type JobDatabase,
+  needsOfQueueRequest,
+  parseQueueRequest,
+  QUEUE_SERVICE,
+  type QueueCaller,
+  type QueueEngine,
+  type QueueReply,
+  type QueueRequest,
+  takesRequestId,
+} from "./protocol/mod.ts";
+import { queueMetrics } from "./queue_metrics.ts";
+import { JobReplies, SenderRights } from "./replies/mod.ts";
+import { ServiceDispatch } from "./service_dispatch.ts";
+import { ServiceRunner, type TransactJob } from "./service_runner.ts";
+import { QUEUE_TABLE, type QueueTable } from "./table/mod.ts";
+import { TopicBindings } from "./topic_bindings.ts";
+
+/** How long after its deadline a request is abandoned, if the engine has not explained why. */
+const OVERDUE_MS = 100;
+
+/** The parts that queues build on. */
+export interface QueueDependencies {
+  /** The member list. */
+  readonly membership: MembershipService;
+  /** The master and the voters. */
+  readonly consensus: Leadership;
+  /** The replicated state. */
+  readonly state: SharedState;
+  /** Whether the cluster is held after a restore. */
+  readonly hold: Hold;
+  /** Calls and services. */
+  readonly rpc: Rpc;
+}
+
+/** What queues ask of parts that are built later. */
+interface QueueHooks {
+  /** Runs the jobs of transactional queues. */
+  readonly transact: TransactJob;
+  /** Reaches the database of a one-phase queue. */
+  readonly database: (resource: string) => JobDatabase;
+  /** Returns the engine that replaces the embedded one, if any. */
+  readonly external: () => ExternalEngine | undefined;
+}
+
+/** Gives each put of a batch its own span, and so its own trace unless the caller has one. */
+function traceEach(
+  tracer: CallTracer,
+  engine: QueueEngine,
+  request: QueueRequest<"put">,
+  caller: QueueCaller,
+): Promise<QueueReply<"put">> {
+  const { promise, resolve } = Promise.withResolvers<QueueReply<"put">>();
+  const traceparents: (string | null)[] = [];
+  for (const index of request.jobs.keys()) {
+    tracer.job("enqueue", request.queue, caller.traceparent, async (traceparent) => {
+      traceparents[index] = traceparent ?? null;
+      const error = (await promise).refused?.[index];
+      if (error !== undefined) throw ClusterError.from(error);
+    }).catch(() => {});
+  }
+  resolve(engine.execute({ ...request, traceparents }, caller));
+  return promise;
+}
+
+/** Queues and schedules on one node: the service for clients, and the API for its own program. */
+export class Queues implements Part, QueueEngine {
+  readonly name = "queues";
+  readonly services: SystemServices;
+  /** The API for the node's own program. */
+  readonly client: QueueClient;
+  /** Runs the jobs of queues that call a service. */
+  readonly dispatch: ServiceDispatch;
+  /** Stores events in the queues that are bound to their topics. */
+  readonly bindings: TopicBindings;
+  /** The embedded engine; absent with the etcd backend. */
+  readonly engine: EmbeddedQueues | undefined;
+  readonly #node: NodeContext;
+  readonly #below: QueueDependencies;
+  readonly #hooks: QueueHooks;
+
+  /** Sets no timer and sends nothing until queues are used. */
+  constructor(node: NodeContext, below: QueueDependencies, hooks: QueueHooks) {
+    const { consensus, state, rpc } = below;
+    this.#node = node;
+    this.#below = below;
+    this.#hooks = hooks;
+    const senders = new SenderRights(below.membership, rpc);
+    this.engine = state.log && new EmbeddedQueues({
+      node,
+      consensus,
+      rpc: rpc.client,
+      table: state.table<QueueTable, object>(QUEUE_TABLE),
+      log: state.log,
+      hold: below.hold,
+      allows: rpc.registry.allows,
+      mayEnqueue: (principal, queue) => senders.allows(principal, queue),
+      database: hooks.database,
+      deliversReplies: (member) => this.#deliversReplies(member),
+    }, state.leaderCalls);
+    this.client = new QueueClient(node.ports, this, undefined, (job, handler) => {
+      const { tracer } = rpc.registry;
+      if (tracer === undefined || job.traceparent === undefined) return handler(job);
+      return tracer.job("run", job.queue, job.traceparent, async (traceparent) => {
+        job.traceparent = traceparent as string;
+        return await handler(job);
+      });
+    });
+    const replies = new JobReplies(node, this.client, senders);
+    const newRunner = (service: string) =>
+      new ServiceRunner(node, rpc, service, hooks.transact, replies);
+    const dispatch = new ServiceDispatch(node, below.membership, rpc, this.client, newRunner);
+    this.dispatch = dispatch;
+    this.engine?.onTerm.subscribe((queues, signal) => {
+      if (this.#external === undefined) dispatch.announce(queues, signal);
+    });
+    this.bindings = new TopicBindings(node, this);
+    this.services = {
+      [QUEUE_SERVICE]: {
+        from: "anyone",
+        needs: (body) => needsOfQueueRequest(parseQueueRequest(body)),
+        serve: (body, call) => this.#serve(parseQueueRequest(body), call),
+      },
+      ...dispatch.services,
+      ...senders.services,
+      ...this.bindings.services,
+      ...this.engine?.services,
+    };
+  }
+
+  get #external(): ExternalEngine | undefined {
+    return this.#hooks.external();
+  }
+
+  /** What an engine needs to replace the embedded one. */
+  get externalContext(): ExternalContext {
+    const { consensus, rpc } = this.#below;
+    return {
+      node: this.#node,
+      consensus,
+      allows: rpc.registry.allows,
+      embedded: this.engine,
+      hold: this.#below.hold,
+      olderMember: () => this.#olderMember(),
+      announce: (queues, signal) => this.dispatch.announce(queues, signal),
+    };
+  }
+
+  preload(): Promise<unknown> | undefined {
+    return this.engine?.preload();
+  }
+
+  /** Executes a request of this process, which has no connection to enforce its deadline. */
+  execute<Request extends QueueRequest>(
+    request: Request,
+    caller: QueueCaller,
+  ): Promise<QueueReply<Request["op"]>> {
+    const { timeoutMs, signal } = caller;
+    const { promise, resolve, reject } = Promise.withResolvers<QueueReply<Request["op"]>>();
+    const timer = this.#node.ports.clock.setTimer(timeoutMs + OVERDUE_MS, () => {
+      reject(new ClusterError("TIMEOUT", `No answer within ${timeoutMs} ms`, OUTCOME_UNKNOWN));
+    });
+    const stopListening = onAbort(signal, () => {
+      reject(new ClusterError("CANCELLED", "The request was cancelled", OUTCOME_UNKNOWN));
+    });
+    const traceparent = isTraceparent(caller.traceparent) ? caller.traceparent : undefined;
+    this.#execute(request, { ...caller, traceparent }).then(resolve, reject);
+    return promise.finally(() => {
+      timer.cancel();
+      stopListening();
+    });
+  }
+
+  /** Lets this node's running jobs finish, and releases those that take longer. */
+  finishJobs(timeoutMs: Millis): Promise<unknown> | undefined {
+    return this.client.drain(timeoutMs);
+  }
+
+  stop(): void | Promise<void> {
+    this.engine?.stop();
+    this.client.stop();
+    return this.#external?.stop();
+  }
+
+  /** Only the master reports queues, so that a sum over the members counts each job once. */
+  *metrics(): Iterable<Metric> {
+    const isUp = this.#external?.isUp();
+    if (isUp !== undefined) yield ["muster_queue_database_up", Number(isUp)];
+    const engine = this.#external ?? this.engine;
+    yield* queueMetrics(engine?.overview() ?? [], engine?.schedules() ?? []);
+  }
+
+  async #serve(request: QueueRequest, call: ServedCall): Promise<Json> {
+    const { id, ports: { clock, ids } } = this.#node;
+    if (request.op === "publish") {
+      throw new ClusterError("BAD_REQUEST", 'Publish events with the service "muster.publish"');
+    }
+    checkNotCron(request);
+    // This member's own retries must not take effect twice either.
+    if (takesRequestId(request)) request.requestId ??= ids.next();
+    const maySee = (): boolean =>
+      call.rights?.allows({ action: "see" }) ?? call.principal === undefined;
+    let reply: Record<string, Json>;
+    try {
+      reply = await this.#execute(request, callerOf(request, call, clock)) as typeof reply;
+    } catch (error) {
+      if (!(error instanceof ClusterError) || maySee()) throw error;
+      throw ClusterError.from({ ...error.toJSON(), message: withoutHint(error) });
+    }
+    if (this.#external !== undefined) return reply;
+    const { consensus: { leader = id }, membership } = this.#below;
+    const isFrequent = request.op === "put" || request.op === "take";
+    if (leader === id || !isFrequent || !maySee() || call.rights?.isProgram) return reply;
+    // A busy client does better to connect to the master.
+    const master = membership.record(leader)?.address;
+    return master === undefined ? reply : { ...reply, master };
+  }
+
+  /** Version 0.3.0 brought both `each` and workflows. */
+  #olderMember(capability: Capability = "put-each"): string | undefined {
+    return this.#below.membership.members().find(({ state, tags, services }) =>
+      isLive(state) && !capabilitiesIn(tags, services).includes(capability)
+    )?.name;
+  }
+
+  /** Version 0.6.0 brought both `replies` and `apps-0.6`. */
+  #deliversReplies(member: string | undefined): boolean {
+    const named = this.#below.membership.members().filter(({ name, state }) =>
+      name === member && isLive(state)
+    );
+    return named.length > 0 &&
+      named.every(({ tags, services }) => capabilitiesIn(tags, services).includes("apps-0.6"));
+  }
+
+  #checkTakeById(): void {
+    if (this.#external !== undefined) {
+      throw new ClusterError(
+        "NOT_SUPPORTED",
+        "Jobs in PostgreSQL (--queues) cannot be taken by id",
+      );
+    }
+    const older = this.#olderMember("transactions-0.5");
+    if (older !== undefined) throw unsupported("transactions-0.5", `Member ${older}`);
+  }
+
+  /** A batch may be retried at any member, and only one that knows `each` recognises it. */
+  #describeBatches(): QueueReply<"put"> {
+    if (this.#olderMember() !== undefined) throw unsupported("put-each", "A member");
+    // In PostgreSQL a put may wait for an application's transaction that holds its id.
+    return { jobs: [], withIds: this.#external === undefined };
+  }
+
+  async #execute<Request extends QueueRequest>(
+    request: Request,
+    caller: QueueCaller,
+  ): Promise<QueueReply<Request["op"]>> {
+    const engine: QueueEngine | undefined = this.#external ?? this.engine;
+    if (engine === undefined) {
+      if (request.op === "publish") return { jobs: 0 } as QueueReply<Request["op"]>;
+      throw new ClusterError(
+        "NOT_SUPPORTED",
+        "Queues cannot be stored in etcd: start the members with --queues postgres://…",
+      );
+    }
+    if (this.#node.phase === "stopped") {
+      throw new ClusterError("SHUTTING_DOWN", "This node has stopped");
+    }
+    const { membership, rpc: { client, registry: { tracer } } } = this.#below;
+    if (request.op === "schedule-set") {
+      return await setSchedule(engine, request, caller) as QueueReply<Request["op"]>;
+    }
+    if (request.op === "create" || request.op === "alter") {
+      const reply = request.op === "create"
+        ? await createQueue(engine, request, caller)
+        : await engine.execute<Request>(request, caller);
+      if (request.options?.topics) await this.bindings.announce(membership, client);
+      return reply as QueueReply<Request["op"]>;
+    }
+    if (request.op === "take" && request.job !== undefined) this.#checkTakeById();
+    if (request.op === "take" && request.workflows) {
+      return await engine.execute<Request>({ ...request, member: this.#node.self.name }, caller);
+    }
+    if (request.op === "put" && request.each && request.jobs.length === 0) {
+      return this.#describeBatches() as QueueReply<Request["op"]>;
+    }
+    if (tracer === undefined || request.op !== "put") return await engine.execute(request, caller);
+    if (request.each) {
+      return await traceEach(tracer, engine, request, caller) as QueueReply<Request["op"]>;
+    }
+    return await tracer.job(
+      "enqueue",
+      request.queue,
+      caller.traceparent,
+      (traceparent) => engine.execute<Request>(request, { ...caller, traceparent }),
+    );
+  }
+}

@@ -1,0 +1,34 @@
+import type { Millis } from "../../../base/core/mod.ts";
+
+/** The first pause before a job tries a full queue again. */
+const SHORTEST_PAUSE_MS = 1_000;
+/** The longest pause, and so the longest that a job stays delayed once there is room. */
+const LONGEST_PAUSE_MS = 30_000;
+/** A pause, as a fraction of the time that has been waited. */
+const PAUSE_PART = 1 / 4;
+
+/** The pause before the next try. It grows, because each try is written to the log. */
+export function pauseAfter(waitedMs: Millis): Millis {
+  return Math.min(LONGEST_PAUSE_MS, Math.max(SHORTEST_PAUSE_MS, Math.ceil(waitedMs * PAUSE_PART)));
+}
+
+/** Remembers since when each reply queue has been full. */
+export class FullQueues {
+  readonly #queues = new Map<string, { since: Millis; seenAt: Millis }>();
+
+  /** Records that a queue is full, and returns for how long it has been. */
+  record(name: string, now: Millis): Millis {
+    // If no job has come back, other members have run them all, or the queue is deleted.
+    for (const [each, { seenAt }] of this.#queues) {
+      if (now - seenAt > 2 * LONGEST_PAUSE_MS) this.forget(each);
+    }
+    const since = this.#queues.get(name)?.since ?? now;
+    this.#queues.set(name, { since, seenAt: now });
+    return now - since;
+  }
+
+  /** Records that a queue has room again. */
+  forget(name: string): void {
+    this.#queues.delete(name);
+  }
+}

@@ -1,0 +1,195 @@
+import {
+  type Clock,
+  ClusterError,
+  invariant,
+  isCronName,
+  isInDoubt,
+  type Json,
+  type JsonObject,
+  sleep,
+  utf8Bytes,
+} from "../../../base/core/mod.ts";
+import type { NodeContext } from "../../../base/part/mod.ts";
+import { RateLimitedWarnings } from "../../../base/transport/mod.ts";
+import { type HeldJob, type QueueClient, storable } from "../client/mod.ts";
+import {
+  jobBody,
+  type JobOptions,
+  type NewJob,
+  type QueueInfo,
+  queueNamedBy,
+  queuesNamedBy,
+  RESULT_BYTES,
+} from "../protocol/mod.ts";
+import { FullQueues, pauseAfter } from "./full_queues.ts";
+import type { SenderRights } from "./sender_rights.ts";
+import { checkSuccess, failureOf, replyTo, requestOf } from "./xatmi_message.ts";
+
+/** Calls a job's service. The default body is the job's. */
+export type CallService = (
+  request: { body?: Json; meta?: JsonObject; tx?: string | undefined },
+) => Promise<Json | void>;
+
+/** Enqueues jobs with a two-phase commit. */
+export interface TransactionPuts {
+  /** The queue of that name. */
+  queue(name: string): { put(body: Json, options: JobOptions): void };
+}
+
+/** Runs `work` in a transaction, which also marks the job done with what it returns. */
+export type Transact = (
+  work: (tx: string, puts?: TransactionPuts) => Promise<Json>,
+) => Promise<unknown>;
+
+/** Whether a job's reply or failure is to be enqueued. A schedule has no sender to check. */
+export function wantsReplies({ replies, body, schedule }: HeldJob): boolean {
+  if (replies === undefined || schedule !== undefined) return false;
+  return replies === "all" || queuesNamedBy(body).length > 0;
+}
+
+/** Runs jobs whose replies are enqueued, in the log entry that ends the job. */
+export class JobReplies {
+  readonly #clock: Clock;
+  readonly #client: QueueClient;
+  readonly #rights: SenderRights;
+  readonly #warnings: RateLimitedWarnings;
+  readonly #full = new FullQueues();
+  /** The lookups that are about to be sent, by queue. */
+  readonly #lookups = new Map<string, Promise<QueueInfo>>();
+
+  /** Runs nothing yet. */
+  constructor(
+    node: NodeContext,
+    client: QueueClient,
+    rights: SenderRights,
+  ) {
+    this.#clock = node.ports.clock;
+    this.#client = client;
+    this.#rights = rights;
+    this.#warnings = new RateLimitedWarnings(node.ports.clock, node.events);
+  }
+
+  /** Calls the service, and settles the job or throws what failed the attempt. */
+  async run(job: HeldJob, call: CallService, transact: Transact): Promise<void> {
+    const replyQueue = queueNamedBy(job.body, "replyqueue");
+    const failureQueue = job.replies === "all" ? queueNamedBy(job.body, "failurequeue") : undefined;
+    for (const name of [replyQueue, failureQueue]) {
+      if (name === undefined || job.replyQueues?.includes(name)) continue;
+      if (job.principal) await this.#rights.check(job.principal, name);
+    }
+    const target = await this.#find(job, replyQueue);
+    // In its own queue, a job makes room for its reply.
+    if (target && target.name !== job.queue && isFull(target)) {
+      return await this.#postpone(job, target);
+    }
+    try {
+      await this.#succeed(job, call, transact, target);
+      if (target) this.#full.forget(target.name);
+    } catch (error) {
+      const reason = error instanceof ClusterError && error.code === "TX_ABORTED" &&
+        error.details?.["reason"];
+      if (target && reason === "QUEUE_FULL") return await this.#postpone(job, target);
+      const failure = job.replies === "all" ? failureOf(job.body, error) : undefined;
+      if (failure === undefined) throw error;
+      await this.#persist(job, async () => {
+        const jobs = addressed(failure, await this.#find(job, failureQueue));
+        await job.deadWith(error, { jobs });
+      });
+    }
+  }
+
+  async #succeed(
+    job: HeldJob,
+    call: CallService,
+    transact: Transact,
+    target: QueueInfo | undefined,
+  ): Promise<void> {
+    const answer = async (tx?: string) => {
+      job.signal.throwIfAborted();
+      const reply = await call({ ...requestOf(job.body), tx }) ?? null;
+      checkSuccess(reply);
+      const result = utf8Bytes(JSON.stringify(reply)) <= RESULT_BYTES ? reply : null;
+      job.doneWith(result);
+      return { result, jobs: addressed(replyTo(job.body, reply), target) };
+    };
+    if (!job.transactional) {
+      const { result, jobs } = await answer();
+      return await this.#persist(job, () => job.done(result, { then: { jobs } }));
+    }
+    await transact(async (tx, puts) => {
+      invariant(puts !== undefined, "a queue with replies commits in two phases");
+      const { result, jobs } = await answer(tx);
+      for (const { queue, body, ...options } of jobs) puts.queue(queue).put(body, options);
+      return result;
+    });
+  }
+
+  /** Like TMQFORWARD, it drops what is meant for a queue that does not exist. */
+  async #find(job: HeldJob, name: string | undefined): Promise<QueueInfo | undefined> {
+    if (name === undefined) return undefined;
+    try {
+      if (!isCronName(name)) return await this.#show(name);
+    } catch (error) {
+      const { code } = ClusterError.from(error);
+      if (code !== "QUEUE_NOT_FOUND" && code !== "BAD_REQUEST") throw error;
+    }
+    this.#warn(
+      "QUEUE_NOT_FOUND",
+      job,
+      "names a queue that does not exist, so its reply is dropped",
+    );
+    return undefined;
+  }
+
+  /**
+   * Jobs that arrive together share one request to the master. None joins a request in flight,
+   * which could miss a queue that has just been created.
+   */
+  #show(name: string): Promise<QueueInfo> {
+    const lookup = this.#lookups.get(name) ?? Promise.resolve().then(() => {
+      this.#lookups.delete(name);
+      return this.#client.queue(name).show();
+    });
+    this.#lookups.set(name, lookup);
+    return lookup;
+  }
+
+  /** Holds the job while a queue is full or the master changes, so that its answer is kept. */
+  async #persist(job: HeldJob, end: () => Promise<void>): Promise<void> {
+    const since = this.#clock.now();
+    while (true) {
+      job.signal.throwIfAborted();
+      try {
+        return await end();
+      } catch (error) {
+        const { code, retryable } = ClusterError.from(error);
+        if (code === "QUEUE_FULL") this.#warn(code, job, "waits for room for its reply");
+        else if (!retryable && !isInDoubt(error)) throw error;
+      }
+      await sleep(this.#clock, pauseAfter(this.#clock.now() - since), job.signal);
+    }
+  }
+
+  /** Frees the job's slot, which jobs with other reply queues can use. */
+  #postpone(job: HeldJob, target: QueueInfo): Promise<void> {
+    this.#warn("QUEUE_FULL", job, "waits for room for its reply");
+    const fullMs = this.#full.record(target.name, this.#clock.now());
+    return job.release({ delayMs: pauseAfter(fullMs) });
+  }
+
+  #warn(code: "QUEUE_FULL" | "QUEUE_NOT_FOUND", { id, queue }: HeldJob, what: string): void {
+    this.#warnings.warn(code, `Job ${id} of queue "${queue}" ${what}`);
+  }
+}
+
+function isFull({ counts, bytes, options }: QueueInfo): boolean {
+  const { ready, delayed, running, dead, waiting = 0 } = counts;
+  return ready + delayed + running + dead + waiting >= options.maxJobs || bytes >= options.maxBytes;
+}
+
+/** The puts for a reply. Throws `Unstorable`. */
+function addressed(job: NewJob, target: QueueInfo | undefined): (NewJob & { queue: string })[] {
+  if (target === undefined) return [];
+  storable("reply", job.body, () => jobBody(job.body, "body"));
+  return [{ ...job, queue: target.name }];
+}

@@ -1,0 +1,169 @@
+import {
+  ClusterError,
+  type Json,
+  type Metric,
+  type Millis,
+  onAbort,
+  retry,
+} from "../../base/core/mod.ts";
+import { MasterRole, type NodeContext } from "../../base/part/mod.ts";
+import { checkNotCron } from "../queues/protocol/mod.ts";
+import { isTraceparent } from "../../base/rpc/mod.ts";
+import { heldError } from "../../cluster/state/mod.ts";
+import { TRANSACTION_TABLE } from "./coordinator/mod.ts";
+import type { TransactionDependencies, TransactionSettings } from "./dependencies.ts";
+import { MASTER_SERVICE, type MasterEnvelope, notMaster } from "./envelopes.ts";
+import type { LocalRequests } from "./local_requests.ts";
+import type { Members } from "./members.ts";
+import { RECOVERY_MS, tailOf } from "./protocol/mod.ts";
+import type * as Roles from "./roles.ts";
+import { embeddedBackend, type TransactionBackend } from "./store.ts";
+
+/** The pause before a request is sent again: an election takes tens of milliseconds. */
+const RETRY_MS = 20;
+/** The requests of every commit, which a master serves for itself without a call. */
+const FREQUENT_OPS: ReadonlySet<string> = new Set(["begin", "enlist", "commit"]);
+
+/** What `Coordination` shares with the rest of the part. */
+interface Shared {
+  readonly settings: () => TransactionSettings | undefined;
+  readonly members: Members;
+  readonly local: LocalRequests;
+  readonly stopped: AbortSignal;
+  /** The result of `load`, once it has one. */
+  loaded(): { readonly code: typeof Roles } | undefined;
+  load(): Promise<{ readonly code: typeof Roles }>;
+}
+
+/** Takes requests to the coordinator, and runs the coordinator while this node is the master. */
+export class Coordination {
+  readonly #node: NodeContext;
+  readonly #below: TransactionDependencies;
+  readonly #shared: Shared;
+  readonly #backend: TransactionBackend;
+  readonly #master: MasterRole<Roles.Master>;
+  readonly #decisions = { commit: 0, abort: 0 };
+
+  constructor(node: NodeContext, below: TransactionDependencies, shared: Shared) {
+    const { consensus, state, queues } = below;
+    this.#node = node;
+    this.#below = below;
+    this.#shared = shared;
+    this.#backend = state.log === undefined || queues.engine === undefined
+      ? state.transactions as TransactionBackend
+      : embeddedBackend(state.table(TRANSACTION_TABLE), state.log, queues.engine);
+    this.#master = new MasterRole(consensus, (over) => this.#lead(over));
+    consensus.onLeading.subscribe(() => this.#resume());
+    consensus.onChange.subscribe(({ leader = node.id }) => {
+      // Like calls, they go to the next master without waiting for this one's log writes.
+      if (leader !== node.id) this.#shared.local.abandon(MASTER_SERVICE, notMaster);
+    });
+    // A new master may not have applied the cluster's first transaction yet.
+    if (state.log !== undefined) consensus.onApplied.subscribe(() => this.#resume());
+  }
+
+  /** The coordinator, while it runs on this node. */
+  get master(): Roles.Master | undefined {
+    return this.#master.current;
+  }
+
+  stop(): void {
+    this.#master.stop();
+  }
+
+  *metrics(): Iterable<Metric> {
+    const loaded = this.#shared.loaded();
+    if (loaded === undefined || this.#master.current === undefined) return;
+    yield* loaded.code.transactionGauges(this.#master.current);
+    for (const [decision, count] of Object.entries(this.#decisions)) {
+      yield ["muster_transaction_decisions_total", count, { decision }];
+    }
+  }
+
+  /** Serves a request as the master. */
+  async serve(envelope: MasterEnvelope): Promise<Json> {
+    const { code } = this.#shared.loaded() ?? await this.#shared.load();
+    const master = this.#master.current ?? await this.#master.begin();
+    if (envelope.request.op === "begin") this.#checkDurable();
+    if (envelope.request.op === "commit") checkNotCron(envelope.request);
+    return await code.executeOnMaster(master, envelope.request, envelope) as Json;
+  }
+
+  /** Like `send`, in a span of the caller's trace. */
+  sendTraced(envelope: MasterEnvelope, timeoutMs: Millis, traceparent = ""): Promise<Json> {
+    const { request } = envelope;
+    const hasJobs = request.op === "commit" && (request.effects?.jobs?.length ?? 0) > 0;
+    const traced = hasJobs && isTraceparent(traceparent) ? { ...envelope, traceparent } : envelope;
+    const send = () => this.send(traced, timeoutMs);
+    return this.#below.rpc.registry.tracer?.transaction(envelope.request.op, traceparent, send) ??
+      send();
+  }
+
+  /** Sends a request to the master, and retries it across elections. */
+  send(envelope: MasterEnvelope, timeoutMs: Millis): Promise<Json> {
+    const { clock } = this.#node.ports;
+    const giveUpAt = clock.now() + timeoutMs;
+    const body = envelope as unknown as Json;
+    const { leaderCalls, log } = this.#below.state;
+    const send = (leftMs: Millis) =>
+      this.#master.current !== undefined && FREQUENT_OPS.has(envelope.request.op)
+        ? this.#shared.local.replyOf(MASTER_SERVICE, this.serve(envelope), leftMs)
+        : leaderCalls.call(MASTER_SERVICE, body, leftMs, undefined, true);
+    return retry(
+      clock,
+      () => log?.window.run(send, giveUpAt - clock.now()) ?? send(giveUpAt - clock.now()),
+      {
+        pauseMs: RETRY_MS,
+        longestPauseMs: 5 * RETRY_MS,
+        giveUpAt,
+        signals: [this.#shared.stopped],
+        mayPass: (error) =>
+          error instanceof ClusterError && error.retryable && error.code !== "NOT_READY",
+      },
+    );
+  }
+
+  #checkDurable(): void {
+    const { consensus: { counts }, state } = this.#below;
+    if (this.#shared.settings()?.allowsVolatile === true || state.log === undefined) return;
+    if (counts === undefined) throw notMaster();
+    if (counts.disks >= counts.copies) return;
+    throw new ClusterError(
+      "NOT_SUPPORTED",
+      "Transactions need --data on every voter, because a lost decision leaves rows locked. " +
+        "For development, start the voters with --volatile-transactions",
+    );
+  }
+
+  /** Finishes what earlier masters have left, without waiting for a request. */
+  #resume(): void {
+    const { consensus, state } = this.#below;
+    if (!this.#master.isDue || this.#below.hold.isHeld) return;
+    if (state.log !== undefined && !this.#backend.isUsed()) return;
+    const open = async () => (state.log ?? await this.#backend.isUsed()) && this.#master.begin();
+    retry(this.#node.ports.clock, open, {
+      pauseMs: RETRY_MS,
+      longestPauseMs: RECOVERY_MS,
+      signals: [this.#shared.stopped],
+      mayPass: () => consensus.isLeading,
+    }).catch(() => {});
+  }
+
+  async #lead(over: AbortSignal): Promise<Roles.Master> {
+    const { hold, membership } = this.#below;
+    // A coordinator would finish the branches of the original cluster.
+    if (hold.isHeld) throw heldError("Transactions are unavailable");
+    const reopen = (): void => {
+      if (over.aborted) return;
+      this.#master.end();
+      this.#resume();
+    };
+    const [{ code }, store] = await Promise.all([this.#shared.load(), this.#backend.open(reopen)]);
+    if (over.aborted) throw notMaster();
+    const cluster = tailOf(membership.cluster as string, 8);
+    const context = { node: this.#node, members: this.#shared.members, decisions: this.#decisions };
+    const master = new code.Master({ ...context, cluster }, store);
+    onAbort(over, () => master.stop());
+    return master;
+  }
+}

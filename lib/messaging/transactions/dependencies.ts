@@ -1,0 +1,34 @@
+import type { Leadership } from "../../cluster/consensus/mod.ts";
+import type { MembershipService } from "../../cluster/membership/mod.ts";
+import type { Queues } from "../queues/mod.ts";
+import type { Rpc } from "../../base/rpc/mod.ts";
+import type { ServiceCalls } from "../../cluster/services/mod.ts";
+import type { Hold, SharedState } from "../../cluster/state/mod.ts";
+import type { Resource } from "./resource_keeper.ts";
+import type { TransactionBackend } from "./store.ts";
+
+/** The parts that transactions build on. */
+export interface TransactionDependencies {
+  /** The member list. */
+  readonly membership: MembershipService;
+  /** The master and the voters. */
+  readonly consensus: Leadership;
+  /** The shared state. A backend without a Raft log brings its own store. */
+  readonly state: SharedState & { readonly transactions?: TransactionBackend };
+  /** Whether the cluster is held after a restore. */
+  readonly hold: Hold;
+  /** Calls between members. */
+  readonly rpc: Rpc;
+  /** Calls of services. */
+  readonly services: ServiceCalls;
+  /** Job queues. */
+  readonly queues: Queues;
+}
+
+/** A node's settings for transactions. */
+export interface TransactionSettings {
+  /** The databases that it can reach, by name. */
+  readonly resources: ReadonlyMap<string, Resource>;
+  /** Whether voters without data directories may log decisions. */
+  readonly allowsVolatile: boolean;
+}

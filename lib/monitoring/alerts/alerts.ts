@@ -1,0 +1,136 @@
+import { ClusterError, type Json, messageOf, otherMaster, SEE_NEEDS } from "../../base/core/mod.ts";
+import type { NodeContext, Part, SystemServices } from "../../base/part/mod.ts";
+import type { ServedCall } from "../../base/rpc/mod.ts";
+import { ALERTS_OWNER } from "../../hosting/secrets/mod.ts";
+import { ALERTS_TABLE } from "./alerts_table.ts";
+import {
+  ALERTS_MASTER_SERVICE,
+  ALERTS_PROBE_SERVICE,
+  ALERTS_REPORT_SERVICE,
+  ALERTS_VOTER_SERVICE,
+  type AlertsGround,
+  type AlertsParts,
+} from "./ground.ts";
+import {
+  ALERT_OPERATIONS,
+  ALERTS_REQUEST_MS,
+  ALERTS_SERVICE,
+  needsOfAlertRequest,
+  parseAlertRequest,
+} from "./protocol/mod.ts";
+import type { Sender } from "./sending/mod.ts";
+
+/** Alerts on a secured member. It sets no timer until the cluster has a channel. */
+export class Alerts implements Part {
+  /** The part's name. */
+  readonly name = "alerts";
+  /** No reply has a URL. */
+  readonly services: SystemServices = {
+    [ALERTS_SERVICE]: {
+      from: "anyone",
+      needs: (body) => needsOfAlertRequest(parseAlertRequest(body)),
+      token: "direct",
+      serve: (body, call) => this.#relay(body, call),
+    },
+    [ALERTS_MASTER_SERVICE]: {
+      from: "member",
+      serve: async (body, call) => await this.#serve(body, call) as Json,
+    },
+    [ALERTS_REPORT_SERVICE]: {
+      from: "anyone",
+      needs: () => SEE_NEEDS,
+      serve: (_, { signal }) => this.#report(signal),
+    },
+    [ALERTS_PROBE_SERVICE]: {
+      from: "member",
+      serve: async () => {
+        const { consensus, table } = this.#ground;
+        if (!consensus.isLeading) throw otherMaster(consensus.leader);
+        await table.read();
+        return null;
+      },
+    },
+    [ALERTS_VOTER_SERVICE]: {
+      from: "member",
+      serve: async () => (await this.#sender)?.majority.standing ?? "connected",
+    },
+  };
+  readonly #ground: AlertsGround;
+  readonly #over = new AbortController();
+  #sender: Promise<Sender> | undefined;
+
+  /** Secrets also report the channels that a restarted node finds. */
+  constructor(node: NodeContext, below: AlertsParts) {
+    this.#ground = { ...below, node, table: below.state.table(ALERTS_TABLE) };
+    below.secrets.onChange.subscribe((owner) => {
+      if (owner !== ALERTS_OWNER) return;
+      this.#load().then((sender) => sender.wake(), (error) => {
+        const message = `Cannot send alerts: ${messageOf(error)}`;
+        node.events.emit({ event: "warning", code: "ALERT_FAILED", message });
+      });
+    });
+  }
+
+  /** Keeps out older versions, as adding a channel does. A restore calls this on the master. */
+  async enable(): Promise<void> {
+    await this.#ground.table.propose({ type: "alerts-write", fields: {} });
+  }
+
+  /** Cancels deliveries, which the next master repeats. */
+  stop(): void {
+    this.#over.abort();
+  }
+
+  #relay(body: Json, { principal, signal }: ServedCall): Promise<Json> {
+    const { node, state: { leaderCalls } } = this.#ground;
+    const { op } = parseAlertRequest(body);
+    if (ALERT_OPERATIONS[op].audited) {
+      const request = `alerts ${op}`;
+      node.events.emit({ event: "action", principal: principal ?? null, request, status: 202 });
+    }
+    return leaderCalls.call(ALERTS_MASTER_SERVICE, body, ALERTS_REQUEST_MS, signal, op === "list");
+  }
+
+  /** A member that may not vote is not believed about its client's rights. */
+  async #serve(body: Json, { from }: ServedCall): Promise<object> {
+    const { keys } = this.#ground;
+    const request = parseAlertRequest(body);
+    await keys.refresh();
+    if (request.op !== "list" && !keys.mayVote(String(from))) {
+      throw new ClusterError("FORBIDDEN", "Ask a member that may vote");
+    }
+    return await (await this.#load()).serve(request);
+  }
+
+  async #report(signal: AbortSignal): Promise<Json> {
+    const { consensus, state, secrets, table } = this.#ground;
+    if (!consensus.hasCopyHere) {
+      return await state.leaderCalls.call(
+        ALERTS_REPORT_SERVICE,
+        null,
+        ALERTS_REQUEST_MS,
+        signal,
+        true,
+      );
+    }
+    const { recipients, ledger } = table.copy.record;
+    const channels = secrets.own(ALERTS_OWNER).map(({ name, isExposed = false }) => {
+      const { failingSince, error } = recipients.find((each) => each.name === name) ?? {};
+      const { kind } = JSON.parse(secrets.ownValue(ALERTS_OWNER, name) ?? "{}");
+      const isHeartbeat = kind === "heartbeat";
+      return {
+        name,
+        isExposed,
+        isHeartbeat,
+        ...failingSince && error ? { failingSince, error } : {},
+      };
+    });
+    const open = ledger?.tracked.filter(({ goneSince }) => goneSince === null) ?? [];
+    return { channels, since: Object.fromEntries(open.map(({ id, since }) => [id, since])) };
+  }
+
+  #load(): Promise<Sender> {
+    return this.#sender ??= import("./sending/mod.ts")
+      .then(({ Sender }) => new Sender(this.#ground, this.#over.signal));
+  }
+}

@@ -1,0 +1,58 @@
+import { isJsonObject } from "../../base/core/mod.ts";
+import {
+  bad,
+  type ReplicatedTable,
+  sectionOf,
+  type SnapshotContents,
+  type SnapshotSection,
+  type TableKind,
+} from "../../cluster/state/store/mod.ts";
+import type { Ledger, Message, Recipient } from "./ledger/mod.ts";
+import type { Silence } from "./protocol/mod.ts";
+
+/** All that the cluster stores about alerts, except the channels. */
+export interface AlertsRecord {
+  readonly silences: readonly Silence[];
+  readonly ledger: Ledger | null;
+  readonly messages: readonly Message[];
+  readonly recipients: readonly Recipient[];
+}
+
+/** The table's only command, which replaces some fields. */
+export interface AlertsWrite {
+  readonly type: "alerts-write";
+  readonly fields: Partial<AlertsRecord>;
+}
+
+/** The replicated table of alerts. A backup omits it: a restored cluster has other problems. */
+export const ALERTS_TABLE: TableKind = {
+  name: "alerts",
+  isSecret: true,
+  sections: ["alerts"],
+  commands: {
+    "alerts-write": {
+      parse: ({ fields }) =>
+        isJsonObject(fields) ? undefined : bad("A change of alerts needs fields"),
+    },
+  },
+  make: () => new AlertsTable(),
+};
+
+/** A checkpoint of what the master has in memory. */
+export class AlertsTable implements ReplicatedTable {
+  record: AlertsRecord = { silences: [], ledger: null, messages: [], recipients: [] };
+
+  apply({ fields }: AlertsWrite): object {
+    this.record = { ...this.record, ...fields };
+    return { type: "done", changed: true };
+  }
+
+  snapshot(): SnapshotSection[] {
+    return [sectionOf("alerts", Object.entries(this.record))];
+  }
+
+  restore(contents: SnapshotContents): void {
+    const fields = contents.of("alerts") as [string, unknown][];
+    this.record = { ...this.record, ...Object.fromEntries(fields) };
+  }
+}

@@ -1,0 +1,46 @@
+import type { Leadership } from "../../cluster/consensus/mod.ts";
+import type { MembershipService } from "../../cluster/membership/mod.ts";
+import type { NodeContext } from "../../base/part/mod.ts";
+import type { MemberCalls } from "../../base/rpc/mod.ts";
+import type { Secrets } from "../../hosting/secrets/mod.ts";
+import type { VoterKeys } from "../../cluster/security/mod.ts";
+import type { AgreedTable, SharedState } from "../../cluster/state/mod.ts";
+import type { MembersView } from "../../base/wire/mod.ts";
+import type { AlertsTable, AlertsWrite } from "./alerts_table.ts";
+
+/** The service through which a member passes an operator's request to the master. */
+export const ALERTS_MASTER_SERVICE = "muster.alerts-master";
+/** The master's service that answers after a confirmed read. */
+export const ALERTS_PROBE_SERVICE = "muster.alerts-probe";
+/** A member's service that says whether it reports a lost majority. */
+export const ALERTS_VOTER_SERVICE = "muster.alerts-voter";
+/** The service that gives the list of problems its `ChannelsReport`. */
+export const ALERTS_REPORT_SERVICE = "muster.alerts-report";
+
+/** The parts that alerts depend on. */
+export interface AlertsParts {
+  /** The member list. */
+  readonly membership: MembershipService;
+  /** The same as `muster members` shows it. */
+  readonly members: { all(): MembersView };
+  /** The master and the voters. */
+  readonly consensus: Leadership;
+  /** The shared state. */
+  readonly state: SharedState;
+  /** Calls to specific members. */
+  readonly rpc: { readonly client: MemberCalls };
+  /** The applications, by name. */
+  readonly apps: { readonly records: ReadonlyMap<string, unknown> };
+  /** Whether this is a restored cluster that has not been resumed. */
+  readonly hold: { readonly isHeld: boolean };
+  /** Says who may vote. */
+  readonly keys: VoterKeys;
+  /** The secrets, among which are the channels. */
+  readonly secrets: Secrets;
+}
+
+/** What the lazily loaded code works with. */
+export interface AlertsGround extends AlertsParts {
+  readonly node: NodeContext;
+  readonly table: AgreedTable<AlertsTable, AlertsWrite>;
+}

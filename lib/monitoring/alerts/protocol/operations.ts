@@ -1,0 +1,152 @@
+import { ClusterError, type Need } from "../../../base/core/mod.ts";
+import {
+  boolean,
+  integer,
+  matching,
+  needsOfOperation,
+  object,
+  oneOf,
+  operation,
+  reply,
+  requestsOf,
+  shape,
+  type Signatures,
+  tagged,
+} from "../../../base/core/shapes/mod.ts";
+import { CHANNEL_CA_CHARACTERS, CHANNEL_URL_CHARACTERS, LONGEST_SILENCE_MS } from "./limits.ts";
+
+/** The service for alerts, which only the members of a secured cluster have. */
+export const ALERTS_SERVICE = "muster.alerts";
+/** A channel's name. */
+export const CHANNEL_NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/;
+/** The formats in which a channel can get messages. A heartbeat gets none. */
+export const CHANNEL_KINDS = [
+  "slack",
+  "discord",
+  "ntfy",
+  "mail",
+  "webhook",
+  "heartbeat",
+  "teams",
+  "mattermost",
+  "rocketchat",
+  "googlechat",
+  "telegram",
+] as const;
+
+/** One of {@linkcode CHANNEL_KINDS}. */
+export type ChannelKind = typeof CHANNEL_KINDS[number];
+
+/** A period in which nothing is sent about a subject. */
+export interface Silence {
+  /** A member, an application or another subject of problems; `null` for all. */
+  readonly subject: string | null;
+  /** When it ends, in Unix milliseconds. */
+  readonly until: number;
+}
+
+/** A channel, without its URL. */
+export interface ChannelView {
+  /** Its name. */
+  readonly name: string;
+  /** Its format; `null` while the master cannot decrypt it. */
+  readonly kind: ChannelKind | null;
+  /** When it last accepted a message. */
+  readonly deliveredAt: number | null;
+  /** Since when every attempt has failed. */
+  readonly failingSince: number | null;
+  /** Why the last attempt failed. */
+  readonly error: string | null;
+  /** The messages that it has yet to get. */
+  readonly waiting: number;
+  /** Whether its URL was stored under a CA key that was then declared stolen. */
+  readonly isExposed: boolean;
+}
+
+/** The reply to `list`. */
+export interface AlertsView {
+  /** The channels, by name. */
+  readonly channels: readonly ChannelView[];
+  /** The silences that have not ended. */
+  readonly silences: readonly Silence[];
+  /** Whether the cluster is held after a restore, and so sends nothing. */
+  readonly isHeld: boolean;
+}
+
+/** The outcome of a test message. */
+export type TestResult = Pick<ChannelView, "name" | "error">;
+
+const name = matching("a channel's name", CHANNEL_NAME);
+
+/** A string that no error quotes. */
+function unquoted(maxLength: number) {
+  return shape<string>({ type: "string", maxLength }, (value, field) => {
+    if (typeof value === "string" && value.length <= maxLength) return;
+    throw new ClusterError("BAD_REQUEST", `${field} must have at most ${maxLength} characters`);
+  });
+}
+
+/** The operations of {@linkcode ALERTS_SERVICE}. */
+export const ALERT_OPERATIONS = {
+  list: operation({
+    description: "Lists the channels, without their URLs, and the silences.",
+    request: object({}),
+    reply: reply<AlertsView>("`{channels, silences, isHeld}`"),
+    rights: ["see"],
+  }),
+  add: operation({
+    description: "Sends a test message, and stores the channel if that is accepted.",
+    request: object({ name, url: unquoted(CHANNEL_URL_CHARACTERS) }, {
+      kind: oneOf(...CHANNEL_KINDS),
+      ca: unquoted(CHANNEL_CA_CHARACTERS),
+      replace: boolean,
+    }),
+    reply: reply<{ name: string; kind: ChannelKind; warning?: string }>("`{name, kind, warning?}`"),
+    rights: ["admin"],
+    audited: true,
+  }),
+  remove: operation({
+    description: "Deletes a channel, with the messages that it has yet to get.",
+    request: object({ name }),
+    reply: reply<{ removed: string }>("`{removed}`"),
+    rights: ["admin"],
+    audited: true,
+  }),
+  test: operation({
+    description: "Sends a test message to one channel, or to all.",
+    request: object({}, { name }),
+    reply: reply<{ results: TestResult[] }>("`{results: [{name, error}]}`"),
+    rights: ["operate"],
+    audited: true,
+  }),
+  silence: operation({
+    description: "Silences one subject, or all. A duration of 0 ends that silence.",
+    request: object({ durationMs: integer(0, LONGEST_SILENCE_MS) }, {
+      subject: matching("a subject", /^.{1,256}$/),
+    }),
+    reply: reply<{ silences: readonly Silence[] }>("`{silences}`"),
+    rights: ["operate"],
+    audited: true,
+  }),
+};
+
+/** Every operation by name, as a pair of its arguments and its reply. */
+export type AlertOperations = Signatures<typeof ALERT_OPERATIONS>;
+
+/** A request, as it travels. */
+export type AlertRequest<Op extends keyof AlertOperations = keyof AlertOperations> = {
+  [Name in Op]: { op: Name } & AlertOperations[Name][0];
+}[Op];
+
+const anyRequest = tagged("op", requestsOf(ALERT_OPERATIONS));
+
+/** Validates a request, or throws `BAD_REQUEST`. */
+export function parseAlertRequest(body: unknown): AlertRequest {
+  anyRequest(body, ALERTS_SERVICE);
+  return body as AlertRequest;
+}
+
+/** The rights that a request needs. */
+export function needsOfAlertRequest(request: AlertRequest): Need[] {
+  return needsOfOperation(ALERT_OPERATIONS[request.op], request);
+}

@@ -1,0 +1,190 @@
+import { ClusterError, messageOf, Semaphore } from "../../../base/core/mod.ts";
+import { suggestion } from "../../../base/core/shapes/mod.ts";
+import { ALERTS_OWNER } from "../../../hosting/secrets/mod.ts";
+import { heldError } from "../../../cluster/state/mod.ts";
+import { ALERTS_TABLE } from "../alerts_table.ts";
+import { deliver, parseChannel } from "../channels/mod.ts";
+import { ALERTS_VOTER_SERVICE, type AlertsGround } from "../ground.ts";
+import type { AlertRequest, AlertsView, Silence, TestResult } from "../protocol/mod.ts";
+import { CHANNELS, MEMBER_CALL_MS, REQUESTS_WAITING, SILENCES } from "./limits.ts";
+import type { AlertsMaster } from "./master.ts";
+import {
+  encodeChannel,
+  isHeartbeat,
+  type StoredChannel,
+  storedChannels,
+} from "./stored_channels.ts";
+
+/** Serves `muster alerts` on the master. Changes take turns, but none waits for a channel. */
+export class Requests {
+  readonly #ground: AlertsGround;
+  readonly #master: AlertsMaster;
+  readonly #changes = new Semaphore(1);
+  #inFlight = 0;
+
+  constructor(ground: AlertsGround, master: AlertsMaster) {
+    this.#ground = ground;
+    this.#master = master;
+  }
+
+  async serve(request: AlertRequest): Promise<object> {
+    await Promise.all([this.#ground.table.read(), this.#ground.secrets.refresh()]);
+    if (request.op === "list") return this.#list();
+    if (this.#inFlight >= REQUESTS_WAITING) {
+      throw new ClusterError("OVERLOADED", "Too many requests about alerts are waiting");
+    }
+    this.#inFlight++;
+    try {
+      switch (request.op) {
+        case "add":
+          return await this.#add(request);
+        case "test":
+          return { results: await this.#test(request.name) };
+        case "remove":
+          return await this.#changes.run(() => this.#remove(request.name));
+        case "silence":
+          return { silences: await this.#changes.run(() => this.#silence(request)) };
+      }
+    } finally {
+      this.#inFlight--;
+    }
+  }
+
+  #list(): AlertsView {
+    const { outbox } = this.#master.courier;
+    const channels = storedChannels(this.#ground).map(({ name, channel, isExposed }) => {
+      const { deliveredAt, failingSince, error, waiting } = outbox.recipient(name);
+      const kind = channel?.kind ?? null;
+      return { name, kind, deliveredAt, failingSince, error, waiting: waiting.length, isExposed };
+    });
+    return { channels, silences: this.#silences(), isHeld: this.#ground.hold.isHeld };
+  }
+
+  async #add(request: AlertRequest<"add">): Promise<object> {
+    const { node, hold, secrets, table } = this.#ground;
+    const { courier, over } = this.#master;
+    const { name } = request;
+    const channel = parseChannel(request);
+    if (hold.isHeld) throw heldError("No test message is sent");
+    this.#checkRoom(request);
+    await this.#checkVersions();
+    const test = courier.compose();
+    const { doubt } = await deliver(node.ports.clock, channel, test, over).catch((error) => {
+      const why = over.aborted ? "the master changed" : messageOf(error);
+      const what = `The test from ${node.self.name} failed, so nothing was stored`;
+      throw new ClusterError("FAILED", `${what}: ${why}`);
+    });
+    await this.#changes.run(async () => {
+      this.#checkRoom(request);
+      // The first write keeps out older versions, which would send nothing as the master.
+      await table.propose({ type: "alerts-write", fields: {} });
+      if (storedChannels(this.#ground).every(isHeartbeat)) this.#master.reset();
+      await secrets.writer.set(ALERTS_OWNER, { [name]: encodeChannel(channel) });
+    });
+    courier.outbox.delivered(name, test, test.at);
+    courier.retryNow(name);
+    await this.#master.save();
+    const warning = doubt && `${doubt}: check that the test has arrived`;
+    return { name, kind: channel.kind, ...warning && { warning } };
+  }
+
+  #checkRoom({ name, replace, kind }: AlertRequest<"add">): void {
+    const all = storedChannels(this.#ground);
+    const existing = all.find((each) => each.name === name);
+    if (existing === undefined) {
+      if (all.length < CHANNELS) return;
+      throw new ClusterError("TOO_MANY", `A cluster can have ${CHANNELS} channels: remove one`);
+    }
+    if (!replace) throw refusal(`The channel ${name} exists: give --replace, or another name`);
+    if (isHeartbeat(existing) === (kind === "heartbeat")) return;
+    throw refusal(`${isHeartbeat(existing) ? "Give" : "Omit"} --heartbeat to replace ${name}`);
+  }
+
+  /** With the etcd backend, an older member could not start again once the table exists. */
+  async #checkVersions(): Promise<void> {
+    const { state: { log }, membership, rpc } = this.#ground;
+    if (log !== undefined) return log.checkKnown(ALERTS_TABLE);
+    const request = { service: ALERTS_VOTER_SERVICE, body: null, timeoutMs: MEMBER_CALL_MS };
+    const alive = membership.members().filter(({ state }) => state === "alive");
+    await Promise.all(alive.map(({ id, name }) =>
+      rpc.client.call(id, request).catch((error) => {
+        if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") return;
+        throw new ClusterError("NOT_READY", `${name} runs a version without alerts: upgrade it`);
+      })
+    ));
+  }
+
+  async #test(only: string | undefined): Promise<TestResult[]> {
+    const { courier } = this.#master;
+    if (this.#ground.hold.isHeld) throw heldError("No test message is sent");
+    const channels = only === undefined ? this.#allChannels() : [this.#channel(only)];
+    return await Promise.all(channels.map(async (stored) => {
+      const error = await courier.attempt(stored, courier.compose());
+      if (error === undefined) courier.retryNow(stored.name);
+      return { name: stored.name, error: error?.message ?? null };
+    }));
+  }
+
+  async #remove(name: string): Promise<object> {
+    const { courier } = this.#master;
+    await this.#ground.secrets.writer.delete(ALERTS_OWNER, this.#channel(name).name);
+    const remaining = storedChannels(this.#ground).map((each) => each.name);
+    courier.outbox.retain(remaining);
+    courier.retryNow(name);
+    if (remaining.length === 0) this.#master.reset();
+    await this.#master.save();
+    return { removed: name };
+  }
+
+  async #silence(request: AlertRequest<"silence">): Promise<Silence[]> {
+    const { table, node } = this.#ground;
+    const { durationMs, subject = null } = request;
+    this.#allChannels();
+    const before = this.#silences();
+    const silences = before.filter((each) => each.subject !== subject);
+    if (subject !== null && silences.length === before.length) this.#checkSubject(subject);
+    const until = Math.floor(node.ports.clock.wallTime()) + durationMs;
+    if (durationMs > 0) silences.push({ subject, until });
+    if (silences.length > SILENCES) {
+      throw new ClusterError("TOO_MANY", `A cluster can have ${SILENCES} silences: end one`);
+    }
+    await table.propose({ type: "alerts-write", fields: { silences } });
+    return silences;
+  }
+
+  /** A misspelled subject would silence nothing. */
+  #checkSubject(subject: string): void {
+    const { membership, apps, table } = this.#ground;
+    const known = [
+      "backups",
+      ...membership.members().map(({ name }) => name),
+      ...apps.records.keys(),
+      ...table.copy.record.ledger?.tracked.map((problem) => problem.subject.name) ?? [],
+    ];
+    if (known.includes(subject) || apps.records.has(subject.replace(/\/.+/, ""))) return;
+    const reason = "No member, application or current problem has that name";
+    throw refusal(reason + suggestion(subject, known));
+  }
+
+  #silences(): Silence[] {
+    const now = this.#ground.node.ports.clock.wallTime();
+    return this.#ground.table.copy.record.silences.filter(({ until }) => until > now);
+  }
+
+  /** Throws if there are none. */
+  #allChannels(): StoredChannel[] {
+    const all = storedChannels(this.#ground);
+    if (all.length > 0) return all;
+    throw refusal("There are no channels: see muster alerts add --help");
+  }
+
+  #channel(name: string): StoredChannel {
+    const found = this.#allChannels().find((each) => each.name === name);
+    if (found !== undefined) return found;
+    throw refusal(`There is no channel ${name}: see muster alerts list`);
+  }
+}
+
+function refusal(reason: string): ClusterError {
+  return new ClusterError("BAD_REQUEST", reason);
+}

@@ -1,0 +1,64 @@
+import {
+  isJsonObject,
+  type Json,
+  type Millis,
+  type Ports,
+  SEE_NEEDS,
+} from "../../base/core/mod.ts";
+import type { Part, SystemServices } from "../../base/part/mod.ts";
+import type { OwnNumbers, UsageScope } from "./own_numbers.ts";
+
+/** The service that returns a member's `MemberMetrics`. */
+export const METRICS_SERVICE = "muster.metrics";
+
+/** Serves the metrics of this node's parts. It measures nothing until the first request. */
+export class MetricsService implements Part {
+  readonly name = "metrics";
+  readonly services: SystemServices = {
+    [METRICS_SERVICE]: {
+      from: "anyone",
+      needs: () => SEE_NEEDS,
+      serve: (body) => this.#answer(body),
+    },
+  };
+  readonly #ports: Ports;
+  readonly #startedAt: Millis;
+  readonly #parts: () => Iterable<Part>;
+  #own: OwnNumbers | undefined;
+  #isStopped = false;
+
+  /** `parts` returns the parts to collect from. */
+  constructor(ports: Ports, parts: () => Iterable<Part>) {
+    this.#ports = ports;
+    this.#startedAt = ports.clock.now();
+    this.#parts = parts;
+  }
+
+  preload(): Promise<unknown> {
+    return import("./own_numbers.ts");
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#own?.stop();
+  }
+
+  async #answer(request: Json): Promise<Json> {
+    this.#own ??= await this.#begin();
+    return await this.#own.answer([...this.#parts()], scopeOf(request));
+  }
+
+  async #begin(): Promise<OwnNumbers> {
+    const { OwnNumbers } = await import("./own_numbers.ts");
+    // A concurrent request may have created it meanwhile.
+    const own = this.#own ?? new OwnNumbers(this.#ports, this.#startedAt);
+    if (this.#isStopped) own.stop();
+    return this.#own = own;
+  }
+}
+
+function scopeOf(request: Json): UsageScope {
+  const usage = isJsonObject(request) ? request["usage"] : undefined;
+  if (usage === false) return "none";
+  return usage === "host" ? "host" : "all";
+}

@@ -1,0 +1,73 @@
+/** Problems of backups. */
+import type { BackupFault } from "../../hosting/backups/protocol/mod.ts";
+import type { ProblemCode } from "./codes.ts";
+import { hasLiveApps, type Reports } from "./reports.ts";
+import { downIds, namesText, problemId, type Symptom } from "./symptom.ts";
+
+/** What is said of applications in a cluster that cannot make backups. */
+export const UNSECURED_BACKUPS =
+  "The applications have no backups: muster backups needs a secured cluster";
+
+const ABOUT = { subject: { kind: "backups", name: "backups" }, sources: ["backups"] } as const;
+const FAILED = problemId("BACKUP_FAILED", ABOUT.subject.name);
+const SET_UP = "muster backups setup --help";
+
+const KINDS: Readonly<Record<BackupFault["kind"], { code: ProblemCode; next: string }>> = {
+  unset: { code: "NO_BACKUPS", next: SET_UP },
+  none: { code: "NO_BACKUPS", next: "muster backups run" },
+  exposed: { code: "BACKUP_FAILED", next: SET_UP },
+  failed: { code: "BACKUP_FAILED", next: "muster backups run" },
+  overdue: { code: "BACKUP_OVERDUE", next: "muster backups run" },
+  prune: { code: "BACKUP_PRUNE_FAILING", next: "muster backups run" },
+  damaged: { code: "BACKUP_DAMAGED", next: "muster backups verify" },
+  note: { code: "BACKUP_NOTE", next: "muster backups list" },
+};
+
+/** One problem for each note, and for each other kind of fault that the master reports. */
+export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
+  if (!reports.status["security"] && hasLiveApps(reports)) {
+    yield { ...ABOUT, code: "NO_BACKUPS", message: UNSECURED_BACKUPS, next: SET_UP };
+  }
+  const status = reports.backups.value;
+  if (status === undefined) return;
+  const faults = status.faults ??
+    status.problems.map((reason): BackupFault => ({ kind: "note", text: "Backups", reason }));
+  const isNote = ({ kind }: BackupFault): boolean => kind === "note" || !(kind in KINDS);
+  for (const [index, { text, reason }] of faults.filter(isNote).entries()) {
+    yield { ...ABOUT, ...KINDS.note, key: String(index), message: text, detail: reason };
+  }
+  const failures = faults.filter((fault) => !isNote(fault));
+  for (const [kind, group] of Map.groupBy(failures, ({ kind }) => kind)) {
+    const reasons = new Set(group.flatMap(({ reason }) => reason ?? []));
+    const symptom: Symptom = {
+      ...ABOUT,
+      ...KINDS[kind],
+      message: [...new Set(group.map(({ text }) => text))].join(". "),
+      detail: [...reasons].join("; ") || undefined,
+      suspects: kind === "none" || kind === "overdue" ? [FAILED] : [],
+    };
+    if (kind !== "failed") {
+      yield symptom;
+      continue;
+    }
+    const missed = status.last?.state === "partial"
+      ? status.last.missed.map(({ part }) => part)
+      : [];
+    yield {
+      ...symptom,
+      ...missed.length > 0 && { message: `The last backup lacks ${namesText(missed)}` },
+      since: status.last?.endedAt,
+      suspects: missed.flatMap((part) => suspectsOf(part, reports)),
+    };
+  }
+}
+
+/** What would explain that a run lacks `volume:APP/NAME` or `release:APP`. */
+function suspectsOf(part: string, { apps }: Reports): string[] {
+  const [kind, name = ""] = part.split(":");
+  if (kind === "volume") {
+    return [problemId("VOLUME_UNAVAILABLE", name), problemId("COPY_MISSING", name)];
+  }
+  const app = apps.value?.apps.find((each) => each.name === name);
+  return app?.lacksFiles ? downIds(app.members.map((member) => member.name)) : [];
+}

@@ -1,0 +1,74 @@
+/** What has happened once. The master's records have it, so it survives a change of master. */
+import type { AppView } from "../../hosting/apps/protocol/mod.ts";
+import { appSubject, volumeSubject } from "./app_rules.ts";
+import type { ProblemEvent } from "./problem.ts";
+import { programSubject } from "./program_rules.ts";
+import { command, problemId } from "./symptom.ts";
+
+/** An application's events, however old. A `cause` may name a problem that is not listed. */
+export function eventsOf(app: AppView, now: number): ProblemEvent[] {
+  return [...failovers(app), ...firstCronFailures(app), ...rolloutMishaps(app, now)];
+}
+
+function* failovers({ name, volumes = [] }: AppView): Iterable<ProblemEvent> {
+  for (const volume of volumes) {
+    if (volume.replication?.failover === undefined) continue;
+    const { at, from, to } = volume.replication.failover;
+    const subject = volumeSubject(volume);
+    yield {
+      id: `FAILOVER:${subject.name}:${at}`,
+      code: "FAILOVER",
+      subject,
+      severity: "warning",
+      at,
+      message: `${subject.name} has failed over from ${from} to ${to}`,
+      next: command("volume", "list", name),
+      cause: problemId("COPY_MISSING", subject.name),
+    };
+  }
+}
+
+function* firstCronFailures({ name, cron = [] }: AppView): Iterable<ProblemEvent> {
+  for (const { program, last, isFirstFailure } of cron) {
+    if (!isFirstFailure || last === null) continue;
+    const subject = programSubject(`${name}/${program}`);
+    const outcome = last.state === "failed" ? "failed" : "has an unknown outcome";
+    yield {
+      id: `CRON_FIRST_FAILURE:${subject.name}:${last.id}`,
+      code: "CRON_FIRST_FAILURE",
+      subject,
+      severity: "warning",
+      at: (last.startedAt ?? last.dueAt) + (last.durationMs ?? 0),
+      message: `A run of ${subject.name} ${outcome}`,
+      next: command("releases", name),
+      cause: problemId("CRON_FAILED", subject.name),
+    };
+  }
+}
+
+function* rolloutMishaps(app: AppView, now: number): Iterable<ProblemEvent> {
+  const { name, rollout } = app;
+  if (!rollout) return;
+  const event = (code: string, message: string): ProblemEvent => ({
+    id: `${code}:${name}:${rollout.startedAt}`,
+    code,
+    subject: appSubject(app),
+    severity: "critical",
+    at: rollout.endedAt ?? now,
+    message,
+    next: command("releases", name),
+    cause: problemId("ROLLOUT_FAILED", name),
+  });
+  const migrating = rollout.members.find(({ leftIn }) => leftIn === "migrate");
+  if (migrating !== undefined) {
+    const what = `The migration of ${name} on ${migrating.name}`;
+    yield event("MIGRATION_UNKNOWN", `${what} has an unknown outcome: check the data`);
+  }
+  const reverting = rollout.members.find(({ leftIn }) => leftIn === "revert");
+  if (reverting !== undefined) {
+    yield event(
+      "REVERT_FAILED",
+      `A failed rollout of ${name} could not be undone on ${reverting.name}`,
+    );
+  }
+}

@@ -1,0 +1,221 @@
+/** Problems of members and their hosts. */
+import { DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
+import { BLOCKED_TAG, formatAge } from "../../base/core/mod.ts";
+import type { MemberView } from "../../base/wire/mod.ts";
+import {
+  CERTIFICATE_WARNING_MS,
+  COUNTER_SAMPLE_MS,
+  COUNTER_SAMPLES,
+  LARGE_LAYER_PERCENT,
+  SHORTAGE_END_PERCENT,
+  SHORTAGE_PERCENT,
+  SLOW_LOOP_MS,
+  TOLERATED_PROXY_RESTARTS,
+} from "./limits.ts";
+import type { Source } from "./problem.ts";
+import { type Earlier, gaugeOf, type MemberReport, type Reports, samplesOf } from "./reports.ts";
+import { command, namesText, problemId, type Symptom } from "./symptom.ts";
+
+/** The members that are dead, silent, forgotten or stopped. The stopped ones come last. */
+export function downMembers(reports: Reports): Symptom[] {
+  const down = (name: string, text: string): Symptom => ({
+    code: "MEMBER_DOWN",
+    subject: { kind: "member", name },
+    message: `${name} ${text}`,
+    next: command("why", name),
+    sources: ["members"],
+    members: [name],
+  });
+  const gone = (member: MemberView, text: string): Symptom => ({
+    ...down(member.name, text),
+    since: reports.stateSince.get(member.id) || undefined,
+  });
+  const listed = reports.view.members.filter(({ removed, superseded }) => !removed && !superseded);
+  return [
+    ...listed.filter(({ state }) => state === "dead").map((each) => ({
+      ...gone(each, "is down"),
+      detail: dnsAdvice(each, reports),
+    })),
+    ...Array.from(
+      reports.silent,
+      ([name, detail]) => ({ ...down(name, "does not answer"), detail }),
+    ),
+    ...forgottenMembers(reports).map((name): Symptom => ({
+      ...down(name, "is down, and no longer in the member list"),
+      next: command(...reports.apps.value ? ["volume", "list"] : ["why", "master"]),
+      sources: ["members", "apps"],
+    })),
+    ...listed.filter(isMissed).map((each) => gone(each, "is stopped")),
+  ];
+}
+
+/** Visitors keep trying a dead host for as long as DNS names it. */
+function dnsAdvice({ tags }: MemberView, { apps }: Reports): string | undefined {
+  const sites = apps.value?.apps.flatMap(({ sites = [] }) => sites) ?? [];
+  const hosts = [...new Set(sites.flatMap(({ hosts }) => hosts))];
+  if (hosts.length === 0 || !(DEPLOYS_TAG in tags)) return undefined;
+  return `remove any DNS record of ${namesText(hosts)} that leads to it`;
+}
+
+/** Other members come and go, as with each `muster serve`. */
+function isMissed({ state, role, tags }: MemberView): boolean {
+  return state === "left" && (role === "voter" || DEPLOYS_TAG in tags);
+}
+
+/** Membership forgets the dead after a day or a restart, but votes and volumes still name them. */
+function forgottenMembers({ view, status: { voters }, apps }: Reports): string[] {
+  const holders = (apps.value?.apps ?? [])
+    .flatMap(({ volumes = [] }) => volumes)
+    .flatMap(({ path, copies }) => path === null ? [] : copies)
+    .map(({ member }) => member.name);
+  const needed = new Set([...Array.isArray(voters) ? voters.map(String) : [], ...holders]);
+  return [...needed.difference(new Set(view.members.map(({ name }) => name)))];
+}
+
+/** What is wrong with the members that are up, and which are drained. */
+export function* memberSymptoms(reports: Reports, earlier: Earlier): Iterable<Symptom> {
+  for (const member of reports.members) {
+    const { name } = member;
+    for (const fault of [...shortagesOf(member, earlier), ...faultsOf(member, reports, earlier)]) {
+      const sources: Source[] = [`member:${name}`];
+      if (fault.code === "PROXY_FAILING") sources.push("counters");
+      yield { ...fault, subject: { kind: "member", name }, sources };
+    }
+  }
+  for (const { name, state, tags } of reports.view.members) {
+    if (state !== "alive" || !(BLOCKED_TAG in tags)) continue;
+    yield {
+      code: "DISK_STALLED",
+      subject: { kind: "member", name },
+      message: `The disk of ${name} is stalled`,
+      next: command("why", "master"),
+      sources: [`member:${name}`],
+    };
+  }
+  for (const { name } of reports.apps.value?.drained ?? []) {
+    yield {
+      code: "MEMBER_DRAINED",
+      subject: { kind: "member", name },
+      message: `${name} is drained`,
+      next: command("drain", name, "--undo"),
+      sources: ["apps"],
+    };
+  }
+}
+
+type Fault = Omit<Symptom, "subject" | "sources">;
+
+function* shortagesOf(member: MemberReport, { since }: Earlier): Iterable<Fault> {
+  const { name } = member;
+  const percent = (free: string, all: string): number =>
+    Math.floor(100 * gaugeOf(member, free) / gaugeOf(member, all));
+  const enough = (code: Fault["code"]): number =>
+    since.has(problemId(code, name)) ? SHORTAGE_END_PERCENT : SHORTAGE_PERCENT;
+  const disk = [
+    { what: "space", free: percent("muster_disk_free_bytes", "muster_disk_size_bytes") },
+    { what: "inodes", free: percent("muster_disk_free_inodes", "muster_disk_inodes") },
+  ].find(({ free }) => free < enough("DISK_LOW"));
+  if (disk !== undefined) {
+    const layer = largeLayerOf(member, disk.what);
+    const culprit = layer === undefined
+      ? ""
+      : `; ${layer.program} has written ${layer.percent}% of it outside its volumes`;
+    yield {
+      code: "DISK_LOW",
+      message: `The disk of ${name} is running out of ${disk.what}: ${disk.free}% free${culprit}`,
+      next: layer?.isSupervised
+        ? command("restart", layer.program, "--node", name)
+        : command("volume", "list"),
+    };
+  } else yield* smallLayersOf(member);
+  const memory = percent("muster_host_memory_available_bytes", "muster_host_memory_bytes");
+  if (memory < enough("MEMORY_LOW")) {
+    yield {
+      code: "MEMORY_LOW",
+      message: `The host of ${name} is short of memory: ${memory}% available`,
+      next: command("ps", "--node", name),
+    };
+  }
+}
+
+/** The program whose layers take most of a member's `space` or `inodes`, if that is much. */
+function largeLayerOf(
+  member: MemberReport,
+  what: string,
+): { program: string; percent: number; isSupervised: boolean } | undefined {
+  const isSpace = what === "space";
+  const total = gaugeOf(member, isSpace ? "muster_disk_size_bytes" : "muster_disk_inodes");
+  const metric = isSpace ? "muster_program_layer_bytes" : "muster_program_layer_inodes";
+  const [largest] = samplesOf(member, metric).toSorted((a, b) => Number(b.value) - Number(a.value));
+  const program = largest?.labels["program"];
+  const percent = Math.floor(100 * Number(largest?.value) / total);
+  if (program === undefined || percent < LARGE_LAYER_PERCENT) return undefined;
+  return { program, percent, isSupervised: isSupervised(member, program) };
+}
+
+/** A shortage is not over while workers still have the layers in memory that it gave them. */
+function* smallLayersOf(member: MemberReport): Iterable<Fault> {
+  const program = samplesOf(member, "muster_program_layer_in_memory")
+    .flatMap(({ labels }) => labels["program"] ?? []).find((each) => isSupervised(member, each));
+  if (program === undefined) return;
+  yield {
+    code: "DISK_LOW",
+    message: `${program} started while the disk of ${member.name} was full, so it can write ` +
+      "little outside its volumes",
+    next: command("restart", program, "--node", member.name),
+  };
+}
+
+function isSupervised(member: MemberReport, program: string): boolean {
+  return samplesOf(member, "muster_program_unready")
+    .some(({ labels }) => labels["program"] === program);
+}
+
+function* faultsOf(
+  member: MemberReport,
+  { time, view }: Reports,
+  earlier: Earlier,
+): Iterable<Fault> {
+  const { name } = member;
+  if (view.master !== null && gaugeOf(member, "muster_quorum") === 0) {
+    yield {
+      code: "NO_QUORUM",
+      message: `${name} cannot reach a master with a quorum`,
+      next: command("why", "master"),
+    };
+  }
+  const lagMs = gaugeOf(member, "muster_loop_lag_seconds") * 1_000;
+  if (lagMs > SLOW_LOOP_MS) {
+    yield {
+      code: "LOOP_LAG",
+      message: `${name} is overloaded: its event loop lags by ${Math.round(lagMs)} ms`,
+      next: command("top"),
+      suspects: [problemId("MEMORY_LOW", name)],
+    };
+  }
+  const leftMs = gaugeOf(member, "muster_certificate_expiry_timestamp_seconds") * 1_000 - time;
+  if (leftMs < CERTIFICATE_WARNING_MS) {
+    const end = leftMs > 0 ? `expires in ${formatAge(leftMs)}` : "has expired";
+    const address = view.members.find(({ id }) => id === member.id)?.address ?? name;
+    yield {
+      code: "MEMBER_CERTIFICATE_EXPIRING",
+      message: `The certificate of ${name} was not renewed, and ${end}`,
+      next: command("status", "--clusterip", address),
+    };
+  }
+  const keepsExiting = recentProxyRestarts(member, earlier) > TOLERATED_PROXY_RESTARTS;
+  if (keepsExiting || gaugeOf(member, "muster_http_proxy_up") === 0) {
+    yield {
+      code: "PROXY_FAILING",
+      message: `The HTTP proxy of ${name} ${keepsExiting ? "keeps exiting" : "is down"}`,
+      next: command("ps", "--node", name),
+    };
+  }
+}
+
+function recentProxyRestarts(member: MemberReport, { counters }: Earlier): number {
+  const metric = "muster_http_proxy_restarts_total";
+  if (member.uptimeMs < COUNTER_SAMPLES * COUNTER_SAMPLE_MS) return gaugeOf(member, metric);
+  const before = counters[0]?.find(({ id }) => id === member.id);
+  return gaugeOf(member, metric) - gaugeOf(before, metric);
+}

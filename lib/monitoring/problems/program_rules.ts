@@ -1,0 +1,137 @@
+/** Problems of running programs, deployed or not: one for a program, on however many members. */
+import { ROLLING_WINDOW_MS } from "../../base/core/mod.ts";
+import { RECENT_WEB_ERRORS, WEB_ERROR_PERCENT, WEB_ERROR_SAMPLES } from "./limits.ts";
+import type { Subject } from "./problem.ts";
+import { type Earlier, type MemberReport, type Reports, samplesOf } from "./reports.ts";
+import { command, namesText, problemId, type Symptom } from "./symptom.ts";
+
+/** A failing program goes back and forth between these, so they are one problem. Worst first. */
+const FAILURES = [
+  { metric: "muster_program_crash_looping", text: "is crash-looping" },
+  { metric: "muster_program_check_failing", text: "fails its check" },
+  { metric: "muster_program_unready", text: "has no ready worker" },
+];
+
+/** The programs that crash, fail their checks or do not get ready. */
+export function* failingPrograms({ members }: Reports): Iterable<Symptom> {
+  const running = membersByProgram(members, "muster_program_crash_looping", 0);
+  const failures = FAILURES.map(({ metric, text }) => ({
+    text,
+    on: membersByProgram(members, metric, 1),
+  }));
+  for (const [program, all] of running) {
+    const worst = failures.find(({ on }) => on.has(program));
+    if (worst === undefined) continue;
+    const failing = [...new Set(failures.flatMap(({ on }) => on.get(program) ?? []))].sort();
+    yield {
+      ...aboutProgram(program, failing),
+      code: "PROGRAM_FAILING",
+      severity: failing.length === all.length ? "critical" : "warning",
+      message: `${program} ${worst.text} on ${namesText(failing)}`,
+    };
+  }
+}
+
+/** The web programs that answer with 5xx. */
+export function* webErrors(
+  { members, apps }: Reports,
+  { counters, since }: Earlier,
+): Iterable<Symptom> {
+  const streaks = membersByProgram(members, "muster_http_failing", 1);
+  const rates = requestsByProgram(members, "muster_http_requests_per_second");
+  const totals = [...counters.slice(-WEB_ERROR_SAMPLES), members]
+    .map((sample) => requestsByProgram(sample, "muster_http_requests_total"));
+  // The maintenance page is a 503.
+  const closed = apps.value?.apps.filter(({ maintenance }) => maintenance).map(({ name }) => name);
+  for (const [program, serving] of membersByProgram(members, "muster_http_port", 0)) {
+    const streak = streaks.get(program);
+    const rate = rates.get(program) ?? NO_REQUESTS;
+    const isAcute = isTooMany(rate) &&
+      Math.round(rate.failed * ROLLING_WINDOW_MS / 1_000) >= RECENT_WEB_ERRORS;
+    const isOpen = since.has(problemId("WEB_ERRORS", program));
+    const isLasting = hasLasted(totals.map((each) => each.get(program) ?? NO_REQUESTS), isOpen);
+    if (!streak && !isAcute && !isLasting) continue;
+    const about = aboutProgram(program, streak ?? serving);
+    if (closed?.includes(about.subject.app ?? "")) continue;
+    yield {
+      ...about,
+      code: "WEB_ERRORS",
+      sources: isLasting ? [...about.sources, "counters"] : about.sources,
+      message: streak
+        ? `${program} has failed its latest requests with 5xx on ${namesText(streak)}`
+        : `Over ${WEB_ERROR_PERCENT}% of the requests to ${program} fail with 5xx`,
+      suspects: [problemId("PROGRAM_FAILING", program), problemId("REPLICAS_MISSING", program)],
+    };
+  }
+}
+
+/** The subject for `NAME` or `APP/NAME`. */
+export function programSubject(name: string): Subject {
+  const slash = name.indexOf("/");
+  return { kind: "program", name, ...slash > 0 && { app: name.slice(0, slash) } };
+}
+
+function aboutProgram(program: string, members: string[]): Omit<Symptom, "code" | "message"> {
+  return {
+    subject: programSubject(program),
+    next: command("logs", program),
+    members,
+    sources: members.map((name) => `member:${name}` as const),
+  };
+}
+
+/** For each program, the members on which a metric of it is at least `least`. */
+function membersByProgram(
+  members: readonly MemberReport[],
+  metric: string,
+  least: number,
+): Map<string, string[]> {
+  const found = new Map<string, string[]>();
+  for (const member of members) {
+    for (const { labels: { program = "" }, value } of samplesOf(member, metric)) {
+      if (Number(value) < least) continue;
+      const names = found.get(program) ?? [];
+      names.push(member.name);
+      found.set(program, names);
+    }
+  }
+  return found;
+}
+
+interface Requests {
+  readonly all: number;
+  readonly failed: number;
+}
+
+const NO_REQUESTS: Requests = { all: 0, failed: 0 };
+
+function requestsByProgram(
+  members: readonly MemberReport[],
+  metric: string,
+): Map<string, Requests> {
+  const found = new Map<string, Requests>();
+  for (const { labels, value } of members.flatMap((member) => samplesOf(member, metric))) {
+    const { program = "", status } = labels;
+    const { all, failed } = found.get(program) ?? NO_REQUESTS;
+    const count = Number(value);
+    found.set(program, { all: all + count, failed: failed + (status === "5xx" ? count : 0) });
+  }
+  return found;
+}
+
+function isTooMany({ all, failed }: Requests): boolean {
+  return all > 0 && 100 * failed > WEB_ERROR_PERCENT * all;
+}
+
+/** Whether too many failed in each interval. The last is unfinished, so it joins the one before. */
+function hasLasted(totals: readonly Requests[], isOpen: boolean): boolean {
+  if (totals.length <= WEB_ERROR_SAMPLES) return false;
+  const ends = totals.toSpliced(-2, 1);
+  const busy = ends.slice(1).map(({ all, failed }, index): Requests => {
+    const before = ends[index] as Requests;
+    return { all: all - before.all, failed: failed - before.failed };
+  }).filter(({ all }) => all !== 0);
+  // One interval without requests does not end it.
+  const idle = ends.length - 1 - busy.length;
+  return idle <= Number(isOpen) && busy.every(isTooMany);
+}

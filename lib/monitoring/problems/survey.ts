@@ -1,0 +1,156 @@
+/** Gathers the reports, with the caller's rights and within a few seconds. */
+import { type AppList, APPS_SERVICE, DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
+import { BACKUPS_SERVICE, type BackupStatus } from "../../hosting/backups/protocol/mod.ts";
+import { askEach, type SurveyAccess, timeOfView } from "../../messaging/client/surveys/mod.ts";
+import { type Clock, ClusterError, isJsonObject } from "../../base/core/mod.ts";
+import { type MembersView, readMemberMetrics, readMembersView } from "../../base/wire/mod.ts";
+import { findProblems } from "./find_problems.ts";
+import {
+  COUNTER_SAMPLE_MS,
+  COUNTER_SAMPLES,
+  MASTER_REPORT_MS,
+  MEMBER_REPORTS_MS,
+  SURVEY_MEMORY_MS,
+} from "./limits.ts";
+import type { ChannelsReport, ProblemList } from "./problem.ts";
+import { hasLiveApps, type MemberReport, type Report, type Reports, samplesOf } from "./reports.ts";
+
+const COUNTERS = ["muster_http_requests_total", "muster_http_proxy_restarts_total"];
+
+/** Looks at a cluster repeatedly, and remembers start times and counters in between. */
+export class ProblemSurvey {
+  readonly #clock: Clock;
+  /** The problems that are not known to be over, by id. */
+  readonly #open = new Map<string, { since: number; sources: ProblemList["missing"] }>();
+  #counters: MemberReport[][] = [];
+  #sampledAt = -Infinity;
+  /** Applications outlive the members that ran them. */
+  #hasSeenApps = false;
+
+  /** Asks nothing until the first look. */
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Throws a `ClusterError` only if the contacted member does not answer, or refuses. */
+  async look(access: SurveyAccess): Promise<ProblemList> {
+    const reports = await gatherReports(
+      access,
+      this.#clock,
+      await ownReports(access),
+      this.#hasSeenApps,
+    );
+    this.#hasSeenApps ||= hasLiveApps(reports);
+    const restedMs = this.#clock.now() - this.#sampledAt;
+    if (restedMs > COUNTER_SAMPLE_MS + SURVEY_MEMORY_MS) {
+      this.#open.clear();
+      this.#counters = [];
+    }
+    const since = new Map(this.#open.entries().map(([id, open]) => [id, open.since]));
+    const list = findProblems(reports, { since, counters: this.#counters });
+    this.#remember(list);
+    if (restedMs >= COUNTER_SAMPLE_MS) {
+      this.#counters = [...this.#counters, reports.members.map(countersOf)].slice(-COUNTER_SAMPLES);
+      this.#sampledAt = this.#clock.now();
+    }
+    return list;
+  }
+
+  #remember({ time, problems, missing }: ProblemList): void {
+    for (const [id, { sources }] of this.#open) {
+      if (!sources.some((source) => missing.includes(source))) this.#open.delete(id);
+    }
+    for (const { id, since, sources } of problems) {
+      this.#open.set(id, { since: since ?? time, sources });
+    }
+  }
+}
+
+/** What the contacted member says by itself. */
+export type OwnReports = Pick<Reports, "view" | "status">;
+
+/** Throws a `ClusterError` if the contacted member does not answer, or refuses. */
+export async function ownReports(access: SurveyAccess): Promise<OwnReports> {
+  const view = readMembersView(await access.ask({ type: "members" }));
+  return { view, status: await access.ask({ type: "status" }) };
+}
+
+/** Adds the reports of the master and all members, which are asked at once. */
+export async function gatherReports(
+  access: SurveyAccess,
+  clock: Clock,
+  { view, status }: OwnReports,
+  expectsApps = false,
+): Promise<Reports> {
+  const hasDeploys = expectsApps || view.members.some(({ tags }) => DEPLOYS_TAG in tags);
+  const isSecured = isJsonObject(status["security"]);
+  const ask = <Value>(isUsed: boolean, service: string, op: string): Promise<MasterReport<Value>> =>
+    isUsed ? askMaster(access, view, service, op) : Promise.resolve({});
+  const [members, list, backups, channels] = await Promise.all([
+    askMembers(access, view, clock),
+    ask<AppList>(hasDeploys, APPS_SERVICE, "list"),
+    ask<BackupStatus>(isSecured, BACKUPS_SERVICE, "status"),
+    ask<ChannelsReport>(isSecured, "muster.alerts-report", "report"),
+  ]);
+  const isOld = list.value?.apps.some(({ problems }) => problems === undefined);
+  const apps = isOld ? { error: "the master's version is too old" } : list;
+  return {
+    time: timeOfView(view, clock.wallTime()),
+    view,
+    stateSince: new Map(view.members.map(({ id, since }) => [id, Date.parse(since)])),
+    masterSince: Date.parse(view.masterSince ?? "") || 0,
+    status,
+    ...members,
+    apps,
+    // An older member lacks the service, although its master may make backups.
+    backups: backups.isUnsupported && !hasLiveApps({ apps }) ? {} : backups,
+    channels: channels.isUnsupported ? {} : channels,
+  };
+}
+
+type MasterReport<Value> = Report<Value> & { readonly isUnsupported?: boolean };
+
+async function askMaster<Value>(
+  access: SurveyAccess,
+  { master }: MembersView,
+  service: string,
+  op: string,
+): Promise<MasterReport<Value>> {
+  if (master === null) return { error: "there is no master" };
+  try {
+    const timeoutMs = Math.min(access.timeoutMs, MASTER_REPORT_MS);
+    return { value: await access.client.call({ service, body: { op }, timeoutMs }) as Value };
+  } catch (thrown) {
+    const { code, message } = ClusterError.from(thrown);
+    return {
+      error: message,
+      isUnsupported: code === "UNKNOWN_SERVICE" || code === "NOT_SUPPORTED",
+    };
+  }
+}
+
+async function askMembers(
+  access: SurveyAccess,
+  view: MembersView,
+  clock: Clock,
+): Promise<Pick<Reports, "members" | "silent">> {
+  const giveUpAt = clock.now() + MEMBER_REPORTS_MS;
+  // Suspects come last, so that they use up nobody else's time.
+  const living = ["alive", "suspect"]
+    .flatMap((wanted) => view.members.filter(({ state }) => state === wanted));
+  const { answers, silent } = await askEach(access, living, async ({ id, name }, limitMs) => {
+    const timeoutMs = Math.min(limitMs, Math.floor(giveUpAt - clock.now()));
+    if (timeoutMs < 1) throw new ClusterError("TIMEOUT", "it was not asked in time");
+    const call = { service: "muster.metrics", node: id, body: { usage: "host" }, timeoutMs };
+    const { uptimeMs, samples } = readMemberMetrics(await access.client.call(call));
+    return { id, name, uptimeMs, samples: Map.groupBy(samples, (sample) => sample.name) };
+  });
+  return {
+    members: answers.map(({ answer }) => answer),
+    silent: new Map(silent.map(({ member, error }) => [member.name, error.message])),
+  };
+}
+
+function countersOf(member: MemberReport): MemberReport {
+  return { ...member, samples: new Map(COUNTERS.map((name) => [name, samplesOf(member, name)])) };
+}

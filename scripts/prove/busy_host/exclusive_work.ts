@@ -1,0 +1,167 @@
+import { setTimeout as delay } from "node:timers/promises";
+import type { ClusterClient, Lock } from "../../../lib/mod.ts";
+import { killProcess } from "../../../tests/support/kill_process.ts";
+import { type DeployedShop, secondsUntil } from "../support/deployed_shop.ts";
+
+const POLL_MS = 50;
+/** `muster run` stops its command after a second of silence. The rest allows for a busy host. */
+const ON_MASTER_OVERLAP_MS = 3_000;
+const REPLICAS = 2;
+/** One lock outlasts an election. The other expires in most faults, and so changes hands. */
+const LOCK_TTL_MS = { lock: 10_000, shortLock: 1_000 } as const;
+
+type LockName = keyof typeof LOCK_TTL_MS;
+
+/** What each program runs, and the fencing token that it gets. */
+const PROGRAMS = {
+  singleton: { command: "sleep infinity", token: "$MUSTER_GROUP_TOKEN" },
+  replica: { command: "cat", token: "0" },
+  onMaster: { command: "sleep infinity", token: "$MUSTER_TERM" },
+} as const;
+
+type Program = keyof typeof PROGRAMS;
+
+/** A process, as it recorded itself when it started. */
+interface Start {
+  readonly pid: number;
+  readonly node: string;
+  readonly token: number;
+}
+
+/**
+ * Runs a singleton and the replicated service `replica`, and beside each member a contender for two
+ * locks and `muster run --on-master`. It checks their guarantees until it is disposed of.
+ */
+export class ExclusiveWork implements AsyncDisposable {
+  readonly #shop: DeployedShop;
+  readonly #expect: (holds: boolean, violation: string) => void;
+  readonly #locks: Record<LockName, Lock[]> = { lock: [], shortLock: [] };
+  readonly #runners: Deno.ChildProcess[] = [];
+  readonly #stop = new AbortController();
+  #watching: Promise<void> | undefined;
+
+  constructor(shop: DeployedShop, expect: (holds: boolean, violation: string) => void) {
+    this.#shop = shop;
+    this.#expect = expect;
+  }
+
+  /** Creates the cluster, and starts everything. */
+  async start(): Promise<void> {
+    const shop = this.#shop;
+    for (const program of Object.keys(PROGRAMS)) Deno.writeTextFileSync(this.#log(program), "");
+    await shop.deploy({
+      singleton: { command: this.#command("singleton"), protocol: "none", singleton: true },
+      replica: { command: this.#command("replica"), protocol: "plain", replicas: REPLICAS },
+    });
+    const run = ["run", "--on-master", "--", ...this.#command("onMaster")];
+    for (const [index, address] of shop.voters.addresses.entries()) {
+      this.#runners.push(shop.command(run, {}, index).spawn());
+      const client = await shop.voters.connect([address]);
+      void this.#contend(client, "lock");
+      void this.#contend(client, "shortLock");
+    }
+    this.#watching = this.#watch();
+    await this.settled();
+  }
+
+  /** Waits until everything runs where it should, and returns how often each has started. */
+  async settled(): Promise<Record<Program | LockName, number>> {
+    const { voters } = this.#shop;
+    await voters.master();
+    await secondsUntil("the lock is held", () => this.#locks.lock.some(({ isHeld }) => isHeld));
+    await secondsUntil(
+      "the singleton runs",
+      async () => (await this.running("singleton")).length > 0,
+    );
+    await secondsUntil(
+      "the replicas run",
+      async () => (await this.running("replica")).length === REPLICAS,
+    );
+    await secondsUntil("only the master runs the command, in its term", async () => {
+      const { term, members } = await voters.admin.members();
+      const master = members.find(({ role }) => role === "master");
+      const [first, second] = await this.running("onMaster");
+      return first?.token === term && first.node === master?.name && second === undefined;
+    });
+    return {
+      lock: this.#locks.lock.length,
+      shortLock: this.#locks.shortLock.length,
+      singleton: (await this.#starts("singleton")).length,
+      replica: (await this.#starts("replica")).length,
+      onMaster: (await this.#starts("onMaster")).length,
+    };
+  }
+
+  /** The live processes of a program. */
+  async running(program: Program): Promise<Start[]> {
+    return (await this.#starts(program)).filter(({ pid }) => isRunning(pid));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stop.abort();
+    for (const runner of this.#runners) killProcess(runner);
+    await Promise.all([this.#watching, ...this.#runners.map(({ status }) => status)]);
+  }
+
+  async #contend(client: ClusterClient, name: LockName): Promise<void> {
+    const { signal } = this.#stop;
+    const holders = this.#locks[name];
+    const ttlMs = LOCK_TTL_MS[name];
+    for (; !signal.aborted; await delay(POLL_MS)) {
+      const lock = await client.lock(name, { ttlMs, signal }).catch(() => undefined);
+      if (!lock?.isHeld) continue;
+      this.#expect(!holders.some(({ isHeld }) => isHeld), `two clients held ${name}`);
+      holders.push(lock);
+      this.#expect(tokensIncrease(holders), `the token of ${name} did not increase`);
+      await lock.lost;
+    }
+  }
+
+  async #watch(): Promise<void> {
+    for (let aloneAt = performance.now(); !this.#stop.signal.aborted; await delay(POLL_MS)) {
+      this.#expect((await this.running("singleton")).length <= 1, "the singleton ran twice");
+      const singletons = await this.#starts("singleton");
+      this.#expect(tokensIncrease(singletons), "the singleton's token did not increase");
+
+      if ((await this.running("onMaster")).length <= 1) aloneAt = performance.now();
+      const isBrief = performance.now() - aloneAt < ON_MASTER_OVERLAP_MS;
+      this.#expect(isBrief, `on-master commands overlapped for ${ON_MASTER_OVERLAP_MS} ms`);
+      const commands = await this.#starts("onMaster");
+      const nodeOfTerm = new Map(commands.map(({ token, node }) => [token, node]));
+      const isFenced = commands.every(({ token, node }) => nodeOfTerm.get(token) === node);
+      this.#expect(isFenced, "two nodes ran the on-master command in one term");
+    }
+  }
+
+  #command(program: Program): string[] {
+    const { command, token } = PROGRAMS[program];
+    // A deployed program runs inside its node's data directory, which has the node's name.
+    const node = program === "onMaster" ? "$MUSTER_NODE" : "$(pwd | grep -ow 'n[0-2]')";
+    return ["sh", "-c", `echo $$ ${node} ${token} >> '${this.#log(program)}'; exec ${command}`];
+  }
+
+  async #starts(program: Program): Promise<Start[]> {
+    const lines = (await Deno.readTextFile(this.#log(program))).split("\n").slice(0, -1);
+    return lines.map((line) => {
+      const [pid, node = "", token] = line.split(" ");
+      return { pid: Number(pid), node, token: Number(token) };
+    });
+  }
+
+  #log(program: string): string {
+    return `${this.#shop.directory}/${program}.starts`;
+  }
+}
+
+function tokensIncrease(holders: readonly { readonly token: number }[]): boolean {
+  return holders.every(({ token }, index) => token > (holders[index - 1]?.token ?? 0));
+}
+
+/** A frozen node cannot reap its children, so a zombie does not count. */
+function isRunning(pid: number): boolean {
+  try {
+    return !/\) [ZX] /.test(Deno.readTextFileSync(`/proc/${pid}/stat`));
+  } catch {
+    return false;
+  }
+}

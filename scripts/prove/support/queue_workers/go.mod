@@ -1,0 +1,7 @@
+module worker
+
+go 1.18
+
+require muster v0.7.0
+
+replace muster => ../../../clients/go

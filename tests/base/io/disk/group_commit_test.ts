@@ -1,0 +1,248 @@
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { ClusterError, randomBelow, SeededRandom } from "../../../../lib/base/core/mod.ts";
+import { DatabaseFile } from "../../../../lib/base/io/disk/database_file.ts";
+import { DATABASE_FILE, RECORD_FILE } from "../../../../lib/base/io/disk/folder_files.ts";
+import { SpaceReserve } from "../../../../lib/base/io/disk/space_reserve.ts";
+import { SqliteStore } from "../../../../lib/base/io/disk/sqlite_store.ts";
+import { SyncedFile } from "../../../../lib/base/io/disk/synced_file.ts";
+import { WalFile } from "../../../../lib/base/io/disk/wal_file.ts";
+import { NO_FULL_DISK, onSmallDisk } from "../../../support/full_disk.ts";
+
+const WAL_FILE = `${DATABASE_FILE}-wal`;
+const SECTOR_BYTES = 512;
+
+/** A store with frequent checkpoints, whose background syncs return when the test says so. */
+class StalledDisk {
+  readonly #cleanup = new DisposableStack();
+  readonly #durable = new Map<string, Uint8Array>();
+  readonly folder = this.#temporary();
+  readonly store = new SqliteStore(this.folder);
+  readonly syncs: { name: string; end(error?: Error): void }[] = [];
+  readonly failures: unknown[] = [];
+  prefetched = Promise.resolve();
+
+  constructor() {
+    this.store.persist({ vote: { term: 1, votedFor: null } });
+    for (const name of [DATABASE_FILE, WAL_FILE, RECORD_FILE]) {
+      this.#durable.set(name, this.#read(name));
+    }
+    this.#replace(SpaceReserve.prototype, "checkpointPages", { get: () => 12 });
+    this.#replace(SyncedFile.prototype, "prefetch", { value: () => this.prefetched });
+    const begin = (file: object) =>
+      this.#begin(
+        file instanceof WalFile
+          ? WAL_FILE
+          : file instanceof DatabaseFile
+          ? DATABASE_FILE
+          : RECORD_FILE,
+      );
+    for (const { prototype } of [SyncedFile, DatabaseFile]) {
+      this.#replace(prototype, "syncInBackground", {
+        value() {
+          return begin(this);
+        },
+      });
+    }
+    this.store.syncInBackground((error) => this.failures.push(error));
+  }
+
+  async endSync(error?: Error) {
+    await nextTurn();
+    this.syncs.shift()?.end(error);
+    await nextTurn();
+  }
+
+  /** The log after a power failure that keeps a random part of the unsynced sectors. */
+  afterPowerFailure(random: SeededRandom) {
+    const copy = this.#temporary();
+    for (const [name, durable] of this.#durable) {
+      const bytes = this.#read(name);
+      const lost = [0, 0.1, 0.9, 1][randomBelow(random, 4)]!;
+      for (let at = 0; at < bytes.length; at += SECTOR_BYTES) {
+        if (random.next() >= lost) continue;
+        bytes.fill(0, at, at + SECTOR_BYTES).set(durable.subarray(at, at + SECTOR_BYTES), at);
+      }
+      Deno.writeFileSync(`${copy}/${name}`, bytes);
+    }
+    return logIn(copy);
+  }
+
+  [Symbol.dispose]() {
+    this.store.close();
+    this.#cleanup.dispose();
+  }
+
+  #begin(name: string) {
+    const bytes = this.#read(name);
+    return new Promise<void>((resolve, reject) => {
+      const end = (error?: Error) => {
+        if (error !== undefined) return reject(error);
+        this.#durable.set(name, bytes);
+        resolve();
+      };
+      this.syncs.push({ name, end });
+    });
+  }
+
+  #read(name: string) {
+    return Deno.readFileSync(`${this.folder}/${name}`);
+  }
+
+  #temporary() {
+    return this.#cleanup.adopt(
+      Deno.makeTempDirSync(),
+      (path) => Deno.removeSync(path, { recursive: true }),
+    );
+  }
+
+  #replace(target: object, name: string, descriptor: PropertyDescriptor) {
+    const original = Object.getOwnPropertyDescriptor(target, name)!;
+    Object.defineProperty(target, name, descriptor);
+    this.#cleanup.defer(() => Object.defineProperty(target, name, original));
+  }
+}
+
+function logIn(folder: string) {
+  const store = new SqliteStore(folder);
+  const log = store.load()!;
+  store.close();
+  return log;
+}
+
+function entryOf(index: number, term = 1, bytes = 3_000) {
+  return { index, term, data: `${index} `.padEnd(bytes, "x") };
+}
+
+Deno.test("a power failure during any sync keeps a prefix of the changes, with all durable ones", async () => {
+  using disk = new StalledDisk();
+  const { store } = disk;
+  const random = new SeededRandom(1);
+  const logs = new Map([[1, [] as ReturnType<typeof entryOf>[]]]);
+  const synced = new Set<string | undefined>();
+  let durableTerm = 1;
+  for (let step = 0; step < 80; step++) {
+    for (let changes = randomBelow(random, 3); changes > 0; changes--) {
+      const term = logs.size + 1;
+      const truncates = random.next() < 0.2;
+      const kept = logs.get(term - 1)!.slice(0, truncates ? -3 : undefined);
+      const added = entryOf(kept.length + 1, term, randomBelow(random, 9_000));
+      logs.set(term, [...kept, added]);
+      const vote = { term, votedFor: null };
+      store.persist({ vote, entries: [added], ...truncates && { truncateFrom: added.index } });
+      store.whenDurable(() => durableTerm = term);
+    }
+    store.blobs.put([[step + 1, `blob ${step}`]]);
+    assertEquals(store.load()!.entries, logs.get(logs.size));
+    await nextTurn();
+    const { term, entries } = disk.afterPowerFailure(random);
+    assert(term >= durableTerm, `step ${step}`);
+    assertEquals(entries, logs.get(term));
+    synced.add(disk.syncs[0]?.name);
+    await disk.endSync();
+  }
+  assert(durableTerm > 40 && synced.has(DATABASE_FILE) && synced.has(RECORD_FILE));
+  assertEquals([...store.blobs.ids()].length, 80);
+  assertEquals(disk.failures, []);
+});
+
+Deno.test("a commit index is not recorded before its entries are durable", async () => {
+  for (const error of [undefined, new Error("Input/output error")]) {
+    using disk = new StalledDisk();
+    let isDurable = false;
+    disk.store.persist({ entries: [entryOf(1)] });
+    disk.store.noteCommit(1);
+    disk.store.whenDurable(() => isDurable = true);
+    await disk.endSync(error);
+    disk.store.close();
+    assertEquals([isDurable, logIn(disk.folder).commit], error ? [false, undefined] : [true, 1]);
+  }
+});
+
+Deno.test("a background sync that fails after a flush overtook it still stops the store", async () => {
+  using disk = new StalledDisk();
+  disk.store.persist({ entries: [entryOf(1)] });
+  await nextTurn();
+  disk.store.flush();
+  await disk.endSync(new Error("Input/output error"));
+  assertStringIncludes(String(disk.failures), "Input/output error");
+  assertThrows(() => disk.store.persist({ entries: [entryOf(2)] }), ClusterError, "failed before");
+});
+
+Deno.test("a commit waits for its pages on another thread, and goes on if that fails", async () => {
+  using disk = new StalledDisk();
+  const prefetch = Promise.withResolvers<void>();
+  disk.prefetched = prefetch.promise;
+  const readWal = () => Deno.readFileSync(`${disk.folder}/${WAL_FILE}`);
+  const before = readWal();
+  let isDurable = false;
+  disk.store.persist({ entries: [entryOf(1)] });
+  disk.store.whenDurable(() => isDurable = true);
+  await nextTurn();
+  assertEquals([readWal(), isDurable], [before, false]);
+  prefetch.reject(new Error("Input/output error"));
+  await disk.endSync();
+  assertEquals([isDurable, disk.failures], [true, []]);
+});
+
+Deno.test("the WAL is kept if a checkpoint's pages never reach the disk", async () => {
+  using disk = new StalledDisk();
+  const path = `${disk.folder}/${DATABASE_FILE}`;
+  const before = Deno.readFileSync(path);
+  const entries = [entryOf(1, 1, 200_000)];
+  disk.store.persist({ entries });
+  await disk.endSync();
+  assertEquals(disk.syncs[0]?.name, DATABASE_FILE);
+  await disk.endSync(new Error("Input/output error"));
+  disk.store.close();
+  Deno.writeFileSync(path, before);
+  assertEquals(logIn(disk.folder).entries, entries);
+});
+
+Deno.test("checkpoints bound the WAL, block on no sync, and keep other processes out", async () => {
+  const folder = Deno.makeTempDirSync();
+  const store = new SqliteStore(folder);
+  const { syncDataSync } = Deno.FsFile.prototype;
+  try {
+    const failed = Promise.withResolvers<void>();
+    store.syncInBackground(failed.reject);
+    Deno.FsFile.prototype.syncDataSync = () => assert(false, "A sync blocks");
+    for (let index = 1; index <= 16; index++) {
+      store.persist({ entries: [entryOf(index, 1, 1_000_000)] });
+      await Promise.race([new Promise<void>((done) => store.whenDurable(done)), failed.promise]);
+    }
+    await new Promise<void>((done) => store.whenIdle(done));
+    assert(Deno.statSync(`${folder}/${WAL_FILE}`).size < 11_000_000);
+    const open = `new (await import("node:sqlite")).DatabaseSync("${DATABASE_FILE}")` +
+      `.exec("PRAGMA busy_timeout = 0; SELECT * FROM meta")`;
+    const other = await new Deno.Command(Deno.execPath(), { args: ["eval", open], cwd: folder })
+      .output();
+    assertStringIncludes(new TextDecoder().decode(other.stderr), "database is locked");
+  } finally {
+    Deno.FsFile.prototype.syncDataSync = syncDataSync;
+    store.close();
+    Deno.removeSync(folder, { recursive: true });
+  }
+});
+
+Deno.test({
+  name: `a group that outgrows the WAL's padding commits on a full disk${NO_FULL_DISK}`,
+  ignore: NO_FULL_DISK !== "",
+  fn: () =>
+    onSmallDisk(32 << 20, async (folder) => {
+      const store = new SqliteStore(folder);
+      store.persist({ vote: { term: 1, votedFor: null } });
+      store.reserveSpace();
+      assertThrows(() => Deno.writeFileSync(`${folder}/filling`, new Uint8Array(32 << 20)));
+      const failures: unknown[] = [];
+      store.syncInBackground((error) => failures.push(error));
+      for (let index = 1; index <= 13; index++) {
+        store.persist({ entries: [entryOf(index, 1, 100_000)] });
+      }
+      await new Promise<void>((done) => store.whenIdle(done));
+      store.close();
+      assertEquals(failures, []);
+      Deno.removeSync(`${folder}/filling`);
+      assertEquals(logIn(folder).entries.length, 13);
+    }),
+});

@@ -1,0 +1,89 @@
+import { assert, assertEquals } from "@std/assert";
+import { hostCpu, hostMemory } from "../../../lib/base/io/usage/host_usage.ts";
+import { parseKernelFiles } from "../../../lib/base/io/usage/kernel_files.ts";
+import { machineUsage } from "../../../lib/base/io/usage/mod.ts";
+import { treeUsage } from "../../../lib/base/io/usage/tree_usage.ts";
+
+const MACHINE = `/proc/stat:cpu  100 10 20 5000 70 1 2 3 40 0
+/proc/stat:cpu0 1
+/proc/stat:cpu1 1
+/proc/meminfo:MemTotal:  1000 kB
+/proc/meminfo:MemAvailable:  600 kB
+`;
+const CGROUP_V2 = `/c/a:b/unit/memory.current:1
+/c/a:b/memory.max:5000
+/c/a:b/memory.current:4900
+/c/a:b/memory.stat:inactive_file 1000
+/c/a:b/memory.stat:active_file 200
+/c/a:b/cpu.max:50000 100000
+/c/a:b/cpu.stat:usage_usec 7000
+`;
+const CGROUP_V1 = `/m/memory.limit_in_bytes:9223372036854771712
+/m/memory.usage_in_bytes:1
+/m/a/memory.limit_in_bytes:900000
+/m/a/memory.usage_in_bytes:100
+/c/cpu.cfs_quota_us:150000
+/c/cpu.cfs_period_us:100000
+/c/cpuacct.usage:9000000
+`;
+
+Deno.test("a host's figures are those of its tightest limit", () => {
+  const limited = { cores: 0.5, busyMs: 7, bytes: 5_000, availableBytes: 1_300 };
+  const cases = [
+    { text: "", usage: {} },
+    {
+      text: MACHINE,
+      usage: { cores: 2, busyMs: 1_360, bytes: 1_024_000, availableBytes: 614_400 },
+    },
+    { text: MACHINE + CGROUP_V2, usage: limited },
+    // systemd's ProcSubset=pid hides the machine.
+    { text: CGROUP_V2, usage: limited },
+    {
+      text: MACHINE + CGROUP_V1,
+      usage: { cores: 1.5, busyMs: 9, bytes: 900_000, availableBytes: 614_400 },
+    },
+  ];
+  for (const { text, usage } of cases) {
+    const files = parseKernelFiles(text);
+    assertEquals<object>({ ...hostCpu(files), ...hostMemory(files) }, usage);
+  }
+});
+
+Deno.test("output with any part missing gives only finite figures", () => {
+  const text = MACHINE + CGROUP_V2 + CGROUP_V1;
+  for (let at = 0; at < text.length; at++) {
+    const files = parseKernelFiles(text.slice(0, at) + text.slice(at + 1 + at % 40));
+    const values = Object.values({ ...hostCpu(files), ...hostMemory(files) });
+    assert(values.every((value) => Number.isFinite(value) && value >= 0), `at ${at}`);
+  }
+});
+
+Deno.test("memory that a program's processes share counts once", () => {
+  const tree = [1, 2].map((pid) => ({
+    pid,
+    group: 1,
+    identity: "",
+    cpuMs: 5,
+    residentBytes: 11_024,
+  }));
+  const files = parseKernelFiles("/proc/1/status:RssAnon: 1 kB\n/proc/2/status:RssAnon: 1 kB");
+  assertEquals(treeUsage(tree, files), { cpuMs: 10, residentBytes: 12_048 });
+});
+
+Deno.test("a program's usage includes children that have ended or left its group", {
+  ignore: Deno.build.os !== "linux",
+}, async () => {
+  const script = `python3 -c 'import time\nwhile time.process_time() < 0.2: pass'
+setsid python3 -uc 'import sys; held = b"x" * 50_000_000; print(); sys.stdin.read()'; true`;
+  const child = new Deno.Command("sh", {
+    args: ["-c", script],
+    detached: true,
+    stdin: "piped",
+    stdout: "piped",
+  }).spawn();
+  for await (const _ of child.stdout) break;
+  const usage = (await machineUsage([child.pid])).trees.get(child.pid);
+  await child.stdin.close();
+  await child.status;
+  assert(usage && usage.residentBytes > 50e6 && usage.cpuMs >= 180, JSON.stringify(usage));
+});

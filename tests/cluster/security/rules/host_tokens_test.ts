@@ -1,0 +1,49 @@
+import { assertEquals } from "@std/assert";
+import {
+  isOrphaned,
+  type IssueRecord,
+  planRevocations,
+  type TokenHolders,
+  type TokenRecord,
+  tokensOnHost,
+} from "../../../../lib/cluster/security/rules/mod.ts";
+
+// As version 0.5.0 stored them.
+const FIRST = admin("a0000000001", "created with the cluster");
+const MACHINE = admin("a0000000002", "admin.token of node grace");
+const OWN = admin("a0000000003", "muster machine");
+
+function admin(id: string, note: string): TokenRecord {
+  return { id, note, hash: "", usesLeft: null, expiresAt: null, roles: ["admin"], createdAt: 0 };
+}
+
+function tableOf(tokens: TokenRecord[], ...members: Partial<IssueRecord>[]): TokenHolders {
+  return {
+    tokens: new Map(tokens.map((token) => [token.id, token])),
+    issued: new Map(members.map((member) => [member.node!, member as IssueRecord])),
+  };
+}
+
+Deno.test("the tokens of version 0.5.0 are tied to their hosts", () => {
+  const table = tableOf([FIRST, MACHINE, OWN], { node: "ada" }, { node: "grace", token: "v1" });
+  assertEquals(tokensOnHost(table, "ada"), [FIRST]);
+  assertEquals(tokensOnHost(table, "grace"), [MACHINE]);
+  assertEquals([FIRST, MACHINE, OWN].filter((token) => isOrphaned(table, token)), []);
+  assertEquals(planRevocations(table, [FIRST], OWN.id, 0), { revoked: [FIRST], kept: [] });
+});
+
+Deno.test("a first token whose founder may have rejoined is only named", () => {
+  const table = tableOf([FIRST, MACHINE, OWN], { node: "ada", token: "v1" });
+  const orphans = [FIRST, MACHINE, OWN].filter((token) => isOrphaned(table, token));
+  assertEquals(planRevocations(table, orphans, OWN.id, 0), { revoked: [MACHINE], kept: [FIRST] });
+});
+
+Deno.test("a machine's token is kept only if it may be in use, or the last permanent admin's", () => {
+  const kept = (other: TokenRecord, caller: string | null | undefined) =>
+    planRevocations(tableOf([MACHINE, other]), [MACHINE], caller, 0).kept;
+  assertEquals(kept(OWN, null), []);
+  assertEquals(kept(OWN, undefined), [MACHINE]);
+  assertEquals(kept(OWN, MACHINE.id), [MACHINE]);
+  assertEquals(kept({ ...OWN, expiresAt: 1 }, OWN.id), [MACHINE]);
+  assertEquals(kept({ ...OWN, roles: ["operator"] }, OWN.id), [MACHINE]);
+});

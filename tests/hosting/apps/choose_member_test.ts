@@ -1,0 +1,29 @@
+import { assertEquals, assertThrows } from "@std/assert";
+import { chooseMember } from "../../../lib/hosting/apps/exec/choose_member.ts";
+import type { AppView } from "../../../lib/hosting/apps/protocol/mod.ts";
+
+/** The choice between the voter ada, in that state, and the approved `--join` machine bob. */
+function chosen(state: string, program?: string, volumeOn?: string): string {
+  const members = [
+    { id: "bob", name: "bob", release: 1, state: "current", programs: ["web", "batch"] },
+    ...state === "away" ? [] : [{ id: "cy", name: "cy", release: 1, state, programs: [] }],
+    { id: "ada", name: "ada", release: 1, state, programs: ["web"] },
+  ];
+  const copies = [{ member: { id: volumeOn }, state: "current" }];
+  const volumes = volumeOn ? [{ name: "files", kind: "single", path: "files", copies }] : [];
+  const view = { name: "shop", live: 1, members, approved: [{ id: "bob" }], volumes };
+  return chooseMember(view as unknown as AppView, program, "cy").name;
+}
+
+Deno.test("a command goes to a --join machine only for a program or volume that no voter has", () => {
+  assertEquals(chosen("current"), "ada");
+  assertEquals(chosen("current", "web"), "ada");
+  assertEquals(chosen("current", "batch"), "bob");
+  assertEquals(chosen("current", undefined, "bob"), "bob");
+  assertThrows(() => chosen("away"), Error, "ada is away");
+  assertThrows(
+    () => chosen("current", undefined, "dan"),
+    Error,
+    "cannot use the volume shop/files",
+  );
+});

@@ -1,0 +1,105 @@
+import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { Ajv } from "ajv";
+import {
+  type ApplicationFile,
+  type Environment,
+  readApplication,
+  readEnvironment,
+  servicesSchemaText,
+} from "../../../../lib/hosting/apps/config/mod.ts";
+import { APP_FIELDS_0_6_GATE, type AppRecord } from "../../../../lib/hosting/apps/mod.ts";
+import { gatesFor } from "../../../../lib/hosting/apps/master/checks/capabilities.ts";
+
+const domain = "shop.example.com";
+const SHOP = {
+  name: "shop",
+  uses: ["db/postgres"],
+  env: { MODE: "live", MAIL: "smtp.example.com" },
+  programs: {
+    web: { command: ["node", "web.js"], replicas: 2, http: { domain } },
+    bill: { command: "bill", cron: "0 3 * * *" },
+    mailer: { command: "mail", replicas: 2, protocol: "none", after: ["web"] },
+  },
+};
+
+function fileWith(patch: object): ApplicationFile {
+  const file: unknown = { ...SHOP, environments: { staging: { uses: [], ...patch } } };
+  return file as ApplicationFile;
+}
+
+function staging(patch: object): Promise<Environment> {
+  return readEnvironment(fileWith(patch), "staging");
+}
+
+Deno.test("domain is stored as the fields that it stands for, and those beside it win", () => {
+  const read = (http: object) =>
+    readApplication({ name: "shop", programs: { site: { static: "dist", http } } });
+  const spelled = { port: 443, bind: "0.0.0.0", hosts: [domain], tls: "auto", forward: true };
+  assertEquals(read({ domain }), read(spelled));
+  const own = { port: 8443, bind: "::", forward: false };
+  assertEquals(read({ domain: [domain], ...own }), read({ ...spelled, ...own }));
+  const tls = { cert: "cert.pem", key: "key.pem" };
+  assertEquals(read({ domain, tls }), read({ ...spelled, tls, forward: false }));
+  const names = ["", [], `https://${domain}`, `${domain}:443`, "*.example.com", "localhost"];
+  const mistakes = [{ hosts: [domain] }, { port: 80 }, ...names.map((domain) => ({ domain }))];
+  for (const mistake of mistakes) {
+    assertThrows(() => read({ domain, ...mistake }), TypeError, "programs.site.http.domain ");
+  }
+});
+
+Deno.test("an inherited port that overrides a domain is shown, and a credential is not", async () => {
+  const file: unknown = {
+    name: "shop",
+    programs: { web: { command: "x", env: { STRIPE_KEY: "live" }, http: { port: 3000 } } },
+    environments: { staging: { programs: { web: { http: { domain } } } } },
+  };
+  const { inherited } = await readEnvironment(file as ApplicationFile, "staging");
+  assertEquals(inherited, ["programs.web.env.STRIPE_KEY: ***", "programs.web.http.port: 3000"]);
+});
+
+Deno.test("an environment merges objects, replaces arrays and removes with null", async () => {
+  const web = { command: ["serve"], replicas: null, http: { domain: "staging.example.com" } };
+  const patch = { env: { MODE: "test" }, programs: { web, mailer: null } };
+  const { file, application, inherited } = await staging(patch);
+  assertEquals(file, {
+    name: "shop-staging",
+    environmentOf: "shop",
+    uses: [],
+    env: { ...SHOP.env, MODE: "test" },
+    programs: { web: { command: ["serve"], http: web.http }, bill: SHOP.programs.bill },
+  });
+  assertEquals(inherited, ['env.MAIL: "smtp.example.com"', 'programs.bill.cron: "0 3 * * *"']);
+  assertEquals(readApplication(application), application);
+  assertEquals(readApplication(fileWith(patch)), readApplication(SHOP));
+  const record = { live: { release: 1 }, releases: [{ number: 1, application }], rollouts: [] };
+  assert(gatesFor(record as unknown as AppRecord).has(APP_FIELDS_0_6_GATE));
+
+  const validate = new Ajv({ allowUnionTypes: true, strictTypes: false })
+    .compile(JSON.parse(servicesSchemaText()));
+  for (const valid of [patch, { env: { MODE: null }, uses: null }, { programs: {} }]) {
+    assert(validate(fileWith(valid)), JSON.stringify(valid));
+  }
+  for (const invalid of [{ name: "x" }, { evn: null }, { programs: { web: { replicas: "1" } } }]) {
+    assert(!validate(fileWith(invalid)), JSON.stringify(invalid));
+  }
+});
+
+Deno.test("an error in an environment names its place in the file as written", async () => {
+  const mistakes: Record<string, object> = {
+    ".programs.web.replicas is 0": { programs: { web: { replicas: 0 } } },
+    ".programs.web.http.domian is not": { programs: { web: { http: { domian: "a.test" } } } },
+    ".programs.wbe.command is missing": { programs: { wbe: { replicas: 1 } } },
+    ".programs.mailr is null": { programs: { mailr: null } },
+    ".programs.bill: ": { programs: { bill: { cron: "often" } } },
+    ".uses is missing": { uses: undefined },
+    ".name cannot": { name: "shop" },
+    ".environmentOf cannot": { environmentOf: null },
+    ".__proto__ is not": JSON.parse('{"__proto__": {}}'),
+    ", programs.mailer.after has": { programs: { web: null } },
+  };
+  for (const [message, patch] of Object.entries(mistakes)) {
+    await assertRejects(() => staging(patch), TypeError, `environments.staging${message}`);
+  }
+  await assertRejects(() => readEnvironment(fileWith({}), "constructor"), Error, "it has staging");
+  assertThrows(() => readApplication({ ...SHOP, environmentOf: "blog" }), Error, "blog-staging");
+});

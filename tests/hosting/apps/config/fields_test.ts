@@ -1,0 +1,142 @@
+import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
+import { Ajv } from "ajv";
+import {
+  APPLICATION_FIELDS,
+  checkSchedules,
+  programsOf,
+  readApplication,
+  servicesSchemaText,
+} from "../../../../lib/hosting/apps/config/mod.ts";
+import { HOOK_MS } from "../../../../lib/hosting/apps/mod.ts";
+import { SeededRandom } from "../../../../lib/base/core/mod.ts";
+import {
+  PROXY_IDLE_MS,
+  RESPONSE_MS,
+  SHUTDOWN_DELAY_MS,
+} from "../../../../lib/hosting/web/limits.ts";
+import {
+  checkFields,
+  type Field,
+  type FieldTable,
+  inFile,
+  listFields,
+  readServices,
+} from "../../../../lib/hosting/workers/configuration/mod.ts";
+import { generatedFiles } from "../../../../scripts/dev/fields.ts";
+import { run } from "../../../cli/harness.ts";
+import { readTree } from "../../../tidy/source.ts";
+import { randomObject } from "./random_files.ts";
+
+const WEB = { command: "node server.js" };
+
+const validate = new Ajv({ allowUnionTypes: true, strictTypes: false })
+  .compile(JSON.parse(servicesSchemaText()));
+
+function accepts(read: () => unknown): boolean {
+  try {
+    read();
+    return true;
+  } catch (error) {
+    assert(
+      error instanceof TypeError && !/undefined|not a function/.test(error.message),
+      `${error}`,
+    );
+    return false;
+  }
+}
+
+/** A table without the rules that JSON Schema cannot express. */
+function typesOnly(table: FieldTable): FieldTable {
+  const strip = ({ fault: _fault, fields, ...field }: Field): Field =>
+    fields === undefined ? field : { ...field, fields: typesOnly(fields) };
+  return Object.fromEntries(Object.entries(table).map(([name, field]) => [name, strip(field)]));
+}
+
+Deno.test("the schema accepts what the readers accept, and refuses what the table refuses", () => {
+  const random = new SeededRandom(1);
+  const table = typesOnly(APPLICATION_FIELDS);
+  const counts = { read: 0, refused: 0 };
+  for (let round = 0; round < 900; round++) {
+    const file = randomObject(random, APPLICATION_FIELDS, 0.05) as object;
+    const named = { name: "app", ...file };
+    const isValid = validate(file);
+    const shown = JSON.stringify(file);
+    assertEquals(isValid, accepts(() => checkFields(table, named, inFile, true)), shown);
+    const isRead = accepts(() => readApplication(named)) || accepts(() => readServices(file));
+    assert(isValid || !isRead, shown);
+    counts.read += Number(isRead);
+    counts.refused += Number(!isValid);
+  }
+  assert(counts.read > 80 && counts.refused > 80, JSON.stringify(counts));
+});
+
+Deno.test("undocumented values that released versions accept keep their meaning", () => {
+  const nulls = { workers: null, protocol: null, env: null, on: null, secrets: null };
+  const file = {
+    ...{ name: "shop", groups: null, env: null, queues: null, schedules: null },
+    programs: { web: { ...WEB, ...nulls, fenced: "no", maxMemory: ["1M"] } },
+  };
+  const plain = { name: "shop", programs: { web: { ...WEB, maxMemory: "1M" } } };
+  assertEquals(programsOf(readApplication(file)), programsOf(readApplication(plain)));
+  assert(validate(file));
+});
+
+Deno.test("$schema is accepted, and is not sent to members, which may be older", () => {
+  const file = { $schema: "./services.schema.json", programs: { web: WEB } };
+  assertEquals(readServices(file), readServices({ programs: file.programs }));
+  assertEquals("$schema" in readApplication({ name: "shop", ...file }), false);
+});
+
+Deno.test("an error names the entry at fault, and a field that needs an application", () => {
+  const env = { DATABASE_URL: `postgres://${"x".repeat(60)}`, PORT: 3000 };
+  assertThrows(() => readServices({ env, programs: { web: WEB } }), TypeError, 'check "PORT"');
+  assertThrows(
+    () => readServices({ programs: { web: { ...WEB, secrets: ["KEY"] } } }),
+    TypeError,
+    "programs.web.secrets is only for an application",
+  );
+});
+
+Deno.test("every default is valid, and equals the one that other code applies", () => {
+  const fields = new Map(listFields(APPLICATION_FIELDS).map(({ path, field }) => [path, field]));
+  for (const [path, field] of fields) {
+    for (const value of [field.default, ...Object.values(field.defaultFor ?? {})]) {
+      if (value !== undefined) checkFields({ [path]: field }, { [path]: value }, inFile, true);
+    }
+  }
+  assertEquals(fields.get("hookTimeoutMs")?.default, HOOK_MS);
+  assertEquals(fields.get("programs.*.http.responseTimeoutMs")?.default, RESPONSE_MS);
+  assertEquals(fields.get("programs.*.http.idleTimeoutMs")?.default, PROXY_IDLE_MS);
+  const delay = fields.get("programs.*.http.shutdownDelayMs")?.whenAbsent;
+  assertStringIncludes(String(delay), String(SHUTDOWN_DELAY_MS));
+});
+
+Deno.test("the reference page and the schema are current, and muster schema prints it", async () => {
+  for (const [url, text] of generatedFiles()) {
+    assertEquals(Deno.readTextFileSync(url), text, "Run: deno run -A scripts/dev/fields.ts");
+  }
+  const { code, out } = await run(["schema"]);
+  assertEquals([code, out.trimEnd()], [0, servicesSchemaText().trimEnd()]);
+});
+
+Deno.test("every services.json in the manual and the templates is valid", async () => {
+  const tree = readTree(new URL("../../../../", import.meta.url), [
+    "README.md",
+    "docs",
+    "scripts/templates",
+  ]);
+  const examples = tree.flatMap(({ path, text }) => {
+    const blocks = path.endsWith("/services.json")
+      ? [text]
+      : [...text.matchAll(/^ *```json.*\n([^]*?)^ *```$/gm)].map(([, block = ""]) => block);
+    return blocks.filter((block) => /"(programs|command)":/.test(block))
+      .map((block) => ({ path, given: JSON.parse(block) }));
+  });
+  assert(examples.length >= 12, `only ${examples.length} examples`);
+  for (const { path, given } of examples) {
+    const file = "command" in given ? { programs: { example: given } } : given;
+    assert(validate(file), `${path}: ${JSON.stringify(validate.errors)}`);
+    if ("name" in given) await checkSchedules(readApplication(file));
+    else readServices(file);
+  }
+});

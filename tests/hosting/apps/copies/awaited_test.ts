@@ -1,0 +1,65 @@
+import { assertMatch } from "@std/assert";
+import { awaitCopies } from "../../../../lib/cli/commands/apps/copies.ts";
+
+const HOUR_MS = 3_600_000;
+
+/** How a wait ends if the copies go through these stages, 10 s each, and stay in the last. */
+async function outcomeOf(
+  stages: readonly string[],
+  phase?: string,
+  endAt = HOUR_MS,
+): Promise<string> {
+  let now = 0;
+  const setTimer = (delayMs: number, callback: () => void) => {
+    now += now > HOUR_MS ? HOUR_MS : delayMs;
+    queueMicrotask(callback);
+    return { cancel() {} };
+  };
+  const ask = () => {
+    const states = (stages[Math.floor(now / 10_000)] ?? stages.at(-1)!).split(" ");
+    const copies = states.map((state, at) => ({
+      number: at + 1,
+      id: `copy${at + 1}`,
+      member: { id: `n${at + 1}`, name: `n${at + 1}` },
+      role: state.endsWith("ready") ? "standby" : state,
+      isReady: state === "primary" || state === "ready",
+      canTakeOver: state === "ready",
+      ...state === "unready" && { note: `at byte ${now}` },
+    }));
+    const problem = states.includes("primary") ? undefined : "it has no primary";
+    return {
+      notes: [],
+      volumes: [{ problem, replication: { wanted: 3, copies, warnings: [], phase } }],
+    };
+  };
+  const session = { ask, say() {} };
+  const context = { output: {}, ports: () => ({ clock: { now: () => now, setTimer } }) };
+  const options = { endAt, needed: "n3" };
+  const outcome = await awaitCopies(session as never, context as never, "db", options)
+    .then(() => "done", (error) => error.message);
+  return `${now / 1_000} s: ${outcome}`;
+}
+
+Deno.test("only a clone and a first copy are awaited for long", async (t) => {
+  const cloning = "primary ready unready";
+  const rows = [
+    { stages: [cloning], outcome: /^3600 s: Stopped waiting/ },
+    { stages: ["unready"], phase: "beginning", outcome: /^3600 s: Stopped waiting/ },
+    { stages: ["primary away ready"], outcome: /^0 s: done/ },
+    { stages: [cloning, "primary ready away"], outcome: /^40 s: .*copy 3 on n3 is down/ },
+    { stages: [cloning, "primary ready stopped"], outcome: /^40 s: .*copy 3 on n3 is stopped/ },
+    { stages: [cloning, "primary ready away", "primary ready ready"], outcome: /^20 s: done/ },
+    { stages: [cloning, "away unready unready"], outcome: /^1\d\d.* s: db is down: it has no/ },
+  ];
+  for (const { stages, phase, outcome } of rows) {
+    await t.step(
+      stages.join(", then "),
+      async () => assertMatch(await outcomeOf(stages, phase), outcome),
+    );
+  }
+});
+
+Deno.test("without a timeout, the wait for a clone ends after a day", async () => {
+  const outcome = await outcomeOf(["primary ready unready"], undefined, Infinity);
+  assertMatch(outcome, /^8640\d.* s: Stopped waiting/);
+});

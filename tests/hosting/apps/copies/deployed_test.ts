@@ -1,0 +1,246 @@
+import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { setTimeout as delay } from "node:timers/promises";
+import { installedMain } from "../../../../scripts/package/installed.ts";
+import { secondsUntil } from "../../../../scripts/prove/support/deployed_shop.ts";
+import { startProgram } from "../../../cli/harness.ts";
+import { freePort, freeRange } from "../../../support/free_ports.ts";
+import { inFolder } from "../../../support/in_folder.ts";
+import { ProcessCluster, type ProcessNode } from "../../../support/process_cluster.ts";
+
+const HOSTS = { ada: "127.0.0.2", bob: "127.0.0.3", cat: "127.0.0.4", dan: "127.0.0.5" };
+type Name = keyof typeof HOSTS;
+
+/** What a connection receives next; "" at its end. */
+async function next(connection: Deno.Conn): Promise<string> {
+  const buffer = new Uint8Array(100);
+  const count = await connection.read(buffer).catch(() => 0);
+  return new TextDecoder().decode(buffer.subarray(0, count ?? 0));
+}
+
+Deno.test("copies are placed, routed, switched, replaced and adopted", {
+  ignore: Deno.build.os !== "linux",
+  timeout: 300_000,
+}, (test) =>
+  inFolder(async (folder) => {
+    await using cluster = new ProcessCluster(await installedMain());
+    const nodes: Partial<Record<Name, ProcessNode>> = {};
+    const port = freeRange(11);
+    const start = async (name: Name, ...flags: string[]) => {
+      flags.push("--deploys", "--host", "127.0.0.1", "--data", `${folder}/${name}`);
+      flags.push("--tag", `host=${name}`);
+      flags.push("--tcp-host", HOSTS[name], "--proxy-listen", "0", "--myport", `${freePort()}`);
+      nodes[name] = await cluster.start(name, name === "ada" ? undefined : nodes.ada, ...flags);
+    };
+    const muster = async (words: string, expected = 0) => {
+      const args = [...words.split(" "), "--clusterip", nodes.ada!.address];
+      const { code, out, err } = await startProgram(args).done;
+      assertEquals(code, expected, `${words}: ${out}\n${err}`);
+      return out + err;
+    };
+    const shows = async (pattern: RegExp) => {
+      let text = "";
+      await secondsUntil(`${pattern}`, async () => pattern.test(text = await muster("status")), 60)
+        .catch((cause) => Promise.reject(new Error(text, { cause })));
+    };
+    // A busy machine can cause an election, after which the master briefly lacks all reports.
+    const retried = async (check: () => Promise<unknown>) => {
+      let failure: unknown;
+      const passes = () => check().then(() => true, (error) => (failure = error, false));
+      await secondsUntil("the check passes", passes, 60).catch(() => Promise.reject(failure));
+    };
+    const write = (name: string, text: string) => {
+      Deno.writeTextFileSync(`${folder}/new`, text);
+      Deno.renameSync(`${folder}/new`, `${folder}/${name}`);
+    };
+    let taken = 0;
+    const takeStarts = () => {
+      const starts = Deno.readTextFileSync(`${folder}/starts`).slice(taken);
+      taken += starts.length;
+      return starts.trim();
+    };
+    const greeting = async (name: Name, at = port) => {
+      using connection = await Deno.connect({ hostname: HOSTS[name], port: at });
+      return await next(connection);
+    };
+    // The relays hear of a change a moment before or after the master.
+    const firstGreeting = async (name: Name, at = port) => {
+      let text = "";
+      await secondsUntil("it is routed", async () => {
+        text = await greeting(name, at).catch(() => "");
+        return text !== "";
+      }, 60);
+      return text;
+    };
+    const deploy = (copies: number, expected = 0, on?: object) => {
+      const tcp = {
+        port,
+        each: { PORT: port, API_PORT: port + 5 },
+        primary: "http://127.0.0.1:${API_PORT}/",
+      };
+      const script = new URL("copy_program.js", import.meta.url).pathname;
+      const command = [Deno.execPath(), "run", "-A", "--no-config", script];
+      const main = { command, tcp, on, env: { CONTROL: folder }, check: "true", minHealthyMs: 0 };
+      const volumes = { data: { path: "data", copies } };
+      write("db/services.json", JSON.stringify({ name: "db", volumes, programs: { main } }));
+      return muster(`deploy ${folder}/db --force`, expected);
+    };
+    await using _ = {
+      async [Symbol.asyncDispose]() {
+        for (const node of cluster.nodes.toReversed()) await cluster.leave(node);
+      },
+    };
+    Deno.mkdirSync(`${folder}/db`);
+    write("primary", "");
+    write("unready", "");
+    const http = `127.0.0.1:${freePort()}`;
+    await start("ada", "--http", http);
+    await start("bob");
+
+    await test.step("no other copy starts before the first is the primary", async () => {
+      // This is what a deploy leaves if its request has to be repeated.
+      Deno.mkdirSync(`${folder}/ada/volumes/db/data/data`, { recursive: true });
+      write("ada/volumes/db/data/.muster-volume", '{"format":1,"id":"left","epoch":0}');
+      write("ada/volumes/db/data/data/old", "");
+      assertMatch(await deploy(3, 1), /has files of it already/);
+      Deno.removeSync(`${folder}/ada/volumes/db/data/data/old`);
+      const deployed = deploy(3);
+      await secondsUntil("a copy runs", async () =>
+        /"isReady":true/.test(await muster("ps --json")), 60);
+      assertEquals(takeStarts(), "1!");
+      write("primary", "1");
+      await deployed;
+      await shows(/primary on ada, 2 of 3 copies ready, lag 7B/);
+      assertEquals(await greeting("ada", port + 3), "");
+      await start("cat");
+      await shows(/3 of 3 copies ready[^]*fails over after a pause/);
+      assertEquals(takeStarts(), "2 3");
+      assertMatch(await deploy(1, 1), /can only grow/);
+    });
+
+    await test.step("clients follow the primary, and wait while there are two", async () => {
+      using open = await Deno.connect({ hostname: HOSTS.cat, port });
+      assertMatch(await next(open), /^copy1_/);
+      write("primary", "12");
+      await shows(/it has no primary/);
+      let waiting = Promise.resolve("");
+      await secondsUntil("a client waits", async () => {
+        waiting = greeting("ada");
+        return await Promise.race([waiting, delay(1_000)]) === undefined;
+      }, 60);
+      write("primary", "2");
+      assertEquals(await next(open), "");
+      assertMatch(await waiting, /^copy2_/);
+    });
+
+    await test.step("planned work takes the unready copy first, and the primary last", async () => {
+      write("unready", "3");
+      await shows(/primary on bob[^]*copy 3 on cat is not ready/);
+      assertMatch(await firstGreeting("ada", port + 3), /^copy3_/);
+      await retried(async () => {
+        await muster("transfer ada");
+        await shows(/primary on bob, 2 of 3/);
+        const metrics = await (await fetch(`http://${http}/metrics`)).text();
+        assertMatch(metrics, /^muster_volume_copies_missing{.*} 1$/m);
+        assertMatch(metrics, /^muster_volume_has_primary{.*} 1$/m);
+        assertMatch(metrics, /^muster_volume_copy_primary{.*name="bob".*} 1$/m);
+        assertMatch(metrics, /^muster_volume_copy_lag_bytes{.*name="ada".*} 7$/m);
+        assertMatch(await muster("health --copies", 1), /on cat is not ready/);
+        assertMatch(await muster("volume list"), /^db\/data: .* on cat is not ready/m);
+        assertMatch(
+          await muster("remove bob", 1),
+          /one ready copy would remain \(not ready: cat\)/,
+        );
+        assertMatch(await muster("volume move db/data ada --from ada", 1), /only one ready copy/);
+      });
+      const deployed = deploy(3);
+      await secondsUntil("copy 3 has switched", () =>
+        takeStarts() === "3", 60);
+      write("unready", "");
+      await deployed;
+      assertEquals(takeStarts(), "1 2");
+      await muster("restart db/main");
+      assertEquals(takeStarts(), "1 3 2");
+    });
+
+    await test.step("a restart waits for each standby, also beside an unready primary", async () => {
+      write("unready", "2");
+      await retried(async () =>
+        assertMatch(await muster("ps"), /unready/)
+      );
+      write("slow", "");
+      await muster("restart db/main");
+      assertMatch(takeStarts(), /^1 up 3 up 2/);
+      Deno.removeSync(`${folder}/slow`);
+      write("unready", "");
+      await shows(/3 of 3 copies ready/);
+      takeStarts();
+    });
+
+    await test.step("a failover is reported, also if the master was on the primary's host", async () => {
+      const events = async (): Promise<{ message: string }[]> =>
+        JSON.parse(await muster("status --json")).attention.events;
+      assertEquals(await events(), []);
+      // The next master never gets a report from the old primary.
+      await retried(() => muster("transfer bob"));
+      Deno.kill(nodes.bob!.pid, "SIGSTOP");
+      try {
+        write("primary", "3");
+        await retried(async () =>
+          assertEquals((await events())[0]?.message, "db/data has failed over from bob to cat")
+        );
+      } finally {
+        Deno.kill(nodes.bob!.pid, "SIGCONT");
+      }
+      write("primary", "2");
+      await shows(/primary on bob, 3 of 3/);
+    });
+
+    await test.step("a lost directory is not made again under its old id", async () => {
+      const before = await firstGreeting("ada", port + 3);
+      assertMatch(await muster("volume delete db/data --node cat", 1), /is in use/);
+      Deno.removeSync(`${folder}/cat/volumes/db`, { recursive: true });
+      await shows(/primary on bob[^]*copy 3 on cat is stopped: .* is missing/);
+      await muster("volume move db/data cat --from cat");
+      const after = await firstGreeting("cat", port + 3);
+      assertMatch(after, /^copy3_/);
+      assertNotEquals(after, before);
+    });
+
+    await test.step("an adoption prefers the copy that got furthest, and keeps the others", async () => {
+      assertMatch(await muster("volume adopt db/data cat", 1), /primary runs on bob/);
+      await muster("undeploy db");
+      assertMatch(await muster("volume adopt db/data bob", 1), /cat may have later writes.*byte 3/);
+      await muster("volume adopt db/data cat");
+      takeStarts();
+      write("primary", "1");
+      await deploy(3);
+      await shows(/primary on cat, 3 of 3/);
+      assertMatch(takeStarts(), /^1! \d \d$/);
+      await retried(async () =>
+        assertMatch(await muster("volume list"), /ada +previous[^]*bob +previous/)
+      );
+    });
+
+    await test.step("after a forced cluster, the copies wait for an adoption", async () => {
+      for (const node of cluster.nodes.toReversed()) {
+        await cluster.leave(node);
+      }
+      await start("ada", "--force-new-cluster");
+      await shows(/does not know which copy is the latest/);
+      assertMatch(await muster("volume adopt db/data ada", 1), /cat: not seen/);
+      assertMatch(await muster("volume adopt db/data ada --force"), /1 +ada +primary/);
+      assertMatch(await firstGreeting("ada"), /^copy1_/);
+    });
+
+    await test.step("the only placed copy moves with its files", async () => {
+      await deploy(3, 0, { host: "ada" });
+      await start("dan");
+      await secondsUntil("dan reports", async () => /dan/.test(await muster("why db/main")), 60);
+      write("ada/volumes/db/data/data/rows", "42");
+      assertMatch(await muster("volume move db/data dan --from dan", 1), /name one of ada/);
+      assertMatch(await muster("volume move db/data dan"), /an "on" that matches/);
+      await deploy(3, 0, { host: "dan" });
+      await shows(/primary on dan, 1 of 3/);
+      assertEquals(Deno.readTextFileSync(`${folder}/dan/volumes/db/data/data/rows`), "42");
+    });
+  }));

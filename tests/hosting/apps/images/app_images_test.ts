@@ -1,0 +1,164 @@
+import { assertEquals, assertRejects } from "@std/assert";
+import { readdirSync } from "node:fs";
+import { AppImages } from "../../../../lib/hosting/apps/agent/app_images.ts";
+import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
+import type { ReleaseContents } from "../../../../lib/hosting/apps/records.ts";
+import { MemberVolumes, runTool, VolumeDisk } from "../../../../lib/hosting/apps/volumes/mod.ts";
+import type { NodeId } from "../../../../lib/base/core/mod.ts";
+import { SystemClock } from "../../../../lib/base/io/clock_and_entropy.ts";
+import { SYSTEM_FILES } from "../../../../lib/base/io/disk/file_system.ts";
+import { SystemProcesses } from "../../../../lib/base/io/processes/mod.ts";
+import { inFolder } from "../../../support/in_folder.ts";
+import { NEEDS_IMAGES } from "./needs.ts";
+
+const LAYER = `mkdir -p data layers/top; cd layers/top; mkdir app store etc empty hidden
+touch store/a store/b hidden/.a; ln -s /store app/data; echo old:x:1:1::/: >etc/passwd`;
+const PLACE = { app: "my_blog", name: "data" };
+
+function releaseWith(path: string, volumes: string[] = []): ReleaseContents {
+  const application = readApplication({
+    name: PLACE.app,
+    image: "blog",
+    volumes: { data: { path } },
+    programs: { web: { user: 7 } },
+  });
+  const config = { user: "", workingDir: "", env: {}, volumes, ports: [] };
+  return { application, image: { config } } as unknown as ReleaseContents;
+}
+
+Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
+  inFolder(async (folder) => {
+    new Deno.Command("sh", { args: ["-ec", LAYER], cwd: folder }).outputSync();
+    const processes = new SystemProcesses();
+    await processes.isolate(`${folder}/data`, { visible: [], hidden: [] });
+    let room = Infinity;
+    let inodes = Infinity;
+    let beforeRename = (_to: string) => {};
+    const ports = { clock: new SystemClock(), ids: { next: () => crypto.randomUUID() } };
+    const disk = new VolumeDisk(ports as never, {
+      ...SYSTEM_FILES,
+      room: () => room,
+      inodeRoom: () => inodes,
+      async rename(from, to) {
+        if (!to.endsWith(".setup")) beforeRename(to);
+        await SYSTEM_FILES.rename(from, to);
+      },
+    }, `${folder}/data`);
+    const ground = {
+      processes,
+      node: { ports },
+      volumes: new MemberVolumes("ada" as NodeId, disk),
+      images: {
+        layersOf: () => ({ directory: `${folder}/layers`, names: ["top"] }),
+        ownerOf: () => 0,
+      },
+      nodeAddress: () => ({ host: "ada", port: 1 }),
+    };
+    const images = new AppImages(ground as never, { of: () => [] } as never);
+    const { signal } = new AbortController();
+    const release = releaseWith("/app/data", ["/app/data"]);
+    const volume = disk.directoryOf(PLACE);
+    await disk.create(PLACE);
+
+    await t.step("a VOLUME that links out of its volume is refused", async () => {
+      await assertRejects(
+        () => images.prepare(releaseWith("/app", ["/app/data"]), signal),
+        Error,
+        "link to /store",
+      );
+    });
+
+    await t.step("a hook has the programs' user, and the application's host name", async () => {
+      await images.prepare(release, signal);
+      const sandbox = images.sandbox(release, { release: volume, home: volume, volumes: [volume] });
+      const isolation = { ...sandbox, image: { ...sandbox.image!, tools: ["head"] as const } };
+      const command = [
+        "head -qn 3 /proc/sys/kernel/hostname /etc/passwd /etc/hosts; echo $MUSTER_HOSTNAME",
+      ];
+      let out = "";
+      const output = (bytes: Uint8Array) => void (out += new TextDecoder().decode(bytes));
+      await runTool(processes, { command, isolation }, signal, { output });
+      assertEquals(out.trim().split("\n").filter((line) => !line.endsWith("localhost")), [
+        "my-blog",
+        "muster:x:7:7::/:/bin/sh",
+        "old:x:1:1::/:",
+        "10.254.253.2 my-blog",
+      ]);
+    });
+
+    async function seedFrom(path: string): Promise<void> {
+      await images.prepare(releaseWith(path), signal);
+      await images.seed(releaseWith(path), signal);
+    }
+
+    async function renew(): Promise<void> {
+      room = inodes = Infinity;
+      beforeRename = () => {};
+      await disk.delete(PLACE);
+      await disk.create(PLACE);
+    }
+
+    await t.step("only files need room, and a volume stays new until it has some", async () => {
+      room = -1;
+      await seedFrom("/typo");
+      await seedFrom("/empty");
+      await assertRejects(() => seedFrom("/hidden"), Error, "no room");
+      room = Infinity;
+      await Promise.all([images.seed(release, signal), images.seed(release, signal)]);
+      assertEquals(readdirSync(volume).sort(), ["a", "b"]);
+    });
+
+    await t.step("seeding stops at the reserve of inodes, and when it is aborted", async () => {
+      await renew();
+      await assertRejects(() => images.seed(release, AbortSignal.abort()));
+      inodes = -1;
+      await assertRejects(() => images.seed(release, signal), Error, "no room");
+      assertEquals(readdirSync(volume), []);
+    });
+
+    await t.step("the live release keeps the directory that it has mounted", async () => {
+      await renew();
+      await assertRejects(
+        () => images.seed(release, signal, releaseWith("/typo")),
+        Error,
+        "live release",
+      );
+      await images.seed(releaseWith("/empty"), signal, releaseWith("/typo"));
+      assertEquals(readdirSync(volume), []);
+    });
+
+    await t.step("a volume is never half seeded", async () => {
+      await renew();
+      beforeRename = () => assertEquals(readdirSync(volume), []);
+      await images.seed(release, signal);
+      assertEquals(readdirSync(volume).sort(), ["a", "b"]);
+    });
+
+    await t.step("an interrupted seed is not merged into later data", async () => {
+      await renew();
+      beforeRename = (to) => {
+        if (to.startsWith(volume)) throw new Error("interrupted");
+      };
+      await assertRejects(() => images.seed(release, signal), Error, "interrupted");
+      beforeRename = () => {};
+      Deno.writeTextFileSync(`${volume}/own`, "");
+      await images.seed(release, signal);
+      assertEquals(readdirSync(volume), ["own"]);
+    });
+
+    await t.step("a file that a live worker writes at the last moment wins", async () => {
+      await renew();
+      beforeRename = () => Deno.writeTextFileSync(`${volume}/own`, "");
+      await images.seed(release, signal);
+      assertEquals(readdirSync(volume), ["own"]);
+      await renew();
+    });
+
+    await t.step("a volume from elsewhere stays empty", async () => {
+      await disk.delete(PLACE);
+      await disk.create(PLACE, { id: crypto.randomUUID(), epoch: 1 });
+      await images.seed(release, signal);
+      assertEquals(readdirSync(volume), []);
+      await disk.stop();
+    });
+  }));

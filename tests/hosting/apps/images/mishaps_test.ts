@@ -1,0 +1,111 @@
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { freePort } from "../../../support/free_ports.ts";
+import { busyboxLayer, layer, ociArchive } from "../../../support/images.ts";
+import { MountNamespace, NEEDS_MOUNTS } from "../../../support/mount_namespace.ts";
+import { Host } from "../host.ts";
+import { NEEDS_IMAGES } from "./needs.ts";
+
+/** Like an official entrypoint, it skips its setup if that has ever begun. */
+const DATABASE = `#!/bin/sh -e
+if [ ! -e /data/tables/system ]; then
+  : "\${SETUP:?}"
+  touch /data/tables/system
+  eval "$SETUP"
+  touch /data/tables/users
+fi
+exec httpd -f -p $PORT`;
+const CGI = "#!/bin/sh\nprintf 'Content-Type: text/plain\\r\\n\\r\\n'";
+const FILES = [
+  { path: "bin/database", contents: DATABASE },
+  { path: "data/tables/seed" },
+  { path: "cgi-bin/fill", contents: `${CGI}; cat /dev/zero >/tmp/big` },
+  { path: "cgi-bin/size", contents: `${CGI}; df -m /` },
+];
+
+Deno.test("an image's mishaps are explained, and can be put right", {
+  ignore: NEEDS_IMAGES.ignore || NEEDS_MOUNTS.ignore,
+}, (t) =>
+  Host.with(async (host) => {
+    await using namespace = await MountNamespace.create();
+    const data = `${host.folder}/data`;
+    await namespace.run(`mkdir ${data}; mount -t tmpfs -o size=128m small ${data}
+      mount -t tmpfs none /dev/net; mknod -m 666 /dev/net/tun c 10 200`);
+    host.enter(namespace);
+    await host.start("--isolate");
+    const archive = ociArchive({ layers: [busyboxLayer(), layer(FILES)] });
+    const deploy = (app: string, program: object, fields: object = {}) => {
+      host.write(`${app}/image.tar`, "");
+      Deno.writeFileSync(`${host.folder}/${app}/image.tar`, archive);
+      const main = { listen: 80, minHealthyMs: 0, ...program };
+      return host.deploy(app, { image: { archive: "image.tar" }, programs: { main }, ...fields });
+    };
+    const tcp = () => ({ tcp: { port: freePort() } });
+    const setUp = (app: string, SETUP: string, port: object = tcp(), fields: object = {}) =>
+      deploy(app, { command: "database", env: { SETUP }, ...port }, {
+        volumes: { data: { path: "/data" } },
+        ...fields,
+      });
+
+    await t.step("a database does not go live on half of its setup", async () => {
+      await assertRejects(() => setUp("db", ""), Error, "SETUP");
+      await assertRejects(() => setUp("db", "exit 7"), Error, "code 7");
+      await assertRejects(() => setUp("db", "true"), Error, "volume delete db/data");
+      await host.muster("volume delete db/data");
+      await setUp("db", "sleep 11");
+      await host.shown("logs db/main", /(is not ready yet: it does not listen)/);
+      await host.muster("undeploy db");
+      await setUp("db", "");
+      assertEquals(await host.shell("db", "echo $(ls /data/tables)"), "seed system users\n");
+    });
+
+    await t.step("an operator may keep such files, and a web program is only warned", async () => {
+      await assertRejects(() => setUp("kept", "exit 7"));
+      await host.muster("volume adopt kept/data ada");
+      await setUp("kept", "");
+      const web = { http: { port: freePort(), bind: "127.0.0.1" } };
+      await assertRejects(() => setUp("wiki", "exit 7", web));
+      assertMatch(await setUp("wiki", "", web), /may\s+be\s+incomplete/);
+    });
+
+    await t.step("a volume that may have real data is not refused", async () => {
+      await assertRejects(() => setUp("loaded", "exit 7", tcp(), { migrate: "touch /data/rows" }));
+      await setUp("loaded", "");
+
+      await assertRejects(() => setUp("copied", ""));
+      await namespace.run(`touch ${data}/volumes/copied/data/data/tables/system`);
+      await setUp("copied", "");
+
+      const served = { ...tcp(), minHealthyMs: 60_000 };
+      const crash = "httpd -p $PORT; until [ -e /data/crash ]; do sleep 0.1; done; exit 7";
+      const failed = assertRejects(() => setUp("served", crash, served), Error, "code 7");
+      await host.shown("ps", /served\/main.*(ready)/);
+      await namespace.run(`touch ${data}/volumes/served/data/data/crash`);
+      await failed;
+      await setUp("served", "");
+    });
+
+    const http = { port: freePort(), bind: "127.0.0.1" };
+    await t.step("the node's port is named, or gives way to `listen`", async () => {
+      const port = Number(host.node.address.split(":")[1]);
+      const command = `httpd -f -p ${port}`;
+      await assertRejects(
+        () => deploy("hog", { command, http }),
+        Error,
+        `${port} leads to the node`,
+      );
+      const script = `nc $MUSTER_CLUSTERIP </dev/null && exec ${command}`;
+      await deploy("hog", { command: ["sh", "-c", script], http, listen: port, allow: ["call:x"] });
+    });
+
+    await t.step("a layer that fills the disk is named, and a restart frees it", async () => {
+      const get = async (name: string) =>
+        await (await fetch(`http://127.0.0.1:${http.port}/cgi-bin/${name}`)).text();
+      await get("fill");
+      await host.shown("status --json", /(hog\/main has written \d+% of it)/);
+      assertEquals(await host.shell("db", "echo ok >/tmp/file; cat /tmp/file"), "ok\n");
+      await host.muster("restart db/main --node ada");
+      await host.muster("restart hog/main --node ada");
+      assertMatch(await get("size"), /overlay +128 /);
+      await host.shown("status --json", /(db\/main started while the disk)/);
+    });
+  }));

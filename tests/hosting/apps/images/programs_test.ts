@@ -1,0 +1,120 @@
+import { assertEquals, assertMatch, assertThrows } from "@std/assert";
+import { chooseUser } from "../../../../lib/hosting/apps/agent/image_user.ts";
+import { splitCommand } from "../../../../lib/hosting/apps/config/image_programs.ts";
+import { programsOf, readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
+import { checkImageUse } from "../../../../lib/hosting/apps/master/checks/image_use.ts";
+import { type ImageConfig, stopSignalOf } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { SeededRandom } from "../../../../lib/base/core/mod.ts";
+import { shellQuoted } from "../../../../lib/base/io/processes/shell_words.ts";
+
+const WEB = { http: { port: 3000 } };
+const FILE = { name: "blog", image: "ghost:6", programs: { web: WEB } };
+const CONFIG: ImageConfig = {
+  entrypoint: [],
+  cmd: ["serve"],
+  env: {},
+  workingDir: "",
+  user: "",
+  stopSignal: "",
+  ports: [80],
+  volumes: [],
+  hasHealthcheck: false,
+};
+
+Deno.test("an image's programs need no command, and stop first if it has a volume", () => {
+  const programs = { web: WEB, job: { command: "run -p $PORT 'a b'", cron: "0 0 * * *" } };
+  const volumes = { data: { path: "/data/" } };
+  const application = readApplication({ ...FILE, programs, volumes, migrate: "db up" });
+  const [web, job] = programsOf(application).map(({ plan }) => plan);
+  assertEquals([web?.command, web?.replace], [[], "stop-first"]);
+  assertEquals(job?.command, ["run", "-p", "$PORT", "a b"]);
+  assertEquals(application.migrate, ["db", "up"]);
+  assertEquals(readApplication(application), application);
+});
+
+Deno.test("splitting a command undoes each kind of quoting", () => {
+  const random = new SeededRandom(1);
+  const pick = <Item>(all: ArrayLike<Item>) => all[Math.floor(random.next() * all.length)]!;
+  const quotings = [
+    shellQuoted,
+    (word: string) => `"${word.replaceAll(/[$`"\\]/g, "\\$&")}"`,
+    (word: string) => word.replaceAll(/\W/g, "\\$&") || "''",
+  ];
+  const word = () =>
+    Array.from({ length: pick([0, 1, 5]) }, () => pick("ab $`'\"\\|;\té")).join("");
+  for (let round = 0; round < 500; round++) {
+    const words = Array.from({ length: pick([1, 4]) }, word);
+    const line = words.map((each) => pick(quotings)(each)).join(pick([" ", " \n"]));
+    assertEquals(splitCommand(line, "command"), words, line);
+  }
+  assertEquals(splitCommand('sh -c "a $B && c"', "command"), ["sh", "-c", "a $B && c"]);
+});
+
+Deno.test("a file that cannot work with its image is refused, with the fix", () => {
+  const web = (fields: object) => ({ programs: { web: fields } });
+  const plain = (fields: object) => ({ image: undefined, ...web({ command: "a", ...fields }) });
+  const cases: { file?: object; config?: Partial<ImageConfig>; error: string }[] = [
+    { file: web({ command: "a && b" }), error: "no shell runs it" },
+    { file: { migrate: 'up "$URL"' }, error: "no shell runs it" },
+    { file: web({ command: "a 'b" }), error: "unfinished '" },
+    { file: web({ listen: 80 }), error: 'add "http"' },
+    { file: plain({ listen: 80 }), error: 'only with "image"' },
+    { file: plain({ user: 1 }), error: 'only with "image" or "runtime"' },
+    { file: { ...plain({}), ephemeral: ["/a"] }, error: 'only with "image"' },
+    { file: { image: undefined }, error: "command is missing" },
+    { file: { volumes: { a: { path: "data" } } }, error: "an absolute path" },
+    { file: { volumes: { a: { path: "/a/../proc/1" } } }, error: "the sandbox needs" },
+    { file: { volumes: { a: { path: "/a" }, b: { path: "/a/b" } } }, error: "overlaps" },
+    { file: { volumes: { a: { path: "/a/b" } } }, config: { volumes: ["/a"] }, error: "discard" },
+    { config: { cmd: [] }, error: 'needs a "command"' },
+    { config: { ports: [80, 443] }, error: "exposes 80 and 443" },
+  ];
+  for (const { file, config, error } of cases) {
+    const given = JSON.parse(JSON.stringify({ ...FILE, ...file }));
+    assertThrows(
+      () => checkImageUse(readApplication(given), { ...CONFIG, ...config }),
+      Error,
+      error,
+    );
+  }
+});
+
+Deno.test("a deploy notes what differs from Docker", () => {
+  const application = readApplication({ ...FILE, ephemeral: ["/var/"] });
+  assertEquals(checkImageUse(application, { ...CONFIG, volumes: ["/var/cache"] }), []);
+  const odd = { ...CONFIG, entrypoint: ["/init"], stopSignal: "SIGRTMIN+3", hasHealthcheck: true };
+  assertMatch(checkImageUse(application, odd).join(), /process 1.*SIGTERM.*HEALTHCHECK/);
+  for (const stopSignal of ["3", "quit", "SIGQUIT"]) {
+    assertEquals(stopSignalOf({ ...CONFIG, stopSignal }), "SIGQUIT");
+  }
+});
+
+Deno.test("the user is the program's, the image's, a directory's owner, or 1000", () => {
+  const files = {
+    passwd: "db:x:70:71::/db:\nnode:x:1000:1000::/node:",
+    group: "staff:x:50:\n",
+    resolved: [],
+  };
+  const cases = [
+    { wanted: 0, user: "db", is: "0:0 /" },
+    { wanted: "db:staff", user: "node", is: "70:50 /db" },
+    { user: "node", owner: 70, is: "1000:1000 /node" },
+    { user: "0:0", owner: 70, is: "70:71 /db" },
+    { user: "root", is: "1000:1000 /root" },
+  ];
+  for (const { wanted, user, owner, is } of cases) {
+    const { user: { uid, gid }, home } = chooseUser({ ...files, user, owner }, wanted);
+    assertEquals(`${uid}:${gid} ${home}`, is);
+  }
+  const accounts = { ...files, user: "5", owner: undefined };
+  assertEquals(chooseUser(accounts).user.passwd, "muster:x:5:5::/:/bin/sh");
+  const asRoot = { ...accounts, user: "", resolved: ["/root"] };
+  assertEquals(chooseUser(asRoot).user.passwd, "node:x:1000:1000::/root:/bin/sh");
+  assertEquals(chooseUser({ ...asRoot, owner: 70 }).home, "/root");
+  assertEquals(chooseUser({ ...asRoot, resolved: ["/node/.data"] }).home, "/node");
+  assertEquals(chooseUser({ ...asRoot, resolved: ["/node", "/root"] }).home, "/root");
+  const nested = { ...asRoot, passwd: "app:x:1000:1000::/srv/app/:", resolved: ["/srv"] };
+  assertEquals(chooseUser(nested).user.passwd, undefined);
+  assertEquals(chooseUser({ ...nested, passwd: "app:x:1000:1000::/:" }).home, "/root");
+  assertThrows(() => chooseUser(accounts, "www"), Error, 'no user "www"');
+});

@@ -1,0 +1,70 @@
+import { assert, assertEquals } from "@std/assert";
+import { MemberVersions } from "../../../lib/hosting/apps/master/checks/capabilities.ts";
+import { Driver } from "../../../lib/hosting/apps/master/mod.ts";
+import { CAPABILITIES_TAG } from "../../../lib/base/core/mod.ts";
+import { DESK } from "../../cli/simulated_machines.ts";
+import { assertRun, DeployWorld, inject } from "./deploy_world.ts";
+
+const SCHEDULE = {
+  queues: { mail: {} },
+  schedules: { nightly: { queue: "mail", cron: "0 3 * * *" } },
+};
+
+/** Holds back the first request that reaches the lock, until a second one does. */
+function meetAtLock(): Disposable {
+  const met = Promise.withResolvers<void>();
+  let arrived = 0;
+  return inject(Driver.prototype, "inTurn", (inTurn) =>
+    async function (this: Driver, task) {
+      if (++arrived === 2) met.resolve();
+      await met.promise;
+      return await inTurn.call(this, task);
+    } as Driver["inTurn"]);
+}
+
+Deno.test("of two concurrent rollouts that take one name, exactly one starts", async () => {
+  for (const command of [["deploy", "/shop"], ["rollback", "shop"]]) {
+    using world = await DeployWorld.of([["--deploys"]]);
+    assertRun(await world.deploy({ version: "v1" }, SCHEDULE), 0);
+    assertRun(await world.deploy({ version: "v2" }), 0);
+    world.write({ version: "v3" }, SCHEDULE);
+    world.write({ version: "v1" }, { ...SCHEDULE, name: "blog" }, "/blog");
+    using _meeting = meetAtLock();
+    const both = [world.start(command).done, world.start(["deploy", "/blog"], DESK + 1).done];
+    const runs = await world.machines.until(Promise.all(both));
+    assertEquals(runs.map(({ code }) => code).sort(), [0, 1]);
+    assertRun(runs.find(({ code }) => code === 1)!, 1, "already declares a schedule nightly");
+  }
+});
+
+Deno.test("of two concurrent deploys that take one host name, exactly one starts", async () => {
+  for (const forward of [true, false]) {
+    using world = await DeployWorld.of([["--deploys"]]);
+    const web = { command: ["app"], http: { port: 80, hosts: ["a.test"], forward } };
+    // The simulation has no proxy, so the rollout that starts ends at its install.
+    const behaviour = { version: "v1", fails: { install: [1] } };
+    for (const name of ["shop", "blog"]) {
+      world.write(behaviour, { name, programs: { web } }, `/${name}`);
+    }
+    using _meeting = meetAtLock();
+    const both = [world.start(["deploy", "/shop"]), world.start(["deploy", "/blog"], DESK + 1)];
+    const runs = await world.machines.until(Promise.all(both.map(({ done }) => done)));
+    assertEquals(runs.filter(({ err }) => err.includes("would both serve a.test")).length, 1);
+    assertEquals(world.ran("install", "v1"), [1]);
+  }
+});
+
+Deno.test("a rollback that an older member could not read is refused at once", async () => {
+  using world = await DeployWorld.of([["--deploys"], ["--deploys"]]);
+  for (const version of ["v1", "v2"]) assertRun(await world.deploy({ version }), 0);
+  const old = { id: "old", name: "old", state: "alive", tags: { [CAPABILITIES_TAG]: "deploys" } };
+  const versions = new MemberVersions(
+    { members: () => [old] } as never,
+    { isTrusted: () => true } as never,
+  );
+  const refuse = () => versions.check("apps-0.5", '"replicas" needs');
+  using _old = inject(MemberVersions.prototype, "checkReadable", () => refuse);
+  const startedAt = world.machines.world.now;
+  assertRun(await world.run("rollback", "shop"), 1, "upgrade or remove old");
+  assert(world.machines.world.now - startedAt < 2_000);
+});

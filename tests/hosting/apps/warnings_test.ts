@@ -1,0 +1,67 @@
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import type { JsonObject } from "../../../lib/base/core/mod.ts";
+import { DESK } from "../../cli/simulated_machines.ts";
+import { DAEMON, DeployWorld } from "./deploy_world.ts";
+import { tagged } from "./volume_world.ts";
+
+const VOLUMES = { volumes: { files: { path: "storage" } } };
+const ON_ONE = { on: { disk: "1" } };
+
+Deno.test("a program that may run twice by mistake is deployed with a warning", async (t) => {
+  using world = await DeployWorld.of([tagged(1), tagged(2)]);
+  async function warnings(app: JsonObject, more: JsonObject = {}): Promise<string> {
+    const file = { programs: { app }, ...more };
+    const { code, out, err } = await world.deploy({ version: "v0" }, file, "--dry-run", "--json");
+    assertEquals(code, 0, err);
+    return (JSON.parse(out).warnings ?? []).join("\n");
+  }
+
+  await t.step("a scheduler, until it has one worker on one member", async () => {
+    const beat = { command: ["celery", "-A", "shop", "beat"], protocol: "none" };
+    assertMatch(await warnings(beat), /^shop\/app .* 2 copies .*"singleton": true/);
+    assertEquals(await warnings({ ...beat, singleton: true }), "");
+    assertMatch(await warnings({ ...beat, ...ON_ONE, workers: 3 }), /3 copies .*"workers": 1/);
+    assertEquals(await warnings({ ...beat, ...ON_ONE }), "");
+    assertEquals(await warnings({ command: "php artisan schedule:run", cron: "* * * * *" }), "");
+  });
+
+  await t.step("a program with a volume, unless it stops first or shares it anyway", async () => {
+    const web = { command: "node-red", http: { port: 1880 }, ...ON_ONE };
+    assertStringIncludes(await warnings(web, VOLUMES), '"replace": "stop-first"');
+    const safe = [{ ...web, replace: "stop-first" }, { ...web, workers: 2 }, DAEMON];
+    for (const app of safe) assertEquals(await warnings({ ...app, ...ON_ONE }, VOLUMES), "");
+    assertEquals(await warnings(web), "");
+  });
+
+  await t.step("a volume whose path looks like a file", async () => {
+    const at = (path: string) => warnings({ ...DAEMON, ...ON_ONE }, { volumes: { db: { path } } });
+    for (const path of ["db.sqlite3", "./var/App.DB", "flows.json"]) {
+      assertMatch(await at(path), /^The volume db .* a directory/);
+    }
+    for (const path of ["db", ".db", "conf.d", "example.com", "graph.db/"]) {
+      assertEquals(await at(path), "");
+    }
+  });
+
+  await t.step("each command that starts a second copy says so, once", async () => {
+    const app = { ...DAEMON, ...ON_ONE, protocol: "plain", secrets: ["KEY"] };
+    const deploy = (version: string) =>
+      world.deploy({ version }, { ...VOLUMES, programs: { app } });
+    const setSecret = (value: string) =>
+      world.machines.until(world.start(["secret", "set", "shop", "KEY"], DESK, value).done);
+    await setSecret("one");
+    const commands = [
+      () => deploy("v1"),
+      () => deploy("v2"),
+      () => setSecret("two"),
+      () => world.run("rollback", "shop"),
+      () => world.run("reload", "app"),
+      () => world.run("releases", "shop"),
+    ];
+    for (const command of commands) {
+      const { code, out, err } = await command();
+      const found = (out + err).match(/Warning: shop\/app .*stop-first/g);
+      assertEquals([code, found?.length], [0, 1], `${command}\n${out}\n${err}`);
+    }
+  });
+});

@@ -1,0 +1,113 @@
+/** A member's jobs on one volume, with real processes and restic, but no cluster. */
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
+import type { Accepting } from "../../../../lib/hosting/apps/agent/mod.ts";
+import { VolumeDisk } from "../../../../lib/hosting/apps/volumes/volume_disk.ts";
+import type { Job, Saved } from "../../../../lib/hosting/backups/member/mod.ts";
+import { VolumeJobs } from "../../../../lib/hosting/backups/member/volume_jobs.ts";
+import {
+  openResticHost,
+  Restic,
+  taggedNumber,
+} from "../../../../lib/hosting/backups/repository/mod.ts";
+import { SystemClock, SystemIds } from "../../../../lib/base/io/clock_and_entropy.ts";
+import { SYSTEM_FILES } from "../../../../lib/base/io/disk/file_system.ts";
+import { SystemProcesses } from "../../../../lib/base/io/processes/mod.ts";
+import { createCheapRepository } from "../../../support/cheap_repository.ts";
+import { outputOf } from "../../../support/npm_package.ts";
+
+const PLACE = { app: "shop", name: "files" };
+const MARKER = { id: "0198c1de-0000-7000-8000-000000000001", epoch: 1 };
+const TAGS = ["muster-1", "cluster=c", "run=1", "part=volume:shop/files"];
+
+/** Every version of a program on the `PATH`. */
+export function installed(program: string): string[] {
+  const paths = String(Deno.env.get("PATH")).split(":").map((each) => `${each}/${program}`);
+  return [...new Set(paths.filter(existsSync).map((path) => Deno.realPathSync(path)))];
+}
+
+/** How a member runs restic. */
+export interface Setup {
+  readonly restic: string;
+  readonly isIsolated: boolean;
+}
+
+/** What a test can do with it. */
+export interface Member extends AsyncDisposable {
+  readonly live: string;
+  readonly restored: string;
+  /** The free bytes that its disk reports. */
+  room: number;
+  /** How often restic has read the volume in the last backup. */
+  reads: number;
+  beforeRead?: () => unknown;
+  afterRead?: () => unknown;
+  /** Runs a script in the live volume. */
+  shell(script: string): Promise<string>;
+  save(backup?: string | string[]): Promise<Saved>;
+  /** `bytes` replaces the size in the snapshot's tag. */
+  fetch(saved: Saved, bytes?: number): Promise<void>;
+}
+
+/** Creates a member with an empty volume and repository. */
+export async function createMember({ restic, isIsolated }: Setup): Promise<Member> {
+  const folder = Deno.makeTempDirSync();
+  const data = `${folder}/data [1]`;
+  const release = `${data}/release`;
+  Deno.mkdirSync(release, { recursive: true });
+  const access = { repository: `${folder}/repository`, password: "secret", env: {} };
+  createCheapRepository(access.repository, access.password);
+
+  const processes = new SystemProcesses();
+  if (isIsolated) await processes.isolate(data, { visible: [], hidden: [] });
+  const startCommand = processes.startCommand.bind(processes);
+  const intercept: typeof startCommand = async (start, events) => {
+    const env = { PATH: `${dirname(restic)}:/usr/bin:/bin` };
+    if (start.isProbe) return await startCommand({ ...start, env }, events);
+    if (start.command.includes("backup")) {
+      member.reads++;
+      await member.beforeRead?.();
+    }
+    if (start.command.includes("check")) await member.afterRead?.();
+    return await startCommand(start, events);
+  };
+  Object.assign(processes, { startCommand: intercept });
+
+  const clock = new SystemClock();
+  const files = { ...SYSTEM_FILES, room: () => member.room };
+  const host = await openResticHost({ clock, processes, files, directory: `${data}/backups` });
+  const disk = new VolumeDisk({ clock, ids: new SystemIds() } as never, files, data);
+  await disk.create(PLACE, MARKER);
+  const isolation = isIsolated ? { release, home: release, volumes: [] } : undefined;
+  const accepting = {
+    held: { disk, changes: { run: (change: () => unknown) => change() } },
+    isolates: isIsolated,
+    logs: { add() {} },
+    command: () => ({ release: 1, cwd: release, env: {}, isolation, [Symbol.dispose]() {} }),
+  } as unknown as Accepting;
+  const { signal } = new AbortController();
+  const jobs = () => new VolumeJobs(host, access, accepting, signal, () => {});
+
+  const member: Member = {
+    live: disk.directoryOf(PLACE),
+    restored: disk.directoryOf({ ...PLACE, name: "files.restored" }),
+    room: Infinity,
+    reads: 0,
+    shell: (script) => outputOf(["sh", "-ec", script], member.live),
+    save(backup) {
+      member.reads = 0;
+      const job = { ...PLACE, volume: MARKER, options: { path: "files", backup }, tags: TAGS };
+      return jobs().save(job as unknown as Job<"save-volume">);
+    },
+    async fetch({ snapshot }, bytes) {
+      const all = await new Restic(host, access, signal).snapshots();
+      bytes ??= taggedNumber(all.find(({ id }) => id.startsWith(snapshot))!, "bytes");
+      await jobs().fetch({ op: "fetch-volume", ...PLACE, snapshot, bytes, copy: MARKER.id });
+    },
+    async [Symbol.asyncDispose]() {
+      await disk.stop();
+      await files.remove(folder);
+    },
+  };
+  return member;
+}

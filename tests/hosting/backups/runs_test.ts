@@ -1,0 +1,118 @@
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import type { TaskResults } from "../../../lib/hosting/backups/protocol/mod.ts";
+import { runsOf } from "../../../lib/hosting/backups/repository/mod.ts";
+import { inFolder } from "../../support/in_folder.ts";
+import { BackupSite, NEEDS_RESTIC } from "./backup_site.ts";
+
+Deno.test(
+  "a backup has the releases from before a member joined",
+  NEEDS_RESTIC,
+  () =>
+    inFolder(async (folder) => {
+      await using site = new BackupSite(`${folder}/old`);
+      await site.found();
+      await site.deploy("wiki", 1);
+      await site.deploy("wiki", 2);
+      await site.join("abe", "--voter");
+      await site.deploy("wiki", 3);
+      await site.setUp();
+      await using copy = new BackupSite(`${folder}/new`);
+      await site.ok(`restore --from ${site.repository} --data ${copy.folder}/ada`);
+      await copy.found();
+      await copy.ok("resume wiki");
+      await copy.ok("rollback wiki 1");
+      assertEquals(await copy.ok("call wiki 0"), "1");
+
+      // Without this tag, the snapshot is like one from 0.5.0, which may lack releases.
+      site.restic("tag", "--remove", "checked=1");
+      assertMatch(await site.ok(`restore --from ${site.repository} --dry-run`), /may lack/);
+      await site.ok("backups run");
+      await site.ok("backups run");
+      const storedBy = runsOf(site.snapshots()).map(({ parts }) => parts.get("release:wiki")?.run);
+      assertEquals(storedBy, [1, 2, 2]);
+    }),
+);
+
+Deno.test(
+  "the runs of an application with volumes",
+  NEEDS_RESTIC,
+  (t) =>
+    inFolder(async (folder) => {
+      await using site = new BackupSite(folder);
+      await site.found();
+      const backup =
+        `while [ -e ${folder}/stuck ]; do sleep 0.1; done; date > $MUSTER_BACKUP_DIR/d`;
+      const volumes = { pages: { path: "pages" } };
+      await site.deploy("db", 1, { volumes: { dump: { path: "dump", backup } } });
+      await site.deploy("wiki", 1, { volumes });
+      const page = `${folder}/ada/volumes/wiki/pages/data/page`;
+      Deno.writeTextFileSync(page, "text");
+      await site.setUp();
+      const partsOf = (number: number) =>
+        site.snapshots().filter(({ run }) => run === number).map(({ part }) => part).sort();
+
+      await t.step("a stuck command shows in the status, and comes after the files", async () => {
+        Deno.writeTextFileSync(`${folder}/stuck`, "");
+        const running = site.ok("backups run");
+        try {
+          await site.until("status", /db\/dump: .*the next has been running for/);
+          assert(partsOf(2).includes("volume:wiki/pages"));
+        } finally {
+          Deno.removeSync(`${folder}/stuck`);
+          await running;
+        }
+      });
+
+      await t.step("an id selects its run, and a malformed time selects none", async () => {
+        for (const at of ["20200101090000", "31122020090000"]) {
+          await site.fails(`volume restore wiki/pages --at ${at}`, /Invalid --at/);
+        }
+        const { runs: [first] }: TaskResults["list"] = JSON.parse(
+          await site.ok("backups list --json"),
+        );
+        const dryRun = `restore --from ${site.repository} --dry-run`;
+        for (const command of ["backups verify", dryRun]) {
+          assertEquals(
+            JSON.parse(await site.ok(`${command} --backup ${first?.id} --json`)).run,
+            first,
+          );
+        }
+        await site.fails("volume restore wiki/pages --backup abcdef-1", /no backup.*abcdef-1/);
+        assertMatch((await site.run(`${dryRun} --at 2999-01-01`)).err, /in the future/);
+      });
+
+      await t.step(
+        "a deleted application keeps only its parts, until it is forgotten",
+        async () => {
+          for (const volume of ["db/dump", "wiki/pages"]) {
+            await site.ok(`undeploy ${volume.split("/")[0]}`);
+            await site.ok(`volume delete ${volume}`);
+          }
+          await site.ok("backups setup --keep-hourly 0 --keep-daily 0 --keep-weekly 0");
+          await site.ok("backups run");
+          assertEquals(partsOf(2), ["manifest", "volume:db/dump", "volume:wiki/pages"]);
+          await site.fails("backups forget d", /no backup of d\b/);
+          assertMatch(await site.ok("backups forget db"), /Deleted/);
+          assertEquals(partsOf(2), ["manifest", "volume:wiki/pages"]);
+          const [, id] =
+            /(\S+) +this +only release:wiki, volume/.exec(await site.ok("backups list")) ?? [];
+          assertNotMatch(await site.ok(`backups verify --backup ${id}`), /partial/);
+          const main = {
+            command: "sleep infinity",
+            protocol: "none",
+            check: `test ! -e ${folder}/slow`,
+          };
+          const programs = { main: { ...main, minHealthyMs: 0, startTimeoutMs: 120_000 } };
+          await site.deploy("wiki", 2, { volumes, programs });
+          await site.fails("backups forget wiki", /still backed up/);
+          Deno.writeTextFileSync(`${folder}/slow`, "");
+          const restored = site.ok(`volume restore wiki/pages --backup ${id}`);
+          // The volume is no longer "being restored", however long the start takes.
+          await site.until("status", /its programs are starting/);
+          Deno.removeSync(`${folder}/slow`);
+          await restored;
+          assertEquals(Deno.readTextFileSync(page), "text");
+        },
+      );
+    }),
+);

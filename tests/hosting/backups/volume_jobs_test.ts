@@ -1,0 +1,152 @@
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { spawnSync } from "node:child_process";
+import { namesIn } from "../../support/in_folder.ts";
+import { outputOf } from "../../support/npm_package.ts";
+import { createMember, installed, type Member } from "./round_trip/member.ts";
+import { describe, roundTrip, SETUPS, startWriter } from "./round_trip/mod.ts";
+
+const MIB = 2 ** 20;
+const REFTABLE_GIT = installed("git").find((git) =>
+  /ref-format/.test(spawnSync(git, ["init", "-h"]).output.join())
+);
+const EACH_RESTIC = SETUPS.filter(({ isIsolated }) => !isIsolated);
+
+function test(
+  name: string,
+  body: (member: Member) => Promise<void>,
+  setups = EACH_RESTIC.slice(-1),
+) {
+  Deno.test(name, { ignore: setups.length === 0 }, async () => {
+    for (const setup of setups) {
+      await using member = await createMember(setup);
+      await body(member);
+    }
+  });
+}
+
+for (const [at, setup] of SETUPS.entries()) {
+  const seed = at + Math.floor(at / 2);
+  Deno.test(`random tree ${seed} comes back equal with ${JSON.stringify(setup)}`, async () => {
+    await roundTrip(seed, setup);
+  });
+}
+
+test("a file that is named like a journal stays, and is restored", async (member) => {
+  await member.shell(
+    `python3 -c 'import sqlite3; sqlite3.connect("trade").execute("CREATE TABLE t(n)")'
+    echo bought > trade-journal`,
+  );
+  const before = await describe(member.live);
+  await member.fetch(await member.save());
+  assertEquals(await describe(member.live), before);
+  assertEquals(Deno.readTextFileSync(`${member.restored}/trade-journal`), "bought\n");
+});
+
+test("a directory that restic misses is read again, or the backup fails", async (member) => {
+  await member.shell("mkdir photos; echo cat > photos/1");
+  let missedReads = 1;
+  // To restic, this is a move into a directory that it has already read.
+  member.beforeRead = () => member.reads <= missedReads && member.shell("mv photos ..");
+  member.afterRead = () => member.shell("test -d photos || mv ../photos .");
+  const saved = await member.save();
+  await member.fetch(saved);
+  assertEquals([saved.note, namesIn(`${member.restored}/photos`)], [undefined, ["1"]]);
+  // Without room, no copy can save it.
+  member.room = 0;
+  missedReads = Infinity;
+  await assertRejects(() => member.save(), Error, "photos/1 was moved");
+});
+
+test("files that change in every read are stored as of one moment, or named", async (member) => {
+  await member.shell("echo 0 > manifest; touch 0");
+  member.beforeRead = () => member.shell("n=$(cat manifest); rm $n; echo 1$n > manifest");
+  member.afterRead = () => member.shell("touch $(cat manifest)");
+  const saved = await member.save();
+  await member.fetch(saved);
+  await outputOf(["sh", "-c", "test -e $(cat manifest)"], member.restored);
+  assertEquals([saved.note, member.reads], [undefined, 2]);
+  member.room = 0;
+  assertMatch(String((await member.save()).note), /manifest.* changed/);
+});
+
+test("Git repositories under commits come back whole", async (member) => {
+  const git = `${REFTABLE_GIT} -c user.name=a -c user.email=a@example.com -c gc.auto=0`;
+  const script = `commit() {
+      for f in files reftable; do (cd $f; date +%N > n; ${git} add n; ${git} commit -qm n); done
+    }
+    for f in files reftable; do ${git} init -q -b main --ref-format=$f $f; done
+    head -c 20M /dev/urandom > reftable/.git/padding; for n in $(seq 300); do echo $n > reftable/.git/p$n; done
+    commit; echo ready; until read -t 0; do commit; done`;
+  await using _ = await startWriter(["bash", "-ec", script], member.live);
+  await member.fetch(await member.save());
+  for (const format of ["files", "reftable"]) {
+    const use = `${git} fsck; ${git} log -1; ${git} commit --allow-empty -m next`;
+    await outputOf(["sh", "-ec", use], `${member.restored}/${format}`);
+  }
+}, REFTABLE_GIT ? EACH_RESTIC.slice(0, 1) : []);
+
+test("hard links and holes take no room", async (member) => {
+  await member.shell(`head -c 1M /dev/urandom > 0; for n in $(seq 45); do ln 0 $n; done
+    echo start > image; truncate -s 40M image; echo end >> image; ln image twin; chmod 400 image`);
+  member.room = 5 * MIB;
+  const saved = await member.save();
+  await member.fetch(saved).catch((error) => {
+    assertMatch(error.message, /lacks 42 MiB.*restic 0.15 or later/);
+    member.room = 45 * MIB;
+    return member.fetch(saved);
+  });
+  assert(parseInt(await outputOf(["du", "-sm"], member.restored)) <= 2);
+  await outputOf(["diff", "-r", member.live, "."], member.restored);
+  // Version 0.5.0 counted each link.
+  member.room = 45 * MIB;
+  await member.fetch(saved, 126 * MIB);
+  member.room = MIB / 2;
+  await assertRejects(() => member.fetch(saved), Error, "the disk lacks");
+}, EACH_RESTIC);
+
+test("a backup command fails with any stage of a pipeline", async (member) => {
+  const out = '> "$MUSTER_BACKUP_DIR/dump"';
+  const broken = `(echo half; exit 3) | gzip ${out}`;
+  for (const command of [broken, `${broken}; echo done`, ["bash", "-c", `${broken} && true`]]) {
+    await assertRejects(() => member.save(command), Error, "status 3");
+  }
+  await assertRejects(() => member.save(`sh -c 'false | gzip' ${out}`), Error, "wrote nothing");
+  const working = [
+    `yes | head -1 ${out} && echo more >${out}`,
+    `false; false | cat || true; echo x | grep y; echo 'a\\tb' {1,2} | cat ${out}`,
+  ];
+  for (const command of working) {
+    await member.fetch(await member.save(command));
+    await member.shell(`set +e; MUSTER_BACKUP_DIR=.; ${command}`);
+    await outputOf(["diff", "-r", member.live, "."], member.restored);
+  }
+}, SETUPS.slice(-1));
+
+test("a backup command that closes a pipe early runs once, as in sh", async (member) => {
+  const saved = await member.save(`echo run >> runs; cp runs "$MUSTER_BACKUP_DIR"
+    if seq 99999 | grep -q 1; then touch "$MUSTER_BACKUP_DIR/dump"; fi; seq 99999 | head -1`);
+  await member.fetch(saved);
+  assertEquals(await outputOf(["cat", "runs", "dump"], member.restored), "run");
+  assertMatch(String(saved.note), /not checked/);
+});
+
+test("a temporary clone that vanishes in every read does not fail the backup", async (member) => {
+  const clone = () =>
+    member.shell(
+      `git init -q ${member.reads}; echo a | git -C ${member.reads} hash-object -w --stdin`,
+    );
+  await clone();
+  member.beforeRead = () => member.shell("rm -rf ./[0-9]");
+  member.afterRead = clone;
+  assertMatch(String((await member.save()).note), /changed during the backup/);
+});
+
+// Outside a sandbox, root can read everything.
+test("an unreadable directory fails the backup, also if its path is not UTF-8", async (member) => {
+  await member.shell(String.raw`mkdir -p "$(printf 'caf\351')/photos"; chmod 0 caf*/photos`);
+  try {
+    await assertRejects(() => member.save(), Error, "cannot read data/caf\ufffd/photos");
+  } finally {
+    await member.shell("rmdir caf*/photos caf*");
+  }
+}, SETUPS.filter(({ isIsolated }) => isIsolated));

@@ -1,0 +1,50 @@
+import { assertEquals } from "@std/assert";
+import { Program } from "../../../../lib/hosting/workers/supervision/mod.ts";
+import { OPTIONS } from "./options.ts";
+import { judgeMemory } from "../../../../lib/hosting/workers/supervision/program.ts";
+
+Deno.test("a program says which process each worker is, and sets no timer while nothing is due", () => {
+  const program = new Program(OPTIONS, { next: () => 0.5 });
+  assertEquals(program.nextDeadline(), undefined);
+  program.handle(0, { type: "start" });
+  program.handle(1, { type: "spawned", worker: 1, pid: 4_711 });
+  assertEquals(program.view(5).workers.map(({ pid, sinceMs }) => [pid, sinceMs]), [[4_711, 5]]);
+  assertEquals(program.nextDeadline(), OPTIONS.startTimeoutMs);
+  program.handle(10, { type: "ready", worker: 1 });
+  assertEquals(program.nextDeadline(), undefined);
+});
+
+/** What becomes of a worker that may have 100 bytes. */
+const FATES = { 0: "kept", 100: "kept", 101: "replaced", 150: "replaced", 151: "killed" };
+
+for (const [bytes, fate] of Object.entries(FATES)) {
+  Deno.test(`a worker that has ${bytes} bytes of 100 is ${fate}`, () => {
+    assertEquals(judgeMemory(Number(bytes), 100), fate);
+  });
+}
+
+Deno.test("a worker without a limit is kept", () => {
+  assertEquals(judgeMemory(1e15), "kept");
+});
+
+Deno.test("a slow filter has time for a call that it got just before the deadline", () => {
+  const options = { ...OPTIONS, protocol: "plain", maySkipCalls: true } as const;
+  const rows = [
+    { replyTimes: [500], killedAt: 1_750 },
+    { replyTimes: [5_000, 5_500], killedAt: 6_750 },
+    { replyTimes: [20_000], killedAt: 25_250 },
+  ];
+  for (const { replyTimes, killedAt } of rows) {
+    const program = new Program(options, { next: () => 0.5 });
+    program.handle(0, { type: "start" });
+    program.handle(0, { type: "ready", worker: 1 });
+    const late = replyTimes.at(-1)! + 10;
+    for (const [call, deadline] of [...replyTimes.map(() => 60_000), late, 60_000].entries()) {
+      program.handle(0, { type: "call", call, deadline });
+    }
+    replyTimes.forEach((now, call) => program.handle(now, { type: "answered", worker: 1, call }));
+    const killsAt = (now: number) =>
+      program.handle(now, { type: "tick" }).some(({ type }) => type === "kill");
+    assertEquals([late, killedAt - 1, killedAt].map(killsAt), [false, false, true]);
+  }
+});

@@ -1,0 +1,169 @@
+import { assertEquals } from "@std/assert";
+import { ClientEngine, type ClusterClient, connectTo } from "../../../lib/messaging/client/mod.ts";
+import {
+  type ClusterError,
+  isJsonObject,
+  type JsonObject,
+  LEADER_WAIT_MS,
+  type Message,
+  WATCH_POLL_MS,
+} from "../../../lib/base/core/mod.ts";
+import type { StateRequest } from "../../../lib/cluster/state/access/mod.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
+import { type Answers, PlayedMembers } from "../../support/played_members.ts";
+import type { House } from "../../support/street.ts";
+
+const MEMBER: House = { afterMs: 10 };
+const OPENED = { ok: true, revision: 1, result: { type: "session", session: 7 } };
+const NOTHING = { ok: true, revision: 1, result: { entry: null } };
+
+async function connected(answers: Answers) {
+  const members = new PlayedMembers([MEMBER], answers);
+  const connecting = connectTo(members.ports, members.street.addresses, 1_000);
+  const [client] = await members.comesTo(connecting);
+  return { members, client };
+}
+
+/** Whether a member is asked to open a session for the commands that follow. */
+function opensSession({ body }: Message): boolean {
+  const command = isJsonObject(body) ? body["command"] : undefined;
+  return isJsonObject(command) && command["type"] === "session-open";
+}
+
+Deno.test("a state error gives its cause, and whether the command may have been applied", async () => {
+  type Ask = (client: ClusterClient) => Promise<unknown>;
+  const [get, put]: [Ask, Ask] = [({ kv }) => kv.get("k"), ({ kv }) => kv.put("k", 1)];
+  const missing = { missing: ["ada"] };
+  const table: [ask: Ask, code: string, said: object | undefined, heard: object | undefined][] = [
+    [get, "NO_QUORUM", undefined, undefined],
+    [get, "NO_QUORUM", missing, missing],
+    [put, "NO_QUORUM", missing, missing],
+    [put, "UNREACHABLE", missing, { ...missing, outcome: "unknown" }],
+    [put, "UNREACHABLE", undefined, { outcome: "unknown" }],
+  ];
+  for (const [ask, code, said, heard] of table) {
+    const { members, client } = await connected((_, message) => {
+      if (opensSession(message)) return { type: "reply", body: OPENED };
+      const details = said === undefined ? {} : { details: said };
+      return { type: "error", code, message: "it said so", retryable: true, ...details };
+    });
+    const failing = ask(client).then(() => undefined, (error: ClusterError) => error);
+    const [error] = await members.comesTo(failing);
+    assertEquals([error?.code, error?.details], [code, heard as never], `${ask} ${code}`);
+    await members.comesTo(client.close());
+  }
+});
+
+Deno.test("a client that has written ends its session when it is closed, and waits a second for that", async () => {
+  for (const isAnswered of [true, false]) {
+    const types: unknown[] = [];
+    const { members, client } = await connected((_, message) => {
+      const { command } = (message["body"] ?? {}) as { command?: JsonObject };
+      if (command === undefined) return undefined;
+      types.push([command["type"], command["session"]]);
+      if (opensSession(message)) return { type: "reply", body: OPENED };
+      const done = { ok: true, revision: 2, result: { type: "done", changed: true } };
+      return isAnswered || command["type"] === "put" ? { type: "reply", body: done } : undefined;
+    });
+    await members.comesTo(client.kv.put("k", 1));
+    const [, tookMs] = await members.comesTo(client.close());
+    const closed = ["session-close", 7];
+    assertEquals(types.slice(0, 3), [["session-open", undefined], ["put", 7], closed]);
+    assertEquals(tookMs <= 1_100, true, `${tookMs} ms`);
+  }
+});
+
+Deno.test("a rejection after a lost reply has an unknown outcome", async () => {
+  const refused = (code: string): Message => ({
+    type: "reply",
+    body: { ok: false, revision: 1, error: { code, message: "it said so", retryable: false } },
+  });
+  const denied: Message = { type: "error", code: "FORBIDDEN", message: "no", retryable: false };
+  const table: [answer: Message, code: string, outcome: string | undefined][] = [
+    [refused("STALE_SEQUENCE"), "UNREACHABLE", "unknown"],
+    [refused("SESSION_EXPIRED"), "UNREACHABLE", "unknown"],
+    [denied, "FORBIDDEN", "unknown"],
+    // That is what came of this very command, whichever of its sendings was the first.
+    [refused("NO_SPACE"), "NO_SPACE", undefined],
+  ];
+  for (const [answer, code, outcome] of table) {
+    const numbers = new Set<unknown>();
+    const members: PlayedMembers = new PlayedMembers([MEMBER, MEMBER], (house, message) => {
+      if (opensSession(message)) return { type: "reply", body: OPENED };
+      const { command } = message["body"] as { command: JsonObject };
+      numbers.add(command["sequence"]);
+      if (house === 1) return answer;
+      members.street.links.get(0)?.end({ kind: "reset", message: "it died" });
+      return undefined;
+    });
+    const connecting = connectTo(members.ports, members.street.addresses, 1_000);
+    const [client] = await members.comesTo(connecting);
+    const failing = client.kv.put("k", 1).then(() => undefined, (error: ClusterError) => error);
+    const [error] = await members.comesTo(failing);
+    assertEquals([error?.code, error?.details?.["outcome"]], [code, outcome]);
+    assertEquals(numbers, new Set([1]), "it is one command");
+    await members.comesTo(client.close());
+  }
+});
+
+Deno.test("a state that is not ready yet is waited for as long as an election may take", async () => {
+  const { members, client } = await connected(() =>
+    members.street.clock.now() < LEADER_WAIT_MS - 500
+      ? { type: "error", code: "NOT_READY", message: "not yet", retryable: true }
+      : { type: "reply", body: NOTHING }
+  );
+  assertEquals((await members.comesTo(client.kv.get("k")))[0], undefined);
+  await members.comesTo(client.close());
+});
+
+Deno.test("a watcher ignores message types of later versions", async () => {
+  const { members, client } = await connected(() => ({ type: "watch", members: [] }));
+  const events = client.watch();
+  const next = async () => (await members.comesTo(events.next()))[0].value?.event;
+  assertEquals(await next(), "members");
+  const link = members.street.links.get(0);
+  // The watch was the second question, behind that for the members.
+  for (const type of ["of a later version", "event"]) {
+    link?.receive({ type, id: 2, event: "warning", code: "TIMEOUT", message: "m" });
+  }
+  assertEquals(await next(), "warning");
+  await events.return();
+  await members.comesTo(client.close());
+});
+
+Deno.test("a state request gets one second per member, and a watch longer", async () => {
+  const timeouts: unknown[] = [];
+  const client = {
+    member: undefined as string | undefined,
+    ask: (_: unknown, { timeoutMs, tryMs }: { timeoutMs: number; tryMs: number }) => {
+      timeouts.push([timeoutMs, tryMs]);
+      return Promise.resolve();
+    },
+  };
+  const clock = new ManualClock();
+  const engine = new ClientEngine(clock, client as never);
+  const get: StateRequest = { op: "get", key: "k" };
+  const watch: StateRequest = { op: "watch", prefix: "" };
+  const pollMs = WATCH_POLL_MS + LEADER_WAIT_MS;
+  const table: [request: StateRequest, timeoutMs: number | undefined, asked: number[]][] = [
+    [get, undefined, [1_000, 1_000]],
+    [get, 5_000, [5_000, 1_000]],
+    [watch, undefined, [pollMs, pollMs]],
+    [watch, 2 * pollMs, [2 * pollMs, pollMs]],
+    [{ ...watch, waitMs: 500 }, 1, [500 + LEADER_WAIT_MS, 500 + LEADER_WAIT_MS]],
+  ];
+  for (const [request, timeoutMs, asked] of table) {
+    await engine.ask(request, timeoutMs === undefined ? {} : { timeoutMs });
+    assertEquals(timeouts.splice(0), [asked], JSON.stringify(request));
+  }
+  const given: number[] = [];
+  const own = new ClientEngine(clock, client as never, (_, withinMs) => {
+    given.push(withinMs);
+    return { timeoutMs: 9 };
+  });
+  await own.get({ op: "get", key: "k" });
+  assertEquals([given, timeouts], [[0], [[9, undefined]]]);
+  assertEquals(engine.status(), { kind: "member", through: null });
+  client.member = "ada";
+  assertEquals(engine.status(), { kind: "member", through: "ada" });
+});

@@ -1,0 +1,16 @@
+import { assertEquals } from "@std/assert";
+import { isSettled } from "../../../../lib/messaging/client/surveys/awaited_start.ts";
+import type { MemberProgram } from "../../../../lib/messaging/client/surveys/cluster_programs.ts";
+
+function grouped(id: string, program: string, state: MemberProgram["state"]): MemberProgram {
+  return { member: { id, name: id }, program, state, group: "jobs" } as MemberProgram;
+}
+
+Deno.test("a standby starts if the group's holder runs its program, or does not have it", () => {
+  const standby = grouped("bob", "beat", "waiting");
+  const other = grouped("ada", "mail", "running");
+  assertEquals(isSettled(standby, [standby]), false);
+  assertEquals(isSettled(standby, [standby, grouped("ada", "beat", "running")]), true);
+  assertEquals(isSettled(standby, [standby, other]), true);
+  assertEquals(isSettled(standby, [standby, other, grouped("ada", "beat", "stopped")]), false);
+});

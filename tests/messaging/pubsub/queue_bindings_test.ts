@@ -1,0 +1,69 @@
+import { assertEquals, assertMatch } from "@std/assert";
+import { SimulatedCluster } from "../../cli/simulated_cluster.ts";
+import { SimCluster } from "../../sim/sim_cluster.ts";
+import { failureOf } from "../../support/local_cluster.ts";
+
+Deno.test("bound queues store an event together or not at all, also after a restart", async () => {
+  const cluster = await SimulatedCluster.of("secured");
+  const publish = (topic: string) => cluster.json(2, "publish", topic, "7", "--wait");
+  const ready = async (queue: string) =>
+    (await cluster.json(3, "queue", "show", queue)).counts.ready;
+  await cluster.ok(2, "publish", "orders.early");
+  assertEquals((await publish("orders.new")).jobs, 0);
+  await cluster.ok(1, "queue", "create", "all", "--topics", "orders.>,orders.*");
+  await cluster.ok(1, "queue", "create", "small", "--topics", "*.new", "--max-jobs", "1");
+  await cluster.ok(2, "publish", "orders.paid");
+  assertEquals((await publish("orders.new")).jobs, 2);
+  assertMatch(
+    (await cluster.ask(2, "publish", "orders.new", "--wait")).err,
+    /"small" would exceed/,
+  );
+  assertEquals([await ready("all"), await ready("small")], [2, 1]);
+  assertMatch((await cluster.ask(1, "queue", "alter", "all", "--topics", "a..b")).err, /"a..b"/);
+
+  await cluster.stop(1, 2, 3);
+  await Promise.all([1, 2, 3].map((machine) => cluster.boot(machine)));
+  await cluster.ok(1, "health", "--wait");
+  await cluster.ok(1, "queue", "alter", "small", "--topics", "none");
+  assertEquals((await publish("orders.new")).jobs, 1);
+});
+
+Deno.test("a publisher with a stale view never reports success without storing", async () => {
+  const cluster = await SimCluster.of(3, 1, { isDurable: true });
+  const { world } = cluster;
+  const run = <T>(promise: Promise<T>) => world.complete(promise, 30_000, "a step");
+  const { node } = cluster.member(3);
+  const { node: other } = cluster.member(2);
+  node.publish("t", "unbound");
+  await world.run(3_000);
+  world.cuts.partition([[1, 2], [3]]);
+  await run(other.queue("q").create({ topics: ["t"] }));
+  await run(other.queue("full").create({ topics: ["u"], maxJobs: 1 }));
+  assertMatch((await run(failureOf(node.publishAndWait("t")))).code, /NO_QUORUM|TIMEOUT/);
+  world.cuts.heal();
+  await cluster.expectWhole(30_000);
+  await world.run(3_000);
+  await run(other.queue("q").purge({ state: "ready" }));
+
+  await run(node.publishAndWait("u"));
+  for (let number = 0; number < 40; number++) {
+    if (number === 20) cluster.member(1).process.kill();
+    node.publish("u");
+    node.publish("t", number);
+    await world.run(2);
+  }
+  await world.run(5_000);
+  const { jobs } = await run(
+    other.call<{ jobs: { body: unknown }[] }>("muster.queue", {
+      op: "peek",
+      queue: "q",
+      limit: 100,
+    }),
+  );
+  assertEquals(
+    jobs.map(({ body }) => body),
+    Array.from({ length: 40 }, (_, body) => ({ topic: "t", body })),
+  );
+  const metrics = JSON.stringify(await run(node.call("muster.metrics")));
+  assertMatch(metrics, /"muster_events_lost_total",40,\{"reason":"queue"/);
+});

@@ -1,0 +1,198 @@
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import postgres from "postgres";
+import { connect, type Json } from "../../../../lib/mod.ts";
+import type { Job } from "../../../../lib/messaging/queues/client/mod.ts";
+import { alterTables, schemaScript } from "../../../../lib/messaging/queues/postgres/schema.ts";
+import { DatabaseServer, needing } from "../../../support/database_server.ts";
+import { failureOf, LocalCluster } from "../../../support/local_cluster.ts";
+import { ProcessCluster, runProgram } from "../../../support/process_cluster.ts";
+import { HAS_RELEASES, mainOf } from "../../../support/release.ts";
+import { checkCounters, until } from "./checks.ts";
+
+const { name, ignore } = needing(["postgres"], "the schema of 0.2.0 is upgraded in place");
+
+/** Every definition in the schema. */
+const DEFINITIONS = `
+  select pg_get_functiondef(oid) as item from pg_proc where pronamespace = 'muster'::regnamespace
+  union all select concat_ws(' ', relname, relreplident, reloptions, attname, atttypid::regtype, pg_get_indexdef(c.oid))
+  from pg_class c left join pg_attribute on attrelid = c.oid where relnamespace = 'muster'::regnamespace
+  union all select pg_get_triggerdef(oid) from pg_trigger order by 1`;
+
+Deno.test({ name, ignore: ignore || !HAS_RELEASES }, async (t) => {
+  await using server = await DatabaseServer.start("postgres");
+  const main = await mainOf("a27030e0");
+  const asAdmin = (database: string, text: string) =>
+    server.query(text, server.adminUrl.replace(/postgres$/, database));
+  const createDatabase = async (name: string, owner: string) => {
+    await asAdmin("postgres", `create database ${name} owner ${owner}`);
+    return server.url.replace(/app$/, name);
+  };
+  const fresh = await createDatabase("fresh", "app");
+
+  await t.step("a new schema works under a publication of all tables", async () => {
+    await asAdmin("fresh", "create publication everything for all tables");
+    await using cluster = new LocalCluster();
+    const queue = (await cluster.found({ queues: fresh })).queue("mail");
+    await queue.create();
+    await using _worker = queue.work(({ body }) => body);
+    assertEquals(await queue.result((await queue.put(1, { key: "k" })).id), 1);
+
+    await asAdmin("fresh", "alter table muster.counters replica identity nothing");
+    const { message } = await failureOf(queue.put(2, { timeoutMs: 2_000 }));
+    await asAdmin("fresh", "alter table muster.counters replica identity full");
+    assertStringIncludes(message, "does not have a replica identity");
+  });
+
+  await t.step("beside a released node and an open transaction", async () => {
+    await using released = new ProcessCluster(main);
+    await using cluster = new LocalCluster();
+    await using sql = postgres(server.url, { max: 1 });
+    const old = await released.start("old", undefined, "--queues", server.url);
+    await using client = await connect(old.address);
+    await client.queue("mail").create();
+    await client.queue("mail").put(0, { key: "k", id: "a" });
+    const node = await sql.begin(async (open) => {
+      await open`select muster.enqueue('mail', '1', key => 'k')`;
+      const node = await cluster.join(old.address, { queues: server.url, voter: false });
+      await node.queue("mail").put(2, { key: "k" });
+      return node;
+    });
+    const expected = await server.query(DEFINITIONS, fresh);
+    await until(async () =>
+      JSON.stringify(await server.query(DEFINITIONS)) === JSON.stringify(expected)
+    );
+    const isPublic = `select proname from pg_proc where pronamespace = 'muster'::regnamespace
+      and prosecdef and has_function_privilege('public', oid, 'execute')`;
+    assertEquals(await server.query(isPublic), []);
+    await asAdmin("app", "create publication everything for all tables");
+
+    const restarted = await released.start("again", old, "--queues", server.url);
+    await using again = await connect(restarted.address);
+    assertEquals((await again.queue("mail").put(0, { id: "a" })).duplicate, true);
+    await again.queue("mail").put(3, { key: "k" });
+    const ran: Json[] = [];
+    await using _worker = again.queue("mail").work(({ body }) => void ran.push(body));
+    await until(async () => (await node.queue("mail").show()).counts.done === 4);
+    assertEquals(ran, [0, 1, 2, 3]);
+    assertEquals(await server.query(DEFINITIONS), expected);
+    await checkCounters(server);
+
+    // Workflows would lock the released members out, so they wait for those.
+    const flows = node.queue("flows");
+    await flows.create();
+    const refusal = await failureOf(flows.put(1, { group: "a", timeoutMs: 1_000 }));
+    assertStringIncludes(refusal.message, "need every member to be upgraded");
+    const refused = node.queue("refused");
+    await refused.create({ attempts: 1 });
+    {
+      const ids = await refused.putMany(["record", "park", "plain"].map((body) => ({ body })));
+      await using _worker = refused.work(async (job) => {
+        if (job.body === "park") await job.sleep("nap", 1);
+        return await job.step("only", () => 7, job.body === "record" ? { attempts: 2 } : {});
+      }, { concurrency: 3, onError: () => {}, onFailure: () => {} });
+      await until(async () => (await refused.show()).counts.dead === 2);
+      for (const { error } of (await refused.peek({ state: "dead" })).jobs) {
+        assertStringIncludes(error!, "need every member to be upgraded");
+      }
+      assertEquals(await refused.result(ids[2]!.id), 7);
+    }
+    assertEquals(await server.query("select version from muster.meta"), [{ version: 1 }]);
+
+    // A cluster that does not know of them stores some all the same.
+    await using separate = new LocalCluster();
+    const current = (await separate.found({ queues: server.url })).queue("flows");
+    const handler = (job: Job) => job.waitFor("go");
+    const { id } = await current.put("workflow");
+    {
+      await using _worker = current.work(handler);
+      await until(async () => (await current.job(id)).state === "waiting");
+    }
+    await current.signal(id, "go", 7);
+    {
+      await using _worker = again.queue("flows").work(({ body }) => body);
+      assertEquals(await current.result((await current.put("plain")).id), "plain");
+      assertEquals((await current.timeline(id)).obstacle, { reason: "old-consumers" });
+    }
+    await using _resumed = current.work(handler);
+    assertEquals(await current.result(id), { value: 7 });
+    const flags = ["--myport", "0", "--clusterip", old.address, "--queues", server.url];
+    assertStringIncludes((await runProgram(main, ...flags)).err, "the schema has version 2");
+  });
+
+  await t.step("the ids of earlier jobs are indexed", async () => {
+    await using cluster = new LocalCluster();
+    const queues = await createDatabase("reminders", "app");
+    {
+      await using released = new ProcessCluster(main);
+      const old = await released.start("old", undefined, "--queues", queues);
+      await using client = await connect(old.address);
+      await client.queue("mail").create();
+    }
+    await server.query(
+      `select muster.enqueue('mail', '1', id => 'reminder-' || n, delay => '1 day')
+      from generate_series(1, 2001) n`,
+      queues,
+    );
+    await server.query("delete from muster.dedup_ids", queues);
+    const queue = (await cluster.found({ queues })).queue("mail");
+    await until(async () =>
+      (await server.query("select below from muster.unindexed_jobs", queues)).length === 0
+    );
+    for (const n of [1, 2_001]) assertEquals(await queue.cancel(`reminder-${n}`), "cancelled");
+    await queue.purge({ state: "delayed" });
+    const left = "select version, (select count(*)::int from muster.flows) as ids from muster.meta";
+    assertEquals(await server.query(left, queues), [{ version: 1, ids: 2 }]);
+  });
+
+  await t.step("a backup's locks do not make queue operations wait", async () => {
+    await using sql = postgres(fresh, { max: 2 });
+    const tables = ["meta", "changed_keys", "counters", "arrivals"].map((name) => `muster.${name}`);
+    for (const table of tables) await sql.unsafe(`alter table ${table} replica identity default`);
+    const tried: string[] = [];
+    const query = (text: string) => {
+      tried.push(...tables.filter((table) => text.includes(table)));
+      return sql.unsafe(text);
+    };
+    await sql.begin(async (backup) => {
+      await backup.unsafe(`lock ${tables} in access share mode`);
+      assertEquals(await alterTables({ query } as never), false);
+    });
+    assertEquals(tried, ["muster.meta"]);
+  });
+
+  await t.step("by an administrator, without new grants", async () => {
+    await using cluster = new LocalCluster();
+    const queues = await createDatabase("managed", "postgres");
+    await asAdmin(
+      "managed",
+      `${(await runProgram(main, "queue", "schema")).out}
+      grant usage on schema muster to app;
+      grant select, insert, update, delete on all tables in schema muster to app;
+      grant usage on all sequences in schema muster to app;
+      grant execute on all functions in schema muster to app;
+      alter default privileges revoke execute on routines from public;
+      create publication everything for all tables`,
+    );
+    const { message } = await failureOf(cluster.found({ queues }));
+    assertStringIncludes(message, "cannot create or upgrade the queue schema");
+    assertStringIncludes(message, "muster queue schema");
+    await asAdmin("managed", schemaScript() + schemaScript());
+    const queue = (await cluster.found({ queues })).queue("mail");
+    await queue.create();
+    await queue.put(1);
+  });
+
+  await t.step("by a superuser, whose rights the schema's owner does not gain", async () => {
+    await using cluster = new LocalCluster();
+    const queues = await createDatabase("owned", "app");
+    await server.query((await runProgram(main, "queue", "schema")).out, queues);
+    await asAdmin("owned", schemaScript());
+    const definers = `select distinct proowner::regrole::text as role from pg_proc
+      where pronamespace = 'muster'::regnamespace and prosecdef`;
+    assertEquals(await server.query(definers, queues), [{ role: "app" }]);
+    const queue = (await cluster.found({ queues })).queue("mail");
+    await queue.create();
+    await server.query("select muster.enqueue_job('mail', '1', group_name => 'a')", queues);
+    await until(async () => (await queue.show()).counts.ready === 1);
+  });
+});

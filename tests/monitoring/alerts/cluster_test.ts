@@ -1,0 +1,172 @@
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import { BackupSite, NEEDS_RESTIC } from "../../hosting/backups/backup_site.ts";
+import { run } from "../../cli/harness.ts";
+import { ETCD_VERSION, EtcdServer } from "../../support/etcd_server.ts";
+import { eventually } from "../../support/eventually.ts";
+import { inFolder } from "../../support/in_folder.ts";
+import { ProcessCluster } from "../../support/process_cluster.ts";
+import { SecuredCluster } from "../../support/secured_cluster.ts";
+import { SECRET, Webhook } from "./webhook.ts";
+
+function until(what: string, condition: () => boolean): Promise<number> {
+  return eventually(what, condition, [], 120_000);
+}
+
+async function refuses(
+  site: SecuredCluster,
+  typed: string,
+  why: RegExp,
+  input = "",
+): Promise<void> {
+  const { code, out, err } = await site.run(typed, input);
+  assertMatch(out + err, why);
+  assert(code !== 0, typed);
+}
+
+function assertNoUrlShown({ shown, started }: SecuredCluster): void {
+  const logs = started.map(({ events, errors }) => ({ events, errors }));
+  assert(!JSON.stringify([shown, logs]).includes(SECRET));
+}
+
+async function loseMembers(folder: string, etcd?: EtcdServer): Promise<void> {
+  await using hook = new Webhook();
+  const backend = etcd ? ["--state", `etcd://${etcd.addresses.join()}/alerts`] : [];
+  await using site = new SecuredCluster(folder, ...backend);
+  for (const name of ["ada", "grace", "alan"]) {
+    site.cluster.mains.set(name, `${import.meta.dirname}/hurried_main.ts`);
+  }
+  const about = (channel: string, code: string) =>
+    hook.messages(channel).filter(({ items }) => items.some((item) => item.code === code));
+  await site.found();
+  await site.join("grace", "--voter");
+  await site.join("alan", "--voter");
+  if (!etcd) await site.first.voters(3);
+  await site.ok("transfer grace");
+  for (const name of ["team", "late"]) await site.ok(`alerts add ${name}`, hook.url(name));
+  hook.faults.set("late", { status: 429, headers: { "retry-after": "600" } });
+  for (const node of site.nodes.values()) node.signal("SIGUSR2");
+
+  site.nodes.get("alan")?.signal("SIGKILL");
+  await until("the member is reported", () => about("team", "MEMBER_DOWN").length > 0);
+  await site.until("status", /late.*429/);
+  hook.faults.clear();
+  await site.ok("transfer ada");
+  await until("the next master delivers", () => about("late", "MEMBER_DOWN").length > 0);
+  assertEquals(about("late", "MEMBER_DOWN")[0], about("team", "MEMBER_DOWN")[0]);
+
+  if (etcd) {
+    await site.ok("remove alan");
+    await until(
+      "the removal is reported",
+      () =>
+        about("team", "MEMBER_DOWN").some(({ description }) =>
+          /alan was removed/.test(description)
+        ),
+    );
+  }
+
+  if (etcd) etcd.signal(0, "SIGSTOP");
+  else site.nodes.get("grace")?.signal("SIGSTOP");
+  await until("the loss is reported", () => about("team", "NO_MAJORITY").length > 0);
+  assertMatch(String(about("team", "NO_MAJORITY")[0]?.title), /cannot reach (etcd|a majority)/);
+  assertNoUrlShown(site);
+}
+
+/** Version 0.5.0 restores only format 1. */
+function latestFormat(site: BackupSite): number {
+  const manifest = site.snapshots().findLast(({ part }) => part === "manifest");
+  return JSON.parse(site.restic("dump", "--no-lock", String(manifest?.id), "/manifest.json"))
+    .format;
+}
+
+async function restore(folder: string): Promise<void> {
+  await using hook = new Webhook();
+  await using site = new BackupSite(folder);
+  await site.found();
+  await site.deploy("wiki", 1);
+  await site.until("status", /muster alerts add/);
+  await site.setUp();
+  assertEquals(latestFormat(site), 1);
+  await site.ok("alerts add pulse --heartbeat", hook.url("pulse"));
+  await site.ok("backups run");
+  assertEquals(latestFormat(site), 2);
+  await site.cluster.kill(site.first);
+  await site.ok(`restore --from ${site.repository} --data ${folder}/copy/ada`);
+  hook.received.length = 0;
+
+  await using copy = new SecuredCluster(`${folder}/copy`, "--deploys");
+  copy.cluster.hasAllPermissions = true;
+  await copy.found();
+  await copy.until("alerts", /pulse +heartbeat[^]*is held/);
+  await copy.ok("resume wiki");
+  await refuses(copy, "alerts test", /held/);
+  assertEquals(hook.received, []);
+  await copy.ok("resume");
+  await until("the heartbeat resumes", () => hook.received.length > 0);
+  assertNoUrlShown(copy);
+}
+
+async function manageChannels(folder: string): Promise<void> {
+  await using hook = new Webhook();
+  await using site = new SecuredCluster(folder);
+  await site.found();
+  assertMatch(await site.ok("call muster.metrics"), /"muster_started_after_crash",\s*0/);
+  const url = hook.url("team");
+  hook.faults.set("team", { status: 404 });
+  await refuses(site, "alerts add team", /nothing was stored: it answered 404/, url);
+  await refuses(site, "alerts test", /no channels/);
+  await refuses(site, `alerts add ${url}`, /cannot be an argument/);
+  await refuses(site, `alerts add team ${url}`, /cannot be an argument/);
+  await refuses(site, `alerts ${url}`, /Unknown command/);
+  hook.faults.clear();
+  hook.answers.set("team", "<!DOCTYPE html><title>Thanks</title>");
+  const added = await site.run("alerts add team", `${url}\n`);
+  assertEquals(added.code, 0);
+  assertMatch(added.err, /web page: check that the test has arrived/);
+  await refuses(site, "alerts add team", /--replace/, url);
+  await site.ok("alerts add team --replace", hook.url("other"));
+  await site.ok("alerts add pulse --heartbeat", hook.url("pulse"));
+  await refuses(site, "alerts silence 1h adda", /that name.*ada/);
+  await site.ok("alerts silence 1h ada");
+  assertEquals(await site.ok("secret list"), "The cluster has no secrets");
+  site.environment = { MUSTER_TOKEN: await site.ok("token create --role operator") };
+  await refuses(site, "alerts remove team", /admin/);
+  await refuses(site, "alerts add more", /admin/, url);
+  site.environment = {};
+
+  site.admin = await site.ok("ca --rotate --stolen");
+  await site.until("alerts", /team .*exposed/);
+  await site.cluster.kill(site.first);
+  hook.received.length = 0;
+  await site.start("ada", undefined);
+  assertMatch(await site.ok("call muster.metrics"), /"muster_started_after_crash",\s*1/);
+  await until("the heartbeat continues", () => hook.requests("pulse").length > 0);
+  assertEquals(await site.ok("alerts test team"), "team: accepted");
+  assertEquals(hook.requests("other").length, 1);
+  assertMatch(await site.ok("alerts"), /ada is silenced/);
+  assertEquals(await site.ok("alerts silence 0 ada"), "Nothing is silenced");
+  await site.ok("alerts remove team");
+  await refuses(site, "alerts test team", /no channel team/);
+  assertNoUrlShown(site);
+}
+
+Deno.test("alerts on real nodes", async (test) => {
+  // They mostly wait, so they run together, which the sanitizers of steps do not allow.
+  const together = { sanitizeOps: false, sanitizeResources: false, sanitizeExit: false };
+  const step = (name: string, check: (folder: string) => Promise<void>, ignore = false) =>
+    test.step({ ...together, name, ignore, fn: () => inFolder(check) });
+  await Promise.all([
+    step("a message survives a change of master, and a voter reports a lost majority", loseMembers),
+    step("the same with etcd, which is then lost", async (folder) => {
+      await using etcd = await EtcdServer.start();
+      await loseMembers(folder, etcd);
+    }, ETCD_VERSION === undefined),
+    step("a restore brings channels back, silent until resumed", restore, NEEDS_RESTIC.ignore),
+    step("channels survive mistakes, a key rotation and a restart", manageChannels),
+    step("an unsecured cluster says why it has no alerts", async () => {
+      await using cluster = new ProcessCluster();
+      const { address } = await cluster.start("ada");
+      assertMatch((await run(["alerts", "--clusterip", address])).err, /not secured/);
+    }),
+  ]);
+});

@@ -1,0 +1,41 @@
+import { assertEquals } from "@std/assert";
+import type { AlertsGround } from "../../../lib/monitoring/alerts/ground.ts";
+import { MajorityWatch } from "../../../lib/monitoring/alerts/sending/majority_watch.ts";
+import { ManualClock } from "../../support/manual_clock.ts";
+
+/** The sender of each message that two voters write in ten minutes. */
+async function sendersOf(isLostAt: (second: number) => boolean): Promise<string[]> {
+  const clock = new ManualClock();
+  const voters = ["ada", "grace"];
+  const watches = new Map<string, MajorityWatch>();
+  const senders: string[] = [];
+  let isLost = true;
+  for (const id of voters) {
+    // Only a new message draws an id.
+    const ids = { next: () => senders.push(id) };
+    const ground = {
+      node: { id, self: { name: id }, store: {}, ports: { clock, ids } },
+      table: { copy: { record: { silences: [] } } },
+      consensus: { view: { voters }, nameOf: String },
+      membership: { member() {}, members: () => voters.map((id) => ({ id, state: "alive" })) },
+      state: { leaderCalls: { call: () => isLost && Promise.reject(new Error("no answer")) } },
+      rpc: { client: { call: (to: string) => Promise.resolve(watches.get(to)?.standing) } },
+      secrets: { own: () => [] },
+    } as unknown as AlertsGround;
+    watches.set(id, new MajorityWatch(ground, new AbortController().signal));
+  }
+  for (let second = 0; second < 600; second += 5) {
+    clock.advance(second * 1_000);
+    isLost = isLostAt(second);
+    for (const id of voters.toReversed()) await watches.get(id)?.tick();
+  }
+  return senders;
+}
+
+Deno.test("one of two voters reports a loss and its end, also if the return is shaky", async () => {
+  assertEquals(await sendersOf((second) => second < 200 && second !== 100), ["ada", "ada"]);
+});
+
+Deno.test("a voter that has deferred does not report one failed probe later", async () => {
+  assertEquals(await sendersOf((second) => second < 200 || second === 400), ["ada", "ada"]);
+});

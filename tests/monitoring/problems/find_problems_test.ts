@@ -1,0 +1,339 @@
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { DEPLOYS_TAG } from "../../../lib/hosting/apps/protocol/mod.ts";
+import { problemLines } from "../../../lib/cli/output/problem_lines.ts";
+import type { Metric } from "../../../lib/base/core/mod.ts";
+import { PROBLEM_CODES } from "../../../lib/monitoring/problems/codes.ts";
+import {
+  EVENT_LISTED_MS,
+  PLANNED_RESTART_MS,
+  PLANNED_WORK_MS,
+} from "../../../lib/monitoring/problems/limits.ts";
+import { findProblems, isOver, type Reports } from "../../../lib/monitoring/problems/mod.ts";
+import { readMemberMetrics } from "../../../lib/base/wire/mod.ts";
+import { ALERT_RULES } from "../../../scripts/dev/monitoring/alert_rules.ts";
+
+const NOW = 1e12;
+/** What a program might print. */
+const OUTPUT = "password=hunter2";
+
+/** How a secured cluster of the master ada and bob differs from a healthy one. */
+interface Scene {
+  /** Those of ada. */
+  readonly metrics?: Metric[];
+  readonly bob?: "dead" | "left" | "forgotten";
+  /** Since bob's state changed. */
+  readonly agoMs?: number;
+  readonly master?: null;
+  readonly apps?: object[];
+  readonly drained?: object[];
+  readonly backups?: object;
+  readonly channels?: object[];
+}
+
+function reportsOf(scene: Scene): Reports {
+  const { master = "ada", bob = "alive", agoMs = 0, channels = [{ name: "ops" }] } = scene;
+  const members = Object.entries({ ada: "alive", bob }).filter(([, state]) => state !== "forgotten")
+    .map(([name, state]) => ({ id: name, name, state, tags: { [DEPLOYS_TAG]: "true" } }));
+  const samples = Map.groupBy(readMemberMetrics(scene).samples, ({ name }) => name);
+  const apps = scene.apps?.map((app) => ({ name: "shop", live: 1, members: [], ...app })) ?? [];
+  return {
+    time: NOW,
+    view: { master, members },
+    stateSince: new Map([["bob", NOW - agoMs]]),
+    masterSince: 0,
+    status: { security: {} },
+    members: [{ id: "ada", name: "ada", uptimeMs: 1_000, samples }],
+    silent: new Map(),
+    apps: { value: { apps, drained: scene.drained } },
+    backups: { value: scene.backups },
+    channels: { value: { channels, since: { "MEMBER_DRAINED:bob": NOW } } },
+  } as unknown as Reports;
+}
+
+function rootsIn(scene: Scene): string[] {
+  return findProblems(reportsOf(scene)).problems.flatMap(({ id, cause }) => cause ? [] : id);
+}
+
+const WEB = { program: "shop/web" };
+const LOOPING: Metric = ["muster_program_crash_looping", 1, WEB];
+const RUNNING: Metric = ["muster_program_crash_looping", 0, WEB];
+const PORT: Metric = ["muster_http_port", 80, WEB];
+const MAIL = { queue: "mail" };
+const ADA = { name: "ada", state: "current", programs: ["web"] };
+const DATA = { app: "shop", name: "data", path: "data", copies: [] };
+const ONE_COPY = {
+  wanted: 2,
+  warnings: [OUTPUT],
+  copies: [{ member: ADA, isReady: true }, { member: { name: "bob" }, isReady: false }],
+};
+
+function disk(freeBytes: number): Metric[] {
+  return [["muster_disk_size_bytes", 1e11], ["muster_disk_free_bytes", freeBytes]];
+}
+
+function backupFault(kind: string): Scene {
+  return { backups: { faults: [{ kind, text: kind, reason: OUTPUT }] } };
+}
+
+/** For each Prometheus rule, a cluster in which it would fire. */
+const FIRING: Record<string, Scene> = {
+  NoMaster: { master: null },
+  NoQuorum: { metrics: [["muster_quorum", 0]] },
+  MemberDown: { bob: "dead" },
+  CrashLoop: { metrics: [LOOPING] },
+  CheckFailing: { metrics: [RUNNING, ["muster_program_check_failing", 1, WEB]] },
+  WebErrors: { metrics: [PORT, ["muster_http_requests_per_second", 1, { ...WEB, status: "5xx" }]] },
+  ProxyFailing: { metrics: [["muster_http_proxy_restarts_total", 4]] },
+  DiskLow: { metrics: disk(9e9) },
+  ReleaseBehind: { apps: [{ members: [{ ...ADA, state: "behind", problem: OUTPUT }] }] },
+  ReplicasMissing: { apps: [{ placement: [{ program: "web", wanted: 2, missing: 1 }] }] },
+  NoPrimary: { apps: [{ volumes: [{ ...DATA, problem: OUTPUT, replication: ONE_COPY }] }] },
+  CopyMissing: { apps: [{ volumes: [{ ...DATA, replication: ONE_COPY }] }] },
+  SinglePointOfFailure: {
+    apps: [{ members: [ADA, ADA], risks: [{ ...ADA, member: ADA, effect: "stops", uses: [] }] }],
+  },
+  MemberDrained: { drained: [ADA] },
+  NoBackup: backupFault("unset"),
+  BackupOverdue: backupFault("overdue"),
+  VolumeBackupOverdue: backupFault("overdue"),
+  BackupPruneFailing: backupFault("prune"),
+  CronFailed: { apps: [{ cron: [{ program: "sum", last: { state: "failed", reason: OUTPUT } }] }] },
+  CronBlocked: { apps: [{ cron: [{ program: "sum", problem: OUTPUT }] }] },
+  HttpsOrderFailing: { apps: [{ certificates: [{ host: "a.test", problem: OUTPUT }] }] },
+  CertificateEnds: { metrics: [["muster_certificate_expiry_timestamp_seconds", NOW / 1_000 + 9]] },
+  TransactionInDoubt: {
+    metrics: [["muster_transaction_oldest_age_seconds", 61, { state: "committing" }]],
+  },
+  QueueFilling: { metrics: [["muster_queue_usage_ratio", 0.81, MAIL]] },
+  QueueStalled: { metrics: [["muster_queue_oldest_age_seconds", 601, MAIL]] },
+  QueueBlocked: { metrics: [["muster_queue_blocked", 1, MAIL]] },
+  ScheduleBlocked: { metrics: [["muster_schedule_blocked", 1, { schedule: "nightly" }]] },
+  DeadJobs: { metrics: [["muster_queue_jobs", 1, { ...MAIL, state: "dead" }]] },
+  LoopLag: { metrics: [["muster_loop_lag_seconds", 0.6]] },
+};
+
+Deno.test("each Prometheus rule has a problem, which quotes output only in its detail", () => {
+  assertEquals(rootsIn({ apps: [{}], metrics: [RUNNING, PORT, ...disk(1e10)] }), []);
+  const names = ALERT_RULES.map(({ name }) => name.replace(/^Muster/, ""));
+  assertEquals(Object.keys(FIRING).sort(), names.sort());
+  for (const [rule, scene] of Object.entries(FIRING)) {
+    const [code] = Object.entries(PROBLEM_CODES).find(([, { rules }]) => rules?.includes(rule))!;
+    assertEquals(rootsIn(scene).map((id) => id.split(":")[0]), [code], rule);
+    for (const { detail: _detail, ...sent } of findProblems(reportsOf(scene)).problems) {
+      assert(!JSON.stringify(sent).includes(OUTPUT), rule);
+    }
+  }
+});
+
+Deno.test("an unreachable queue database is a problem, which explains blocked cron programs", () => {
+  assertEquals(rootsIn({ metrics: [["muster_queue_database_up", 1]] }), []);
+  const scene: Scene = { ...FIRING["CronBlocked"], metrics: [["muster_queue_database_up", 0]] };
+  assertEquals(rootsIn(scene), ["QUEUE_DATABASE_DOWN:cluster"]);
+});
+
+Deno.test("the reference has every code", () => {
+  const page = Deno.readTextFileSync(
+    new URL("../../../docs/reference/problems.md", import.meta.url),
+  );
+  for (const code of Object.keys(PROBLEM_CODES)) assertStringIncludes(page, `\`${code}\``);
+});
+
+const DATABASE_ON_BOB: Scene = {
+  metrics: [LOOPING, PORT, ["muster_http_failing", 1, WEB]],
+  apps: [{ privatePorts: [{ program: "db/main" }] }, {
+    name: "db",
+    placement: [{ program: "main", mode: "volume", wanted: 1, missing: 1 }],
+    volumes: [{
+      ...DATA,
+      app: "db",
+      problem: "away",
+      copies: [{ member: { name: "bob" }, state: "away" }],
+    }],
+  }],
+  backups: {
+    last: { state: "partial", missed: [{ part: "volume:db/data" }] },
+    faults: [{ kind: "failed" }, { kind: "overdue" }],
+  },
+};
+
+Deno.test("a database's dead host is one problem, also once it is forgotten", () => {
+  for (const bob of ["dead", "forgotten"] as const) {
+    const [root, ...effects] = findProblems(reportsOf({ ...DATABASE_ON_BOB, bob })).problems;
+    assertEquals([root?.id, root?.severity, root?.planned], [
+      "MEMBER_DOWN:bob",
+      "critical",
+      undefined,
+    ]);
+    assertEquals(effects.map(({ cause }) => cause), Array(7).fill("MEMBER_DOWN:bob"));
+  }
+});
+
+Deno.test("a dead host or a low disk hides no unrelated crash loop, but a full disk explains it", () => {
+  assertEquals(rootsIn({ bob: "dead", metrics: [LOOPING, ...disk(1e9)] }).length, 3);
+  assertEquals(rootsIn({ metrics: [LOOPING, ...disk(0)] }), ["DISK_LOW:ada"]);
+});
+
+Deno.test("applications that use each other still have a root cause", () => {
+  const placement = [{ program: "web", wanted: 1, missing: 1 }];
+  const apps = [
+    { placement, privatePorts: [{ program: "blog/web" }] },
+    { name: "blog", placement, privatePorts: [WEB] },
+  ];
+  assertEquals(rootsIn({ apps }).length, 1);
+});
+
+Deno.test("planned work accounts for its own subject, for a bounded time", () => {
+  const stopped: Scene = { ...DATABASE_ON_BOB, bob: "left" };
+  const drained: Scene = { bob: "dead", drained: [{ name: "bob" }] };
+  const rollout = { startedAt: NOW, endedAt: null, members: [] };
+  const cases: { scene: Scene; kind?: string }[] = [
+    { scene: stopped, kind: "restart" },
+    { scene: { ...stopped, agoMs: PLANNED_RESTART_MS } },
+    { scene: drained, kind: "drain" },
+    { scene: { ...drained, agoMs: PLANNED_WORK_MS } },
+    { scene: { metrics: disk(0), drained: [ADA] } },
+    { scene: { metrics: [LOOPING], drained: [ADA] } },
+    {
+      scene: { apps: [{ members: [ADA], placement: [{ program: "web", wanted: 1, missing: 1 }] }] },
+    },
+    { scene: { metrics: [LOOPING], apps: [{ rollout }] }, kind: "deploy" },
+    { scene: { metrics: [LOOPING], apps: [{ name: "blog", rollout }] } },
+    { scene: { metrics: [LOOPING], apps: [{ maintenance: { since: NOW } }] }, kind: "maintenance" },
+    { scene: { metrics: [LOOPING], apps: [{ maintenance: { since: NOW - PLANNED_WORK_MS } }] } },
+  ];
+  for (const [index, { scene, kind }] of cases.entries()) {
+    const found = findProblems(reportsOf(scene)).problems.filter((each) =>
+      each.severity !== "advice"
+    );
+    assertEquals([...new Set(found.map(({ planned }) => planned?.kind))], [kind], `case ${index}`);
+  }
+});
+
+Deno.test("a missing report resolves nothing", () => {
+  const healthy = reportsOf({});
+  const blind = {
+    ...healthy,
+    members: [],
+    silent: new Map([["ada", "timeout"]]),
+    apps: { error: "timeout" },
+    backups: { error: "timeout" },
+  };
+  for (const rule of ["CrashLoop", "DeadJobs", "CronFailed", "BackupOverdue"]) {
+    const problem = findProblems(reportsOf(FIRING[rule]!)).problems[0]!;
+    assertEquals([blind, healthy].map((each) => isOver(problem, findProblems(each))), [
+      false,
+      true,
+    ]);
+  }
+});
+
+Deno.test("a shortage of memory keeps its start time, and ends with a margin", () => {
+  const earlier = { since: new Map([["MEMORY_LOW:ada", 7]]), counters: [] };
+  const starts = (available: number, seen?: typeof earlier) => {
+    const metrics: Metric[] = [["muster_host_memory_bytes", 100], [
+      "muster_host_memory_available_bytes",
+      available,
+    ]];
+    return findProblems(reportsOf({ metrics }), seen).problems.map(({ since }) => since);
+  };
+  assertEquals([starts(11), starts(9), starts(11, earlier), starts(12, earlier)], [
+    [],
+    [null],
+    [7],
+    [],
+  ]);
+});
+
+Deno.test("a quiet site's errors count if they last, but not after one burst", () => {
+  const countAfter = (...errors: number[]): number => {
+    const looks = errors.map((total, minute) =>
+      reportsOf({
+        metrics: [
+          PORT,
+          ["muster_http_requests_total", 5 * minute, { ...WEB, status: "2xx" }],
+          ["muster_http_requests_total", total, { ...WEB, status: "5xx" }],
+        ],
+      })
+    );
+    const counters = looks.slice(0, -1).map(({ members }) => members);
+    return findProblems(looks.at(-1)!, { since: new Map(), counters }).problems.length;
+  };
+  assertEquals([countAfter(0, 1, 2, 3, 3), countAfter(0, 0, 50, 99, 99)], [1, 0]);
+});
+
+Deno.test("a failover is listed for a while, under the member that died", () => {
+  const causesAt = (at: number) => {
+    const replication = { ...ONE_COPY, failover: { at, from: "bob", to: "ada" } };
+    const reports = reportsOf({ bob: "dead", apps: [{ volumes: [{ ...DATA, replication }] }] });
+    return findProblems(reports).events.map(({ cause }) => cause);
+  };
+  assertEquals([causesAt(NOW), causesAt(NOW - EVENT_LISTED_MS)], [["MEMBER_DOWN:bob"], []]);
+});
+
+Deno.test("a channel that fails is a problem, and having none is advice", () => {
+  assertEquals(rootsIn({ channels: [{ name: "ops", error: "500" }] }), ["CHANNEL_FAILING:ops"]);
+  assertEquals(rootsIn({ channels: [], apps: [{}] }), ["NO_CHANNEL:cluster"]);
+  assertEquals(rootsIn({ channels: [{ isHeartbeat: true }], apps: [{}] }), ["NO_CHANNEL:cluster"]);
+  assertEquals(rootsIn({ channels: [] }), []);
+});
+
+Deno.test("status shows a screen of 1,000 failing programs, whose names stay text", () => {
+  const metrics = Array.from(
+    { length: 1_000 },
+    (_, n): Metric => [LOOPING[0], 1, { program: `a';${n}` }],
+  );
+  const lines = problemLines(findProblems(reportsOf({ metrics })).problems, NOW);
+  assertEquals(lines[2], "    Next: muster logs 'a'\\'';0'");
+  assertEquals(lines.at(-1), "  and 980 more: --json lists all");
+});
+
+Deno.test("one stopped copy of three explains a missing primary only during a failover", () => {
+  const copies = ["ada", "bob", "cat"].map((name) => ({ member: { name }, isReady: false }));
+  const replication = { wanted: 3, copies, warnings: [] };
+  const scene: Scene = {
+    bob: "left",
+    apps: [{ volumes: [{ ...DATA, problem: "", replication }] }],
+  };
+  assertEquals(rootsIn(scene), ["MEMBER_DOWN:bob"]);
+  const [first] = findProblems(reportsOf({ ...scene, agoMs: 300_000 })).problems;
+  assertEquals([first?.id, first?.planned], ["VOLUME_UNAVAILABLE:shop/data", undefined]);
+});
+
+Deno.test("a failing primary, and copies of which none can take over, are more than advice", () => {
+  const rootsWith = (primary: object, standby: object) => {
+    const copies = [
+      { member: ADA, role: "primary", isReady: true, ...primary },
+      { member: { name: "bob" }, role: "standby", isReady: true, canTakeOver: true, ...standby },
+    ];
+    const replication = { wanted: 2, copies, warnings: [] };
+    return rootsIn({ apps: [{ volumes: [{ ...DATA, replication }] }] });
+  };
+  assertEquals(rootsWith({}, {}), []);
+  assertEquals(rootsWith({ isReady: false, isFailing: true }, {}), [
+    "VOLUME_UNAVAILABLE:shop/data",
+  ]);
+  assertEquals(rootsWith({}, { canTakeOver: false }), ["COPY_MISSING:shop/data"]);
+});
+
+Deno.test("a survey without earlier counters does not end a problem of rates", () => {
+  const problem = findProblems(reportsOf(FIRING["ProxyFailing"]!)).problems[0]!;
+  assertEquals(isOver(problem, findProblems(reportsOf({}))), false);
+});
+
+Deno.test("catching up is planned after a clean stop, but not after a crash", () => {
+  const replication = { ...ONE_COPY, copies: [{ member: ADA, isReady: false }] };
+  const kindAfter = (crash: number) => {
+    const metrics: Metric[] = [["muster_started_after_crash", crash]];
+    const reports = reportsOf({ metrics, apps: [{ volumes: [{ ...DATA, replication }] }] });
+    return findProblems(reports).problems.map(({ planned }) => planned?.kind);
+  };
+  assertEquals([kindAfter(0), kindAfter(1)], [["restart"], [undefined]]);
+});
+
+Deno.test("a dead host's problem names the sites whose DNS records may lead to it", () => {
+  const reports = reportsOf({ bob: "dead", apps: [{ sites: [{ hosts: ["shop.test"] }] }] });
+  assertStringIncludes(
+    String(findProblems(reports).problems[0]?.detail),
+    "DNS record of shop.test",
+  );
+});

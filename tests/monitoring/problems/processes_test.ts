@@ -1,0 +1,119 @@
+import { assertEquals, assertStringIncludes } from "@std/assert";
+import type { ProblemList } from "../../../lib/monitoring/problems/mod.ts";
+import { installedMain } from "../../../scripts/package/installed.ts";
+import { secondsUntil } from "../../../scripts/prove/support/deployed_shop.ts";
+import { childrenOf } from "../../../scripts/prove/support/process_use.ts";
+import { run } from "../../cli/harness.ts";
+import { ECHO_COMMAND } from "../../support/echo_server.ts";
+import { ETCD_VERSION, EtcdServer } from "../../support/etcd_server.ts";
+import { freePort } from "../../support/free_ports.ts";
+import { inFolder } from "../../support/in_folder.ts";
+import { ProcessCluster, type ProcessNode } from "../../support/process_cluster.ts";
+
+/** The machine that runs the test may really have these. */
+const OF_THIS_HOST = ["LOOP_LAG", "MEMORY_LOW", "DISK_LOW"];
+
+/** A site that is healthy only while its database answers. */
+const WEB = `Deno.serve({ hostname: "127.0.0.1", port: +process.env.PORT }, async () => {
+  using db = await Deno.connect({ hostname: "127.0.0.2", port: +process.env.DB_PORT });
+  await db.write(new Uint8Array(1));
+  const late = new Promise((resolve) => setTimeout(resolve, 1000));
+  const size = await Promise.race([db.read(new Uint8Array(1)), late]);
+  return new Response("", { status: size ? 200 : 503 });
+})`;
+
+Deno.test("a database's silent host is one problem, on the etcd backend if there is one", {
+  ignore: Deno.build.os !== "linux",
+  timeout: 300_000,
+}, () =>
+  inFolder(async (folder) => {
+    await using etcd = ETCD_VERSION === undefined ? undefined : await EtcdServer.start();
+    await using cluster = new ProcessCluster(await installedMain());
+    const start = (name: string, seed: ProcessNode | undefined, ...flags: string[]) => {
+      flags.push("--deploys", "--host", "127.0.0.1", "--data", `${folder}/${name}`);
+      flags.push("--tag", `name=${name}`, "--proxy-listen", "0");
+      if (etcd !== undefined) flags.push("--state", `etcd://${etcd.addresses[0]}`);
+      return cluster.start(name, seed, ...flags);
+    };
+    const http = `127.0.0.1:${freePort()}`;
+    const ada = await start(
+      "ada",
+      undefined,
+      "--tcp-host",
+      "127.0.0.2",
+      "--http",
+      http,
+      "--secure",
+    );
+    const admin = Deno.readTextFileSync(`${folder}/ada/admin.token`).trim();
+    const muster = async (...words: string[]) => {
+      const result = await run([...words, "--clusterip", ada.address, "--token", admin]);
+      assertEquals(result.code, 0, result.err);
+      return result;
+    };
+    const newToken = async (...flags: string[]) => (await muster("token", "create", ...flags)).out;
+    const bob = await start(
+      "bob",
+      ada,
+      "--tcp-host",
+      "127.0.0.3",
+      "--token",
+      await newToken("--voter"),
+    );
+    const deploy = (file: object) => {
+      Deno.mkdirSync(`${folder}/app`, { recursive: true });
+      Deno.writeTextFileSync(`${folder}/app/services.json`, JSON.stringify(file));
+      return muster("deploy", `${folder}/app`);
+    };
+    const headers = { authorization: `Bearer ${await newToken("--role", "read-only")}` };
+    const until = async (roots: string[], effect?: string): Promise<void> => {
+      let list!: ProblemList;
+      await secondsUntil(`${roots}`, async () => {
+        list = await (await fetch(`http://${http}/api/v1/problems`, { headers })).json();
+        const found = list.problems.filter(({ code, severity, cause }) =>
+          !cause && severity !== "advice" && !OF_THIS_HOST.includes(code)
+        );
+        return found.map(({ id }) => id).join() === roots.join() &&
+          (effect === undefined || list.problems.some(({ id }) => id === effect));
+      }, 90).catch((cause) =>
+        Promise.reject(
+          new Error(list.problems.map((each) => `${each.message} (${each.cause})`).join("\n"), {
+            cause,
+          }),
+        )
+      );
+    };
+
+    const tcp = { port: freePort() };
+    const main = { command: ECHO_COMMAND, tcp, on: { name: "bob" }, minHealthyMs: 0 };
+    const on = { name: "ada" };
+    const web = {
+      command: [Deno.execPath(), "eval", "--no-config", WEB],
+      env: { DB_PORT: `${tcp.port}` },
+      http: { port: 0, health: "/" },
+      on,
+      minHealthyMs: 0,
+    };
+    const signalHost = (pid: number, signal: Deno.Signal): void => {
+      try {
+        Deno.kill(pid, signal);
+        for (const child of childrenOf(pid)) signalHost(child, signal);
+      } catch {
+        // A short-lived child has ended meanwhile.
+      }
+    };
+    try {
+      await deploy({ name: "db", volumes: { data: { path: "data" } }, programs: { main } });
+      await deploy({ name: "shop", uses: ["db/main"], programs: { web } });
+      await until([]);
+
+      signalHost(bob.pid, "SIGSTOP");
+      await until(["MEMBER_DOWN:bob"], "PROGRAM_FAILING:shop/web");
+      assertStringIncludes((await muster("status")).err, "    - shop uses db/main, which is down");
+      signalHost(bob.pid, "SIGCONT");
+      await until([]);
+    } finally {
+      signalHost(bob.pid, "SIGCONT");
+      for (const node of [bob, ada]) await cluster.leave(node);
+    }
+  }));

@@ -1,9 +1,0 @@
-import { proveBank } from "../../scripts/prove/bank.ts";
-import { testWith } from "../clients/conformance.ts";
-import { SQL_NEEDS } from "./programs.ts";
-
-testWith(
-  SQL_NEEDS,
-  "transfers and jobs stay exact while every party is killed",
-  () => proveBank({ seconds: 1, jobs: 100, restMs: 1 }),
-);
