@@ -331,13 +331,13 @@ function composeParts(
       return !access.isSecured;
     },
   };
-  const ground = { node, profile, names, membership, peers, tables, electorate, tracer };
+  const dependencies = { node, profile, names, membership, peers, tables, electorate, tracer };
   const isGroupLock = (lock: string): boolean => {
     if (!lock.startsWith(GROUP_LOCK_PREFIX)) return false;
     const group = lock.slice(GROUP_LOCK_PREFIX.length);
     return workers.hasGroup(group) || (consensus.hasCopyHere && isDeployedGroup(state, group));
   };
-  const { consensus, state, identity } = engine({ ...ground, rpc: rpc.client, isGroupLock });
+  const { consensus, state, identity } = engine({ ...dependencies, rpc: rpc.client, isGroupLock });
   const backends = {
     engine: identity,
     get queues() {

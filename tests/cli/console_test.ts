@@ -164,6 +164,6 @@ Deno.test("the console leaves a member that is cut off from the majority", async
   await retry(clock, showsNewMaster, {
     pauseMs: 200,
     giveUpAt: clock.now() + 60_000,
-    mayPass: () => true,
+    shouldRetry: () => true,
   });
 });

@@ -117,7 +117,7 @@ Deno.test("while a voter does not know the table its commands are refused, and t
   }
   // Also where that one leads, which then has to say it of itself.
   const handOver = () => first.node.transfer("n3");
-  await retry(systemPorts().clock, handOver, { pauseMs: 50, mayPass: () => true });
+  await retry(systemPorts().clock, handOver, { pauseMs: 50, shouldRetry: () => true });
   const message = await refusalOf(second);
   assert(message.includes("n3"), message);
   // Everything else goes on, and the one that is older has lost nothing.

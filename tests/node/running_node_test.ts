@@ -133,9 +133,9 @@ Deno.test("a secured node starts with its certificate, its engine and the first 
   const cryptography = new PaperCertificates(new SeededRandom(1));
   const secured = { cryptography, network: () => ports.network };
   let engines = 0;
-  const engine: Engine = (ground) => {
+  const engine: Engine = (dependencies) => {
     engines++;
-    return embeddedEngine(ground);
+    return embeddedEngine(dependencies);
   };
   const first = Promise.withResolvers<FirstTokens>();
   const start = { secured, founds: true, founded: first.resolve };

@@ -57,7 +57,10 @@ Deno.test("lower parts signal higher ones, and consensus is first to learn of a 
 Deno.test("lower parts are wired to the call chooser and the state backend", () => {
   const { life } = new StandingNode({ join: [] });
   const identity = { kind: "etcd", id: "e1" };
-  const engine: typeof embeddedEngine = (ground) => ({ ...embeddedEngine(ground), identity });
+  const engine: typeof embeddedEngine = (dependencies) => ({
+    ...embeddedEngine(dependencies),
+    identity,
+  });
   const { rpc, services, backends } = compose(life, { target, security: unsecured, engine });
   assertEquals([rpc.registry.chooser === services, backends.engine], [true, identity]);
 });

@@ -29,7 +29,7 @@ export interface RetryOptions {
   /** An abort ends the pause. One last attempt follows, which throws its own cancellation error. */
   readonly signals?: readonly (AbortSignal | undefined)[];
   /** Whether the error is worth a retry. If this throws, its error replaces the original. */
-  mayPass(error: unknown): boolean;
+  shouldRetry(error: unknown): boolean;
 }
 
 /**
@@ -48,7 +48,7 @@ export async function retry<T>(
       return await attempt(failures);
     } catch (error) {
       const isOver = signals.some((signal) => signal?.aborted === true);
-      if (isOver || !options.mayPass(error) || clock.now() + pauseMs >= giveUpAt) throw error;
+      if (isOver || !options.shouldRetry(error) || clock.now() + pauseMs >= giveUpAt) throw error;
     }
     const part = random === undefined ? 1 : randomBetween(random, 0.5, 1);
     await sleep(clock, pauseMs * part, ...signals);

@@ -59,7 +59,7 @@ export function onceFree<T>(
   return retry(clock, async () => await listen(), {
     pauseMs: LISTEN_AGAIN_MS,
     giveUpAt: clock.now() + PORT_FREED_MS,
-    mayPass: isTaken,
+    shouldRetry: isTaken,
   });
 }
 

@@ -87,7 +87,7 @@ class PatientEngine extends ClientEngine {
     return retry(this.clock, once, {
       pauseMs: REDIAL_MS,
       signals: [options.signal],
-      mayPass: (error) => fromRevision !== undefined && isWithoutMajority(error),
+      shouldRetry: (error) => fromRevision !== undefined && isWithoutMajority(error),
     });
   }
 }

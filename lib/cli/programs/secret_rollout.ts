@@ -63,7 +63,7 @@ async function awaitRollout(
   const { clock } = context.ports();
   const versions = Object.fromEntries(set.rolling.map((name) => [name, set.versions[name]]));
   const deadline = clock.now() + (timeoutOf(args) ?? Infinity);
-  const mayPass = (error: unknown) => PASSING.has(ClusterError.from(error).code);
+  const shouldRetry = (error: unknown) => PASSING.has(ClusterError.from(error).code);
   const poll = () =>
     askSecrets<{ isLive: boolean; behind?: string[] }>(
       args,
@@ -74,13 +74,13 @@ async function awaitRollout(
   try {
     while (true) {
       const giveUpAt = Math.min(deadline, clock.now() + ROLL_UNSEEN_MS);
-      const reply = await retry(clock, poll, { pauseMs: ROLL_RETRY_MS, giveUpAt, mayPass });
+      const reply = await retry(clock, poll, { pauseMs: ROLL_RETRY_MS, giveUpAt, shouldRetry });
       if (reply.isLive) return reply;
     }
   } catch (thrown) {
     const { code, message, details = {} } = ClusterError.from(thrown);
     const { outcome: _outcome, ...shown } = details;
-    const what = mayPass(thrown)
+    const what = shouldRetry(thrown)
       ? "The change is stored, but the result of its rollout is unknown (see muster secret list)"
       : `The change is stored but not live; ${app} keeps the previous value, also after a restart`;
     throw ClusterError.from({ code, message: `${what}: ${message}`, details: shown });

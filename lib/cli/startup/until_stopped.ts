@@ -153,12 +153,12 @@ async function start(
   };
   const attempt = { ...run, whenReached: () => whenReached(tellWaiting, signal) };
   // A cluster that has lost its quorum may regain it.
-  const mayPass = (error: unknown): error is ClusterError =>
+  const shouldRetry = (error: unknown): error is ClusterError =>
     error instanceof ClusterError && ["NO_CLUSTER", "NO_QUORUM"].includes(error.code);
   const startOnce = (): Promise<Node> => {
     isExplained = false;
     return startWithFolder(context, attempt, news, signal).catch((error) => {
-      if (mayPass(error) && !isExplained && !signal.aborted) {
+      if (shouldRetry(error) && !isExplained && !signal.aborted) {
         const { code, message } = error;
         tellWaiting({ event: "warning", code, message: `${message}; still waiting` });
       }
@@ -166,7 +166,7 @@ async function start(
     });
   };
   const { clock } = context.ports();
-  return await retry(clock, startOnce, { pauseMs: REDIAL_MS, signals: [signal], mayPass });
+  return await retry(clock, startOnce, { pauseMs: REDIAL_MS, signals: [signal], shouldRetry });
 }
 
 /** Opens the data directory, if any, and starts the node, unless `signal` aborts first. */

@@ -130,7 +130,7 @@ export class TopWatch {
       try {
         if (!isPaused()) take({ type: "numbers", view: await this.look(signal) });
       } catch (error) {
-        if (!mayPass(error)) throw error;
+        if (!shouldRetry(error)) throw error;
         take({ type: "silence", since });
       } finally {
         late.cancel();
@@ -150,7 +150,7 @@ export class TopWatch {
           }
         }
       } catch (error) {
-        if (!mayPass(error)) throw error;
+        if (!shouldRetry(error)) throw error;
       }
       await sleep(clock, TOP_LOOK_MS, signal);
     }
@@ -164,7 +164,7 @@ export class TopWatch {
   }
 }
 
-function mayPass(error: unknown): boolean {
+function shouldRetry(error: unknown): boolean {
   return error instanceof ClusterError && (error.retryable || PASSING.has(error.code));
 }
 

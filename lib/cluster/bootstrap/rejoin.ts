@@ -55,7 +55,7 @@ export async function rejoinCluster(ports: Ports, plan: RejoinPlan): Promise<voi
     longestPauseMs: REJOIN_LONGEST_MS,
     signals: [signal],
     // A forbidden address is not fatal, since the node is already a member.
-    mayPass: (error) =>
+    shouldRetry: (error) =>
       error instanceof ClusterError && (error.retryable || error.code === "NOT_PERMITTED" ||
         (ELSEWHERE.has(error.code) && ports.clock.now() < hopeUntil)),
   });

@@ -133,15 +133,15 @@ async function askInTurn(
     pauseMs: ADMIT_RETRY_MS,
     longestPauseMs: ADMIT_RETRY_LONGEST_MS,
     random: new SeededRandom(Number.parseInt(digits.slice(0, 8), 16)),
-    mayPass: (error) => {
+    shouldRetry: (error) => {
       if (!(error instanceof ClusterError)) return false;
       const { code, details } = error;
       const isUnresolved = details?.["unresolved"] === true;
       if (code === "OVERLOADED") giveUpAt = startedAt + CROWD_MS;
       if (isUnresolved) return clock.now() < startedAt + UNRESOLVED_MS;
       // A member with too many handshakes closes new connections without a reply.
-      const mayPass = PASSING.has(code) || details?.["closed"] === true;
-      return mayPass && clock.now() < giveUpAt;
+      const shouldRetry = PASSING.has(code) || details?.["closed"] === true;
+      return shouldRetry && clock.now() < giveUpAt;
     },
   });
 }

@@ -204,7 +204,7 @@ export class Policies<Setting = ServicePolicy> implements Part {
     const { changed } = await retry(clock, propose, {
       pauseMs: RETRY_MS,
       giveUpAt: clock.now() + LEADER_WAIT_MS,
-      mayPass: (error) => error instanceof ClusterError && error.code === "NOT_READY",
+      shouldRetry: (error) => error instanceof ClusterError && error.code === "NOT_READY",
     });
     return { changed };
   }

@@ -103,7 +103,7 @@ export class Backups {
       await retry(clock, () => this.#consensus.raft.read(), {
         pauseMs: BACKUP_RETRY_MS,
         giveUpAt: clock.now() + LEADER_WAIT_MS,
-        mayPass: isLeaderless,
+        shouldRetry: isLeaderless,
       });
     } catch (error) {
       throw isLeaderless(error) ? this.#noLeaderError(error) : error;

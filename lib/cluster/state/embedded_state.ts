@@ -23,7 +23,12 @@ import {
   PROBE_SERVICE,
   RequestWindow,
 } from "./access/mod.ts";
-import { type EngineGround, type EngineParts, servedBy, type SharedState } from "./shared_state.ts";
+import {
+  type EngineDependencies,
+  type EngineParts,
+  servedBy,
+  type SharedState,
+} from "./shared_state.ts";
 import { KeyMirror } from "./key_mirror.ts";
 import { needsOf } from "./access_needs.ts";
 import { LeaderCalls, type ReroutedCalls } from "./leader_calls.ts";
@@ -221,8 +226,8 @@ function maySee(context: ServedCall): boolean {
 }
 
 /** The embedded engine: the members replicate the state with Raft. */
-export function embeddedEngine(ground: EngineGround): EngineParts {
-  const { node, profile, names, membership, peers, rpc, tables, electorate, tracer } = ground;
+export function embeddedEngine(dependencies: EngineDependencies): EngineParts {
+  const { node, profile, names, membership, peers, rpc, tables, electorate, tracer } = dependencies;
   const consensus = new ConsensusService(node, profile, names, membership, peers, rpc, electorate);
   const addressOf = (id: NodeId) => membership.record(id)?.address;
   const path = new LeaderPath(node.id, node.ports.clock, rpc, consensus, membership);
@@ -234,7 +239,7 @@ export function embeddedEngine(ground: EngineGround): EngineParts {
     tables,
     addressOf,
     tracer,
-    ground.isGroupLock,
+    dependencies.isGroupLock,
   );
   return { consensus, state };
 }

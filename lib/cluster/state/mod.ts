@@ -56,7 +56,7 @@ export { type AgreedTable, PartTable } from "./part_table.ts";
 export { noQuorum } from "./state_errors.ts";
 export {
   type Engine,
-  type EngineGround,
+  type EngineDependencies,
   type EngineParts,
   servedBy,
   type SharedState,

@@ -102,7 +102,7 @@ function requestOf(principal: string, asked: StateRequest): StateRequest {
 }
 
 /** The parts of a node that an engine depends on. */
-export interface EngineGround {
+export interface EngineDependencies {
   /** The node. */
   readonly node: NodeContext;
   /** The timing profile. */
@@ -136,4 +136,4 @@ export interface EngineParts {
 }
 
 /** Creates an engine's parts without starting them. */
-export type Engine = (ground: EngineGround) => EngineParts;
+export type Engine = (dependencies: EngineDependencies) => EngineParts;

@@ -22,9 +22,9 @@ import { certificateUsers } from "./certificate_users.ts";
 import { copiedVolume, copyOf, lossObstacle } from "./copies/mod.ts";
 import { STORE_SERVICE } from "./patroni_store/mod.ts";
 import type { Commands, CommandSource } from "./exec/mod.ts";
-import type { AppDependencies } from "./ground.ts";
+import type { AppDependencies } from "./dependencies.ts";
 import { DEPLOY_CALL_MS, REMOVAL_CHECK_MS } from "./limits.ts";
-import type { Driver, MasterGround, VolumeRestores } from "./master/mod.ts";
+import type { Driver, MasterDependencies, VolumeRestores } from "./master/mod.ts";
 import {
   APPS_SERVICE,
   type AppView,
@@ -194,7 +194,7 @@ export class Apps implements Part {
     this.#table = below.state.table(APP_TABLE);
     this.#driver = new MasterRole(below.consensus, async (over) => {
       const { Driver } = await import("./master/mod.ts");
-      return new Driver(this.#ground, over);
+      return new Driver(this.#dependencies, over);
     });
     this.#secrets = secrets;
     this.certificateUsers = certificateUsers(below, () => this.#table.copy.apps.values());
@@ -303,7 +303,7 @@ export class Apps implements Part {
   async onMaster(): Promise<{ driver: Driver; restores: VolumeRestores }> {
     const driver = await this.#driver.begin();
     const { VolumeRestores } = await import("./master/mod.ts");
-    return { driver, restores: new VolumeRestores(this.#ground, driver) };
+    return { driver, restores: new VolumeRestores(this.#dependencies, driver) };
   }
 
   /** The master's code is large, so it is preloaded only if a member accepts deploys. */
@@ -325,7 +325,7 @@ export class Apps implements Part {
     return this.#driver.current?.metrics() ?? [];
   }
 
-  get #ground(): MasterGround {
+  get #dependencies(): MasterDependencies {
     return { ...this.#below, node: this.#node, table: this.#table, secrets: this.#secrets() };
   }
 
@@ -360,7 +360,7 @@ export class Apps implements Part {
     const mayVote = this.#below.consensus.electorate.mayVote(from as NodeId);
     const operator = { ...relayed, seesOutput: relayed.seesOutput && mayVote, signal };
     const request = parseAppRequest(relayed.request);
-    return await new OperatorRequest(this.#ground, driver, operator).serve(
+    return await new OperatorRequest(this.#dependencies, driver, operator).serve(
       request,
     ) as unknown as Json;
   }

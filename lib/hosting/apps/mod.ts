@@ -11,7 +11,7 @@
  *
  * | owns                                       | file                         |
  * |--------------------------------------------|------------------------------|
- * | the node's part: services and lazy loading | `apps_part.ts`, `ground.ts`  |
+ * | the node's part: services and lazy loading | `apps_part.ts`, `dependencies.ts`  |
  * | the replicated table and its records       | `app_table.ts`, `records.ts` |
  * | the records that a held cluster begins with | `restored_apps.ts`          |
  * | operators' requests and views              | `protocol/`                  |
@@ -49,7 +49,12 @@ export {
 export { Apps } from "./apps_part.ts";
 export { APP_STORE_TABLE } from "./patroni_store/mod.ts";
 export type { CommandSource } from "./exec/mod.ts";
-export { appAllows, type AppDependencies, isAppPrincipal, type ProxyIdentity } from "./ground.ts";
+export {
+  appAllows,
+  type AppDependencies,
+  isAppPrincipal,
+  type ProxyIdentity,
+} from "./dependencies.ts";
 export type { ProxyPortOptions } from "./peers/mod.ts";
 export * from "./records.ts";
 export { withoutOldMembers } from "./restored_apps.ts";

@@ -2,7 +2,7 @@ import { type NodeId, REGISTRY_LOGIN } from "../../base/core/mod.ts";
 import type { SecretUsers } from "../secrets/mod.ts";
 import { type ProgramPlan, proxySecretsOf } from "../workers/mod.ts";
 import type { Application } from "./config/mod.ts";
-import type { AppDependencies } from "./ground.ts";
+import type { AppDependencies } from "./dependencies.ts";
 import { isEligible } from "./placement/mod.ts";
 import { type AppRecord, isAdmitted, releaseOf, rolloutOf, type Target } from "./records.ts";
 import { isSharedSecret, loginSecrets, namedSecrets } from "./secret_scope.ts";

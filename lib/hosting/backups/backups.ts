@@ -23,7 +23,7 @@ import {
   BACKUPS_MASTER_SERVICE,
   type BackupsParts,
   RECOVERY_SERVICE,
-} from "./ground.ts";
+} from "./dependencies.ts";
 import { BACKUPS_TICK_MS } from "./limits.ts";
 import type { BackupMaster } from "./master/mod.ts";
 import type { MemberJobs } from "./member/mod.ts";
@@ -159,7 +159,7 @@ export class Backups implements Part {
       const order = JSON.parse(text);
       if (await leaderCalls.call(RECOVERY_SERVICE, order, BACKUPS_REQUEST_MS, signal, true)) return;
       throw new Error("the master has not stored it yet");
-    }, { pauseMs: BACKUPS_TICK_MS, signals: [signal], mayPass: () => true });
+    }, { pauseMs: BACKUPS_TICK_MS, signals: [signal], shouldRetry: () => true });
     await files.remove(path);
   }
 
@@ -219,7 +219,7 @@ export class Backups implements Part {
   }
 
   #lead(over: AbortSignal): Promise<BackupMaster> {
-    const ground = {
+    const dependencies = {
       ...this.#below,
       node: this.#node,
       table: this.#table,
@@ -227,7 +227,7 @@ export class Backups implements Part {
       host: async () => (await this.#open()).host,
     };
     const master = import("./master/mod.ts")
-      .then(({ BackupMaster }) => new BackupMaster(ground, over));
+      .then(({ BackupMaster }) => new BackupMaster(dependencies, over));
     this.#track(master.then((loaded) => loaded.run())).catch(() => {});
     return master;
   }

@@ -10,7 +10,7 @@
  *
  * | owns                                       | file                      |
  * |--------------------------------------------|---------------------------|
- * | the part: services and lazy loading        | `backups.ts`, `ground.ts` |
+ * | the part: services and lazy loading        | `backups.ts`, `dependencies.ts` |
  * | the replicated table                       | `backups_table.ts`        |
  * | ages, problems, metrics and the schedule   | `status.ts`               |
  * | operators' requests and views              | `protocol/`               |
@@ -23,4 +23,4 @@
  */
 export { Backups } from "./backups.ts";
 export { BACKUPS_TABLE } from "./backups_table.ts";
-export type { BackupsParts } from "./ground.ts";
+export type { BackupsParts } from "./dependencies.ts";

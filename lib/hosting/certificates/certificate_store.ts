@@ -83,7 +83,7 @@ export class CertificateStore {
     }, {
       pauseMs: CERTS_CHECK_MS,
       giveUpAt: this.#clock.now() + CERTS_REQUEST_MS,
-      mayPass: (error) => ClusterError.from(error).code === "COMPARE_FAILED",
+      shouldRetry: (error) => ClusterError.from(error).code === "COMPARE_FAILED",
     });
   }
 

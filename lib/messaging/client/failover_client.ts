@@ -121,7 +121,7 @@ export class FailoverClient implements AsyncDisposable {
       random,
       giveUpAt,
       signals: [bounds.signal],
-      mayPass: (error) =>
+      shouldRetry: (error) =>
         error instanceof ClusterError &&
         (["NOT_A_MEMBER", "NO_QUORUM"].includes(error.code) || isHungUp(error)),
     });
@@ -378,7 +378,7 @@ export class FailoverClient implements AsyncDisposable {
       if (patience.isPaced && clock.now() < this.#busyUntil) return false;
       return clock.now() + RETRY_MS < giveUpAt || this.#stall.isStalledAfter(sentAt, wholeMs);
     };
-    const mayPass = (error: unknown) => {
+    const shouldRetry = (error: unknown) => {
       if (!(error instanceof ClusterError) || !error.retryable || isOver(error)) return false;
       patience.onFailure?.(error);
       doubt.isUnknown ||= isInDoubt(error);
@@ -392,7 +392,7 @@ export class FailoverClient implements AsyncDisposable {
       return true;
     };
     const signals = [signal, this.#connection.stopped];
-    const options = { pauseMs: RETRY_MS, random, giveUpAt, signals, mayPass };
+    const options = { pauseMs: RETRY_MS, random, giveUpAt, signals, shouldRetry };
     const paced = () => {
       client = undefined;
       return this.#window.run(once, giveUpAt - clock.now(), signal);

@@ -123,7 +123,7 @@ export class MemberConnection {
       pauseMs: JOINING_RETRY_MS,
       giveUpAt: clock.now() + JOINING_MS,
       signals: [this.#over.signal, bounds.signal],
-      mayPass: (error) =>
+      shouldRetry: (error) =>
         this.#cluster.id !== undefined && error instanceof ClusterError &&
         error.code === "NOT_A_MEMBER",
     });

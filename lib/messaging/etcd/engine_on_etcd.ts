@@ -42,7 +42,7 @@ export async function engineOnEtcd(
       pauseMs: 0,
       giveUpAt: clock.now() + NAME_WAIT_MS,
       signals: [signal],
-      mayPass: (error) => {
+      shouldRetry: (error) => {
         const names = client.endpoints().filter(({ isUnresolved }) => isUnresolved);
         const isOutage = error instanceof ClusterError && error.retryable;
         if (names.length === 0 || !isOutage || refusalBehind(error) !== undefined) return false;
@@ -59,8 +59,16 @@ export async function engineOnEtcd(
   }
   return ({ node, profile, names, membership, rpc, tables, electorate, tracer, isGroupLock }) => {
     failed = (error) => node.fail(error);
-    const ground = { client, engine, prefix, tables };
-    const consensus = new EtcdLeadership(node, profile, names, membership, rpc, ground, electorate);
+    const dependencies = { client, engine, prefix, tables };
+    const consensus = new EtcdLeadership(
+      node,
+      profile,
+      names,
+      membership,
+      rpc,
+      dependencies,
+      electorate,
+    );
     const locks = new EtcdLockReport(engine);
     const close = () => client.close();
     const state = new EtcdState(

@@ -44,7 +44,7 @@ const MEET_MS = 1_000;
 const LOOK_MS = 2_000;
 
 /** The etcd backend's shared objects. */
-export interface EtcdGround {
+export interface EtcdDependencies {
   /** The etcd client. */
   readonly client: EtcdClient;
   /** The state engine. */
@@ -112,7 +112,7 @@ export class EtcdLeadership implements Leadership {
     names: VoterNames,
     membership: MembershipService,
     rpc: MemberCalls,
-    { client, engine, prefix, tables }: EtcdGround,
+    { client, engine, prefix, tables }: EtcdDependencies,
     electorate: Electorate,
   ) {
     this.electorate = electorate;

@@ -95,7 +95,7 @@ export class FeaturesPart implements Part {
     return retry(clock, () => this.#rpc.client.call(id, request), {
       pauseMs: BUSY_MS,
       signals: [signal],
-      mayPass: (error) => fate.isUnstarted && ClusterError.from(error).retryable,
+      shouldRetry: (error) => fate.isUnstarted && ClusterError.from(error).retryable,
     });
   }
 }

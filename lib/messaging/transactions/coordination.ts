@@ -117,7 +117,7 @@ export class Coordination {
         longestPauseMs: 5 * RETRY_MS,
         giveUpAt,
         signals: [this.#shared.stopped],
-        mayPass: (error) =>
+        shouldRetry: (error) =>
           error instanceof ClusterError && error.retryable && error.code !== "NOT_READY",
       },
     );
@@ -145,7 +145,7 @@ export class Coordination {
       pauseMs: RETRY_MS,
       longestPauseMs: RECOVERY_MS,
       signals: [this.#shared.stopped],
-      mayPass: () => consensus.isLeading,
+      shouldRetry: () => consensus.isLeading,
     }).catch(() => {});
   }
 

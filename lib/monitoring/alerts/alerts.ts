@@ -8,9 +8,9 @@ import {
   ALERTS_PROBE_SERVICE,
   ALERTS_REPORT_SERVICE,
   ALERTS_VOTER_SERVICE,
-  type AlertsGround,
+  type AlertsDependencies,
   type AlertsParts,
-} from "./ground.ts";
+} from "./dependencies.ts";
 import {
   ALERT_OPERATIONS,
   ALERTS_REQUEST_MS,
@@ -44,7 +44,7 @@ export class Alerts implements Part {
     [ALERTS_PROBE_SERVICE]: {
       from: "member",
       serve: async () => {
-        const { consensus, table } = this.#ground;
+        const { consensus, table } = this.#dependencies;
         if (!consensus.isLeading) throw otherMaster(consensus.leader);
         await table.read();
         return null;
@@ -55,13 +55,13 @@ export class Alerts implements Part {
       serve: async () => (await this.#sender)?.majority.standing ?? "connected",
     },
   };
-  readonly #ground: AlertsGround;
+  readonly #dependencies: AlertsDependencies;
   readonly #over = new AbortController();
   #sender: Promise<Sender> | undefined;
 
   /** Secrets also report the channels that a restarted node finds. */
   constructor(node: NodeContext, below: AlertsParts) {
-    this.#ground = { ...below, node, table: below.state.table(ALERTS_TABLE) };
+    this.#dependencies = { ...below, node, table: below.state.table(ALERTS_TABLE) };
     below.secrets.onChange.subscribe((owner) => {
       if (owner !== ALERTS_OWNER) return;
       this.#load().then((sender) => sender.wake(), (error) => {
@@ -73,7 +73,7 @@ export class Alerts implements Part {
 
   /** Keeps out older versions, as adding a channel does. A restore calls this on the master. */
   async enable(): Promise<void> {
-    await this.#ground.table.propose({ type: "alerts-write", fields: {} });
+    await this.#dependencies.table.propose({ type: "alerts-write", fields: {} });
   }
 
   /** Cancels deliveries, which the next master repeats. */
@@ -82,7 +82,7 @@ export class Alerts implements Part {
   }
 
   #relay(body: Json, { principal, signal }: ServedCall): Promise<Json> {
-    const { node, state: { leaderCalls } } = this.#ground;
+    const { node, state: { leaderCalls } } = this.#dependencies;
     const { op } = parseAlertRequest(body);
     if (ALERT_OPERATIONS[op].audited) {
       const request = `alerts ${op}`;
@@ -93,7 +93,7 @@ export class Alerts implements Part {
 
   /** A member that may not vote is not believed about its client's rights. */
   async #serve(body: Json, { from }: ServedCall): Promise<object> {
-    const { keys } = this.#ground;
+    const { keys } = this.#dependencies;
     const request = parseAlertRequest(body);
     await keys.refresh();
     if (request.op !== "list" && !keys.mayVote(String(from))) {
@@ -103,7 +103,7 @@ export class Alerts implements Part {
   }
 
   async #report(signal: AbortSignal): Promise<Json> {
-    const { consensus, state, secrets, table } = this.#ground;
+    const { consensus, state, secrets, table } = this.#dependencies;
     if (!consensus.hasCopyHere) {
       return await state.leaderCalls.call(
         ALERTS_REPORT_SERVICE,
@@ -131,6 +131,6 @@ export class Alerts implements Part {
 
   #load(): Promise<Sender> {
     return this.#sender ??= import("./sending/mod.ts")
-      .then(({ Sender }) => new Sender(this.#ground, this.#over.signal));
+      .then(({ Sender }) => new Sender(this.#dependencies, this.#over.signal));
   }
 }

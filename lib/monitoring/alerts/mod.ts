@@ -9,7 +9,7 @@
  *
  * | owns                                       | file                      |
  * |--------------------------------------------|---------------------------|
- * | the part: services and lazy loading        | `alerts.ts`, `ground.ts`  |
+ * | the part: services and lazy loading        | `alerts.ts`, `dependencies.ts`  |
  * | the replicated table                       | `alerts_table.ts`         |
  * | operators' requests and views              | `protocol/`               |
  * | what to send, and when                     | `ledger/`                 |
@@ -20,4 +20,4 @@
  */
 export { Alerts } from "./alerts.ts";
 export { ALERTS_TABLE } from "./alerts_table.ts";
-export type { AlertsParts } from "./ground.ts";
+export type { AlertsParts } from "./dependencies.ts";

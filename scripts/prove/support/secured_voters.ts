@@ -14,8 +14,8 @@ const READY_MS = 120_000;
 /** Repeats a feature's first use, which a new master refuses until every voter has answered it. */
 export function whenReady<T>(request: () => Promise<T>): Promise<T> {
   const { clock } = systemPorts();
-  const mayPass = (error: unknown): boolean => ClusterError.from(error).code === "NOT_READY";
-  return retry(clock, request, { pauseMs: 100, giveUpAt: clock.now() + READY_MS, mayPass });
+  const shouldRetry = (error: unknown): boolean => ClusterError.from(error).code === "NOT_READY";
+  return retry(clock, request, { pauseMs: 100, giveUpAt: clock.now() + READY_MS, shouldRetry });
 }
 
 /** Three secured, durable voters in processes of their own: on loopback, or on a lab's hosts. */

@@ -11,7 +11,7 @@ async function trying(failures: number, options: Partial<RetryOptions>, stopAt =
     assertEquals(failed, tries.length);
     tries.push(clock.time);
     return failed < failures ? Promise.reject(`error ${failed}`) : Promise.resolve("done");
-  }, { pauseMs: 100, mayPass: () => true, ...options }).then(
+  }, { pauseMs: 100, shouldRetry: () => true, ...options }).then(
     (value) => outcome = value,
     (error) => outcome = String(error),
   );
@@ -56,13 +56,13 @@ Deno.test("no attempt starts after the deadline, and the last error is thrown", 
   assertEquals([tries, outcome, clock.due], [[0, 100], "error 1", []]);
 });
 
-Deno.test("a permanent error is thrown at once, or replaced by what mayPass throws", async () => {
-  const hopeless = await trying(9, { mayPass: (error) => error === "error 0" });
+Deno.test("a permanent error is thrown at once, or replaced by what shouldRetry throws", async () => {
+  const hopeless = await trying(9, { shouldRetry: (error) => error === "error 0" });
   assertEquals([hopeless.tries, hopeless.outcome], [[0, 100], "error 1"]);
-  const mayPass = () => {
+  const shouldRetry = () => {
     throw new Error("all are silent");
   };
-  const { tries, outcome } = await trying(9, { mayPass });
+  const { tries, outcome } = await trying(9, { shouldRetry });
   assertEquals([tries, outcome], [[0], "Error: all are silent"]);
 });
 

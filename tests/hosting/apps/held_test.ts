@@ -174,9 +174,12 @@ Deno.test("resume is refused while a declared queue is missing", async () => {
 });
 
 Deno.test("the master resumes nothing whose data has yet to be fetched", async () => {
-  const ground = { hold: { holds: () => true }, unrecovered: (app: string) => [`release:${app}`] };
+  const dependencies = {
+    hold: { holds: () => true },
+    unrecovered: (app: string) => [`release:${app}`],
+  };
   const resumption = new Resumption(
-    ground as never,
+    dependencies as never,
     {} as never,
     null,
     new AbortController().signal,

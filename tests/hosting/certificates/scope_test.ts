@@ -1,7 +1,7 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import { certificateUsers } from "../../../lib/hosting/apps/certificate_users.ts";
 import { readApplication } from "../../../lib/hosting/apps/config/mod.ts";
-import type { AppDependencies } from "../../../lib/hosting/apps/ground.ts";
+import type { AppDependencies } from "../../../lib/hosting/apps/dependencies.ts";
 import type { AppRecord } from "../../../lib/hosting/apps/records.ts";
 import { readProgram } from "../../../lib/hosting/workers/configuration/mod.ts";
 

@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 import { ETCD_CODES, type EtcdClient, EtcdError } from "../../../lib/base/etcd_protocol/mod.ts";
 import { VoterNames } from "../../../lib/cluster/consensus/mod.ts";
 import { type ClusterError, SeededRandom, Signal } from "../../../lib/base/core/mod.ts";
-import type { EngineGround } from "../../../lib/cluster/state/shared_state.ts";
+import type { EngineDependencies } from "../../../lib/cluster/state/shared_state.ts";
 import { engineOnEtcd } from "../../../lib/messaging/etcd/mod.ts";
 import { failureOf } from "../../support/local_cluster.ts";
 import { FalseEtcd } from "./engine/false_etcd.ts";
@@ -92,7 +92,7 @@ Deno.test("a node whose etcd is replaced by another fails, and says which one it
     node: { id: "a", self, ports, fail: ({ code }: ClusterError) => failures.push(code) },
     ...{ profile: "lan", names: new VoterNames(), tables: [] },
     membership: { onChange: new Signal() },
-  } as unknown as EngineGround);
+  } as unknown as EngineDependencies);
   assertEquals(parts.identity, { kind: "etcd", id: "14841639068965178418/m/" });
   await parts.state.kv.put("a", 1);
   etcd.replace("7");

@@ -137,7 +137,7 @@ async function fillAndDrain(node: Node, store: Store, refusal: string) {
   await eventually("the queue is drained", () => intact === accepted);
   await eventually("their space is freed", () => [...store.blobs.ids()].length === 0);
   const { clock } = systemPorts();
-  const again = { pauseMs: 50, giveUpAt: clock.now() + 30_000, mayPass: () => true };
+  const again = { pauseMs: 50, giveUpAt: clock.now() + 30_000, shouldRetry: () => true };
   await retry(clock, () => queue.put(body), again);
 }
 

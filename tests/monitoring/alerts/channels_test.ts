@@ -8,7 +8,7 @@ import {
   type Receipt,
 } from "../../../lib/monitoring/alerts/channels/mod.ts";
 import { ANSWER_MS, DELIVERY_MS } from "../../../lib/monitoring/alerts/channels/limits.ts";
-import type { AlertsGround } from "../../../lib/monitoring/alerts/ground.ts";
+import type { AlertsDependencies } from "../../../lib/monitoring/alerts/dependencies.ts";
 import { type Item, type Message, Outbox } from "../../../lib/monitoring/alerts/ledger/mod.ts";
 import { Courier } from "../../../lib/monitoring/alerts/sending/courier.ts";
 import { ClusterError, utf8Bytes } from "../../../lib/base/core/mod.ts";
@@ -191,7 +191,7 @@ Deno.test("failing channels delay no other, and get their messages later", async
   const names = [...hook.faults.keys(), "works"];
   const clock = new ManualClock();
   const logged: object[] = [];
-  const ground = {
+  const dependencies = {
     node: {
       ports: { clock, ids: { next: () => crypto.randomUUID() } },
       self: { name: "ada" },
@@ -202,10 +202,10 @@ Deno.test("failing channels delay no other, and get their messages later", async
       own: () => names.map((name) => ({ name })),
       ownValue: (_: string, name: string) => JSON.stringify(parseChannel({ url: hook.url(name) })),
     },
-  } as unknown as AlertsGround;
+  } as unknown as AlertsDependencies;
   const outbox = new Outbox();
   let attempts = 0;
-  const courier = new Courier(ground, outbox, new AbortController().signal, () => attempts++);
+  const courier = new Courier(dependencies, outbox, new AbortController().signal, () => attempts++);
   const advance = (time: number, expected: number) => {
     clock.advance(time);
     return eventually(`${expected} attempts have ended`, () => attempts === expected);

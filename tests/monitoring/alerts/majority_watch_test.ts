@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import type { AlertsGround } from "../../../lib/monitoring/alerts/ground.ts";
+import type { AlertsDependencies } from "../../../lib/monitoring/alerts/dependencies.ts";
 import { MajorityWatch } from "../../../lib/monitoring/alerts/sending/majority_watch.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
@@ -13,7 +13,7 @@ async function sendersOf(isLostAt: (second: number) => boolean): Promise<string[
   for (const id of voters) {
     // Only a new message draws an id.
     const ids = { next: () => senders.push(id) };
-    const ground = {
+    const dependencies = {
       node: { id, self: { name: id }, store: {}, ports: { clock, ids } },
       table: { copy: { record: { silences: [] } } },
       consensus: { view: { voters }, nameOf: String },
@@ -21,8 +21,8 @@ async function sendersOf(isLostAt: (second: number) => boolean): Promise<string[
       state: { leaderCalls: { call: () => isLost && Promise.reject(new Error("no answer")) } },
       rpc: { client: { call: (to: string) => Promise.resolve(watches.get(to)?.standing) } },
       secrets: { own: () => [] },
-    } as unknown as AlertsGround;
-    watches.set(id, new MajorityWatch(ground, new AbortController().signal));
+    } as unknown as AlertsDependencies;
+    watches.set(id, new MajorityWatch(dependencies, new AbortController().signal));
   }
   for (let second = 0; second < 600; second += 5) {
     clock.advance(second * 1_000);

@@ -57,7 +57,7 @@ export async function openDataFolder(folder: string, wait: FolderWait = {}): Pro
   };
   const clock = new SystemClock();
   let isTold = false;
-  const mayPass = (error: unknown) => {
+  const shouldRetry = (error: unknown) => {
     if (!(error instanceof FolderInUse)) return false;
     if (!isTold) {
       wait.waits?.(
@@ -74,7 +74,7 @@ export async function openDataFolder(folder: string, wait: FolderWait = {}): Pro
       pauseMs: LOOK_MS,
       giveUpAt: clock.now() + IN_USE_MS,
       signals: [wait.signal],
-      mayPass,
+      shouldRetry,
     });
   } catch (error) {
     if (error instanceof ClusterError) throw error;

@@ -243,9 +243,9 @@ async function upload(
       return member.id;
     } catch (error) {
       // The plan may list a member that no longer accepts deploys, or never did.
-      const mayPass = error instanceof ClusterError && !session.signal.aborted &&
+      const shouldRetry = error instanceof ClusterError && !session.signal.aborted &&
         (error.retryable || error.code === "NOT_SUPPORTED");
-      if (!mayPass || tries + 1 >= UPLOAD_TRIES) throw error;
+      if (!shouldRetry || tries + 1 >= UPLOAD_TRIES) throw error;
       line[Symbol.dispose]();
       session.say(`The upload to ${member.name} failed, trying again: ${messageOf(error)}`);
     }

@@ -122,8 +122,8 @@ async function askHolders<Reply>(
       return { member, reply: await ask(op, member, deploy) as Reply };
     } catch (error) {
       const { retryable, code } = ClusterError.from(error);
-      const mayPass = (retryable || code === "NOT_SUPPORTED") && !session.signal.aborted;
-      if (!mayPass || member === members.at(-1)) throw error;
+      const shouldRetry = (retryable || code === "NOT_SUPPORTED") && !session.signal.aborted;
+      if (!shouldRetry || member === members.at(-1)) throw error;
       session.say(`Trying another member than ${member.name}: ${messageOf(error)}`);
     }
   }

@@ -250,7 +250,7 @@ async function askAgain<Answer>(
     });
   };
   let silentSince = clock.now();
-  const mayPass = (error: unknown) => {
+  const shouldRetry = (error: unknown) => {
     if (!(error instanceof ClusterError) || !error.retryable) return false;
     if (error.code === "SHUTTING_DOWN") return false;
     if (!SILENCE.has(error.code)) silentSince = clock.now();
@@ -261,7 +261,7 @@ async function askAgain<Answer>(
     pauseMs: LEASE_RETRY_MS,
     giveUpAt,
     signals: [giveUp],
-    mayPass,
+    shouldRetry,
   });
 }
 

@@ -22,7 +22,7 @@ import type { EtcdGateway } from "../patroni_store/gateway/mod.ts";
 import { STORE_SERVICE } from "../patroni_store/mod.ts";
 import { DEFAULT_TCP_HOST } from "../config/mod.ts";
 import { type MemberFiles, openReleaseFiles } from "../files/mod.ts";
-import type { AppDependencies } from "../ground.ts";
+import type { AppDependencies } from "../dependencies.ts";
 import { DEPLOY_CALL_MS } from "../limits.ts";
 import type { LiveCommand } from "../live_command.ts";
 import { ACCESS_SERVICE, DEPLOYS_TAG, SYNC_SERVICE } from "../sync.ts";
@@ -121,15 +121,15 @@ export async function acceptDeploys(
   const logs = await MemberLogs.open(node, retention);
   const held = new MemberVolumes(node.id, new VolumeDisk(node.ports, files.system, files.data));
   const peers = new ProxyPeers(node, below, proxyPort);
-  const imageGround = { files, processes, isolates: isolation !== undefined, secrets };
-  const pulls = new PullService(imageGround);
+  const imageDependencies = { files, processes, isolates: isolation !== undefined, secrets };
+  const pulls = new PullService(imageDependencies);
   let gateway: Promise<EtcdGateway> | undefined;
   const agent = new Agent(
     {
       node,
       tags,
       store: files,
-      images: new UnpackedLayers(imageGround),
+      images: new UnpackedLayers(imageDependencies),
       volumes: held,
       processes,
       isolates: isolation !== undefined,

@@ -7,14 +7,14 @@ import {
   type NodeId,
   sleep,
 } from "../../../base/core/mod.ts";
-import type { CronGround } from "../cron/mod.ts";
+import type { CronDependencies } from "../cron/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
 import type { Assignment } from "../rollout/mod.ts";
 import { ISOLATES_TAG, type PeerDirectory, type SyncReply, type SyncRequest } from "../sync.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import type { VolumePlace, VolumeUse } from "../volumes/mod.ts";
 import type { AppRelays } from "./app_relays.ts";
-import type { AgentGround } from "./ground.ts";
+import type { AgentDependencies } from "./dependencies.ts";
 import { LocalApp } from "./local_app.ts";
 import type { LocalState } from "./local_state.ts";
 import { Reconciler } from "./reconciler.ts";
@@ -44,7 +44,7 @@ export type DeployReadiness = {
 
 /** Runs what is deployed on this member, and reports to the master. */
 export class Agent {
-  readonly #ground: AgentGround;
+  readonly #dependencies: AgentDependencies;
   readonly #sync: Sync;
   readonly #apps = new Map<string, { reconciler: Reconciler; over: AbortController }>();
   readonly #over = new AbortController();
@@ -64,14 +64,18 @@ export class Agent {
   #wasDrained = false;
 
   /** Does nothing before `start`. */
-  constructor(ground: Omit<AgentGround, "sources" | "save">, sync: Sync) {
-    this.#ground = { ...ground, sources: () => this.#sources, save: () => this.#save() };
+  constructor(dependencies: Omit<AgentDependencies, "sources" | "save">, sync: Sync) {
+    this.#dependencies = {
+      ...dependencies,
+      sources: () => this.#sources,
+      save: () => this.#save(),
+    };
     this.#sync = sync;
   }
 
   /** Reads the saved state. */
   async load(): Promise<Record<string, LocalState>> {
-    const saved = await this.#ground.store.load() ?? { format: FORMAT, apps: {} };
+    const saved = await this.#dependencies.store.load() ?? { format: FORMAT, apps: {} };
     const { format, apps, peers }: Record<string, unknown> = isJsonObject(saved) ? saved : {};
     const isFormat = (base: number) => format === base || format === base + WITH_PLACEMENT;
     if (![FORMAT, ISOLATED_FORMAT].some(isFormat) || !isJsonObject(apps)) {
@@ -82,7 +86,7 @@ export class Agent {
     const states = apps as unknown as Record<string, LocalState>;
     if (format === this.#formatOf(states)) return states;
     // Without its sandbox, a release is installed again from the verified files.
-    if (isFormat(ISOLATED_FORMAT) && !this.#ground.isolates) {
+    if (isFormat(ISOLATED_FORMAT) && !this.#dependencies.isolates) {
       for (const state of Object.values(states)) state.installed = [];
     }
     await this.#write(states);
@@ -91,12 +95,12 @@ export class Agent {
 
   #write(apps: Record<string, LocalState>): Promise<void> {
     const state = { format: this.#formatOf(apps), apps, peers: this.#peers };
-    return this.#ground.store.save(state as unknown as Json);
+    return this.#dependencies.store.save(state as unknown as Json);
   }
 
   #formatOf(apps: Record<string, LocalState>): number {
     const states = Object.values(apps);
-    const base = this.#ground.isolates && states.length > 0 ? ISOLATED_FORMAT : FORMAT;
+    const base = this.#dependencies.isolates && states.length > 0 ? ISOLATED_FORMAT : FORMAT;
     return states.some(({ running, isInMaintenance }) => running?.placement ?? isInMaintenance)
       ? base + WITH_PLACEMENT
       : base;
@@ -105,7 +109,7 @@ export class Agent {
   /** Starts the saved applications, which needs no master, and then catches up. */
   start(saved: Record<string, LocalState>): void {
     for (const [name, state] of Object.entries(saved)) this.#add(name, state);
-    this.#ground.peers.follow(this.#peers);
+    this.#dependencies.peers.follow(this.#peers);
     this.#tellDrained();
     this.#track(this.#report());
   }
@@ -132,7 +136,7 @@ export class Agent {
   #local(app: string): LocalApp {
     const local = this.#apps.get(app)?.reconciler.local;
     if (local !== undefined) return local;
-    const reason = `${this.#ground.node.self.name} runs no release of ${app}`;
+    const reason = `${this.#dependencies.node.self.name} runs no release of ${app}`;
     throw new ClusterError("APP_NOT_FOUND", reason);
   }
 
@@ -142,8 +146,8 @@ export class Agent {
   }
 
   /** The applications that run here. None counts as current until the master has answered. */
-  applications(): ReturnType<CronGround["applications"]> {
-    const isActive = this.#hasHeard && this.#ground.node.phase === "member";
+  applications(): ReturnType<CronDependencies["applications"]> {
+    const isActive = this.#hasHeard && this.#dependencies.node.phase === "member";
     return [...this.#apps.values()].flatMap(({ reconciler: { local, isCurrent } }) => {
       const application = local.state.running?.release.application;
       const mayRun = isActive && isCurrent && local.obstacle === undefined &&
@@ -178,11 +182,11 @@ export class Agent {
       yield ["muster_app_release", release ?? 0, { app }];
       yield ["muster_app_behind", Number(!isCurrent || reconciler.local.isBlocked), { app }];
     }
-    for (const [program, { bytes, inodes }] of this.#ground.processes.layerUsage?.() ?? []) {
+    for (const [program, { bytes, inodes }] of this.#dependencies.processes.layerUsage?.() ?? []) {
       yield ["muster_program_layer_bytes", bytes, { program }];
       yield ["muster_program_layer_inodes", inodes, { program }];
     }
-    for (const program of this.#ground.processes.leftInMemory?.() ?? []) {
+    for (const program of this.#dependencies.processes.leftInMemory?.() ?? []) {
       yield ["muster_program_layer_in_memory", 1, { program }];
     }
   }
@@ -190,7 +194,7 @@ export class Agent {
   #tellDrained(): void {
     if (this.isDrained === this.#wasDrained) return;
     this.#wasDrained = this.isDrained;
-    this.#track(this.#ground.workers.setDrained(this.isDrained));
+    this.#track(this.#dependencies.workers.setDrained(this.isDrained));
   }
 
   #track(work: Promise<void>): void {
@@ -199,8 +203,8 @@ export class Agent {
   }
 
   #add(name: string, state: LocalState): Reconciler {
-    const local = new LocalApp(name, state, this.#ground);
-    const reconciler = new Reconciler(this.#ground.node, local, () => this.#changed());
+    const local = new LocalApp(name, state, this.#dependencies);
+    const reconciler = new Reconciler(this.#dependencies.node, local, () => this.#changed());
     const over = new AbortController();
     this.#apps.set(name, { reconciler, over });
     this.#track(reconciler.run(over.signal));
@@ -217,8 +221,8 @@ export class Agent {
   }
 
   async #report(): Promise<void> {
-    const { isolates, node: { ports: { clock, ids } } } = this.#ground;
-    const tags = { ...this.#ground.tags, ...isolates && { [ISOLATES_TAG]: "true" } };
+    const { isolates, node: { ports: { clock, ids } } } = this.#dependencies;
+    const tags = { ...this.#dependencies.tags, ...isolates && { [ISOLATES_TAG]: "true" } };
     const boot = ids.next();
     let stamp: string | null = null;
     for (let sequence = 0, failures = 0; !this.#over.signal.aborted; sequence++) {
@@ -226,7 +230,7 @@ export class Agent {
       const reports = this.#reports();
       this.#reported = JSON.stringify(reports);
       try {
-        const portProblems = this.#ground.peers.problems();
+        const portProblems = this.#dependencies.peers.problems();
         const request = {
           boot,
           sequence,
@@ -260,10 +264,10 @@ export class Agent {
 
   #setPeers(directory: PeerDirectory | undefined): void {
     if (JSON.stringify(directory) === JSON.stringify(this.#peers)) return;
-    this.#ground.peers.follow(this.#peers = directory);
+    this.#dependencies.peers.follow(this.#peers = directory);
     this.#save().catch((error) => {
       const message = `Cannot store which members may reach the proxy port: ${messageOf(error)}`;
-      this.#ground.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
+      this.#dependencies.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
     });
   }
 
@@ -304,12 +308,12 @@ export class Agent {
     // it, and then needs the space all the more.
     const deleted = this.#save().catch(() => {}).then(async () => {
       const current = [...this.#apps.values()].flatMap(({ reconciler }) => reconciler.kept());
-      const { store, images } = this.#ground;
+      const { store, images } = this.#dependencies;
       await Promise.all([store.keepOnly(current), images.keepOnly(current)]);
     });
     this.#track(deleted.catch((error) => {
       const message = `Cannot delete old releases: ${messageOf(error)}`;
-      this.#ground.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
+      this.#dependencies.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
     }));
   }
 

@@ -15,7 +15,7 @@ import { onlyPortOf, type ReleaseImage, stopSignalOf, throughEntrypoint } from "
 import type { ReleaseContents } from "../records.ts";
 import { pathOf, syncFiles } from "../volumes/mod.ts";
 import type { AppRelays } from "./app_relays.ts";
-import type { AgentGround } from "./ground.ts";
+import type { AgentDependencies } from "./dependencies.ts";
 import { copyFromImage, inspectImage } from "./image_files.ts";
 import { chooseUser, type ImageAccounts } from "./image_user.ts";
 
@@ -26,15 +26,15 @@ interface Inspected extends ImageAccounts {
 
 /** Puts one application's processes into the images of their releases. */
 export class AppImages {
-  readonly #ground: AgentGround;
+  readonly #dependencies: AgentDependencies;
   readonly #relays: AppRelays;
   /** By `keyOf`, the least recently prepared first. */
   readonly #inspected = new Map<string, Inspected>();
   /** Workers that start together would each make a copy. */
   readonly #seeding = new Semaphore(1);
 
-  constructor(ground: AgentGround, relays: AppRelays) {
-    this.#ground = ground;
+  constructor(dependencies: AgentDependencies, relays: AppRelays) {
+    this.#dependencies = dependencies;
     this.#relays = relays;
   }
 
@@ -42,7 +42,7 @@ export class AppImages {
   async prepare(release: ReleaseContents, signal: AbortSignal): Promise<void> {
     const { image, application } = release;
     if (image === undefined) return;
-    await this.#ground.processes.enableImages?.(application.image ? "image" : "runtime");
+    await this.#dependencies.processes.enableImages?.(application.image ? "image" : "runtime");
     const key = keyOf(release);
     const inspected = this.#inspected.get(key) ?? await this.#inspect(release, image, signal);
     this.#inspected.delete(key);
@@ -61,7 +61,7 @@ export class AppImages {
     image: ReleaseImage,
     signal: AbortSignal,
   ): Promise<Inspected> {
-    const { processes, images } = this.#ground;
+    const { processes, images } = this.#dependencies;
     const { user, volumes, workingDir } = image.config;
     const layers = images.layersOf(image);
     const mounted = mountPathsOf(release);
@@ -97,7 +97,7 @@ export class AppImages {
     const { config } = image;
     const entry = entryOf(release, program);
     const { user, home } = chooseUser(inspected, entry.user);
-    const layers = this.#ground.images.layersOf(image);
+    const layers = this.#dependencies.images.layersOf(image);
     const owner = program === undefined ? application.name : `${application.name}/${program}`;
     const root: ImageRoot = { layers, user, owner, env: { HOME: home, ...config.env } };
     if (application.image === undefined) return { ...plain, image: root };
@@ -117,7 +117,7 @@ export class AppImages {
   /** The node gives way to the ports that the image is known to want: clients are told its port. */
   #network(release: ReleaseContents, wanted: readonly (number | undefined)[]): OwnNetwork {
     const reachable = () => {
-      const node = this.#ground.nodeAddress();
+      const node = this.#dependencies.nodeAddress();
       const relays = this.#relays.of(release);
       if (!isLoopback(node.host)) return relays;
       const taken = new Set([...wanted, ...relays.map(({ port }) => port)]);
@@ -166,7 +166,9 @@ export class AppImages {
       return this.#copy(image, pathOf(options), directory, signal);
     };
     const isEmpty = this.#inspected.get(keyOf(release))?.empty.includes(pathOf(options));
-    await this.#seeding.run(() => this.#ground.volumes.seed(place, isEmpty ? undefined : fill));
+    await this.#seeding.run(() =>
+      this.#dependencies.volumes.seed(place, isEmpty ? undefined : fill)
+    );
   }
 
   /** Copies a directory of an image durably. It stops when the disk is down to its reserve. */
@@ -176,7 +178,7 @@ export class AppImages {
     directory: string,
     given: AbortSignal,
   ): Promise<void> {
-    const { processes, images, volumes: { disk: { files } }, node } = this.#ground;
+    const { processes, images, volumes: { disk: { files } }, node } = this.#dependencies;
     const over = new AbortController();
     const signal = AbortSignal.any([given, over.signal]);
     const hasRoom = () =>

@@ -18,7 +18,7 @@ import { commandIn } from "./app_images.ts";
 import { durably, runHook } from "./hook.ts";
 import { type AppPlans, isRetryable } from "./app_plans.ts";
 import type { AppRelays } from "./app_relays.ts";
-import type { AgentGround } from "./ground.ts";
+import type { AgentDependencies } from "./dependencies.ts";
 import type { LocalState } from "./local_state.ts";
 
 /** How a release is installed. */
@@ -33,7 +33,7 @@ export interface InstallOptions {
 export class AppInstaller {
   readonly #name: string;
   readonly #state: LocalState;
-  readonly #ground: AgentGround;
+  readonly #dependencies: AgentDependencies;
   readonly #plans: AppPlans;
   readonly #relays: AppRelays;
   /** What the index of assets was last written for. */
@@ -44,23 +44,23 @@ export class AppInstaller {
   constructor(
     name: string,
     state: LocalState,
-    ground: AgentGround,
+    dependencies: AgentDependencies,
     plans: AppPlans,
     relays: AppRelays,
   ) {
     this.#name = name;
     this.#state = state;
-    this.#ground = ground;
+    this.#dependencies = dependencies;
     this.#plans = plans;
     this.#relays = relays;
   }
 
   /** Fetches the files that are missing, first from `source`. */
   async copy({ files }: ReleaseContents, signal: AbortSignal, source?: NodeId): Promise<void> {
-    const { store, node } = this.#ground;
+    const { store, node } = this.#dependencies;
     if (await store.holds(this.#name, files)) return;
     await this.#retry(signal, () => {
-      const all = this.#ground.sources();
+      const all = this.#dependencies.sources();
       // It stays a source even if it is down, so that the error names it.
       const first = source === undefined || source === node.id ? [] : [source];
       const sources = all.includes(source as NodeId) ? [...first, ...all] : [...all, ...first];
@@ -95,16 +95,16 @@ export class AppInstaller {
     // Not by `release.built`, which a master of 0.3.0 leaves out.
     const builds = outputsOf(release.application).length === 0;
     const directory = isInstalled
-      ? await this.#ground.store.materialize(this.#stored(release), { isFresh: false })
+      ? await this.#dependencies.store.materialize(this.#stored(release), { isFresh: false })
       : await this.#prepare(deployment, this.#plans.eligible(release), signal, {
         ...options,
         builds,
       });
     if (!isInstalled) {
       await this.#indexSites(release);
-      await this.#ground.volumes.link(release.application, directory, true);
+      await this.#dependencies.volumes.link(release.application, directory, true);
       state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
-      await this.#ground.save();
+      await this.#dependencies.save();
     }
     // Numbers repeat after a restore, and the same files may then have other sites.
     if (isInstalled) await this.#indexSites(release).catch(() => {});
@@ -137,9 +137,9 @@ export class AppInstaller {
       this.#skipped = release.id;
       const text = `Not installed here, where none of its programs runs: ${diskMessageOf(error)}`;
       const line = { app: this.#name, release: release.number, source: "install", text };
-      this.#ground.log({ ...line, level: "warning" });
+      this.#dependencies.log({ ...line, level: "warning" });
     }
-    return await this.#ground.store.materialize(this.#stored(release), { isFresh: true });
+    return await this.#dependencies.store.materialize(this.#stored(release), { isFresh: true });
   }
 
   /**
@@ -155,7 +155,7 @@ export class AppInstaller {
     this.#checkIsolation(release);
     await this.#unpack(release, signal, options.source);
     await this.#prepare(deployment, programsOf(application), signal, { ...options, builds: true });
-    const files = await this.#ground.store.addOutputs(
+    const files = await this.#dependencies.store.addOutputs(
       this.#stored(release),
       outputsOf(application),
     );
@@ -164,7 +164,7 @@ export class AppInstaller {
 
   /** Makes the layers of its image ready, if it has one. */
   async #unpack(release: ReleaseContents, signal: AbortSignal, source?: NodeId): Promise<void> {
-    const { images } = this.#ground;
+    const { images } = this.#dependencies;
     await images.unpack(release, signal).catch(async (error) => {
       // A layer is missing, or was corrupt and has been deleted.
       if (!isRetryable(error)) throw error;
@@ -182,7 +182,7 @@ export class AppInstaller {
   ): Promise<string> {
     const { release } = deployment;
     const materialize = () =>
-      this.#ground.store.materialize(this.#stored(release), { isFresh: true });
+      this.#dependencies.store.materialize(this.#stored(release), { isFresh: true });
     await this.copy(release, signal, source);
     const directory = await materialize().catch(async (error) => {
       // A stored file was corrupt, and has been deleted.
@@ -208,14 +208,14 @@ export class AppInstaller {
     const releases = [...others, next].map((each) => this.#stored(each));
     const key = JSON.stringify([directories, releases]);
     if (directories.length === 0 || key === this.#indexed) return;
-    await this.#ground.store.indexAssets(this.#name, releases, directories);
+    await this.#dependencies.store.indexAssets(this.#name, releases, directories);
     this.#indexed = key;
   }
 
   async #indexSites(release: ReleaseContents): Promise<void> {
     const { application } = release;
     if (staticDirectories(application).length + maintenancePages(application).length === 0) return;
-    await this.#ground.store.indexSites(this.#stored(release), application);
+    await this.#dependencies.store.indexSites(this.#stored(release), application);
   }
 
   /** Numbers repeat after a restore. */
@@ -226,7 +226,7 @@ export class AppInstaller {
   }
 
   #checkIsolation({ number, application }: ReleaseContents): void {
-    const { isolates, node } = this.#ground;
+    const { isolates, node } = this.#dependencies;
     if (isolates || !needsIsolation(application)) return;
     throw notIsolated(`Release ${number}, which no admin deployed,`, [node.self.name]);
   }
@@ -250,7 +250,7 @@ export class AppInstaller {
 
   /** Throws unless commands can run in a release. `isStarted`: its programs have been started. */
   checkUsable(release: ReleaseContents, isStarted: boolean): void {
-    const here = this.#ground.node.self.name;
+    const here = this.#dependencies.node.self.name;
     this.#checkIsolation(release);
     if (this.#skipped === release.id && !this.#isInstalled(release)) {
       const reason = `${here} could not install ${this.#name}, and runs none of its programs`;
@@ -268,7 +268,7 @@ export class AppInstaller {
     cwd: string,
     signal: AbortSignal,
   ): Promise<string[]> {
-    const { node: { ports: { clock } }, processes } = this.#ground;
+    const { node: { ports: { clock } }, processes } = this.#dependencies;
     const given = hookOf(release.application, name);
     if (given === undefined) return [];
     const isMigration = name === "migrate";
@@ -280,7 +280,7 @@ export class AppInstaller {
     const mounted = isMigration ? volumes : {};
     const setting = { ...this.#plans.setting(release, cwd, mounted), secrets };
     const print = (text: string) =>
-      this.#ground.log({ app: this.#name, release: release.number, source: name, text });
+      this.#dependencies.log({ app: this.#name, release: release.number, source: name, text });
     using _relays = await this.#relays.hold(release);
     const hook = { name, command, setting, limitMs: hookTimeoutMs, print };
     const log = await runHook(clock, processes, hook, signal);
@@ -291,14 +291,14 @@ export class AppInstaller {
   }
 
   #retry<Value>(signal: AbortSignal, attempt: () => Promise<Value>): Promise<Value> {
-    const { clock } = this.#ground.node.ports;
+    const { clock } = this.#dependencies.node.ports;
     let giveUpAt: number | undefined;
     return retry(clock, attempt, {
       pauseMs: DEPLOY_RETRY_MS,
       longestPauseMs: 8 * DEPLOY_RETRY_MS,
       signals: [signal],
       // Counted from the first failure, which may come late in a long transfer.
-      mayPass: (error) =>
+      shouldRetry: (error) =>
         isRetryable(error) && clock.now() < (giveUpAt ??= clock.now() + TRANSIENT_MS),
     });
   }

@@ -1,7 +1,7 @@
 import { diskMessageOf } from "../../../base/core/mod.ts";
 import { maintenancePages } from "../files/mod.ts";
 import type { ReleaseContents } from "../records.ts";
-import type { AgentGround } from "./ground.ts";
+import type { AgentDependencies } from "./dependencies.ts";
 
 /** Keeps this member's proxy in line with an application's maintenance. */
 export class AppMaintenance {
@@ -9,16 +9,16 @@ export class AppMaintenance {
   isShown = false;
   readonly #app: string;
   readonly #state: { isInMaintenance?: true };
-  readonly #ground: AgentGround;
+  readonly #dependencies: AgentDependencies;
   /** The releases whose pages are needed: two during a switch, of which the last one wins. */
   #releases: readonly ReleaseContents[] = [];
   #turn: Promise<void> = Promise.resolve();
 
   /** `state` is saved, for a boot without a master. */
-  constructor(app: string, state: { isInMaintenance?: true }, ground: AgentGround) {
+  constructor(app: string, state: { isInMaintenance?: true }, dependencies: AgentDependencies) {
     this.#app = app;
     this.#state = state;
-    this.#ground = ground;
+    this.#dependencies = dependencies;
   }
 
   /** Takes the master's word. If that is news, the result resolves once it is in effect. */
@@ -26,7 +26,9 @@ export class AppMaintenance {
     if (isOn === this.#state.isInMaintenance && Boolean(isOn) === this.isShown) return undefined;
     if (isOn) this.#state.isInMaintenance = true;
     else delete this.#state.isInMaintenance;
-    return this.#ground.save().catch((error) => this.#warn("Cannot store the maintenance", error))
+    return this.#dependencies.save().catch((error) =>
+      this.#warn("Cannot store the maintenance", error)
+    )
       .then(() => this.follow(this.#releases));
   }
 
@@ -36,7 +38,10 @@ export class AppMaintenance {
     return this.#turn = this.#turn.then(async () => {
       const isOn = this.#state.isInMaintenance === true;
       if (!isOn && !this.isShown) return;
-      await this.#ground.workers.setMaintenance(this.#app, isOn ? await this.#pages() : undefined);
+      await this.#dependencies.workers.setMaintenance(
+        this.#app,
+        isOn ? await this.#pages() : undefined,
+      );
       this.isShown = isOn;
     }).catch((error) => this.#warn("Cannot switch the maintenance", error));
   }
@@ -46,7 +51,7 @@ export class AppMaintenance {
     for (const { number: release, files, application } of this.#releases) {
       const paths = maintenancePages(application);
       if (paths.length === 0) continue;
-      await this.#ground.store.readPages({ app: this.#app, release, files }, paths).then(
+      await this.#dependencies.store.readPages({ app: this.#app, release, files }, paths).then(
         (read) => Object.assign(pages, read),
         (error) => this.#warn("Showing the built-in maintenance page", error),
       );
@@ -56,6 +61,6 @@ export class AppMaintenance {
 
   #warn(what: string, error: unknown): void {
     const message = `${this.#app}: ${what}: ${diskMessageOf(error)}`;
-    this.#ground.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
+    this.#dependencies.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
   }
 }

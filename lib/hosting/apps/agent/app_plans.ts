@@ -29,40 +29,42 @@ import { entryOf, isEligible, isPlaced } from "../placement/mod.ts";
 import { AppImages, withImageConfig } from "./app_images.ts";
 import type { AppRelays } from "./app_relays.ts";
 import { AppSetup } from "./app_setup.ts";
-import type { AgentGround } from "./ground.ts";
+import type { AgentDependencies } from "./dependencies.ts";
 
 /** Builds what an application's processes start with: directory, variables, secrets and sandbox. */
 export class AppPlans {
   readonly images: AppImages;
   readonly setup: AppSetup;
   readonly #name: string;
-  readonly #ground: AgentGround;
+  readonly #dependencies: AgentDependencies;
   readonly #relays: AppRelays;
   readonly #state: Pick<AppRecord, "volumes">;
   readonly #placed = new WeakMap<Deployment, readonly AppProgram[]>();
 
   constructor(
     name: string,
-    ground: AgentGround,
+    dependencies: AgentDependencies,
     relays: AppRelays,
     state: Pick<AppRecord, "volumes">,
   ) {
     this.#state = state;
     this.#name = name;
-    this.#ground = ground;
+    this.#dependencies = dependencies;
     this.#relays = relays;
-    this.images = new AppImages(ground, relays);
-    this.setup = new AppSetup(ground, this.images);
+    this.images = new AppImages(dependencies, relays);
+    this.setup = new AppSetup(dependencies, this.images);
   }
 
   /** The programs that this member may be told to run. Its hooks get their secrets. */
   eligible({ application }: ReleaseContents): AppProgram[] {
-    return programsOf(application).filter((program) => isEligible(program, this.#ground.tags));
+    return programsOf(application).filter((program) =>
+      isEligible(program, this.#dependencies.tags)
+    );
   }
 
   /** The programs that are placed on this member. */
   placed(deployment: Deployment): readonly AppProgram[] {
-    const { node: { id }, tags } = this.#ground;
+    const { node: { id }, tags } = this.#dependencies;
     const { release, placement } = deployment;
     const placed = this.#placed.get(deployment) ??
       programsOf(release.application).filter((each) => isPlaced(each, { id, tags }, placement));
@@ -79,12 +81,12 @@ export class AppPlans {
   /** Whether only other members hold its default volumes, so that nothing is to run here. */
   isSpare(deployment: Deployment | null): boolean {
     const holders = holdersOf(this.#state, deployment?.release.application);
-    return holders.length > 0 && holders.every(({ id }) => id !== this.#ground.node.id);
+    return holders.length > 0 && holders.every(({ id }) => id !== this.#dependencies.node.id);
   }
 
   /** Resolves if a process in a release's directory would see the current data of its volumes. */
   checkVolumes({ application }: ReleaseContents, directory: string): Promise<void> {
-    return this.#ground.volumes.check(application, directory, this.#state.volumes);
+    return this.#dependencies.volumes.check(application, directory, this.#state.volumes);
   }
 
   /**
@@ -119,8 +121,8 @@ export class AppPlans {
         isForwarded: mayForward && http.forward === true,
         runsHere: plans.some((plan) => plan.name === name),
         secrets: { versions, fetch: (signal: AbortSignal) => this.secretValues(versions, signal) },
-        certify: this.#ground.certify,
-        log: (text) => this.#ground.log({ app, release: number, source: name, text }),
+        certify: this.#dependencies.certify,
+        log: (text) => this.#dependencies.log({ app, release: number, source: name, text }),
       }];
     });
   }
@@ -157,7 +159,7 @@ export class AppPlans {
       : hookSecrets(application, eligible, deployment.secrets);
     const plans = eligible.map(({ plan }) => plan);
     const etcd = await this.#etcdVariables(application, plan?.name);
-    return await liveCommand(this.#ground.workers, this.#name, plans, {
+    return await liveCommand(this.#dependencies.workers, this.#name, plans, {
       isolation: this.#isolation(release, directory, application.volumes, plan?.name),
       release: number,
       plan,
@@ -171,7 +173,7 @@ export class AppPlans {
 
   /** Fetches these versions of its secrets. */
   async secretValues(versions: SecretVersions, signal: AbortSignal): Promise<SecretValues> {
-    const { secrets, isolates, node: { ports: { clock } } } = this.#ground;
+    const { secrets, isolates, node: { ports: { clock } } } = this.#dependencies;
     if (Object.keys(versions).length === 0) return {};
     if (secrets === undefined) {
       throw new ClusterError("NOT_SUPPORTED", "Secrets need a secured cluster");
@@ -181,7 +183,7 @@ export class AppPlans {
       pauseMs: DEPLOY_RETRY_MS,
       giveUpAt: clock.now() + 4 * DEPLOY_RETRY_MS,
       signals: [signal],
-      mayPass: (error) => !isRetryable(error),
+      shouldRetry: (error) => !isRetryable(error),
     });
   }
 
@@ -198,7 +200,7 @@ export class AppPlans {
       return { ...etcd, env: { ...etcd.env, ...this.#copyVariables() } };
     };
     const { override } = entryOf(deployment.placement, program).members
-      ?.find(({ id }) => id === this.#ground.node.id) ?? {};
+      ?.find(({ id }) => id === this.#dependencies.node.id) ?? {};
     return {
       ...withImageConfig(release, plan),
       supervision: this.setup.supervisionOf(release, plan),
@@ -217,14 +219,14 @@ export class AppPlans {
       env: this.#variables(release, plan.env),
       ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
       isolation: this.#isolation(release, directory, release.application.volumes, plan.name, true),
-      ...plan.http?.tls === "auto" && { certify: this.#ground.certify },
+      ...plan.http?.tls === "auto" && { certify: this.#dependencies.certify },
       ...(release.application.volumes || needsRelays(release.application)) && { beforeStart },
     };
   }
 
   #copy(): Pick<ProgramPlan, "copy"> {
     const [, volume] = copiedVolume(this.#state) ?? [];
-    const own = copyOf(volume, this.#ground.node.id);
+    const own = copyOf(volume, this.#dependencies.node.id);
     if (volume === undefined || own === undefined) return {};
     const isRecorded = () => copiedVolume(this.#state)?.[1].copies.hasBegun === true;
     return { copy: { id: copyId(volume, own), number: own.number, isRecorded } };
@@ -243,7 +245,7 @@ export class AppPlans {
 
   async #etcdVariables(application: Application, program?: string): Promise<StartVariables> {
     if (!usesEtcd(application, program)) return {};
-    const gateway = await this.#ground.gateway();
+    const gateway = await this.#dependencies.gateway();
     return {
       env: { MUSTER_ETCD: gateway.address },
       secrets: { MUSTER_ETCD_PASSWORD: gateway.passwordOf(this.#name) },
@@ -258,7 +260,7 @@ export class AppPlans {
     program?: string,
     isWorker = false,
   ): Isolation | undefined {
-    const { isolates, store, volumes: { disk } } = this.#ground;
+    const { isolates, store, volumes: { disk } } = this.#dependencies;
     if (!isolates) return undefined;
     const volumes = Object.entries(declared)
       .map(([name, { source }]) => disk.directoryOf({ app: this.#name, name, source }));
@@ -270,7 +272,7 @@ export class AppPlans {
     { number, application }: ReleaseContents,
     own: Application["env"] = {},
   ): Record<string, string> {
-    const tcpHost = application.image ? DEFAULT_TCP_HOST : this.#ground.tcpHost;
+    const tcpHost = application.image ? DEFAULT_TCP_HOST : this.#dependencies.tcpHost;
     const env = withTcpHost(application, own, tcpHost);
     return { ...env, MUSTER_APP: this.#name, MUSTER_RELEASE: String(number) };
   }

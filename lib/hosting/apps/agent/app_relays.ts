@@ -3,7 +3,7 @@ import { suggestion } from "../../../base/core/shapes/mod.ts";
 import type { Relay, RelayHold } from "../../workers/mod.ts";
 import { copyPortsOf, type PrivatePort, privatePortsOf } from "../config/mod.ts";
 import type { ReleaseContents } from "../records.ts";
-import type { AgentGround } from "./ground.ts";
+import type { AgentDependencies } from "./dependencies.ts";
 
 /** What a member keeps on disk, as far as private ports need it. */
 export interface SavedPorts {
@@ -17,13 +17,13 @@ export interface SavedPorts {
  */
 export class AppRelays {
   readonly #state: SavedPorts;
-  readonly #ground: AgentGround;
+  readonly #dependencies: AgentDependencies;
   /** Those of the release that runs. */
   #running: RelayHold | undefined;
 
-  constructor(state: SavedPorts, ground: AgentGround) {
+  constructor(state: SavedPorts, dependencies: AgentDependencies) {
     this.#state = state;
-    this.#ground = ground;
+    this.#dependencies = dependencies;
   }
 
   /** Names a port of the running release that is not bound. */
@@ -74,7 +74,7 @@ export class AppRelays {
       const hint = suggestion(program, all.map((each) => each.program));
       throw new ClusterError("BAD_REQUEST", `${program} is not a program with "tcp"${hint}`);
     }
-    const relay = { ...found, host: this.#ground.tcpHost };
+    const relay = { ...found, host: this.#dependencies.tcpHost };
     using _ = (await this.#open([relay]))?.bound();
     return { ...relay, release: release.number };
   }
@@ -85,11 +85,11 @@ export class AppRelays {
       application.uses?.includes(program)
     );
     return [...privatePortsOf(application), ...copyPortsOf(application), ...used ?? []]
-      .map((port) => ({ ...port, host: this.#ground.tcpHost }));
+      .map((port) => ({ ...port, host: this.#dependencies.tcpHost }));
   }
 
   async #open(relays: readonly Relay[]): Promise<RelayHold | undefined> {
     if (relays.length === 0) return undefined;
-    return await (await this.#ground.workers.proxy()).relays.hold(relays);
+    return await (await this.#dependencies.workers.proxy()).relays.hold(relays);
   }
 }

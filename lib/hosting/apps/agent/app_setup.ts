@@ -15,19 +15,19 @@ import {
   type VolumePlace,
 } from "../volumes/mod.ts";
 import type { AppImages } from "./app_images.ts";
-import type { AgentGround } from "./ground.ts";
+import type { AgentDependencies } from "./dependencies.ts";
 
 /** Gives an application's first start on a volume more time, and records how it went. */
 export class AppSetup {
-  readonly #ground: AgentGround;
+  readonly #dependencies: AgentDependencies;
   readonly #images: AppImages;
   /** The release of the last first start. It keeps its timeout, as a change restarts workers. */
   #releaseId: string | undefined;
   /** Its programs with `tcp` that have yet to be ready. */
   #unready = new Set<string>();
 
-  constructor(ground: AgentGround, images: AppImages) {
-    this.#ground = ground;
+  constructor(dependencies: AgentDependencies, images: AppImages) {
+    this.#dependencies = dependencies;
     this.#images = images;
   }
 
@@ -37,7 +37,7 @@ export class AppSetup {
     running: ReleaseContents | undefined,
     signal: AbortSignal,
   ): Promise<void> {
-    const { disk } = this.#ground.volumes;
+    const { disk } = this.#dependencies.volumes;
     for (const place of placesOf(release)) {
       if (named(running?.application.volumes, place.name) !== undefined) continue;
       if (await disk.readSetup(place) === undefined) continue;
@@ -54,7 +54,7 @@ export class AppSetup {
 
   /** Keeps what others write from being blamed on a start that changed nothing. */
   async forgetIfUnchanged(release: ReleaseContents): Promise<void> {
-    const { disk } = this.#ground.volumes;
+    const { disk } = this.#dependencies.volumes;
     for (const place of placesOf(release)) {
       if (await setupStateOf(disk, place) === "new") await awaitSetup(disk, place);
     }
@@ -69,7 +69,7 @@ export class AppSetup {
 
   /** Records that a release's programs have started. */
   async finish(release: ReleaseContents): Promise<void> {
-    for (const place of placesOf(release)) await this.#ground.volumes.disk.endSetup(place);
+    for (const place of placesOf(release)) await this.#dependencies.volumes.disk.endSetup(place);
   }
 
   /** A program's supervision options, with time for a first setup if it may need that. */
@@ -83,13 +83,13 @@ export class AppSetup {
 
   /** The master checks that too, but is not asked when a member catches up after a crash. */
   #reportUnfinished({ application, number }: ReleaseContents, place: VolumePlace): void {
-    const here = this.#ground.node.self.name;
+    const here = this.#dependencies.node.self.name;
     if (needsWholeSetup(application) && !named(application.volumes, place.name)?.perMember) {
       throw new ClusterError("UNAVAILABLE", unfinishedRefusal(place, here), { retryable: false });
     }
     const { app } = place;
     const text = unfinishedWarning(place, here);
-    this.#ground.log({ app, release: number, source: "volumes", level: "warning", text });
+    this.#dependencies.log({ app, release: number, source: "volumes", level: "warning", text });
   }
 }
 

@@ -2,7 +2,7 @@ import type { HttpOptions, ReservedSite } from "../../workers/mod.ts";
 import { programsOf } from "../config/mod.ts";
 import { isPlaced } from "../placement/mod.ts";
 import type { Assignment, Deployment } from "../rollout/mod.ts";
-import type { AgentGround } from "./ground.ts";
+import type { AgentDependencies } from "./dependencies.ts";
 
 /** What `AppSites` uses of a `LocalApp`. */
 export interface StartingApp {
@@ -21,15 +21,15 @@ export interface StartingApp {
  */
 export class AppSites {
   readonly #app: StartingApp;
-  readonly #ground: AgentGround;
+  readonly #dependencies: AgentDependencies;
   #live: Deployment | null = null;
   #hasFailed = false;
   #reserved = "[]";
   #turn: Promise<void> = Promise.resolve();
 
-  constructor(app: StartingApp, ground: AgentGround) {
+  constructor(app: StartingApp, dependencies: AgentDependencies) {
     this.#app = app;
-    this.#ground = ground;
+    this.#dependencies = dependencies;
   }
 
   /** Notes the live release. One on trial takes no paths from others before it starts. */
@@ -41,7 +41,7 @@ export class AppSites {
     const kept = state.running === null && !isUndeploy ? liveSites : undefined;
     if (JSON.stringify(kept) !== JSON.stringify(state.liveSites)) {
       state.liveSites = kept;
-      this.#ground.save().catch(() => {});
+      this.#dependencies.save().catch(() => {});
     }
     this.follow();
   }
@@ -61,7 +61,7 @@ export class AppSites {
     const sites = this.#sites();
     const reserved = JSON.stringify(sites);
     if (reserved === this.#reserved) return;
-    await this.#ground.workers.reserveSites(this.#app.name, sites);
+    await this.#dependencies.workers.reserveSites(this.#app.name, sites);
     this.#reserved = reserved;
   }
 
@@ -70,7 +70,7 @@ export class AppSites {
     if (running !== null && isStarted) return [];
     const awaited = running ?? this.#live;
     if (awaited === null) return liveSites.map((http) => ({ http }));
-    const { node: { id }, tags } = this.#ground;
+    const { node: { id }, tags } = this.#dependencies;
     return programsOf(awaited.release.application).flatMap((program) => {
       const { name, http } = program.plan;
       if (http === undefined) return [];

@@ -11,7 +11,7 @@ import { AppMaintenance } from "./app_maintenance.ts";
 import { AppPlans } from "./app_plans.ts";
 import { AppRelays } from "./app_relays.ts";
 import { AppSites } from "./app_sites.ts";
-import type { AgentGround } from "./ground.ts";
+import type { AgentDependencies } from "./dependencies.ts";
 import type { LocalState } from "./local_state.ts";
 import { programReport } from "./program_reports.ts";
 
@@ -30,7 +30,7 @@ export class LocalApp {
   isStarted: boolean;
   /** Why those programs are stopped instead: a volume cannot be used here. */
   obstacle: string | undefined;
-  readonly #ground: AgentGround;
+  readonly #dependencies: AgentDependencies;
   readonly #plans: AppPlans;
   /** The release of each command that is running. */
   readonly #held = new Set<
@@ -45,17 +45,17 @@ export class LocalApp {
   /** Serializes the changes of its programs. */
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(name: string, state: LocalState, ground: AgentGround) {
+  constructor(name: string, state: LocalState, dependencies: AgentDependencies) {
     this.name = name;
     this.state = state;
     this.isStarted = state.running === null;
-    this.#ground = ground;
-    this.relays = new AppRelays(state, ground);
-    this.maintenance = new AppMaintenance(name, state, ground);
-    this.sites = new AppSites(this, ground);
+    this.#dependencies = dependencies;
+    this.relays = new AppRelays(state, dependencies);
+    this.maintenance = new AppMaintenance(name, state, dependencies);
+    this.sites = new AppSites(this, dependencies);
     this.sites.follow();
-    this.#plans = new AppPlans(name, ground, this.relays, state);
-    this.installer = new AppInstaller(name, state, ground, this.#plans, this.relays);
+    this.#plans = new AppPlans(name, dependencies, this.relays, state);
+    this.installer = new AppInstaller(name, state, dependencies, this.#plans, this.relays);
   }
 
   /**
@@ -94,14 +94,14 @@ export class LocalApp {
         return await this.#become(next, this.#directory, false, signal);
       }
       this.state.running = next;
-      await this.#ground.save();
+      await this.#dependencies.save();
     });
   }
 
   /** Whether it is too early to stop a program that `next` omits. A later `place` asks again. */
   #mustStay(program: AppProgram, next: Deployment): boolean {
     const { state: { isDrained, isUntrusted } } = this;
-    const { node, workers } = this.#ground;
+    const { node, workers } = this.#dependencies;
     // The end of a drain arrives before the placement that follows from it.
     if (!isDrained) return entryOf(next.placement, program).drained?.includes(node.id) === true;
     const { http } = program.plan;
@@ -125,7 +125,10 @@ export class LocalApp {
       .catch((error) => `a volume cannot be checked: ${diskMessageOf(error)}`);
     const declared = deployment?.release.application.volumes;
     // A member that merely has the holder's tags must not fail a rollout.
-    if (trial && obstacle && !isHeldElsewhere(declared, this.state.volumes, this.#ground.node.id)) {
+    if (
+      trial && obstacle &&
+      !isHeldElsewhere(declared, this.state.volumes, this.#dependencies.node.id)
+    ) {
       throw new ClusterError("UNAVAILABLE", obstacle);
     }
     const runsHere = deployment !== null && !obstacle && this.#plans.placed(deployment).length > 0;
@@ -150,7 +153,8 @@ export class LocalApp {
     const sites = deployment ? this.#plans.sites(deployment, plans, !this.state.isUntrusted) : [];
     const [before, after] = [this.#active, deployment && plans[0] ? [deployment.release] : []];
     this.#active = [...before, ...after];
-    const become = () => this.#ground.workers.become(this.name, plans, { trial, signal, sites });
+    const become = () =>
+      this.#dependencies.workers.become(this.name, plans, { trial, signal, sites });
     this.#coming = deployment && plans[0] ? this.#plans.placed(deployment) : [];
     await this.relays.during(deployment?.release, become).catch(async (error) => {
       if (runsHere) await this.#plans.setup.forgetIfUnchanged(deployment.release).catch(() => {});
@@ -166,7 +170,7 @@ export class LocalApp {
     delete this.state.liveSites;
     this.isStarted = true;
     this.sites.follow();
-    await Promise.all([this.#ground.save(), this.maintenance.follow(releasesOf(deployment))]);
+    await Promise.all([this.#dependencies.save(), this.maintenance.follow(releasesOf(deployment))]);
     if (runsHere) await this.#plans.setup.finish(deployment.release);
   }
 
@@ -175,7 +179,7 @@ export class LocalApp {
     if (JSON.stringify(volumes) === JSON.stringify(this.state.volumes)) return;
     this.state.volumes = volumes;
     // An older record is safe: the markers on disk keep it from starting anything wrongly.
-    this.#ground.save().catch(() => {});
+    this.#dependencies.save().catch(() => {});
   }
 
   /** Likewise for whether this member is drained. */
@@ -183,7 +187,7 @@ export class LocalApp {
     if (isDrained === this.state.isDrained) return;
     if (isDrained) this.state.isDrained = true;
     else delete this.state.isDrained;
-    this.#ground.save().catch(() => {});
+    this.#dependencies.save().catch(() => {});
   }
 
   /** The programs of the running release that are placed on this member. */
@@ -196,7 +200,7 @@ export class LocalApp {
   get isStandby(): boolean {
     return this.placed().some(({ plan }) =>
       plan.tcp?.primary &&
-      !this.#ground.workers.viewOf(`${this.name}/${plan.name}`)?.copy?.isPrimary
+      !this.#dependencies.workers.viewOf(`${this.name}/${plan.name}`)?.copy?.isPrimary
     );
   }
 
@@ -209,7 +213,7 @@ export class LocalApp {
   programReports(): ProgramReport[] {
     const supervised = this.isStarted && !this.obstacle ? this.placed().filter(isSupervised) : [];
     const viewOf = ({ plan }: AppProgram) =>
-      this.#ground.workers.viewOf(`${this.name}/${plan.name}`);
+      this.#dependencies.workers.viewOf(`${this.name}/${plan.name}`);
     // A start can take minutes, in which a drain must not end.
     const starting = this.#coming.filter((each) =>
       viewOf(each) && !supervised.some(({ plan }) => plan.name === each.plan.name)
@@ -268,7 +272,7 @@ export class LocalApp {
     released: () => void,
   ): Promise<LiveCommand> {
     const { running: deployment } = this.state;
-    const here = this.#ground.node.self.name;
+    const here = this.#dependencies.node.self.name;
     if (deployment === null) {
       throw new ClusterError("APP_NOT_FOUND", `${here} runs no release of ${this.name}`);
     }
@@ -286,7 +290,7 @@ export class LocalApp {
     };
     this.#held.add(hold);
     try {
-      const directory = await this.#ground.store
+      const directory = await this.#dependencies.store
         .materialize({ app: this.name, release: number, files }, { isFresh: false });
       await this.#plans.checkVolumes(release, directory).catch((cause) => {
         const reason = `${here} cannot run a command of ${this.name}: ${diskMessageOf(cause)}`;
@@ -305,7 +309,7 @@ export class LocalApp {
     if (this.#plans.isSpare(this.state.running)) return undefined;
     if (this.obstacle) return this.obstacle.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed();
     return this.relays.problem?.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed() ??
-      this.#ground.workers.problemOf(this.name);
+      this.#dependencies.workers.problemOf(this.name);
   }
 
   /** Why the programs that are placed here must not run. It throws if that cannot be told. */
@@ -328,7 +332,7 @@ export class LocalApp {
     const { name: app } = this;
     const text = `${app} does not run here: ${obstacle}`;
     const release = deployment?.release.number ?? 0;
-    this.#ground.log({ app, release, source: "volumes", level: "warning", text });
-    this.#ground.node.events.emit({ event: "warning", code: "UNAVAILABLE", message: text });
+    this.#dependencies.log({ app, release, source: "volumes", level: "warning", text });
+    this.#dependencies.node.events.emit({ event: "warning", code: "UNAVAILABLE", message: text });
   }
 }

@@ -9,7 +9,7 @@ import {
 } from "../../../base/core/mod.ts";
 import type { NodeContext } from "../../../base/part/mod.ts";
 import type { StoredRelease } from "../files/mod.ts";
-import { nextEvent } from "../ground.ts";
+import { nextEvent } from "../dependencies.ts";
 import {
   CATCH_UP_RETRY_MS,
   DEPLOY_TICK_MS,

@@ -80,7 +80,7 @@ export class Lease {
     return retry(this.#clock, attempt, {
       pauseMs: CRON_TICK_MS,
       signals: [signal, this.signal],
-      mayPass: (error) =>
+      shouldRetry: (error) =>
         error instanceof ClusterError &&
         (error.retryable || error.details?.["outcome"] === "unknown"),
     });

@@ -20,6 +20,6 @@
  *
  * @module
  */
-export { type CronCommand, type CronGround, type CronLine, CronRunner } from "./runner.ts";
+export { type CronCommand, type CronDependencies, type CronLine, CronRunner } from "./runner.ts";
 export { type CronProgram, cronProgramsOf, withCron } from "./schedules.ts";
 export { CronSurvey } from "./survey.ts";

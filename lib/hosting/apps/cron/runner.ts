@@ -45,7 +45,7 @@ export interface CronLine {
 }
 
 /** What a member needs to run programs with `cron`. */
-export interface CronGround {
+export interface CronDependencies {
   /** Its clock. */
   readonly clock: Clock;
   /** Its name. */
@@ -82,22 +82,22 @@ interface Consuming {
 
 /** Takes and runs the occurrences of the programs with `cron` that are placed on this member. */
 export class CronRunner {
-  readonly #ground: CronGround;
+  readonly #dependencies: CronDependencies;
   /** By the name of the queue. */
   readonly #consuming = new Map<string, Consuming>();
   readonly #programs = new WeakMap<Application, CronProgram[]>();
   readonly #over = new AbortController();
 
   /** Does nothing before `start`. */
-  constructor(ground: CronGround) {
-    this.#ground = ground;
+  constructor(dependencies: CronDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Follows what is deployed from now on. */
   async start(): Promise<void> {
     while (!this.#over.signal.aborted) {
       this.#review();
-      await sleep(this.#ground.clock, CRON_TICK_MS, this.#over.signal);
+      await sleep(this.#dependencies.clock, CRON_TICK_MS, this.#over.signal);
     }
   }
 
@@ -105,7 +105,7 @@ export class CronRunner {
   async drain(): Promise<void> {
     const ended = new AbortController();
     void this.#stopAll().then(() => ended.abort());
-    await sleep(this.#ground.clock, CRON_DRAIN_MS, ended.signal);
+    await sleep(this.#dependencies.clock, CRON_DRAIN_MS, ended.signal);
   }
 
   /** Stops the runs gracefully, and resolves once they have ended. */
@@ -125,7 +125,7 @@ export class CronRunner {
   }
 
   #review(): void {
-    const applications = this.#ground.applications();
+    const applications = this.#dependencies.applications();
     const wanted = applications.filter(({ isCurrent }) => isCurrent)
       .flatMap(({ application, runs }) =>
         this.#programsOf(application).filter(({ program }) => runs(program))
@@ -157,12 +157,12 @@ export class CronRunner {
   }
 
   async #consume(consuming: Consuming): Promise<void> {
-    const { clock, queues } = this.#ground;
+    const { clock, queues } = this.#dependencies;
     const { program: { app, program, name }, retired: { signal } } = consuming;
     for (let warned: string | undefined; !signal.aborted;) {
       try {
         // A member that cannot run the program must leave its runs to the others.
-        (await this.#ground.command(app, { program }, signal))[Symbol.dispose]();
+        (await this.#dependencies.command(app, { program }, signal))[Symbol.dispose]();
         const lease = consuming.lease = await Lease.open(clock, queues, name, signal);
         warned = undefined;
         await this.#takeAll(consuming, lease).finally(() => lease.close());
@@ -170,7 +170,7 @@ export class CronRunner {
         if (signal.aborted) return;
         const text = `Cannot take runs: ${messageOf(error)}`;
         if (text !== warned && consuming.lease?.signal.reason !== error) {
-          this.#ground.log({ app, release: 0, source: program, text, level: "warning" });
+          this.#dependencies.log({ app, release: 0, source: program, text, level: "warning" });
         }
         warned = text;
         await sleep(clock, CRON_RETRY_MS, signal);
@@ -199,7 +199,7 @@ export class CronRunner {
       if (result === undefined) return;
       // A node that stops does not wait for a quorum.
       const limit = this.#over.signal.aborted
-        ? this.#ground.clock.setTimer(CRON_DRAIN_MS, () => lease.end())
+        ? this.#dependencies.clock.setTimer(CRON_DRAIN_MS, () => lease.end())
         : undefined;
       await lease.execute({ op: "settle", queue, settle: [{ token, action: "done", result }] })
         .finally(() => limit?.cancel());
@@ -214,26 +214,26 @@ export class CronRunner {
     const record = readRecord(job.checkpoint);
     const checkpoint = record === undefined ? {} : lost(record);
     await lease.execute({ op: "save", queue: lease.queue, token: job.token, checkpoint });
-    await sleep(this.#ground.clock, CRON_LEASE_MS, signal);
+    await sleep(this.#dependencies.clock, CRON_LEASE_MS, signal);
     return signal.aborted ? undefined : checkpoint;
   }
 
   /** Resolves to `undefined` if it leaves the run to another member. */
   async #run(consuming: Consuming, lease: Lease, job: Delivery): Promise<RunRecord | undefined> {
-    const { clock, processes, member } = this.#ground;
+    const { clock, processes, member } = this.#dependencies;
     const { program: { app, program }, retired, stopped } = consuming;
     const { token, id: run } = job;
     this.#review();
     if (retired.signal.aborted) return undefined;
     const { timeoutMs } = consuming.program;
-    using command = await this.#ground.command(app, { program }, retired.signal);
+    using command = await this.#dependencies.command(app, { program }, retired.signal);
     const { release, plan } = command;
     const startedAt = Math.floor(clock.wallTime());
     const checkpoint = { state: "running", member, release, startedAt } as const;
     await lease.execute({ op: "save", queue: lease.queue, token, checkpoint });
     if (lease.leftMs === 0) return undefined;
     const line = { app, release, source: program, run };
-    this.#ground.log({ ...line, text: `Run ${run} started`, level: "info" });
+    this.#dependencies.log({ ...line, text: `Run ${run} started`, level: "info" });
     const cancelled = new AbortController();
     const unsubscribe = lease.onRenewed.subscribe(() => {
       if (lease.cancelled.includes(token)) cancelled.abort("it was cancelled");
@@ -248,7 +248,7 @@ export class CronRunner {
       timeoutMs,
       lease,
       stop: AbortSignal.any([stopped.signal, cancelled.signal]),
-      print: (text) => this.#ground.log({ ...line, text }),
+      print: (text) => this.#dependencies.log({ ...line, text }),
     }).catch((error): Ending => {
       return { state: "failed", reason: messageOf(error).slice(0, FAILURE_CHARACTERS) };
     });
@@ -256,7 +256,7 @@ export class CronRunner {
     unsubscribe();
     const { reason } = ending;
     const text = `Run ${run} ${reason === undefined ? "succeeded" : `failed: ${reason}`}`;
-    this.#ground.log({ ...line, text, level: reason === undefined ? "info" : "error" });
+    this.#dependencies.log({ ...line, text, level: reason === undefined ? "info" : "error" });
     return { ...checkpoint, ...ending };
   }
 }

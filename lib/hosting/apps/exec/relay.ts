@@ -2,7 +2,7 @@ import { ClusterError, type Json, lacksAdmin, type NodeId } from "../../../base/
 import type { HostNode } from "../../../base/part/mod.ts";
 import type { ServedCall } from "../../../base/rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
-import type { AppDependencies } from "../ground.ts";
+import type { AppDependencies } from "../dependencies.ts";
 import {
   type AppView,
   checkVotersIsolate,

@@ -22,7 +22,7 @@
  * @module
  */
 export { type ArchivedImage, openArchive } from "./archive.ts";
-export { type ImageGround, PullService } from "./pull_service.ts";
+export { type ImageDependencies, PullService } from "./pull_service.ts";
 export { relayImageRequest } from "./relay.ts";
 export {
   decompressed,

@@ -44,7 +44,7 @@ export interface PullOrder {
 }
 
 /** What a member needs to pull and unpack images. */
-export interface ImageGround {
+export interface ImageDependencies {
   /** Its store. */
   readonly files: MemberFiles;
   /** Starts the tools. */
@@ -57,21 +57,21 @@ export interface ImageGround {
 
 /** A member's side of `muster.images`. */
 export class PullService {
-  readonly #ground: ImageGround;
+  readonly #dependencies: ImageDependencies;
   readonly #stopping = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
 
   /** Loads the code for pulling on first use. */
-  constructor(ground: ImageGround) {
-    this.#ground = ground;
+  constructor(dependencies: ImageDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Serves a {@linkcode PullOrder}. Without one, it returns the member's architecture. */
   async serve(body: Json, { pipe, signal }: ServedCall): Promise<Json> {
     if (body === null || pipe === undefined) return ARCHITECTURE;
     const order = body as unknown as PullOrder;
-    const { member, clock } = await this.#ground.files.disk();
-    if (!this.#ground.isolates) throw notIsolated("An image", [member]);
+    const { member, clock } = await this.#dependencies.files.disk();
+    if (!this.#dependencies.isolates) throw notIsolated("An image", [member]);
     if (this.#running.size >= PULLS) {
       throw new ClusterError("OVERLOADED", `${member} is pulling ${PULLS} images`);
     }
@@ -106,7 +106,7 @@ export class PullService {
     signal: AbortSignal,
     progress: PullSetting["progress"],
   ): Promise<PullResult> {
-    const { files, processes } = this.#ground;
+    const { files, processes } = this.#dependencies;
     const { app, kept, isDryRun } = order;
     if (kept?.isDoubtful === false) {
       const isHere = isDryRun ||
@@ -140,7 +140,7 @@ export class PullService {
     signal: AbortSignal,
   ): Promise<PullSetting["login"]> {
     if (loginVersion === undefined) return undefined;
-    const values = await this.#ground.secrets?.values(
+    const values = await this.#dependencies.secrets?.values(
       app,
       { [REGISTRY_LOGIN]: loginVersion },
       signal,

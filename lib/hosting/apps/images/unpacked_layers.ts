@@ -12,7 +12,7 @@ import { notIsolated, type ReleaseImage } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import { ARCHITECTURE } from "./documents.ts";
 import { DOCUMENT_BYTES, UNPACKED_IMAGE_BYTES } from "./limits.ts";
-import type { ImageGround } from "./pull_service.ts";
+import type { ImageDependencies } from "./pull_service.ts";
 import type { ownerOf, UnpackedLayer } from "./unpack/mod.ts";
 
 /** The lower directories of an image's root. */
@@ -33,7 +33,7 @@ export interface ImageLayers {
  * A release uses only layers that are among its own files, so knowing a digest gives no access.
  */
 export class UnpackedLayers {
-  readonly #ground: ImageGround;
+  readonly #dependencies: ImageDependencies;
   readonly #directory: string;
   readonly #users: string;
   /** The layers that have been asked for since the node started, by name. */
@@ -46,9 +46,9 @@ export class UnpackedLayers {
   #ownerOf: typeof ownerOf | undefined;
 
   /** Creates nothing until a release has an image. */
-  constructor(ground: ImageGround) {
-    this.#ground = ground;
-    this.#directory = `${ground.files.data}/apps/.layers`;
+  constructor(dependencies: ImageDependencies) {
+    this.#dependencies = dependencies;
+    this.#directory = `${dependencies.files.data}/apps/.layers`;
     this.#users = `${this.#directory}/users`;
   }
 
@@ -60,8 +60,8 @@ export class UnpackedLayers {
   async unpack(release: ReleaseContents, signal: AbortSignal): Promise<void> {
     const { image, application: { name: app } } = release;
     if (image === undefined) return;
-    const { member } = await this.#ground.files.disk();
-    if (!this.#ground.isolates) throw notIsolated("An image", [member]);
+    const { member } = await this.#dependencies.files.disk();
+    if (!this.#dependencies.isolates) throw notIsolated("An image", [member]);
     if (image.architecture !== ARCHITECTURE) {
       const reason = `its image is for ${image.architecture}, and this member is ${ARCHITECTURE}`;
       throw new ClusterError("NOT_SUPPORTED", reason);
@@ -100,11 +100,11 @@ export class UnpackedLayers {
   async keepOnly(releases: readonly StoredRelease[]): Promise<void> {
     const doomed = await this.#changes.run(() => this.#moveAwayUnused(releases));
     // That takes seconds, for which no deploy need wait.
-    for (const path of doomed) await (await this.#ground.files.disk()).discard(path);
+    for (const path of doomed) await (await this.#dependencies.files.disk()).discard(path);
   }
 
   async #moveAwayUnused(releases: readonly StoredRelease[]): Promise<string[]> {
-    const { files, temporary } = await this.#ground.files.disk();
+    const { files, temporary } = await this.#dependencies.files.disk();
     const used = new Set(["users"]);
     for (const user of await files.list(this.#users)) {
       const path = `${this.#users}/${user}`;
@@ -130,7 +130,7 @@ export class UnpackedLayers {
     { application: { name: app }, number, files }: ReleaseContents,
     { layers }: ReleaseImage,
   ): Promise<void> {
-    const store = this.#ground.files;
+    const store = this.#dependencies.files;
     const disk = await store.disk();
     const names = Buffer.from(JSON.stringify(layers.map(nameOf)));
     // Numbers repeat after a restore.
@@ -154,7 +154,7 @@ export class UnpackedLayers {
   }
 
   async #find(layer: Layer): Promise<UnpackedLayer | undefined> {
-    const { system } = this.#ground.files;
+    const { system } = this.#dependencies.files;
     const path = `${this.#directory}/${nameOf(layer)}`;
     if (system.info(path) === undefined) return undefined;
     return this.#known.get(nameOf(layer)) ?? await this.#read(`${path}.json`);
@@ -166,7 +166,7 @@ export class UnpackedLayers {
     maxBytes: number,
     signal: AbortSignal,
   ): Promise<UnpackedLayer> {
-    const { files: store, processes } = this.#ground;
+    const { files: store, processes } = this.#dependencies;
     const { unpackLayer } = await import("./unpack/mod.ts");
     const disk = await store.disk();
     const { files } = disk;
@@ -191,8 +191,8 @@ export class UnpackedLayers {
 
   /** `undefined` if the file is missing or damaged. */
   async #read<Value>(path: string): Promise<Value | undefined> {
-    if (this.#ground.files.system.info(path) === undefined) return undefined;
-    const bytes = await concatenated(this.#ground.files.system.read(path, DOCUMENT_BYTES));
+    if (this.#dependencies.files.system.info(path) === undefined) return undefined;
+    const bytes = await concatenated(this.#dependencies.files.system.read(path, DOCUMENT_BYTES));
     try {
       return JSON.parse(new TextDecoder().decode(bytes));
     } catch {

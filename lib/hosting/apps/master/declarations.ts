@@ -49,7 +49,7 @@ export async function declare(
       return await retry(clock, attempt, {
         pauseMs: DEPLOY_RETRY_MS,
         giveUpAt: clock.now() + TRANSIENT_MS,
-        mayPass: (error) => error instanceof ClusterError && error.retryable,
+        shouldRetry: (error) => error instanceof ClusterError && error.retryable,
       });
     } catch (cause) {
       if (cause instanceof ClusterError && cause.code === expected) return undefined;

@@ -16,7 +16,7 @@ import type { AppCommand, AppTable } from "../app_table.ts";
 import { CronSurvey, withCron } from "../cron/mod.ts";
 import { AppStores } from "../patroni_store/master/mod.ts";
 import { APP_STORE_TABLE } from "../patroni_store/mod.ts";
-import { type AppDependencies, appPrincipal, nextEvent } from "../ground.ts";
+import { type AppDependencies, appPrincipal, nextEvent } from "../dependencies.ts";
 import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS, GROUP_POLL_MS } from "../limits.ts";
 import { type AppRecord, isAdmitted, releaseOf, type Rollout, rolloutOf } from "../records.ts";
 import {
@@ -42,7 +42,7 @@ import { lostSecrets, pendingSecrets, untriedSecrets } from "./secret_versions.t
 import { isAvailable, started, strayNote } from "./starts.ts";
 
 /** What the master works with. */
-export interface MasterGround extends AppDependencies {
+export interface MasterDependencies extends AppDependencies {
   /** This node. */
   readonly node: NodeContext;
   /** The release table. */
@@ -73,7 +73,7 @@ export class Driver {
   readonly queues: DeclaredQueues;
   /** The stores of programs with `etcd`. They need a secured cluster with a Raft log. */
   readonly stores: AppStores | undefined;
-  readonly #ground: MasterGround;
+  readonly #dependencies: MasterDependencies;
   readonly #over: AbortSignal;
   readonly #onWrite = new Signal();
   readonly #onInput = new Signal();
@@ -85,27 +85,36 @@ export class Driver {
   readonly #gated = new WeakSet<AppRecord>();
 
   /** Works until `over` aborts. */
-  constructor(ground: MasterGround, over: AbortSignal) {
-    this.#ground = ground;
+  constructor(dependencies: MasterDependencies, over: AbortSignal) {
+    this.#dependencies = dependencies;
     this.#over = over;
-    this.roster = new Roster(ground.node.ports.clock, ground);
-    const { node, queues, table, membership } = ground;
+    this.roster = new Roster(dependencies.node.ports.clock, dependencies);
+    const { node, queues, table, membership } = dependencies;
     this.placer = new Placer({ clock: node.ports.clock, membership, roster: this.roster, table });
-    this.copies = new CopyKeeper(ground, this.roster, this.placer, () => this.#wake());
+    this.copies = new CopyKeeper(dependencies, this.roster, this.placer, () => this.#wake());
     this.cron = new CronSurvey(node.ports.clock, queues, () => table.copy.apps, over);
     const records = { copy: () => table.copy.apps, read: () => this.read() };
     this.queues = new DeclaredQueues(node, queues, records, over);
-    this.#moves = new Moves(node.ports.clock, ground.rpc.client, over, () => this.#wake());
-    if (ground.secrets !== undefined && ground.state.log !== undefined) {
+    this.#moves = new Moves(node.ports.clock, dependencies.rpc.client, over, () => this.#wake());
+    if (dependencies.secrets !== undefined && dependencies.state.log !== undefined) {
       const recordOf = (app: string): AppRecord | undefined => table.copy.apps.get(app);
-      this.stores = new AppStores(node.ports, ground.state.table(APP_STORE_TABLE), recordOf, over);
+      this.stores = new AppStores(
+        node.ports,
+        dependencies.state.table(APP_STORE_TABLE),
+        recordOf,
+        over,
+      );
     }
     void this.#run();
   }
 
   /** How available the applications are now. */
   assess(): Assessment {
-    return new Assessment(this.#ground.table.copy.apps, this.placer, criticalVoters(this.#ground));
+    return new Assessment(
+      this.#dependencies.table.copy.apps,
+      this.placer,
+      criticalVoters(this.#dependencies),
+    );
   }
 
   /** The metrics that belong to no one member. */
@@ -113,14 +122,14 @@ export class Driver {
     yield* this.cron.metrics();
     yield* this.assess().metrics();
     yield* this.copies.metrics();
-    for (const { name } of this.#ground.table.copy.drains.values()) {
+    for (const { name } of this.#dependencies.table.copy.drains.values()) {
       yield ["muster_member_drained", 1, { name }];
     }
   }
 
   /** Returns the records, with everything that any master has committed so far. */
   async read(): Promise<ReadonlyMap<string, AppRecord>> {
-    const { table, consensus } = this.#ground;
+    const { table, consensus } = this.#dependencies;
     const { apps } = await table.read();
     if (this.#over.aborted) throw otherMaster(consensus.leader);
     return apps;
@@ -143,7 +152,7 @@ export class Driver {
 
   /** Changes the table, and lets the members know. */
   async propose(command: AppCommand): Promise<void> {
-    await this.#ground.table.propose(command);
+    await this.#dependencies.table.propose(command);
     this.changed();
   }
 
@@ -166,7 +175,7 @@ export class Driver {
     waitMs: Millis,
     signal: AbortSignal,
   ): Promise<ReadonlyMap<string, AppRecord>> {
-    const { table, node: { ports: { clock } } } = this.#ground;
+    const { table, node: { ports: { clock } } } = this.#dependencies;
     const endAt = clock.now() + waitMs;
     while (!this.#over.aborted && !signal.aborted && !isReady(table.copy.apps)) {
       if (clock.now() >= endAt) break;
@@ -192,7 +201,7 @@ export class Driver {
     this.#wake();
     const assignmentsIn = (apps: ReadonlyMap<string, AppRecord>) => {
       const member = { id: from, isTrusted: this.roster.isTrusted(from) };
-      const isDrained = this.#ground.table.copy.drains.has(from);
+      const isDrained = this.#dependencies.table.copy.drains.has(from);
       return [...apps.values()]
         .filter((record) => isAdmitted(record, member))
         .filter((record) =>
@@ -214,7 +223,7 @@ export class Driver {
     const apps = await this.until((apps) => answerIn(apps).stamp !== known, waitMs, signal);
     const { assignments, peers, stamp } = answerIn(apps);
     // A member that gossip has not introduced yet would be told to remove everything.
-    if (this.#ground.membership.record(from) === undefined) {
+    if (this.#dependencies.membership.record(from) === undefined) {
       throw new ClusterError("NOT_READY", "The master does not know this member yet");
     }
     const sources = assignments.length === 0 ? [] : this.roster.hosts()
@@ -237,7 +246,7 @@ export class Driver {
       if (record === undefined || this.#isHeld(record)) return;
       if (rolloutOf(record) === undefined) {
         const live = new Map(Object.entries(record.live?.secrets ?? {}));
-        const { secrets } = this.#ground;
+        const { secrets } = this.#dependencies;
         const pending = new Map(secrets && pendingSecrets(secrets, record));
         const stale = Object.entries(versions)
           .filter(([name, at]) => pending.has(name) && (live.get(name) ?? 0) < at);
@@ -267,7 +276,7 @@ export class Driver {
 
   /** By application, the secrets that a restore has lost. */
   async lostSecrets(): Promise<Map<string, string[]>> {
-    const { secrets } = this.#ground;
+    const { secrets } = this.#dependencies;
     return new Map([...await this.read()].map(([app, each]) => [app, lostSecrets(secrets, each)]));
   }
 
@@ -275,7 +284,7 @@ export class Driver {
   async forgetSecret(app: string, name: string): Promise<boolean> {
     while (true) {
       const record = (await this.read()).get(app);
-      const lost = record && lostSecrets(this.#ground.secrets, record);
+      const lost = record && lostSecrets(this.#dependencies.secrets, record);
       if (record === undefined || !lost?.includes(name)) return false;
       try {
         await this.write(record, { ...record, lostSecrets: lost.filter((each) => each !== name) });
@@ -288,7 +297,7 @@ export class Driver {
 
   /** Members keep the files and volumes of a held application, and run nothing of it. */
   #isHeld({ name }: AppRecord): boolean {
-    return this.#ground.hold.holds(`app:${name}`);
+    return this.#dependencies.hold.holds(`app:${name}`);
   }
 
   #wake(): void {
@@ -301,7 +310,7 @@ export class Driver {
   }
 
   async #run(): Promise<void> {
-    const { table, node: { ports: { clock }, events } } = this.#ground;
+    const { table, node: { ports: { clock }, events } } = this.#dependencies;
     let isCurrent = false;
     while (!this.#over.aborted) {
       this.#hasInput = false;
@@ -309,7 +318,9 @@ export class Driver {
         const apps = isCurrent ? table.copy.apps : await this.read();
         isCurrent = true;
         this.roster.prune();
-        for (const member of obsoleteDrains(table.copy.drains.values(), this.#ground.membership)) {
+        for (
+          const member of obsoleteDrains(table.copy.drains.values(), this.#dependencies.membership)
+        ) {
           await this.propose({ type: "apps-drain", ...member, isDrained: false });
         }
         await Promise.all([...apps.values()].map((record) => this.#step(record)));
@@ -332,7 +343,7 @@ export class Driver {
    * must not hold up deploys, so the gate is passed once it is back.
    */
   async #passGates(record: AppRecord): Promise<void> {
-    const { log } = this.#ground.state;
+    const { log } = this.#dependencies.state;
     try {
       for (const gate of gatesFor(record)) {
         log?.checkKnown(gate);
@@ -346,7 +357,7 @@ export class Driver {
 
   async #step(record: AppRecord): Promise<void> {
     if (!this.#gated.has(record)) await this.#passGates(record);
-    const lost = lostSecrets(this.#ground.secrets, record);
+    const lost = lostSecrets(this.#dependencies.secrets, record);
     if (lost.length < (record.lostSecrets?.length ?? 0)) {
       return await this.write(record, { ...record, lostSecrets: lost });
     }
@@ -360,11 +371,11 @@ export class Driver {
       ? this.#rollSecrets(record)
       : advance(record, this.#observe(record, rollout));
     if (next === record) return;
-    await this.write(record, withFittingOutput(record, next, this.#ground.table.copy.apps));
+    await this.write(record, withFittingOutput(record, next, this.#dependencies.table.copy.apps));
   }
 
   #observe(record: AppRecord, rollout: Rollout): Observed {
-    const { clock } = this.#ground.node.ports;
+    const { clock } = this.#dependencies.node.ports;
     const key = waitOf(rollout);
     let wait = this.#waits.get(record.name);
     if (wait?.key !== key) {
@@ -379,7 +390,7 @@ export class Driver {
 
   #surroundings(record: AppRecord): Pick<Observed, "wallTime" | "member"> {
     return {
-      wallTime: Math.floor(this.#ground.node.ports.clock.wallTime()),
+      wallTime: Math.floor(this.#dependencies.node.ports.clock.wallTime()),
       member: (id) => {
         const host = this.roster.host(id);
         if (host === undefined || !isAdmitted(record, host)) return undefined;
@@ -399,7 +410,7 @@ export class Driver {
 
   /** Declares the queues and schedules of one side of a rollout, in place of the other's. */
   async declare(record: AppRecord, rollout: Rollout, which: "to" | "from"): Promise<void> {
-    const { queues, membership, node, table } = this.#ground;
+    const { queues, membership, node, table } = this.#dependencies;
     const declared = (target: Rollout["to"]) => {
       const release = releaseOf(record, target);
       return release && withCron(release.application);
@@ -419,7 +430,7 @@ export class Driver {
     const { step, members } = rollout;
     if (step !== "switch" || members.some(({ state }) => state === "switching")) return;
     if (groupedPrograms(record, rollout).length === 0) return;
-    const { rpc, node: { ports: { clock } } } = this.#ground;
+    const { rpc, node: { ports: { clock } } } = this.#dependencies;
     while (!this.#over.aborted && this.#waits.get(record.name) === wait) {
       const present = members.map(({ id }) => id).filter((id) => this.roster.host(id)?.isPresent);
       wait.grouped = await surveyGroups(rpc.client, clock, record.name, present);
@@ -430,7 +441,7 @@ export class Driver {
 
   /** Starts a rollout of the live release if one of its secrets has a version not yet tried. */
   #rollSecrets(record: AppRecord): AppRecord {
-    const { secrets, node: { ports: { clock, ids } } } = this.#ground;
+    const { secrets, node: { ports: { clock, ids } } } = this.#dependencies;
     const { name, live } = record;
     if (secrets === undefined || live === null || this.#isHeld(record)) return record;
     // After a restore the files are gone too, and a doomed rollout would hold up the next deploy.

@@ -21,13 +21,13 @@ export type {
   AwakeTime,
   CopyKeeper,
   Host,
-  KeeperGround,
+  KeeperDependencies,
   Placer,
-  PlacerGround,
+  PlacerDependencies,
   Roster,
 } from "./members/mod.ts";
 export { type Declaration, declare } from "./declarations.ts";
-export { Driver, type MasterGround } from "./driver.ts";
+export { Driver, type MasterDependencies } from "./driver.ts";
 export { type Operator, OperatorRequest } from "./requests/mod.ts";
 export type { DeclaredQueues } from "./declared_queues.ts";
 export { type RestoreTarget, VolumeRestores } from "./volumes/mod.ts";

@@ -14,7 +14,7 @@ import {
 } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import type { PeerContact, PeerMember, PeerPlan, WebProxy } from "../../web/mod.ts";
-import { type AppDependencies, nextEvent } from "../ground.ts";
+import { type AppDependencies, nextEvent } from "../dependencies.ts";
 import type { PeerDirectory } from "../sync.ts";
 import { Contacts } from "./contacts.ts";
 import {

@@ -157,11 +157,11 @@ export class Moves {
     }
     const request = { op: "replace", app, name, copy, marker: { id, epoch: epoch + 1 } };
     // After an error, either copy may be in place.
-    const mayPass = (error: unknown) => {
+    const shouldRetry = (error: unknown) => {
       attempt.problem = shortened(messageOf(error));
       return true;
     };
-    const options = { pauseMs: DEPLOY_TICK_MS, signals: [signal], mayPass };
+    const options = { pauseMs: DEPLOY_TICK_MS, signals: [signal], shouldRetry };
     if (await retry(this.#clock, () => ask(movingTo, request, VOLUME_CALL_MS), options)) return;
     throw new Error(`${movingTo?.name} no longer has the copy`);
   }

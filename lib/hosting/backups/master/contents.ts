@@ -62,7 +62,7 @@ export class RunContents {
   /** The state comes first, so a restore repeats a job rather than loses its effect. */
   async save(about: Pick<Manifest, "ancestors" | "everyMs" | "keep">): Promise<Manifest> {
     const session = this.#session;
-    const { state, backends, certificates } = session.ground;
+    const { state, backends, certificates } = session.dependencies;
     const { apps, secrets } = await session.whenUnlocked(() => this.#saveState());
     await this.#discardFetched();
     const members = await this.#members();
@@ -102,11 +102,13 @@ export class RunContents {
   }
 
   async #saveState(): Promise<{ apps: readonly AppRecord[]; secrets: ExportedSecret[] }> {
-    const { ground, restic, task } = this.#session;
+    const { dependencies, restic, task } = this.#session;
     task.tell("state");
-    const file = await openStateFile(ground);
+    const file = await openStateFile(dependencies);
     // The versions that the state names are kept for a minute after they are replaced.
-    const all = (await ground.secrets.writer.export()).filter(({ app }) => app !== CLUSTER_OWNER);
+    const all = (await dependencies.secrets.writer.export()).filter(({ app }) =>
+      app !== CLUSTER_OWNER
+    );
     const { snapshot, apps } = await file.store(restic, this.#tags("state"));
     this.#saved.set("state", snapshot);
     const secrets = all.flatMap(({ value, ...row }) =>
@@ -119,17 +121,17 @@ export class RunContents {
 
   /** A member of 0.5.0 lacks the job, and keeps those files until it is upgraded. */
   async #discardFetched(): Promise<void> {
-    const { ground, voters } = this.#session;
-    const volumes = [...ground.apps.records.values()].flatMap(volumesOf);
+    const { dependencies, voters } = this.#session;
+    const volumes = [...dependencies.apps.records.values()].flatMap(volumesOf);
     if (volumes.some(({ volume }) => volume.replacement)) return;
     const job = { op: "discard-fetched" } as const;
     await Promise.allSettled(voters.map((each) => this.#session.ask(each, job)));
   }
 
   async #members(): Promise<BackedUpMember[]> {
-    const { ground, voters } = this.#session;
+    const { dependencies, voters } = this.#session;
     return await Promise.all(
-      membersOf(ground).map(async ({ id, name, tags }) => {
+      membersOf(dependencies).map(async ({ id, name, tags }) => {
         const described = voters.some((each) => each.id === id) &&
           await this.#session.ask({ id, name }, { op: "describe" }).catch((error) =>
             void this.#notes.push(`Backups fail if ${name} becomes the master: ${reasonOf(error)}`)
@@ -140,7 +142,12 @@ export class RunContents {
         if (described && described.revision !== undefined) this.#upgraded.add(id);
         const own = Object.entries(tags).filter(([key]) => !key.startsWith(RESERVED_TAG_PREFIX));
         const packages = described ? described.packages : [];
-        return { name, tags: Object.fromEntries(own), mayVote: ground.keys.mayVote(id), packages };
+        return {
+          name,
+          tags: Object.fromEntries(own),
+          mayVote: dependencies.keys.mayVote(id),
+          packages,
+        };
       }),
     );
   }
@@ -155,7 +162,7 @@ export class RunContents {
   }
 
   async #saveVolumes(volumes: readonly RecordedVolume[], inventory: Inventory): Promise<void> {
-    const { clock } = this.#session.ground.node.ports;
+    const { clock } = this.#session.dependencies.node.ports;
     for (const each of volumes) this.#miss(partOf(each), "it was still being stored");
     let interim: Promise<void> | undefined;
     const onSlow = () => {
@@ -177,14 +184,14 @@ export class RunContents {
 
   /** Makes the volumes that have been stored so far restorable, as a partial run. */
   async #saveInterim(volumes: readonly RecordedVolume[], inventory: Inventory): Promise<void> {
-    const { ground } = this.#session;
+    const { dependencies } = this.#session;
     const stored = volumes.filter((each) => this.#saved.has(partOf(each)));
     if (stored.length === this.#interimVolumes) return;
     await this.#saveManifest(inventory, { interim: 1 });
     this.#interimVolumes = stored.length;
-    const backedUpAt = { ...ground.table.copy.record.backedUpAt };
+    const backedUpAt = { ...dependencies.table.copy.record.backedUpAt };
     for (const { volume } of stored) backedUpAt[volume.id] = this.#run.startedAt;
-    await write(ground, { backedUpAt });
+    await write(dependencies, { backedUpAt });
   }
 
   async #saveVolume(
@@ -192,8 +199,8 @@ export class RunContents {
     { app, name, volume, options }: RecordedVolume,
     isConcurrent: boolean,
   ): Promise<Saved> {
-    const { ground } = this.#session;
-    const { driver } = await ground.apps.onMaster();
+    const { dependencies } = this.#session;
+    const { driver } = await dependencies.apps.onMaster();
     const { id, epoch, holder, movingTo } = volume;
     const host = holder && driver.roster.host(holder.id);
     if (movingTo) throw new Error(`it is being moved to ${movingTo.name}`);
@@ -205,8 +212,8 @@ export class RunContents {
       release,
     });
     const job = { op: "save-volume", app, name, volume, options, tags, isConcurrent } as const;
-    ground.saving.set(id, wallTime(ground));
-    return await this.#session.ask(host, job, part).finally(() => ground.saving.delete(id));
+    dependencies.saving.set(id, wallTime(dependencies));
+    return await this.#session.ask(host, job, part).finally(() => dependencies.saving.delete(id));
   }
 
   async #saveManifest(inventory: Inventory, more: { interim?: 1 } = {}): Promise<Manifest> {
@@ -245,7 +252,7 @@ export class RunContents {
   }
 
   #tags(part: string, more: Parameters<typeof tagsOf>[0] = {}): string[] {
-    const { cluster } = this.#session.ground;
+    const { cluster } = this.#session.dependencies;
     return [TAG, ...tagsOf({ cluster, run: this.#run.number, part, ...more })];
   }
 }

@@ -22,9 +22,9 @@ export async function prune(
   expiry: Expiry,
   skipped: string | undefined,
 ): Promise<string | null> {
-  const { ground, restic, task } = session;
-  let { prunedAt, pruneError } = ground.table.copy.record;
-  const now = wallTime(ground);
+  const { dependencies, restic, task } = session;
+  let { prunedAt, pruneError } = dependencies.table.copy.record;
+  const now = wallTime(dependencies);
   prunedAt ||= now;
   try {
     // It may be a manifest, whose parts would then look unused.
@@ -40,7 +40,7 @@ export async function prune(
   } catch (error) {
     if (!task.signal.aborted) pruneError = reasonOf(error);
   }
-  await write(ground, { prunedAt, pruneError });
+  await write(dependencies, { prunedAt, pruneError });
   return pruneError;
 }
 
@@ -49,7 +49,7 @@ export async function forget(
   session: Session,
   { app, volume }: BackupRequest<"forget">,
 ): Promise<TaskResults["forget"]> {
-  const { ground, ground: { cluster }, restic } = session;
+  const { dependencies, dependencies: { cluster }, restic } = session;
   const title = volume === undefined ? app : `${app}/${volume}`;
   const isMeant = (part: string) =>
     volume === undefined
@@ -71,11 +71,11 @@ export async function forget(
 
   const runs = runsOf(own);
   const latest = runs.at(-1)?.number ?? 0;
-  const { settings: { keep } } = await storedRepository(ground);
-  const earlier = Object.entries(ground.table.copy.record.forgotten ?? {})
+  const { settings: { keep } } = await storedRepository(dependencies);
+  const earlier = Object.entries(dependencies.table.copy.record.forgotten ?? {})
     .filter(([part]) => own.some((each) => each.part === part));
   const forgotten = Object.fromEntries([...earlier, ...meant.map(({ part }) => [part, latest])]);
-  await write(ground, { forgotten });
+  await write(dependencies, { forgotten });
   const expiry = planExpiry(own, cluster, latest, keep, forgotten);
   await expire(session, expiry);
 
@@ -90,8 +90,8 @@ export async function forget(
 }
 
 /** The parts of an application that the next run would store. */
-async function currentParts({ ground }: Session, app: string): Promise<string[]> {
-  const { driver } = await ground.apps.onMaster();
+async function currentParts({ dependencies }: Session, app: string): Promise<string[]> {
+  const { driver } = await dependencies.apps.onMaster();
   const record = (await driver.read()).get(app);
   if (record === undefined) return [];
   const volumes = volumesOf(record).filter(({ leftOut }) => leftOut === undefined);

@@ -13,7 +13,7 @@ import { forget } from "./deletion.ts";
 import { listRuns, restoreVolume, verifyRun } from "./reading.ts";
 import { Recovery } from "./recovery.ts";
 import { backUp, reportFailure } from "./run.ts";
-import { type BackupsGround, Session } from "./session.ts";
+import { type BackupsDependencies, Session } from "./session.ts";
 import { setUp, turnOff } from "./setup.ts";
 import { type Priority, type Task, Tasks } from "./tasks.ts";
 
@@ -21,15 +21,15 @@ type Work = (task: Task) => Promise<object>;
 
 /** Follows the schedule and serves operators, while this node is the master. */
 export class BackupMaster {
-  readonly #ground: BackupsGround;
+  readonly #dependencies: BackupsDependencies;
   readonly #tasks: Tasks;
   readonly #recovery: Recovery;
 
   /** Works until `over` aborts. */
-  constructor(ground: Omit<BackupsGround, "over" | "saving">, over: AbortSignal) {
-    this.#ground = { ...ground, over, saving: new Map() };
-    this.#tasks = new Tasks(ground.node.ports.clock, over);
-    this.#recovery = new Recovery(this.#ground);
+  constructor(dependencies: Omit<BackupsDependencies, "over" | "saving">, over: AbortSignal) {
+    this.#dependencies = { ...dependencies, over, saving: new Map() };
+    this.#tasks = new Tasks(dependencies.node.ports.clock, over);
+    this.#recovery = new Recovery(this.#dependencies);
   }
 
   /** The work in progress. */
@@ -37,9 +37,9 @@ export class BackupMaster {
     return this.#tasks.progress;
   }
 
-  /** See `BackupsGround.saving`. */
+  /** See `BackupsDependencies.saving`. */
   get saving(): ReadonlyMap<string, number> {
-    return this.#ground.saving;
+    return this.#dependencies.saving;
   }
 
   /** What a restored cluster has yet to fetch. */
@@ -49,7 +49,7 @@ export class BackupMaster {
 
   /** Starts what is due. It resolves once the term and all its processes have ended. */
   async run(): Promise<void> {
-    const { over, table, node: { ports: { clock, ids } } } = this.#ground;
+    const { over, table, node: { ports: { clock, ids } } } = this.#dependencies;
     for (let isCurrent = false; !over.aborted; await sleep(clock, BACKUPS_TICK_MS, over)) {
       isCurrent ||= await table.read().then(() => true, () => false);
       const work = isCurrent && this.progress === undefined && this.#due();
@@ -72,15 +72,15 @@ export class BackupMaster {
   }
 
   #workOf(request: Exclude<BackupRequest, { op: "status" | "follow" }>): [Priority, Work] {
-    const ground = this.#ground;
-    const open = (task: Task) => Session.open(ground, task);
+    const dependencies = this.#dependencies;
+    const open = (task: Task) => Session.open(dependencies, task);
     switch (request.op) {
       case "setup":
-        return ["urgent", (task) => setUp(ground, task, request, this.#recovery)];
+        return ["urgent", (task) => setUp(dependencies, task, request, this.#recovery)];
       case "off":
-        return ["urgent", () => turnOff(ground, this.#recovery)];
+        return ["urgent", () => turnOff(dependencies, this.#recovery)];
       case "run":
-        return ["routine", (task) => backUp(ground, task)];
+        return ["routine", (task) => backUp(dependencies, task)];
       case "list":
         return ["parallel", async (task) => await listRuns(await open(task))];
       case "verify":
@@ -93,10 +93,11 @@ export class BackupMaster {
   }
 
   #due(): Work | undefined {
-    const ground = this.#ground;
-    const { record, record: { running } } = ground.table.copy;
-    if (running !== null) return () => reportFailure(ground, running, "the master changed");
-    const isDue = !ground.hold.isHeld && isRunDue(record, ground.node.ports.clock.wallTime());
-    return isDue ? (task) => backUp(ground, task) : this.#recovery.next();
+    const dependencies = this.#dependencies;
+    const { record, record: { running } } = dependencies.table.copy;
+    if (running !== null) return () => reportFailure(dependencies, running, "the master changed");
+    const isDue = !dependencies.hold.isHeld &&
+      isRunDue(record, dependencies.node.ports.clock.wallTime());
+    return isDue ? (task) => backUp(dependencies, task) : this.#recovery.next();
   }
 }

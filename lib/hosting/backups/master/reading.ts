@@ -23,7 +23,7 @@ import { type Session, write } from "./session.ts";
 
 /** Lists the runs. If they do not fit a reply, they come without their parts. */
 export async function listRuns(session: Session): Promise<TaskResults["list"]> {
-  const { cluster } = session.ground;
+  const { cluster } = session.dependencies;
   let skipped: string | undefined;
   const runs = (await runsBy(session, { at: Infinity }, (problem) => skipped = problem)).map(
     runView,
@@ -40,7 +40,7 @@ export async function verifyRun(
   session: Session,
   choice: RunChoice,
 ): Promise<TaskResults["verify"]> {
-  const { restic, task, ground } = session;
+  const { restic, task, dependencies } = session;
   const damaged: Omission[] = [];
   const note = (part: string) => (error: unknown) => {
     task.signal.throwIfAborted();
@@ -61,7 +61,7 @@ export async function verifyRun(
       : restic.dump(id, "/", ({ length }) => task.tell(part, bytes += length, view.bytes)))
       .catch(note(part));
   }
-  if (isLatest(choice)) await write(ground, { damaged: damaged.map(({ part }) => part) });
+  if (isLatest(choice)) await write(dependencies, { damaged: damaged.map(({ part }) => part) });
   return { run: view, damaged, warnings };
 }
 
@@ -70,7 +70,7 @@ export async function restoreVolume(
   session: Session,
   { app, volume: name, node, ...choice }: BackupRequest<"restore-volume">,
 ): Promise<TaskResults["restore-volume"]> {
-  const { restores } = await session.ground.apps.onMaster();
+  const { restores } = await session.dependencies.apps.onMaster();
   const { record, target } = await restores.plan({ app, name }, node);
   const part = volumePart(app, name);
   let skipped: string | undefined;
@@ -102,7 +102,7 @@ export async function replaceVolume(
   target: NamedMember,
   volumeId?: string,
 ): Promise<string[]> {
-  const { ground: { apps, node }, task } = session;
+  const { dependencies: { apps, node }, task } = session;
   const { driver, restores } = await apps.onMaster();
   const copy = node.ports.ids.next();
   const id = volumeId ?? copy;
@@ -124,11 +124,11 @@ export async function replaceVolume(
 
 /** Only a choice reaches what an earlier cluster stored after the run that this one began with. */
 async function runsBy(
-  { ground, restic }: Session,
+  { dependencies, restic }: Session,
   choice: RunChoice,
   onSkipped?: (problem: string) => void,
 ): Promise<Run[]> {
-  const { lineage } = (await ground.table.read()).record;
+  const { lineage } = (await dependencies.table.read()).record;
   const runs = runsOf(await restic.snapshots(onSkipped));
   if (isLatest(choice)) return historyOf(runs, lineage);
   return historyOf(runs, lineage.map(({ cluster }) => ({ cluster, run: Infinity })));

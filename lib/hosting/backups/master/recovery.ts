@@ -18,7 +18,7 @@ import {
 import { storeRepository } from "./credentials.ts";
 import { replaceVolume } from "./reading.ts";
 import { agesOf } from "./run.ts";
-import { type BackupsGround, membersOf, Session, write } from "./session.ts";
+import { type BackupsDependencies, membersOf, Session, write } from "./session.ts";
 import type { Task } from "./tasks.ts";
 
 /** Something that is left to fetch. */
@@ -33,18 +33,18 @@ interface Step extends PendingPart {
 export class Recovery {
   /** From the restored node, until it is stored. */
   order: RecoveryOrder | undefined;
-  readonly #ground: BackupsGround;
+  readonly #dependencies: BackupsDependencies;
   /** The member that has fetched each application's releases. */
   readonly #fetched = new Map<string, string>();
   readonly #failures = new Map<string, { count: number; retryAt: Millis; problem: string }>();
 
-  constructor(ground: BackupsGround) {
-    this.#ground = ground;
+  constructor(dependencies: BackupsDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Whether the order has been stored, which is the first write to the table. */
   get hasBegun(): boolean {
-    return this.#ground.table.copy.revision > 0;
+    return this.#dependencies.table.copy.revision > 0;
   }
 
   get pending(): PendingPart[] {
@@ -56,11 +56,11 @@ export class Recovery {
 
   /** The work that can be done now, if any. */
   next(): ((task: Task) => Promise<object>) | undefined {
-    const { table, hold, node: { ports: { clock } } } = this.#ground;
+    const { table, hold, node: { ports: { clock } } } = this.#dependencies;
     const steps = this.#steps();
     // Until programs start, only one member has a release, and may yet be lost.
     if (steps.length === 0 && table.copy.record.recovery !== null && !hold.isHeld) {
-      return async () => await write(this.#ground, { recovery: null }) ?? {};
+      return async () => await write(this.#dependencies, { recovery: null }) ?? {};
     }
     const step = steps.find(({ part, problem }) =>
       problem === undefined && clock.now() >= (this.#failures.get(part)?.retryAt ?? 0)
@@ -80,16 +80,16 @@ export class Recovery {
 
   /** Stores a waiting order with another address or other credentials, as when its own fail. */
   async beginWith(task: Task, given: RepositoryAccess): Promise<void> {
-    await this.#ground.table.read();
+    await this.#dependencies.table.read();
     const { order, hasBegun } = this;
-    if (order === undefined || hasBegun || !this.#ground.hold.isHeld) return;
+    if (order === undefined || hasBegun || !this.#dependencies.hold.isHeld) return;
     const { repository, password } = order.access;
     const kept = repository === given.repository ? order.access : password && { password };
     await this.#begin(task, { ...order, access: { ...kept, ...given } });
   }
 
   #steps(): Step[] {
-    const { table: { copy: { record: { recovery } } }, hold } = this.#ground;
+    const { table: { copy: { record: { recovery } } }, hold } = this.#dependencies;
     if (!this.hasBegun && hold.isHeld) {
       const { order } = this;
       const problem = !order &&
@@ -106,8 +106,8 @@ export class Recovery {
   }
 
   async #begin(task: Task, { access, ...recovery }: RecoveryOrder): Promise<void> {
-    const ground = this.#ground;
-    const session = await Session.open(ground, task, access);
+    const dependencies = this.#dependencies;
+    const session = await Session.open(dependencies, task, access);
     const { id } = await session.restic.identify();
     let problem = "the repository does not have that backup: restore a later one";
     const runs = runsOf(await session.restic.snapshots((skipped) => problem = skipped));
@@ -115,18 +115,25 @@ export class Recovery {
     if (run === undefined) throw new Error(problem);
     const manifest = await readManifest(session.restic, run.manifest);
     const { secrets, certificates, everyMs, keep, ancestors } = manifest;
-    if (secrets.some(({ app }) => app === ALERTS_OWNER)) await ground.alerts.enable();
-    if (!ground.hold.isHeld) throw new Error("muster resume --force has given up the recovery");
-    await ground.secrets.writer.import(secrets);
-    if (certificates !== null) await ground.certificates.store.import(certificates);
+    if (secrets.some(({ app }) => app === ALERTS_OWNER)) await dependencies.alerts.enable();
+    if (!dependencies.hold.isHeld) {
+      throw new Error("muster resume --force has given up the recovery");
+    }
+    await dependencies.secrets.writer.import(secrets);
+    if (certificates !== null) await dependencies.certificates.store.import(certificates);
     const lineage = [...ancestors, recovery.from];
-    const fields = { ...NO_RUNS, ...agesOf(ground, historyOf(runs, lineage)), lineage, recovery };
-    await storeRepository(ground, access, { id, everyMs, keep }, fields);
+    const fields = {
+      ...NO_RUNS,
+      ...agesOf(dependencies, historyOf(runs, lineage)),
+      lineage,
+      recovery,
+    };
+    await storeRepository(dependencies, access, { id, everyMs, keep }, fields);
   }
 
   /** One member fetches the files, and the others get them from it as in a deploy. */
   #releaseStep({ app, files, snapshot }: RecoveryOrder["releases"][number]): Step | undefined {
-    const record = this.#ground.apps.records.get(app);
+    const record = this.#dependencies.apps.records.get(app);
     const live = record && releaseOf(record, record.live)?.files;
     const hosts = this.#hosts();
     const isFetched = hosts.some(({ id }) => id === this.#fetched.get(app));
@@ -135,7 +142,7 @@ export class Recovery {
     const host = hosts[(this.#failures.get(part)?.count ?? 0) % hosts.length] as NamedMember;
     const releases = [live, ...record.releases.map(({ files }) => files)];
     const fetch = async (task: Task) => {
-      const session = await Session.open(this.#ground, task);
+      const session = await Session.open(this.#dependencies, task);
       await session.ask(host, { op: "fetch-release", app, releases, snapshot }, part);
       this.#fetched.set(app, host.id);
     };
@@ -145,7 +152,7 @@ export class Recovery {
 
   #volumeStep(source: RecoveryOrder["volumes"][number]): Step | undefined {
     const { app, name, holder, member } = source;
-    const { apps } = this.#ground;
+    const { apps } = this.#dependencies;
     if (named(apps.records.get(app)?.volumes, name)?.holder?.id !== holder) return undefined;
     const host = this.#hosts().find((each) => each.name === member);
     const restore = `muster volume restore ${app}/${name} --to`;
@@ -157,7 +164,7 @@ export class Recovery {
             `${member} to use them, or ${restore} ${member}`,
         );
       }
-      await replaceVolume(await Session.open(this.#ground, task), source, target);
+      await replaceVolume(await Session.open(this.#dependencies, task), source, target);
     };
     const problem = !host &&
       `no member ${member} that may vote is up with --deploys: add it, or run ${restore} NODE`;
@@ -165,8 +172,8 @@ export class Recovery {
   }
 
   #hosts(): NamedMember[] {
-    return membersOf(this.#ground).filter(({ id, state, tags }) =>
-      isLive(state) && DEPLOYS_TAG in tags && this.#ground.keys.mayVote(id)
+    return membersOf(this.#dependencies).filter(({ id, state, tags }) =>
+      isLive(state) && DEPLOYS_TAG in tags && this.#dependencies.keys.mayVote(id)
     );
   }
 }

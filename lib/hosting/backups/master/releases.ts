@@ -34,7 +34,7 @@ export async function saveReleases(
   if (isReusable) return { snapshot: known.id, missed: [], leftOut: [] };
 
   const part = releasePart(record.name);
-  const hosts = (await session.ground.apps.onMaster()).driver.roster.hosts();
+  const hosts = (await session.dependencies.apps.onMaster()).driver.roster.hosts();
   const present = hosts.filter(({ isPresent }) => isPresent);
   const candidates = present.filter(({ isTrusted }) => isTrusted)
     .sort((a, b) => Number(upgraded.has(b.id)) - Number(upgraded.has(a.id)));

@@ -15,12 +15,15 @@ import {
 import { EXPOSED, volumesOf } from "../status.ts";
 import { RunContents } from "./contents.ts";
 import { prune } from "./deletion.ts";
-import { type BackupsGround, Session, storedRepository, wallTime, write } from "./session.ts";
+import { type BackupsDependencies, Session, storedRepository, wallTime, write } from "./session.ts";
 import type { Task } from "./tasks.ts";
 
 /** Makes a run, reports it, and deletes the runs that are no longer kept. */
-export async function backUp(ground: BackupsGround, task: Task): Promise<TaskResults["run"]> {
-  const { cluster, table, hold } = ground;
+export async function backUp(
+  dependencies: BackupsDependencies,
+  task: Task,
+): Promise<TaskResults["run"]> {
+  const { cluster, table, hold } = dependencies;
   const { settings, lineage, damaged } = (await table.read()).record;
   if (hold.isHeld) {
     throw new ClusterError(
@@ -28,19 +31,19 @@ export async function backUp(ground: BackupsGround, task: Task): Promise<TaskRes
       "A restored cluster makes no backups until muster resume",
     );
   }
-  if (settings === null) await storedRepository(ground);
+  if (settings === null) await storedRepository(dependencies);
   const ancestors = lineage.filter((each) => each.cluster !== cluster).slice(-KEPT_ANCESTORS);
   const latest = lineage.find((each) => each.cluster === cluster)?.run ?? 0;
-  let running = { number: latest + 1, startedAt: await startTime(ground, task) };
+  let running = { number: latest + 1, startedAt: await startTime(dependencies, task) };
   const claim = () =>
-    write(ground, { running, lineage: [...ancestors, { cluster, run: running.number }] });
+    write(dependencies, { running, lineage: [...ancestors, { cluster, run: running.number }] });
   await claim();
   let ended: { session: Session; last: RunReport; expiry: Expiry };
   let skipped: string | undefined;
   try {
-    const { access, isExposed, settings: { everyMs, keep } } = await storedRepository(ground);
+    const { access, isExposed, settings: { everyMs, keep } } = await storedRepository(dependencies);
     if (isExposed) throw new Error(EXPOSED);
-    const session = await Session.open(ground, task, access);
+    const session = await Session.open(dependencies, task, access);
     const before = (await session.restic.snapshots()).filter((each) => each.cluster === cluster);
     const previous = runsOf(before).at(-1);
     // A cluster that was forced from one member may have forgotten its latest runs.
@@ -56,7 +59,7 @@ export async function backUp(ground: BackupsGround, task: Task): Promise<TaskRes
     if (run === undefined) throw new Error("the repository does not list it");
     const last: RunReport = {
       ...running,
-      endedAt: wallTime(ground),
+      endedAt: wallTime(dependencies),
       state: run.missed.length === 0 ? "complete" : "partial",
       missed: run.missed.slice(0, REPORTED_PARTS).map((part) =>
         missed.find((each) => each.part === part) ??
@@ -65,47 +68,47 @@ export async function backUp(ground: BackupsGround, task: Task): Promise<TaskRes
       leftOut: leftOut.slice(-REPORTED_PARTS),
       notes: notes.slice(0, REPORTED_PARTS),
     };
-    await report(ground, last, agesOf(ground, history));
+    await report(dependencies, last, agesOf(dependencies, history));
     const expiry = planExpiry(snapshots, cluster, run.number, keep, table.copy.record.forgotten);
     ended = { session, last, expiry };
   } catch (error) {
-    return await reportFailure(ground, running, error);
+    return await reportFailure(dependencies, running, error);
   }
   const pruneError = await prune(ended.session, ended.expiry, skipped);
   return { ...ended.last, ...pruneError && { pruneError } };
 }
 
 /** In whole seconds, as operators see it and give it to `--at`, and not that of the last run. */
-async function startTime(ground: BackupsGround, { signal }: Task): Promise<number> {
-  const second = () => Math.floor(wallTime(ground) / 1_000) * 1_000;
-  while (second() === ground.table.copy.record.last?.startedAt && !signal.aborted) {
-    await sleep(ground.node.ports.clock, 1_000 - wallTime(ground) % 1_000, signal);
+async function startTime(dependencies: BackupsDependencies, { signal }: Task): Promise<number> {
+  const second = () => Math.floor(wallTime(dependencies) / 1_000) * 1_000;
+  while (second() === dependencies.table.copy.record.last?.startedAt && !signal.aborted) {
+    await sleep(dependencies.node.ports.clock, 1_000 - wallTime(dependencies) % 1_000, signal);
   }
   return second();
 }
 
 /** Records that a run has failed. */
 export async function reportFailure(
-  ground: BackupsGround,
+  dependencies: BackupsDependencies,
   running: Pick<RunReport, "number" | "startedAt">,
   error: unknown,
 ): Promise<RunReport> {
   const last: RunReport = {
     ...running,
-    endedAt: wallTime(ground),
+    endedAt: wallTime(dependencies),
     state: "failed",
     error: reasonOf(error),
     missed: [],
     leftOut: [],
     notes: [],
   };
-  await report(ground, last, {});
+  await report(dependencies, last, {});
   return last;
 }
 
 /** When these runs last held everything, and each volume. */
 export function agesOf(
-  { apps }: BackupsGround,
+  { apps }: BackupsDependencies,
   history: readonly Run[],
 ): Pick<BackupRecord, "completeAt" | "backedUpAt"> {
   const times = [...apps.records.values()].flatMap(volumesOf).flatMap(({ app, name, volume }) => {
@@ -119,15 +122,15 @@ export function agesOf(
 }
 
 async function report(
-  ground: BackupsGround,
+  dependencies: BackupsDependencies,
   last: RunReport,
   fields: Partial<BackupRecord>,
 ): Promise<void> {
-  await write(ground, { ...fields, last, running: null });
+  await write(dependencies, { ...fields, last, running: null });
   if (last.state === "complete") return;
   // Any token can watch events, so the reasons stay out.
   const message = `Backup ${last.number} ${last.state === "failed" ? "failed" : "is partial"}`;
-  ground.node.events.emit({
+  dependencies.node.events.emit({
     event: "warning",
     code: "FAILED",
     message: `${message}: see muster status`,

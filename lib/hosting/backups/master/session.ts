@@ -6,7 +6,7 @@ import { CLUSTER_OWNER } from "../../secrets/mod.ts";
 import type { AgreedTable } from "../../../cluster/state/mod.ts";
 import { openStream } from "../../../base/streams/mod.ts";
 import type { BackupRecord, BackupSettings, BackupsTable, BackupsWrite } from "../backups_table.ts";
-import { BACKUP_JOBS_SERVICE, type BackupsParts } from "../ground.ts";
+import { BACKUP_JOBS_SERVICE, type BackupsParts } from "../dependencies.ts";
 import { LOCK_RETRY_MS, PROGRESS_MS, REPOSITORY_LOCK_MS } from "../limits.ts";
 import type { Job, Jobs } from "../member/mod.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
@@ -14,7 +14,7 @@ import { isFault, Restic, type ResticHost } from "../repository/mod.ts";
 import type { Task } from "./tasks.ts";
 
 /** What the master works with. */
-export interface BackupsGround extends BackupsParts {
+export interface BackupsDependencies extends BackupsParts {
   readonly node: NodeContext;
   readonly table: AgreedTable<BackupsTable, BackupsWrite>;
   /** This cluster's id. */
@@ -36,7 +36,7 @@ export interface Stored {
 
 /** Changes the table. Tasks write one at a time, so only another master can interfere. */
 export async function write(
-  { table, over }: BackupsGround,
+  { table, over }: BackupsDependencies,
   fields: Partial<BackupRecord>,
 ): Promise<void> {
   const { revision: base } = await table.read();
@@ -45,12 +45,12 @@ export async function write(
 }
 
 /** The master's time, in whole Unix milliseconds. */
-export function wallTime({ node }: BackupsGround): number {
+export function wallTime({ node }: BackupsDependencies): number {
   return Math.floor(node.ports.clock.wallTime());
 }
 
 /** Decrypts the repository's credentials. */
-export async function storedRepository({ table, secrets }: BackupsGround): Promise<Stored> {
+export async function storedRepository({ table, secrets }: BackupsDependencies): Promise<Stored> {
   const { settings } = (await table.read()).record;
   const { value, isExposed = false } = (await secrets.writer.export())
     .find(({ app, name }) => app === CLUSTER_OWNER && name === settings?.secret) ?? {};
@@ -59,7 +59,7 @@ export async function storedRepository({ table, secrets }: BackupsGround): Promi
 }
 
 /** The members that have not been removed or replaced. */
-export function membersOf({ membership }: BackupsGround): Member[] {
+export function membersOf({ membership }: BackupsDependencies): Member[] {
   const all = membership.members();
   const replaced = supersededOf(all);
   return all.filter(({ id, removed }) => !removed && !replaced.has(id));
@@ -67,28 +67,42 @@ export function membersOf({ membership }: BackupsGround): Member[] {
 
 /** One task's access to a repository, here and through the other members. */
 export class Session {
-  readonly ground: BackupsGround;
+  readonly dependencies: BackupsDependencies;
   readonly task: Task;
   readonly restic: Restic;
   readonly #access: RepositoryAccess;
 
-  private constructor(ground: BackupsGround, task: Task, access: RepositoryAccess, restic: Restic) {
-    this.ground = ground;
+  private constructor(
+    dependencies: BackupsDependencies,
+    task: Task,
+    access: RepositoryAccess,
+    restic: Restic,
+  ) {
+    this.dependencies = dependencies;
     this.task = task;
     this.restic = restic;
     this.#access = access;
   }
 
   /** By default, for the stored repository. */
-  static async open(ground: BackupsGround, task: Task, given?: RepositoryAccess): Promise<Session> {
-    const access = given ?? (await storedRepository(ground)).access;
-    return new Session(ground, task, access, new Restic(await ground.host(), access, task.signal));
+  static async open(
+    dependencies: BackupsDependencies,
+    task: Task,
+    given?: RepositoryAccess,
+  ): Promise<Session> {
+    const access = given ?? (await storedRepository(dependencies)).access;
+    return new Session(
+      dependencies,
+      task,
+      access,
+      new Restic(await dependencies.host(), access, task.signal),
+    );
   }
 
   /** The members that may vote, and are up. */
   get voters(): Member[] {
-    return membersOf(this.ground)
-      .filter(({ id, state }) => isLive(state) && this.ground.keys.mayVote(id));
+    return membersOf(this.dependencies)
+      .filter(({ id, state }) => isLive(state) && this.dependencies.keys.mayVote(id));
   }
 
   /** Has a member do a job, whose progress is shown as `step`. An error names the member. */
@@ -97,7 +111,7 @@ export class Session {
     job: Given,
     step?: string,
   ): Promise<Jobs[Given["op"]][1]> {
-    const { keys, rpc, node: { ports: { clock } } } = this.ground;
+    const { keys, rpc, node: { ports: { clock } } } = this.dependencies;
     const { signal, tell } = this.task;
     try {
       if (keys.isCompromised) throw new Error("the compromised CA is still being replaced");
@@ -123,7 +137,7 @@ export class Session {
    * its lock is stale, so all are asked.
    */
   whenUnlocked<Result>(work: () => Promise<Result>, waitMs = REPOSITORY_LOCK_MS): Promise<Result> {
-    const { clock } = this.ground.node.ports;
+    const { clock } = this.dependencies.node.ports;
     let giveUpAt: number | undefined;
     return retry(clock, async (failures) => {
       if (failures > 0) {
@@ -135,7 +149,7 @@ export class Session {
       pauseMs: PROGRESS_MS,
       longestPauseMs: LOCK_RETRY_MS,
       signals: [this.task.signal],
-      mayPass: (error) => {
+      shouldRetry: (error) => {
         if (!isFault(error, "locked")) return false;
         this.task.tell("waiting for a lock on the repository");
         return clock.now() < (giveUpAt ?? Infinity);

@@ -12,19 +12,25 @@ import { isFault, TAG, tagsOf } from "../repository/mod.ts";
 import { EXPOSED } from "../status.ts";
 import { deleteUnusedCredentials, storeRepository } from "./credentials.ts";
 import type { Recovery } from "./recovery.ts";
-import { type BackupsGround, membersOf, Session, storedRepository, write } from "./session.ts";
+import {
+  type BackupsDependencies,
+  membersOf,
+  Session,
+  storedRepository,
+  write,
+} from "./session.ts";
 import type { Task } from "./tasks.ts";
 
 /** Checks a repository on every member that may vote, and only then stores it. */
 export async function setUp(
-  ground: BackupsGround,
+  dependencies: BackupsDependencies,
   task: Task,
   request: BackupRequest<"setup">,
   recovery: Recovery,
 ): Promise<TaskResults["setup"]> {
-  await checkVersions(ground);
+  await checkVersions(dependencies);
   if (request.access !== undefined) await recovery.beginWith(task, request.access);
-  const { settings, lastSchedule } = (await ground.table.read()).record;
+  const { settings, lastSchedule } = (await dependencies.table.read()).record;
   const before = settings ?? lastSchedule;
   const schedule = {
     everyMs: request.everyMs ?? before?.everyMs ?? BACKUP_INTERVAL_MS,
@@ -32,14 +38,14 @@ export async function setUp(
   };
   if (request.access === undefined) {
     if (settings === null) throw refusal("The first backups setup needs a repository");
-    await write(ground, { settings: { ...settings, ...schedule } });
+    await write(dependencies, { settings: { ...settings, ...schedule } });
     return { members: [] };
   }
-  const stored = await storedRepository(ground).catch(() => undefined);
+  const stored = await storedRepository(dependencies).catch(() => undefined);
   const isSame = settings?.repository === shownAddress(request.access.repository);
   const given = { ...isSame && stored?.access, ...request.access };
   if (stored?.isExposed && stored.access.password === given.password) throw refusal(EXPOSED);
-  const found = await openRepository(ground, task, given, request.isNew === true);
+  const found = await openRepository(dependencies, task, given, request.isNew === true);
   if (found === undefined) return { needsPassword: true, members: [] };
   const { id, knownHosts } = found;
   if (stored?.isExposed && id === settings?.id) throw refusal(EXPOSED);
@@ -49,32 +55,32 @@ export async function setUp(
     );
   }
   const access = { ...given, ...knownHosts && { knownHosts } };
-  const members = await prove(await Session.open(ground, task, access), id);
-  const fields = { ...id !== settings?.id && NO_RUNS, addresses: usedAddresses(ground) };
-  await storeRepository(ground, access, { id, ...schedule }, fields);
+  const members = await prove(await Session.open(dependencies, task, access), id);
+  const fields = { ...id !== settings?.id && NO_RUNS, addresses: usedAddresses(dependencies) };
+  await storeRepository(dependencies, access, { id, ...schedule }, fields);
   return { members };
 }
 
 /** Ends backups. */
 export async function turnOff(
-  ground: BackupsGround,
+  dependencies: BackupsDependencies,
   recovery: Recovery,
 ): Promise<TaskResults["off"]> {
-  const { settings } = (await ground.table.read()).record;
-  if (ground.hold.isHeld && recovery.pending.length > 0) {
+  const { settings } = (await dependencies.table.read()).record;
+  if (dependencies.hold.isHeld && recovery.pending.length > 0) {
     throw refusal("This cluster is still being restored from the repository: see muster status");
   }
   if (settings !== null) {
     const lastSchedule = { everyMs: settings.everyMs, keep: settings.keep };
-    const addresses = usedAddresses(ground);
-    await write(ground, { ...NO_RUNS, settings: null, lastSchedule, addresses });
+    const addresses = usedAddresses(dependencies);
+    await write(dependencies, { ...NO_RUNS, settings: null, lastSchedule, addresses });
   }
-  await deleteUnusedCredentials(ground);
+  await deleteUnusedCredentials(dependencies);
   return {};
 }
 
 /** The addresses at which this cluster has had a repository, latest first. */
-function usedAddresses({ table }: BackupsGround): string[] {
+function usedAddresses({ table }: BackupsDependencies): string[] {
   const { settings, addresses = [] } = table.copy.record;
   const current = settings ? [normalized(settings.repository)] : [];
   return [...new Set([...current, ...addresses])].slice(0, KEPT_ADDRESSES);
@@ -85,7 +91,7 @@ function normalized(address: string): string {
 }
 
 /** A new learner counts as too old until it answers, and clients do not repeat a failed task. */
-async function checkVersions({ state: { log }, node, over }: BackupsGround): Promise<void> {
+async function checkVersions({ state: { log }, node, over }: BackupsDependencies): Promise<void> {
   try {
     log?.checkKnown(BACKUPS_TABLE);
   } catch {
@@ -96,19 +102,24 @@ async function checkVersions({ state: { log }, node, over }: BackupsGround): Pro
 
 /** Opens or creates a repository. Without a password, it only checks that there is none yet. */
 async function openRepository(
-  ground: BackupsGround,
+  dependencies: BackupsDependencies,
   task: Task,
   access: RepositoryAccess,
   isNew: boolean,
 ): Promise<{ id: string; knownHosts: string } | undefined> {
   const { repository, password } = access;
-  const down = membersOf(ground).find(({ id, state }) => !isLive(state) && ground.keys.mayVote(id));
+  const down = membersOf(dependencies).find(({ id, state }) =>
+    !isLive(state) && dependencies.keys.mayVote(id)
+  );
   if (down) throw refusal(`${down.name} must check the repository too: start it, or remove it`);
-  if (isWithin(posix.normalize(repository), posix.dirname((await ground.host()).directory))) {
+  if (isWithin(posix.normalize(repository), posix.dirname((await dependencies.host()).directory))) {
     throw refusal("A repository in the data directory would be lost with it");
   }
-  const session = await Session.open(ground, task, { password: crypto.randomUUID(), ...access });
-  const wasUsed = usedAddresses(ground).includes(normalized(repository));
+  const session = await Session.open(dependencies, task, {
+    password: crypto.randomUUID(),
+    ...access,
+  });
+  const wasUsed = usedAddresses(dependencies).includes(normalized(repository));
   try {
     for (const each of session.voters) {
       const { versionProblem } = await session.ask(each, { op: "describe" });
@@ -119,7 +130,7 @@ async function openRepository(
       if (!isFault(error, "absent")) throw error;
       if (wasUsed && !isNew) {
         throw new Error(
-          `this cluster has used it before, but ${ground.node.self.name} finds none there now. ` +
+          `this cluster has used it before, but ${dependencies.node.self.name} finds none there now. ` +
             "Check that its storage is mounted, or give --new to start again with an empty one",
         );
       }
@@ -139,7 +150,7 @@ async function openRepository(
 
 /** Each member writes a snapshot that the master must see. A held cluster only reads. */
 async function prove(session: Session, id: string): Promise<string[]> {
-  const { ground: { cluster, hold }, voters, restic } = session;
+  const { dependencies: { cluster, hold }, voters, restic } = session;
   const tags = [TAG, ...tagsOf({ cluster, run: 1, part: "probe" })];
   const job = { op: "prove", ...!hold.isHeld && { tags } } as const;
   const shared = "Every member that may vote must see the same repository, so a path must be a " +

@@ -5,7 +5,7 @@ import { BACKUP_SERVICE } from "../../../cluster/state/mod.ts";
 import { State, TableRegistry } from "../../../cluster/state/store/mod.ts";
 import { BACKUPS_REQUEST_MS } from "../protocol/mod.ts";
 import { type Restic, STATE_FILE } from "../repository/mod.ts";
-import type { BackupsGround } from "./session.ts";
+import type { BackupsDependencies } from "./session.ts";
 
 /** The state at one moment, as `muster backup` writes it. */
 export interface StateFile {
@@ -19,10 +19,11 @@ interface OpenState {
 }
 
 /** Takes a snapshot of the state. With the etcd backend, it has only the applications. */
-export async function openStateFile(ground: BackupsGround): Promise<StateFile> {
-  const { notes, chunks } = await (ground.state.log ? wholeState(ground) : applications(ground));
-  const time = new Date(ground.node.ports.clock.wallTime()).toISOString();
-  const header = { time, ...ground.backends.queues && { externalQueues: true }, ...notes };
+export async function openStateFile(dependencies: BackupsDependencies): Promise<StateFile> {
+  const { notes, chunks } =
+    await (dependencies.state.log ? wholeState(dependencies) : applications(dependencies));
+  const time = new Date(dependencies.node.ports.clock.wallTime()).toISOString();
+  const header = { time, ...dependencies.backends.queues && { externalQueues: true }, ...notes };
   return {
     async store(restic, tags) {
       const apps: AppRecord[] = [];
@@ -48,7 +49,7 @@ async function* encode(
   yield encoder.encode(writer.end());
 }
 
-async function wholeState({ node: { id }, rpc }: BackupsGround): Promise<OpenState> {
+async function wholeState({ node: { id }, rpc }: BackupsDependencies): Promise<OpenState> {
   const request = { service: BACKUP_SERVICE, timeoutMs: BACKUPS_REQUEST_MS };
   const ask = async (body: JsonObject) =>
     await rpc.client.call(id, { ...request, body: body as Json }) as JsonObject;
@@ -63,7 +64,7 @@ async function wholeState({ node: { id }, rpc }: BackupsGround): Promise<OpenSta
   return { notes, chunks: chunks() };
 }
 
-async function applications({ apps }: BackupsGround): Promise<OpenState> {
+async function applications({ apps }: BackupsDependencies): Promise<OpenState> {
   const state = new State(new TableRegistry([APP_TABLE]));
   for (const [name, fields] of await (await apps.onMaster()).driver.read()) {
     const command = { type: "apps-write", name, version: 0, fields };

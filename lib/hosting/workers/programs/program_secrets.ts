@@ -55,7 +55,7 @@ export async function fetchSecrets(
   await retry(clock, () => secrets.fetch(signal), {
     pauseMs: SECRETS_RETRY_MS,
     giveUpAt: clock.now() + SECRETS_PATIENCE_MS,
-    mayPass: (error) => ClusterError.from(error).code === "UNAVAILABLE",
+    shouldRetry: (error) => ClusterError.from(error).code === "UNAVAILABLE",
     signals: [signal],
   }).catch((cause) => {
     const reason = `"${name}" cannot get its secrets: ${messageOf(cause)}`;

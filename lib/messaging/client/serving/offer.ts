@@ -105,7 +105,7 @@ export class StandingOffer implements Offer {
       random: this.#ports.random,
       giveUpAt,
       signals: [this.#withdrawn.signal],
-      mayPass: (error) => error instanceof ClusterError && error.retryable,
+      shouldRetry: (error) => error instanceof ClusterError && error.retryable,
     });
   }
 

@@ -129,7 +129,7 @@ export class EtcdEngine implements StateEngine {
     return await retry(clock, ask, {
       pauseMs: RETRY_MS,
       giveUpAt,
-      mayPass: (error) => error instanceof ClusterError && error.retryable,
+      shouldRetry: (error) => error instanceof ClusterError && error.retryable,
     });
   }
 

@@ -23,7 +23,7 @@ const PASSING: ReadonlySet<number> = new Set([
 ]);
 
 /** Whether a retry may succeed. */
-export function mayPass(error: EtcdError): boolean {
+export function shouldRetry(error: EtcdError): boolean {
   return PASSING.has(error.code) || error.message.includes(TEXTS.authentication);
 }
 

@@ -39,7 +39,7 @@ export interface LeaderKeyOptions {
   readonly ttlMs: Millis;
 }
 
-interface Ground {
+interface Dependencies {
   readonly names: KeyNames;
   readonly requests: EtcdRequests;
   readonly watches: EtcdWatches;
@@ -51,7 +51,7 @@ export class LeaderKey {
   readonly onChange: Signal<[view: LeaderView, previous: LeaderView, reason: string]> =
     new Signal();
   readonly #engine: StateEngine;
-  readonly #ground: Ground;
+  readonly #dependencies: Dependencies;
   readonly #options: LeaderKeyOptions;
   readonly #election: Election;
   readonly #runner: MachineRunner<ElectionInput, ElectionEffect>;
@@ -65,9 +65,9 @@ export class LeaderKey {
   #released: Promise<unknown> = Promise.resolve();
 
   /** Use `EtcdEngine.leaderKey`. */
-  constructor(engine: StateEngine, ground: Ground, options: LeaderKeyOptions) {
+  constructor(engine: StateEngine, dependencies: Dependencies, options: LeaderKeyOptions) {
     this.#engine = engine;
-    this.#ground = ground;
+    this.#dependencies = dependencies;
     this.#options = options;
     this.#election = new Election(options.self.id);
     const perform = (effect: ElectionEffect) => this.#perform(effect);
@@ -140,7 +140,7 @@ export class LeaderKey {
     this.#runner.stop();
     this.#over.abort();
     this.#lease?.lose(new ClusterError("SHUTTING_DOWN", "This node is leaving the cluster"));
-    this.#ground.watches.stop();
+    this.#dependencies.watches.stop();
   }
 
   #perform(effect: ElectionEffect): void {
@@ -161,7 +161,7 @@ export class LeaderKey {
   async #goInOrder(next: NodeId | null, goes: ElectionInput): Promise<void> {
     const lease = this.#lease;
     if (this.isLeading && lease !== undefined) {
-      const { names, requests } = this.#ground;
+      const { names, requests } = this.#dependencies;
       const put = { key: names.key(NEXT), value: encodeValue(next), lease: lease.id };
       const caller = new CallerDeadline(this.#engine.clock, { timeoutMs: lease.ttlMs });
       // Without this key the others would see an expired lease, and all campaign at once.
@@ -204,7 +204,7 @@ export class LeaderKey {
     } catch (error) {
       // The key may have been created anyway, and must not be kept alive.
       void lease?.revoke();
-      if (signal.aborted || this.#ground.requests.isOver) return;
+      if (signal.aborted || this.#dependencies.requests.isOver) return;
       this.#lastError = messageOf(error);
       await sleep(this.#engine.clock, ttlMs / 10, signal);
       this.#runner.input({ type: "defeated" });
@@ -213,7 +213,7 @@ export class LeaderKey {
 
   /** Returns the term if the key is attached to this lease. */
   async #claim(lease: number): Promise<number | undefined> {
-    const { names, requests } = this.#ground;
+    const { names, requests } = this.#dependencies;
     const key = names.key(MASTER);
     const value = encodeValue({ ...this.#options.self });
     const caller = new CallerDeadline(this.#engine.clock, { signal: this.#over.signal });
@@ -243,7 +243,7 @@ export class LeaderKey {
         while (true) {
           blindSince = undefined;
           const about = { op: "watch", prefix: MASTER, fromRevision: revision + 1 } as const;
-          const news = await this.#ground.watches.answer(about, caller);
+          const news = await this.#dependencies.watches.answer(about, caller);
           if (!news.ok) break;
           for (const [at, events] of Map.groupBy(news.events, (event) => event.revision)) {
             for (const event of events) {
@@ -257,7 +257,7 @@ export class LeaderKey {
       } catch (error) {
         if (signal.aborted) return;
         this.#lastError = messageOf(error);
-        if (this.#ground.requests.isOver) return this.#runner.input({ type: "blind" });
+        if (this.#dependencies.requests.isOver) return this.#runner.input({ type: "blind" });
         blindSince ??= clock.now();
         if (clock.now() - blindSince >= this.#options.ttlMs) this.#runner.input({ type: "blind" });
         await sleep(clock, RETRY_MS, signal);
@@ -266,7 +266,7 @@ export class LeaderKey {
   }
 
   async #read(caller: CallerDeadline): Promise<{ puts: Map<string, PutEvent>; revision: number }> {
-    const { names, requests } = this.#ground;
+    const { names, requests } = this.#dependencies;
     const { kvs, header } = await requests.ask("range", names.under(MASTER), caller);
     const puts = new Map(kvs.map((kv) => [names.nameOf(kv.key), putOf(names, kv)]));
     return { puts, revision: header.revision };

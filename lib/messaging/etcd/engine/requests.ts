@@ -15,7 +15,7 @@ import {
   sleep,
 } from "../../../base/core/mod.ts";
 import type { CallerDeadline, Doubt } from "../../../cluster/state/access/mod.ts";
-import { mayBeDone, mayPass, noAnswer } from "./errors.ts";
+import { mayBeDone, noAnswer, shouldRetry } from "./errors.ts";
 import { LAST_TRY_MS, RETRY_MS, TRY_MS } from "./limits.ts";
 
 /** Requests whose reply has at least the latest revision known when they were sent. */
@@ -141,7 +141,7 @@ export class EtcdRequests {
         if (doubt !== undefined && mayBeDone(error)) doubt.isUnknown = true;
         if (!(error instanceof EtcdError)) throw error;
         caller.check();
-        if (!mayPass(error)) throw error;
+        if (!shouldRetry(error)) throw error;
         if (leftMs() <= LAST_TRY_MS) throw noAnswer(this.client.endpoints(), error);
       }
       await sleep(this.#clock, RETRY_MS, caller.signal, this.#stopping.signal);

@@ -41,7 +41,7 @@ interface Kept {
   readonly done: readonly unknown[];
 }
 
-interface Ground {
+interface Dependencies {
   readonly names: KeyNames;
   readonly requests: EtcdRequests;
   /** Watches on all keys under the prefix, not only the state's. */
@@ -62,15 +62,15 @@ export class TableCopy {
   /** The copy changed. */
   readonly onChange: Signal = new Signal();
   readonly #kind: TableKind;
-  readonly #ground: Ground;
+  readonly #dependencies: Dependencies;
   readonly #registry: TableRegistry;
   readonly #over = new AbortController();
   #kept: Kept;
 
   /** Empty until `start`. */
-  constructor(kind: TableKind, ground: Ground) {
+  constructor(kind: TableKind, dependencies: Dependencies) {
     this.#kind = kind;
-    this.#ground = ground;
+    this.#dependencies = dependencies;
     this.#registry = new TableRegistry([kind]);
     this.#kept = { state: new State(this.#registry), revision: 0, done: [] };
   }
@@ -83,29 +83,29 @@ export class TableCopy {
 
   /** Reads the table and starts watching it. */
   async start(): Promise<void> {
-    void this.#follow(await this.#refresh(new CallerDeadline(this.#ground.clock, {})));
+    void this.#follow(await this.#refresh(new CallerDeadline(this.#dependencies.clock, {})));
   }
 
   /** Stops watching, and keeps the copy. */
   stop(): void {
     this.#over.abort();
-    this.#ground.watches.stop();
+    this.#dependencies.watches.stop();
   }
 
   /** Returns the copy once it has everything committed so far. */
   async read(options: AskOptions = {}): Promise<ReplicatedTable> {
-    await this.#refresh(new CallerDeadline(this.#ground.clock, options));
+    await this.#refresh(new CallerDeadline(this.#dependencies.clock, options));
     return this.table;
   }
 
   /** Executes a command exactly once. */
   apply(command: object, options: AskOptions = {}): Promise<Outcome> {
-    const caller = new CallerDeadline(this.#ground.clock, options);
+    const caller = new CallerDeadline(this.#dependencies.clock, options);
     return sendInDoubt((doubt) => this.#apply(command, caller, doubt));
   }
 
   async #apply(command: object, caller: CallerDeadline, doubt: Doubt): Promise<Outcome> {
-    const { names, draw } = this.#ground;
+    const { names, draw } = this.#dependencies;
     const key = names.table(this.#kind.name);
     const id = draw();
     let last: Outcome | undefined;
@@ -152,7 +152,7 @@ export class TableCopy {
 
   /** Reads the stored table into a new state. */
   async #fetch(caller: CallerDeadline): Promise<Kept & { readAt: number }> {
-    const { names } = this.#ground;
+    const { names } = this.#dependencies;
     const key = names.table(this.#kind.name);
     const { kvs: [kv], header: { revision: readAt } } = await this.#ask("range", { key }, caller);
     if (kv === undefined) {
@@ -177,7 +177,7 @@ export class TableCopy {
     caller: CallerDeadline,
     doubt?: Doubt,
   ): Promise<EtcdCalls[Name]["response"]> {
-    const { names, requests } = this.#ground;
+    const { names, requests } = this.#dependencies;
     try {
       return await requests.ask(name, request, caller, doubt);
     } catch (error) {
@@ -192,7 +192,7 @@ export class TableCopy {
   }
 
   async #follow(fromRevision: number): Promise<void> {
-    const { watches, clock } = this.#ground;
+    const { watches, clock } = this.#dependencies;
     const { signal } = this.#over;
     const caller = new CallerDeadline(clock, { signal });
     while (!signal.aborted) {
@@ -207,7 +207,7 @@ export class TableCopy {
         if (news.events.length > 0) await this.#refresh(caller);
         fromRevision = news.nextRevision;
       } catch {
-        if (this.#ground.requests.isOver) return;
+        if (this.#dependencies.requests.isOver) return;
         // The table cannot change while etcd is down.
         await sleep(clock, RETRY_MS, signal);
       }

@@ -32,7 +32,8 @@ export function remoteEvents(
     },
     async open(request, signal) {
       const open = (): Promise<Feed> => openFeed(client, request, signal);
-      const mayPass = (error: unknown): boolean => error instanceof ClusterError && error.retryable;
+      const shouldRetry = (error: unknown): boolean =>
+        error instanceof ClusterError && error.retryable;
       const pauses = { pauseMs: RESYNC_MS, longestPauseMs: SYNC_MS, random };
       let feed = await open();
       return {
@@ -40,8 +41,8 @@ export function remoteEvents(
         pattern: feed.pattern,
         next: () =>
           feed.next().catch(async (error) => {
-            if (!mayPass(error)) throw error;
-            feed = await retry(clock, open, { ...pauses, signals: [signal], mayPass });
+            if (!shouldRetry(error)) throw error;
+            feed = await retry(clock, open, { ...pauses, signals: [signal], shouldRetry });
             return [{ lost: null }];
           }),
       };

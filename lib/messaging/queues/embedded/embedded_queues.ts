@@ -106,7 +106,7 @@ export class EmbeddedQueues implements QueueEngine {
       const timeoutMs = Math.max(1, Math.ceil(giveUpAt - clock.now()));
       return isUrgent(request) ? send(timeoutMs) : log.window.run(send, timeoutMs, caller.signal);
     };
-    const mayPass = (error: unknown): boolean => {
+    const shouldRetry = (error: unknown): boolean => {
       doubt.isUnknown ||= isInDoubt(error);
       return error instanceof ClusterError && error.retryable;
     };
@@ -117,7 +117,7 @@ export class EmbeddedQueues implements QueueEngine {
         longestPauseMs: 5 * RETRY_MS,
         giveUpAt,
         signals,
-        mayPass,
+        shouldRetry,
       };
       const reply = await retry(clock, attempt, options) as QueueReply<Request["op"]>;
       return doubt.isUnknown ? afterLostAttempt(request, reply) : reply;

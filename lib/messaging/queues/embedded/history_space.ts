@@ -58,7 +58,7 @@ export class HistorySpace {
       pauseMs: CHECK_MS,
       giveUpAt: this.#clock.now() + PATIENCE_MS,
       signals: [signal],
-      mayPass: (error) => ClusterError.from(error).code === "OVERLOADED",
+      shouldRetry: (error) => ClusterError.from(error).code === "OVERLOADED",
     });
   }
 

@@ -144,7 +144,8 @@ export class PostgresQueues implements ExternalEngine {
       waitMs: () => signals.some((signal) => signal?.aborted) ? 0 : waitUntil - clock.now(),
     };
     const doubt = new Doubt();
-    const mayPass = (error: unknown): boolean => error instanceof ClusterError && error.retryable;
+    const shouldRetry = (error: unknown): boolean =>
+      error instanceof ClusterError && error.retryable;
     let failure: Error | undefined;
     const once = (): Promise<unknown> =>
       this.#executeOnce(request, attempt).catch((error) => {
@@ -157,7 +158,7 @@ export class PostgresQueues implements ExternalEngine {
         const cause = failure === undefined ? "" : `; last error: ${failure.message}`;
         reject(database.error("TIMEOUT", `no answer in time${cause}`, OUTCOME_UNKNOWN.details));
       });
-      retry(clock, once, { ...RETRY, giveUpAt, signals, mayPass }).then((reply) => {
+      retry(clock, once, { ...RETRY, giveUpAt, signals, shouldRetry }).then((reply) => {
         if (QUEUE_OPERATIONS[request.op].wakes && "queue" in request) {
           this.#wakeups.changed(request.queue);
         }

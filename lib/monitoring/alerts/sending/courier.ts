@@ -1,6 +1,6 @@
 import { backoffMs, type Clock, sleep } from "../../../base/core/mod.ts";
 import { deliver, DeliveryError } from "../channels/mod.ts";
-import type { AlertsGround } from "../ground.ts";
+import type { AlertsDependencies } from "../dependencies.ts";
 import type { Message, News, Outbox } from "../ledger/mod.ts";
 import { FIRST_RETRY_MS, LONGEST_PAUSE_MS, LONGEST_RETRY_MS, MESSAGE_GAP_MS } from "./limits.ts";
 import { isHeartbeat, type StoredChannel, storedChannels } from "./stored_channels.ts";
@@ -8,17 +8,22 @@ import { isHeartbeat, type StoredChannel, storedChannels } from "./stored_channe
 /** Empties an outbox. Each channel has its own loop, so none waits for another. */
 export class Courier {
   readonly outbox: Outbox;
-  readonly #ground: AlertsGround;
+  readonly #dependencies: AlertsDependencies;
   readonly #clock: Clock;
   readonly #over: AbortSignal;
   readonly #onAttempt: () => void;
   /** The channels whose loop is running, each with a way to end its pause. */
   readonly #loops = new Map<string, AbortController>();
 
-  constructor(ground: AlertsGround, outbox: Outbox, over: AbortSignal, onAttempt = () => {}) {
+  constructor(
+    dependencies: AlertsDependencies,
+    outbox: Outbox,
+    over: AbortSignal,
+    onAttempt = () => {},
+  ) {
     this.outbox = outbox;
-    this.#ground = ground;
-    this.#clock = ground.node.ports.clock;
+    this.#dependencies = dependencies;
+    this.#clock = dependencies.node.ports.clock;
     this.#over = over;
     this.#onAttempt = onAttempt;
   }
@@ -31,7 +36,7 @@ export class Courier {
 
   /** Without news, it is a test message. */
   compose(news?: News): Message {
-    const { node, membership } = this.#ground;
+    const { node, membership } = this.#dependencies;
     const cluster = String(membership.cluster);
     return {
       id: node.ports.ids.next(),
@@ -52,7 +57,7 @@ export class Courier {
 
   /** Starts to deliver what is waiting. */
   flush(): void {
-    const names = storedChannels(this.#ground).map(({ name }) => name);
+    const names = storedChannels(this.#dependencies).map(({ name }) => name);
     this.outbox.retain(names);
     for (const name of names) if (!this.#loops.has(name)) void this.#drain(name);
   }
@@ -67,7 +72,7 @@ export class Courier {
     { name, channel }: StoredChannel,
     message: Message,
   ): Promise<DeliveryError | undefined> {
-    const { node } = this.#ground;
+    const { node } = this.#dependencies;
     const error = channel === undefined
       ? new DeliveryError(`${node.self.name} cannot decrypt its URL`)
       : await deliver(this.#clock, channel, message, this.#over)
@@ -91,7 +96,8 @@ export class Courier {
     let failures = 0;
     while (!this.#over.aborted) {
       const message = this.outbox.next(name);
-      const stored = message && storedChannels(this.#ground).find((each) => each.name === name);
+      const stored = message &&
+        storedChannels(this.#dependencies).find((each) => each.name === name);
       if (message === undefined || stored === undefined) break;
       const pause = new AbortController();
       this.#loops.set(name, pause);
@@ -107,7 +113,7 @@ export class Courier {
   }
 
   #recipients(): string[] {
-    return storedChannels(this.#ground).filter((each) => !isHeartbeat(each)).map(({ name }) =>
+    return storedChannels(this.#dependencies).filter((each) => !isHeartbeat(each)).map(({ name }) =>
       name
     );
   }

@@ -1,6 +1,10 @@
 import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
 import type { Problem } from "../../problems/mod.ts";
-import { ALERTS_PROBE_SERVICE, ALERTS_VOTER_SERVICE, type AlertsGround } from "../ground.ts";
+import {
+  ALERTS_PROBE_SERVICE,
+  ALERTS_VOTER_SERVICE,
+  type AlertsDependencies,
+} from "../dependencies.ts";
 import { advance, emptyLedger, isSilenced, type Ledger, Outbox } from "../ledger/mod.ts";
 import { Courier } from "./courier.ts";
 import { MEMBER_CALL_MS } from "./limits.ts";
@@ -11,18 +15,18 @@ export type Standing = "connected" | "waiting" | "reporting" | "unable";
 
 /** Reports that this voter reaches no majority, or no etcd. Nothing can be replicated then. */
 export class MajorityWatch {
-  readonly #ground: AlertsGround;
+  readonly #dependencies: AlertsDependencies;
   readonly #over: AbortSignal;
   readonly #courier: Courier;
   readonly #file: LossFile;
   readonly #restored: Promise<void>;
   #ledger: Ledger = emptyLedger(0);
 
-  constructor(ground: AlertsGround, over: AbortSignal) {
-    this.#ground = ground;
+  constructor(dependencies: AlertsDependencies, over: AbortSignal) {
+    this.#dependencies = dependencies;
     this.#over = over;
-    this.#courier = new Courier(ground, new Outbox(), over);
-    this.#file = new LossFile(ground.node);
+    this.#courier = new Courier(dependencies, new Outbox(), over);
+    this.#file = new LossFile(dependencies.node);
     this.#restored = this.#file.read().then((loss) => {
       if (loss?.sent) this.#ledger = { ...this.#ledger, tracked: [loss] };
     });
@@ -33,13 +37,13 @@ export class MajorityWatch {
     if (loss === undefined) return "connected";
     if (loss.sent !== null) return this.#courier.reachesNobody ? "unable" : "reporting";
     if (loss.goneSince !== null) return "connected";
-    const { table, node: { ports: { clock } } } = this.#ground;
+    const { table, node: { ports: { clock } } } = this.#dependencies;
     const isMuted = isSilenced(table.copy.record.silences, loss.subject, clock.wallTime());
     return isMuted ? "unable" : "waiting";
   }
 
   async tick(): Promise<void> {
-    const { node, table } = this.#ground;
+    const { node, table } = this.#dependencies;
     await this.#restored;
     const isLost = this.#isVoter(node.id) && !await this.#reachesMajority();
     const defers = isLost && !this.#ledger.tracked[0]?.sent && await this.#isLeftToAnother();
@@ -63,13 +67,13 @@ export class MajorityWatch {
 
   /** With the etcd backend, every member that may vote counts as a voter. */
   #isVoter(id: NodeId): boolean {
-    const { consensus, keys } = this.#ground;
+    const { consensus, keys } = this.#dependencies;
     return consensus.stateIn === undefined ? consensus.view.voters.includes(id) : keys.mayVote(id);
   }
 
   async #reachesMajority(): Promise<boolean> {
     try {
-      const { leaderCalls } = this.#ground.state;
+      const { leaderCalls } = this.#dependencies.state;
       await leaderCalls.call(ALERTS_PROBE_SERVICE, null, MEMBER_CALL_MS, this.#over, true);
       return true;
     } catch (error) {
@@ -79,7 +83,7 @@ export class MajorityWatch {
   }
 
   async #isLeftToAnother(): Promise<boolean> {
-    const { node, membership, rpc } = this.#ground;
+    const { node, membership, rpc } = this.#dependencies;
     const request = {
       service: ALERTS_VOTER_SERVICE,
       body: null,
@@ -96,7 +100,7 @@ export class MajorityWatch {
   }
 
   #problem(): Problem {
-    const { node: { self }, consensus, membership } = this.#ground;
+    const { node: { self }, consensus, membership } = this.#dependencies;
     const away = consensus.view.voters
       .filter((id) => membership.member(id)?.state !== "alive")
       .map((id) => consensus.nameOf(id)).sort();

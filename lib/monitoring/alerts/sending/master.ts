@@ -8,7 +8,7 @@ import {
 } from "../../../base/core/mod.ts";
 import { ProblemSurvey } from "../../problems/mod.ts";
 import type { AlertsRecord } from "../alerts_table.ts";
-import type { AlertsGround } from "../ground.ts";
+import type { AlertsDependencies } from "../dependencies.ts";
 import { advance, emptyLedger, type Ledger, Outbox, takenOver } from "../ledger/mod.ts";
 import { Courier } from "./courier.ts";
 import { ALERTS_TICK_MS, HEARTBEAT_MS, MEMBER_CALL_MS, SAVE_WAIT_MS } from "./limits.ts";
@@ -22,7 +22,7 @@ export class AlertsMaster {
   readonly courier: Courier;
   /** Aborts when this node is no longer the master. */
   readonly over: AbortSignal;
-  readonly #ground: AlertsGround;
+  readonly #dependencies: AlertsDependencies;
   readonly #clock: Clock;
   readonly #survey: ProblemSurvey;
   readonly #saving = new Semaphore(1);
@@ -30,24 +30,24 @@ export class AlertsMaster {
   #heartbeatAt: Millis = -Infinity;
 
   /** `record` comes from a confirmed read. */
-  constructor(ground: AlertsGround, record: AlertsRecord, over: AbortSignal) {
-    this.#ground = ground;
-    this.#clock = ground.node.ports.clock;
+  constructor(dependencies: AlertsDependencies, record: AlertsRecord, over: AbortSignal) {
+    this.#dependencies = dependencies;
+    this.#clock = dependencies.node.ports.clock;
     this.#survey = new ProblemSurvey(this.#clock);
     this.#ledger = record.ledger && takenOver(record.ledger, Math.floor(this.#clock.wallTime()));
     this.over = over;
     const outbox = new Outbox(record.messages, record.recipients);
-    this.courier = new Courier(ground, outbox, over, () => void this.save());
+    this.courier = new Courier(dependencies, outbox, over, () => void this.save());
   }
 
   /** Surveys the cluster, and sends what is due. */
   async tick(): Promise<void> {
     this.courier.flush();
-    const list = await this.#survey.look(surveyAccess(this.#ground, this.over));
+    const list = await this.#survey.look(surveyAccess(this.#dependencies, this.over));
     // A master that has lost its majority sees problems that the others do not have.
-    const { silences } = (await this.#ground.table.read()).record;
+    const { silences } = (await this.#dependencies.table.read()).record;
     if (this.over.aborted) return;
-    const { members } = this.#ground.members.all();
+    const { members } = this.#dependencies.members.all();
     const before = this.#ledger ?? emptyLedger(list.time);
     const { ledger, news } = advance(before, list, silences, members);
     this.#ledger = ledger;
@@ -68,7 +68,7 @@ export class AlertsMaster {
   async save(): Promise<void> {
     if (this.#saving.waiting > 0) return;
     await this.#saving.run(async () => {
-      const { table } = this.#ground;
+      const { table } = this.#dependencies;
       const { messages, recipients } = this.courier.outbox;
       const changed = Object.entries({ ledger: this.#ledger, messages, recipients })
         .filter(([field, value]) =>
@@ -84,15 +84,15 @@ export class AlertsMaster {
     const isDue = now - this.#heartbeatAt > HEARTBEAT_MS - ALERTS_TICK_MS / 2;
     if (!isDue || this.courier.reachesNobody) return;
     this.#heartbeatAt = now;
-    for (const heartbeat of storedChannels(this.#ground).filter(isHeartbeat)) {
+    for (const heartbeat of storedChannels(this.#dependencies).filter(isHeartbeat)) {
       void this.courier.attempt(heartbeat, this.courier.compose());
     }
   }
 }
 
 /** Members may see what a client with the right `see` does. */
-function surveyAccess(ground: AlertsGround, signal: AbortSignal): SurveyAccess {
-  const { node: { id }, members, rpc, consensus } = ground;
+function surveyAccess(dependencies: AlertsDependencies, signal: AbortSignal): SurveyAccess {
+  const { node: { id }, members, rpc, consensus } = dependencies;
   const client: SurveyAccess["client"] = {
     call: ({ node = id, service, body = null, timeoutMs = MEMBER_CALL_MS }) =>
       rpc.client.call(node, { service, body, timeoutMs, signal }),

@@ -4,7 +4,7 @@ import { ALERTS_OWNER } from "../../../hosting/secrets/mod.ts";
 import { heldError } from "../../../cluster/state/mod.ts";
 import { ALERTS_TABLE } from "../alerts_table.ts";
 import { deliver, parseChannel } from "../channels/mod.ts";
-import { ALERTS_VOTER_SERVICE, type AlertsGround } from "../ground.ts";
+import { ALERTS_VOTER_SERVICE, type AlertsDependencies } from "../dependencies.ts";
 import type { AlertRequest, AlertsView, Silence, TestResult } from "../protocol/mod.ts";
 import { CHANNELS, MEMBER_CALL_MS, REQUESTS_WAITING, SILENCES } from "./limits.ts";
 import type { AlertsMaster } from "./master.ts";
@@ -17,18 +17,18 @@ import {
 
 /** Serves `muster alerts` on the master. Changes take turns, but none waits for a channel. */
 export class Requests {
-  readonly #ground: AlertsGround;
+  readonly #dependencies: AlertsDependencies;
   readonly #master: AlertsMaster;
   readonly #changes = new Semaphore(1);
   #inFlight = 0;
 
-  constructor(ground: AlertsGround, master: AlertsMaster) {
-    this.#ground = ground;
+  constructor(dependencies: AlertsDependencies, master: AlertsMaster) {
+    this.#dependencies = dependencies;
     this.#master = master;
   }
 
   async serve(request: AlertRequest): Promise<object> {
-    await Promise.all([this.#ground.table.read(), this.#ground.secrets.refresh()]);
+    await Promise.all([this.#dependencies.table.read(), this.#dependencies.secrets.refresh()]);
     if (request.op === "list") return this.#list();
     if (this.#inFlight >= REQUESTS_WAITING) {
       throw new ClusterError("OVERLOADED", "Too many requests about alerts are waiting");
@@ -52,16 +52,16 @@ export class Requests {
 
   #list(): AlertsView {
     const { outbox } = this.#master.courier;
-    const channels = storedChannels(this.#ground).map(({ name, channel, isExposed }) => {
+    const channels = storedChannels(this.#dependencies).map(({ name, channel, isExposed }) => {
       const { deliveredAt, failingSince, error, waiting } = outbox.recipient(name);
       const kind = channel?.kind ?? null;
       return { name, kind, deliveredAt, failingSince, error, waiting: waiting.length, isExposed };
     });
-    return { channels, silences: this.#silences(), isHeld: this.#ground.hold.isHeld };
+    return { channels, silences: this.#silences(), isHeld: this.#dependencies.hold.isHeld };
   }
 
   async #add(request: AlertRequest<"add">): Promise<object> {
-    const { node, hold, secrets, table } = this.#ground;
+    const { node, hold, secrets, table } = this.#dependencies;
     const { courier, over } = this.#master;
     const { name } = request;
     const channel = parseChannel(request);
@@ -78,7 +78,7 @@ export class Requests {
       this.#checkRoom(request);
       // The first write keeps out older versions, which would send nothing as the master.
       await table.propose({ type: "alerts-write", fields: {} });
-      if (storedChannels(this.#ground).every(isHeartbeat)) this.#master.reset();
+      if (storedChannels(this.#dependencies).every(isHeartbeat)) this.#master.reset();
       await secrets.writer.set(ALERTS_OWNER, { [name]: encodeChannel(channel) });
     });
     courier.outbox.delivered(name, test, test.at);
@@ -89,7 +89,7 @@ export class Requests {
   }
 
   #checkRoom({ name, replace, kind }: AlertRequest<"add">): void {
-    const all = storedChannels(this.#ground);
+    const all = storedChannels(this.#dependencies);
     const existing = all.find((each) => each.name === name);
     if (existing === undefined) {
       if (all.length < CHANNELS) return;
@@ -102,7 +102,7 @@ export class Requests {
 
   /** With the etcd backend, an older member could not start again once the table exists. */
   async #checkVersions(): Promise<void> {
-    const { state: { log }, membership, rpc } = this.#ground;
+    const { state: { log }, membership, rpc } = this.#dependencies;
     if (log !== undefined) return log.checkKnown(ALERTS_TABLE);
     const request = { service: ALERTS_VOTER_SERVICE, body: null, timeoutMs: MEMBER_CALL_MS };
     const alive = membership.members().filter(({ state }) => state === "alive");
@@ -116,7 +116,7 @@ export class Requests {
 
   async #test(only: string | undefined): Promise<TestResult[]> {
     const { courier } = this.#master;
-    if (this.#ground.hold.isHeld) throw heldError("No test message is sent");
+    if (this.#dependencies.hold.isHeld) throw heldError("No test message is sent");
     const channels = only === undefined ? this.#allChannels() : [this.#channel(only)];
     return await Promise.all(channels.map(async (stored) => {
       const error = await courier.attempt(stored, courier.compose());
@@ -127,8 +127,8 @@ export class Requests {
 
   async #remove(name: string): Promise<object> {
     const { courier } = this.#master;
-    await this.#ground.secrets.writer.delete(ALERTS_OWNER, this.#channel(name).name);
-    const remaining = storedChannels(this.#ground).map((each) => each.name);
+    await this.#dependencies.secrets.writer.delete(ALERTS_OWNER, this.#channel(name).name);
+    const remaining = storedChannels(this.#dependencies).map((each) => each.name);
     courier.outbox.retain(remaining);
     courier.retryNow(name);
     if (remaining.length === 0) this.#master.reset();
@@ -137,7 +137,7 @@ export class Requests {
   }
 
   async #silence(request: AlertRequest<"silence">): Promise<Silence[]> {
-    const { table, node } = this.#ground;
+    const { table, node } = this.#dependencies;
     const { durationMs, subject = null } = request;
     this.#allChannels();
     const before = this.#silences();
@@ -154,7 +154,7 @@ export class Requests {
 
   /** A misspelled subject would silence nothing. */
   #checkSubject(subject: string): void {
-    const { membership, apps, table } = this.#ground;
+    const { membership, apps, table } = this.#dependencies;
     const known = [
       "backups",
       ...membership.members().map(({ name }) => name),
@@ -167,13 +167,13 @@ export class Requests {
   }
 
   #silences(): Silence[] {
-    const now = this.#ground.node.ports.clock.wallTime();
-    return this.#ground.table.copy.record.silences.filter(({ until }) => until > now);
+    const now = this.#dependencies.node.ports.clock.wallTime();
+    return this.#dependencies.table.copy.record.silences.filter(({ until }) => until > now);
   }
 
   /** Throws if there are none. */
   #allChannels(): StoredChannel[] {
-    const all = storedChannels(this.#ground);
+    const all = storedChannels(this.#dependencies);
     if (all.length > 0) return all;
     throw refusal("There are no channels: see muster alerts add --help");
   }

@@ -1,7 +1,7 @@
 import { ClusterError, messageOf, sleep } from "../../../base/core/mod.ts";
 import { MasterRole } from "../../../base/part/mod.ts";
 import { loadMail } from "../channels/mod.ts";
-import type { AlertsGround } from "../ground.ts";
+import type { AlertsDependencies } from "../dependencies.ts";
 import type { AlertRequest } from "../protocol/mod.ts";
 import { ALERTS_TICK_MS } from "./limits.ts";
 import { MajorityWatch } from "./majority_watch.ts";
@@ -13,7 +13,7 @@ import { storedChannels } from "./stored_channels.ts";
 export class Sender {
   /** Its work as a voter. */
   readonly majority: { readonly standing: string; tick(): Promise<void> };
-  readonly #ground: AlertsGround;
+  readonly #dependencies: AlertsDependencies;
   readonly #over: AbortSignal;
   readonly #role: MasterRole<{ master: AlertsMaster; requests: Requests }>;
   /** They are separate, since a master's read may hang just when the majority is lost. */
@@ -24,14 +24,14 @@ export class Sender {
   #lastWarning = "";
 
   /** `over` aborts when the node stops. */
-  constructor(ground: AlertsGround, over: AbortSignal) {
-    this.#ground = ground;
+  constructor(dependencies: AlertsDependencies, over: AbortSignal) {
+    this.#dependencies = dependencies;
     this.#over = over;
-    this.majority = new MajorityWatch(ground, over);
-    this.#role = new MasterRole(ground.consensus, async (deposed) => {
-      const { record } = await ground.table.read();
-      const master = new AlertsMaster(ground, record, AbortSignal.any([over, deposed]));
-      return { master, requests: new Requests(ground, master) };
+    this.majority = new MajorityWatch(dependencies, over);
+    this.#role = new MasterRole(dependencies.consensus, async (deposed) => {
+      const { record } = await dependencies.table.read();
+      const master = new AlertsMaster(dependencies, record, AbortSignal.any([over, deposed]));
+      return { master, requests: new Requests(dependencies, master) };
     });
   }
 
@@ -46,10 +46,10 @@ export class Sender {
   }
 
   async #run(loop: { isRunning: boolean; tick(): Promise<void> }): Promise<void> {
-    const { node, hold } = this.#ground;
+    const { node, hold } = this.#dependencies;
     const { clock } = node.ports;
     loop.isRunning = true;
-    while (!this.#over.aborted && storedChannels(this.#ground).length > 0) {
+    while (!this.#over.aborted && storedChannels(this.#dependencies).length > 0) {
       const nextAt = clock.now() + ALERTS_TICK_MS;
       if (node.phase === "member" && !hold.isHeld) {
         await loop.tick().catch((error) => this.#warn(error));
@@ -60,12 +60,14 @@ export class Sender {
   }
 
   async #tickAsMaster(): Promise<void> {
-    if (this.#ground.consensus.isLeading) await (await this.#role.begin()).master.tick();
+    if (this.#dependencies.consensus.isLeading) await (await this.#role.begin()).master.tick();
   }
 
   async #tickAsVoter(): Promise<void> {
     // In an outage or after an upgrade, the library's files may be out of reach.
-    const hasMail = storedChannels(this.#ground).some(({ channel }) => channel?.kind === "mail");
+    const hasMail = storedChannels(this.#dependencies).some(({ channel }) =>
+      channel?.kind === "mail"
+    );
     if (hasMail) loadMail().catch((error) => this.#warn(error));
     await this.majority.tick();
   }
@@ -76,6 +78,6 @@ export class Sender {
     const isPassing = error instanceof ClusterError && error.retryable;
     if (isPassing || this.#over.aborted || message === this.#lastWarning) return;
     this.#lastWarning = message;
-    this.#ground.node.events.emit({ event: "warning", code: "ALERT_FAILED", message });
+    this.#dependencies.node.events.emit({ event: "warning", code: "ALERT_FAILED", message });
   }
 }

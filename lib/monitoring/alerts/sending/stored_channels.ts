@@ -1,6 +1,6 @@
 import { ALERTS_OWNER } from "../../../hosting/secrets/mod.ts";
 import type { Channel } from "../channels/mod.ts";
-import type { AlertsGround } from "../ground.ts";
+import type { AlertsDependencies } from "../dependencies.ts";
 
 const KINDS_OF_0_6 = ["slack", "discord", "ntfy", "mail", "webhook", "heartbeat"];
 
@@ -13,7 +13,7 @@ export interface StoredChannel {
 }
 
 /** All channels, by name. It needs no majority. */
-export function storedChannels({ secrets }: Pick<AlertsGround, "secrets">): StoredChannel[] {
+export function storedChannels({ secrets }: Pick<AlertsDependencies, "secrets">): StoredChannel[] {
   return secrets.own(ALERTS_OWNER).map(({ name, isExposed = false }) => {
     const value = secrets.ownValue(ALERTS_OWNER, name);
     return { name, isExposed, channel: value === undefined ? undefined : decodeChannel(value) };

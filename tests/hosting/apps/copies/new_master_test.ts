@@ -25,14 +25,14 @@ const UNREPORTED = { isPresent: true, reports: [] };
 
 /** What a master records when bob reports that it is the primary, and ada was before. */
 function outcomeWith(ada: object, state: string): string {
-  const ground = {
+  const dependencies = {
     membership: { member: (id: string) => ({ state: id === ADA.id ? state : "alive" }) },
     table: { copy: { drains: new Map() } },
     node: { ports: { clock: { now: () => 0, wallTime: () => 0 } } },
   };
   const hosts = [{ ...ADA, ...ada }, { ...BOB, ...reporting(2, true) }];
   const roster = { hosts: () => hosts, host: (id: string) => hosts.find((host) => host.id === id) };
-  const keeper = new CopyKeeper(ground as never, roster as never, {} as never, () => {});
+  const keeper = new CopyKeeper(dependencies as never, roster as never, {} as never, () => {});
   const volume = keeper.step({ ...newRecord("db"), volumes: { data: VOLUME } }).volumes?.["data"];
   if (volume?.holder?.id === ADA.id) return "nothing";
   return volume?.copies?.failover ? "failover" : "switchover";
@@ -74,7 +74,7 @@ Deno.test("a failed rollout does not revert an unreported copy together with the
 Deno.test("a moved copy waits for its target's first report to a new master", () => {
   const cat = { id: "3", name: "cat" };
   const asked: string[] = [];
-  const ground = {
+  const dependencies = {
     membership: { member: () => ({ state: "alive" }) },
     table: { copy: { drains: new Map() } },
     node: { ports: { clock: { now: () => 0, wallTime: () => 0 } } },
@@ -82,7 +82,7 @@ Deno.test("a moved copy waits for its target's first report to a new master", ()
   };
   const hosts = [{ ...ADA, ...reporting(1, true) }];
   const roster = { hosts: () => hosts, host: () => hosts[0], hasAllReports: () => false };
-  const keeper = new CopyKeeper(ground as never, roster as never, {} as never, () => {});
+  const keeper = new CopyKeeper(dependencies as never, roster as never, {} as never, () => {});
   const copies = { ...VOLUME.copies, placed: PLACED.slice(0, 1), next: cat.id };
   const record = {
     ...newRecord("db"),

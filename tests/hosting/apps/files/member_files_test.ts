@@ -31,7 +31,7 @@ import { openStream, type Pipe } from "../../../../lib/base/streams/mod.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { NO_FULL_DISK, onSmallDisk } from "../../../support/full_disk.ts";
 import { namesIn } from "../../../support/in_folder.ts";
-import { type ImageGround, UnpackedLayers } from "../../../../lib/hosting/apps/images/mod.ts";
+import { type ImageDependencies, UnpackedLayers } from "../../../../lib/hosting/apps/images/mod.ts";
 import { ARCHITECTURE } from "../../../../lib/hosting/apps/images/documents.ts";
 import type { ReleaseImage } from "../../../../lib/hosting/apps/protocol/mod.ts";
 
@@ -608,7 +608,7 @@ Deno.test("a release cannot use a layer by knowing its digest", async () => {
     layers: [[hashOf(encode("another's")), 9]],
   } as unknown as ReleaseImage;
   const contents = { number: 1, id: "", application, files: packed.files, image };
-  const layers = new UnpackedLayers({ files, isolates: true } as ImageGround);
+  const layers = new UnpackedLayers({ files, isolates: true } as ImageDependencies);
   await assertRejects(
     () => layers.unpack(contents, new AbortController().signal),
     ClusterError,

@@ -44,7 +44,7 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
         await SYSTEM_FILES.rename(from, to);
       },
     }, `${folder}/data`);
-    const ground = {
+    const dependencies = {
       processes,
       node: { ports },
       volumes: new MemberVolumes("ada" as NodeId, disk),
@@ -54,7 +54,7 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
       },
       nodeAddress: () => ({ host: "ada", port: 1 }),
     };
-    const images = new AppImages(ground as never, { of: () => [] } as never);
+    const images = new AppImages(dependencies as never, { of: () => [] } as never);
     const { signal } = new AbortController();
     const release = releaseWith("/app/data", ["/app/data"]);
     const volume = disk.directoryOf(PLACE);

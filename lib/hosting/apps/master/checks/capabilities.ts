@@ -15,7 +15,7 @@ import { APP_FIELDS_0_6_GATE, APP_FIELDS_GATE, APP_TABLE } from "../../app_table
 import { copiedVolume } from "../../copies/mod.ts";
 import { type Application, APPLICATION_FIELDS, needsIsolation } from "../../config/mod.ts";
 import { staticDirectories } from "../../files/mod.ts";
-import type { AppDependencies } from "../../ground.ts";
+import type { AppDependencies } from "../../dependencies.ts";
 import type { AppRequest } from "../../protocol/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf } from "../../records.ts";
 import { servicesOf } from "./neighbors.ts";

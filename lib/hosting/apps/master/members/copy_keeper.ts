@@ -11,18 +11,18 @@ import {
   withoutCopy,
 } from "../../copies/mod.ts";
 import { type Application, programsOf } from "../../config/mod.ts";
-import type { AppDependencies } from "../../ground.ts";
+import type { AppDependencies } from "../../dependencies.ts";
 import { COPY_FAILOVER_MS, DEPLOY_TICK_MS, UNKNOWN_MEMBER_MS } from "../../limits.ts";
 import { holderCandidates } from "../../placement/mod.ts";
 import type { CopyView, Failover } from "../../protocol/mod.ts";
 import { type AppRecord, type NamedMember, releaseOf, rolloutOf } from "../../records.ts";
 import { askMember, named, withVolume } from "../../volumes/mod.ts";
-import type { Placer, PlacerGround } from "./placer.ts";
+import type { Placer, PlacerDependencies } from "./placer.ts";
 import type { Roster } from "./roster.ts";
 
 /** What a keeper uses of the master. */
-export interface KeeperGround
-  extends Pick<AppDependencies, "membership" | "rpc">, Pick<PlacerGround, "table"> {
+export interface KeeperDependencies
+  extends Pick<AppDependencies, "membership" | "rpc">, Pick<PlacerDependencies, "table"> {
   /** This node. */
   readonly node: NodeContext;
 }
@@ -38,7 +38,7 @@ interface Addition {
 
 /** Records the primary of each volume with `copies`, and keeps their number. */
 export class CopyKeeper {
-  readonly #ground: KeeperGround;
+  readonly #dependencies: KeeperDependencies;
   readonly #roster: Roster;
   readonly #placer: Placer;
   readonly #wake: () => void;
@@ -49,12 +49,12 @@ export class CopyKeeper {
   readonly #handOverAt = new Map<string, Millis>();
 
   /** `wake` asks for another `step`. */
-  constructor(ground: KeeperGround, roster: Roster, placer: Placer, wake: () => void) {
-    this.#ground = ground;
+  constructor(dependencies: KeeperDependencies, roster: Roster, placer: Placer, wake: () => void) {
+    this.#dependencies = dependencies;
     this.#roster = roster;
     this.#placer = placer;
     this.#wake = wake;
-    this.#since = ground.node.ports.clock.now();
+    this.#since = dependencies.node.ports.clock.now();
   }
 
   /** The states of an application's copies. */
@@ -71,7 +71,7 @@ export class CopyKeeper {
 
   /** The primary, the lag and the missing copies of each volume that is in use. */
   *metrics(): Iterable<Metric> {
-    for (const [app, record] of this.#ground.table.copy.apps) {
+    for (const [app, record] of this.#dependencies.table.copy.apps) {
       const [volume = "", copied] = copiedVolume(record) ?? [];
       const isUsed = named(releaseOf(record, record.live)?.application.volumes, volume);
       if (copied === undefined || !isUsed) continue;
@@ -134,12 +134,12 @@ export class CopyKeeper {
    * from a switchover. That ends with its first report, a suspicion, or `MEMBER_SILENT_MS`.
    */
   #awaitsReport({ member, isUnreported = false }: CopyView): boolean {
-    return isUnreported && this.#ground.membership.member(member.id)?.state === "alive";
+    return isUnreported && this.#dependencies.membership.member(member.id)?.state === "alive";
   }
 
   /** Returns `undefined` for a switchover, as in a deploy, a drain or a clean stop. */
   #failover(record: AppRecord, former: CopyView, primary: CopyView): Failover | undefined {
-    const { membership, table, node: { ports: { clock } } } = this.#ground;
+    const { membership, table, node: { ports: { clock } } } = this.#dependencies;
     const { id, name } = former.member;
     const state = membership.member(id)?.state;
     if (state === "left" || table.copy.drains.has(id)) return undefined;
@@ -150,12 +150,12 @@ export class CopyKeeper {
   }
 
   #isRemoved(id: NodeId): boolean {
-    return this.#ground.membership.member(id)?.removed === true;
+    return this.#dependencies.membership.member(id)?.removed === true;
   }
 
   /** A member that has been dead for a day can no longer be named in `muster remove`. */
   #isForgotten(id: NodeId): boolean {
-    return this.#ground.membership.member(id) === undefined &&
+    return this.#dependencies.membership.member(id) === undefined &&
       this.#roster.awake.since(this.#since) >= UNKNOWN_MEMBER_MS;
   }
 
@@ -168,7 +168,7 @@ export class CopyKeeper {
 
   /** A directory is made before its record, so one that is missing later has been lost. */
   #add(record: AppRecord, name: string, volume: CopiedVolume): CopiedVolume | undefined {
-    const { rpc, node: { ports: { clock } } } = this.#ground;
+    const { rpc, node: { ports: { clock } } } = this.#dependencies;
     const key = `${volume.id} ${volume.epoch}`;
     const known = this.#additions.get(record.name);
     const addition: Addition = known?.key === key ? known : { key, failures: 0, retryAt: 0 };
@@ -208,7 +208,7 @@ export class CopyKeeper {
 
   /** A primary that stops cleanly gives up its role, so a restart moves it off a drained member. */
   #handOver(live: Application, primary: CopyView, copies: readonly CopyView[]): void {
-    const { rpc, table: { copy: { drains } }, node: { ports: { clock } } } = this.#ground;
+    const { rpc, table: { copy: { drains } }, node: { ports: { clock } } } = this.#dependencies;
     if (!drains.has(primary.member.id)) return;
     const others = copies.filter(({ isReady, member }) => isReady && !drains.has(member.id));
     // The right to take over may have to leave another drained member first.

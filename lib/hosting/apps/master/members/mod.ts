@@ -12,7 +12,7 @@
  * @module
  */
 export type { AwakeTime } from "./awake_time.ts";
-export { CopyKeeper, type KeeperGround } from "./copy_keeper.ts";
+export { CopyKeeper, type KeeperDependencies } from "./copy_keeper.ts";
 export { surveyGroups } from "./group_survey.ts";
-export { obsoleteDrains, Placer, type PlacerGround } from "./placer.ts";
+export { obsoleteDrains, Placer, type PlacerDependencies } from "./placer.ts";
 export { type Host, Roster } from "./roster.ts";

@@ -23,7 +23,7 @@ import {
 import type { Host, Roster } from "./roster.ts";
 
 /** What a placer reads. */
-export interface PlacerGround {
+export interface PlacerDependencies {
   /** The master's clock. */
   readonly clock: Clock;
   /** The member list. */
@@ -36,16 +36,16 @@ export interface PlacerGround {
 
 /** Gives the placement function what the master knows. None of that needs to survive a failover. */
 export class Placer {
-  readonly #ground: PlacerGround;
+  readonly #dependencies: PlacerDependencies;
   readonly #since: Millis;
   readonly #programs = new WeakMap<Application, AppProgram[]>();
   /** Decisions that are being committed. They count as load, so that replacements spread out. */
   readonly #decided = new WeakMap<AppRecord, AppRecord>();
 
   /** Starts with the master's term. */
-  constructor(ground: PlacerGround) {
-    this.#ground = ground;
-    this.#since = ground.clock.now();
+  constructor(dependencies: PlacerDependencies) {
+    this.#dependencies = dependencies;
+    this.#since = dependencies.clock.now();
   }
 
   /** Places the live release and that of a rollout. Returns the same record if nothing moves. */
@@ -102,7 +102,7 @@ export class Placer {
     previous: Placement | undefined,
     hasRelease: (host: Host) => boolean,
   ): PlacementInput {
-    const { roster, table } = this.#ground;
+    const { roster, table } = this.#dependencies;
     const loadOn = (host: Host) => this.#loadOn(host, record.name);
     const files = rolloutOf(record) ? undefined : releaseOf(record, record.live)?.files.id;
     const candidateOf = (host: Host): Candidate => {
@@ -146,7 +146,7 @@ export class Placer {
 
   /** Silence counts from this master's first look, so an election moves nothing. */
   #presenceOf({ id, isPresent, boot, silentMs }: Host): Candidate["presence"] {
-    const { roster, membership } = this.#ground;
+    const { roster, membership } = this.#dependencies;
     if (isPresent) return boot === undefined ? "away" : "up";
     const { state, since = 0 } = membership.member(id) ?? {};
     const limitMs = state === "dead" ? RESCHEDULE_MS : RESTART_GRACE_MS;
@@ -159,7 +159,7 @@ export class Placer {
    * the member has, and has yet to say that it accepts deploys.
    */
   #unheardOf(placement: Placement | undefined, known: readonly Candidate[]): Candidate[] {
-    const { roster, membership } = this.#ground;
+    const { roster, membership } = this.#dependencies;
     const names = new Map<NodeId, string>();
     for (const { members = [] } of Object.values(placement ?? {})) {
       for (const { id, name } of members) names.set(id, name);
@@ -175,7 +175,7 @@ export class Placer {
 
   #loadOn(host: Host, except: string): number {
     let load = 0;
-    for (const stored of this.#ground.table.copy.apps.values()) {
+    for (const stored of this.#dependencies.table.copy.apps.values()) {
       const record = this.#decided.get(stored) ?? stored;
       if (record.name === except || !isAdmitted(record, host)) continue;
       const target = rolloutOf(record)?.to ?? record.live;

@@ -19,7 +19,7 @@ import { isObserver, type Member } from "../../../../cluster/membership/swim/mod
 import { COPY_NOTE_CHARACTERS } from "../../../../base/wire/mod.ts";
 import { workerRange } from "../../../workers/configuration/mod.ts";
 import { isReleaseFiles } from "../../files/mod.ts";
-import type { AppDependencies } from "../../ground.ts";
+import type { AppDependencies } from "../../dependencies.ts";
 import {
   APPS,
   FAILURE_CHARACTERS,

@@ -17,19 +17,19 @@ import { APP_MEMBERS, type AppRequest, type CopyView, type DrainView } from "../
 import { type AppRecord, type NamedMember, releaseOf, rolloutOf } from "../../records.ts";
 import type { AppReport } from "../../rollout/mod.ts";
 import { namesOf } from "../../volumes/mod.ts";
-import type { Driver, MasterGround } from "../driver.ts";
+import type { Driver, MasterDependencies } from "../driver.ts";
 
 /** Starts or undoes a drain, or only describes it. */
 export async function serveDrain(
-  ground: MasterGround,
+  dependencies: MasterDependencies,
   driver: Driver,
   request: AppRequest<"drain" | "drain-status">,
 ): Promise<DrainView> {
-  const { table, state: { log } } = ground;
-  const member = findMember(ground, request.node, request.op === "drain" && request.undo);
+  const { table, state: { log } } = dependencies;
+  const member = findMember(dependencies, request.node, request.op === "drain" && request.undo);
   if (request.op === "drain" && !request.undo !== table.copy.drains.has(member.id)) {
     if (!request.undo) {
-      checkDrain(ground, driver);
+      checkDrain(dependencies, driver);
       log?.checkKnown(APP_FIELDS_GATE);
       await log?.enable(APP_FIELDS_GATE);
     }
@@ -37,7 +37,7 @@ export async function serveDrain(
   }
   const apps = await driver.read();
   const isDrained = table.copy.drains.has(member.id);
-  const isAlive = isLive(ground.membership.member(member.id)?.state ?? "dead");
+  const isAlive = isLive(dependencies.membership.member(member.id)?.state ?? "dead");
   const left = [...isDrained ? apps.values() : []]
     .flatMap((each) => leftOn(member, isAlive, each, driver));
   const listed = (state: Left["state"]) =>
@@ -46,7 +46,11 @@ export async function serveDrain(
 }
 
 /** A drain still names a member that the cluster has forgotten, or whose name has passed on. */
-function findMember({ membership, table }: MasterGround, node: string, undo = false): NamedMember {
+function findMember(
+  { membership, table }: MasterDependencies,
+  node: string,
+  undo = false,
+): NamedMember {
   const drained = table.copy.drains.values().find(({ id, name }) => node === id || node === name);
   try {
     const { id, name } = membership.directory.findOnly(node);
@@ -58,7 +62,7 @@ function findMember({ membership, table }: MasterGround, node: string, undo = fa
 }
 
 /** An older member would ignore its drain, and never report that it has taken over. */
-function checkDrain({ membership, table }: MasterGround, { roster }: Driver): void {
+function checkDrain({ membership, table }: MasterDependencies, { roster }: Driver): void {
   const missing = membership.members().filter(({ id, state, tags, services }) =>
     isLive(state) && !capabilitiesIn(tags, services).includes("apps-0.5") &&
     (roster.isTrusted(id) || roster.host(id) !== undefined)

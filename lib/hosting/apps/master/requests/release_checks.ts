@@ -29,7 +29,7 @@ import {
   type Room,
 } from "../checks/mod.ts";
 import { checkDeclarations } from "../declarations.ts";
-import type { Driver, MasterGround } from "../driver.ts";
+import type { Driver, MasterDependencies } from "../driver.ts";
 import { type PinnedSecrets, pinSecrets } from "../secret_versions.ts";
 import { checkHosts, checkIdle, majorityOf, strayNote, withApproved } from "../starts.ts";
 import { VolumeRequests } from "../volumes/mod.ts";
@@ -68,19 +68,19 @@ export interface Planned extends Checked {
 
 /** The checks for one operator's request. They change nothing. */
 export class ReleaseChecks {
-  readonly #ground: MasterGround;
+  readonly #dependencies: MasterDependencies;
   readonly #driver: Driver;
   readonly #versions: MemberVersions;
   readonly #isRestricted: boolean;
 
   /** An operator who `isRestricted` has `deploy` but not `admin`. */
   constructor(
-    ground: MasterGround,
+    dependencies: MasterDependencies,
     driver: Driver,
     versions: MemberVersions,
     isRestricted: boolean,
   ) {
-    this.#ground = ground;
+    this.#dependencies = dependencies;
     this.#driver = driver;
     this.#versions = versions;
     this.#isRestricted = isRestricted;
@@ -114,7 +114,7 @@ export class ReleaseChecks {
     if (usesEtcd(application)) this.#checkStore();
     const hasCopies = Object.values(application.volumes ?? {}).some(({ copies }) => copies);
     // Nothing would tell the copies that etcd has been restored to an earlier state.
-    if (hasCopies && this.#ground.state.log === undefined) {
+    if (hasCopies && this.#dependencies.state.log === undefined) {
       throw new ClusterError("NOT_SUPPORTED", '"copies" does not work with the etcd backend');
     }
     checkSiblings(application, apps.values());
@@ -142,25 +142,25 @@ export class ReleaseChecks {
   /** Runs `check`, and then asks for the application's secrets, volumes and queues. */
   async plan(apps: Records, proposal: Proposal): Promise<Planned> {
     const { kind, application, volumeOn } = proposal;
-    const ground = this.#ground;
+    const dependencies = this.#dependencies;
     const checked = this.check(apps, proposal);
     const { record } = checked;
     if (this.#isRestricted) await this.#driver.queues.checkRoom(application);
-    const secrets = await pinSecrets(ground.secrets, record, application, kind);
-    const secret = ground.secrets?.needingIsolation(record.name, secrets.versions);
+    const secrets = await pinSecrets(dependencies.secrets, record, application, kind);
+    const secret = dependencies.secrets?.needingIsolation(record.name, secrets.versions);
     if (secret !== undefined) this.#checkIsolated(`The secret ${secret}, until an admin sets it,`);
-    const volumes = await new VolumeRequests(ground, this.#driver, apps)
+    const volumes = await new VolumeRequests(dependencies, this.#driver, apps)
       .plan(kind, record, application, volumeOn);
     if (volumes?.chosen !== undefined) this.#versions.checkChosenHolder(record);
     const live = releaseOf(record, record.live)?.application;
-    const adopted = await checkDeclarations(ground.queues, application, live);
+    const adopted = await checkDeclarations(dependencies.queues, application, live);
     const notes = [...checked.notes, ...secrets.notes, ...volumes?.notes ?? []];
     return { ...checked, notes, adopted, secrets, volumes };
   }
 
   /** Throws while an application is held or busy. */
   checkReady(record: AppRecord): void {
-    if (this.#ground.hold.holds(`app:${record.name}`)) {
+    if (this.#dependencies.hold.holds(`app:${record.name}`)) {
       throw heldError("No release is rolled out", isDeployed(record) ? record.name : undefined);
     }
     checkIdle(record);
@@ -192,7 +192,7 @@ export class ReleaseChecks {
   }
 
   #checkStore(): void {
-    const { log } = this.#ground.state;
+    const { log } = this.#dependencies.state;
     if (this.#driver.stores !== undefined) return log?.checkKnown(APP_STORE_TABLE);
     const reason = log === undefined
       ? '"etcd" does not work with the etcd backend: connect the program to that etcd'
@@ -206,7 +206,7 @@ export class ReleaseChecks {
 
   /** An approval is for an id, so that no other machine inherits it by taking the name. */
   #withApproved(record: AppRecord, nodes: readonly string[]): AppRecord {
-    const members = nodes.map((node) => this.#ground.membership.directory.findOnly(node));
+    const members = nodes.map((node) => this.#dependencies.membership.directory.findOnly(node));
     const next = withApproved(
       record,
       members.filter(({ id }) => !this.#driver.roster.isTrusted(id)),

@@ -28,7 +28,7 @@ import {
 } from "../checks/mod.ts";
 import { allExist, redirections } from "../declarations.ts";
 import { serveDrain } from "./drains.ts";
-import type { Driver, MasterGround } from "../driver.ts";
+import type { Driver, MasterDependencies } from "../driver.ts";
 import { isDeployed, isKept, type Proposal, ReleaseChecks } from "./release_checks.ts";
 import { Resumption } from "./resume.ts";
 import { lostSecretNotes } from "../secret_versions.ts";
@@ -53,20 +53,20 @@ type Records = ReadonlyMap<string, AppRecord>;
 
 /** Serves one request of an operator, on the master. */
 export class OperatorRequest {
-  readonly #ground: MasterGround;
+  readonly #dependencies: MasterDependencies;
   readonly #driver: Driver;
   readonly #operator: Operator;
   readonly #versions: MemberVersions;
   readonly #checks: ReleaseChecks;
 
   /** Acts for that operator. */
-  constructor(ground: MasterGround, driver: Driver, operator: Operator) {
-    this.#ground = ground;
+  constructor(dependencies: MasterDependencies, driver: Driver, operator: Operator) {
+    this.#dependencies = dependencies;
     this.#driver = driver;
     this.#operator = operator;
-    this.#versions = new MemberVersions(ground.membership, driver.roster);
+    this.#versions = new MemberVersions(dependencies.membership, driver.roster);
     this.#checks = new ReleaseChecks(
-      ground,
+      dependencies,
       driver,
       this.#versions,
       operator.isRestricted === true,
@@ -80,7 +80,7 @@ export class OperatorRequest {
     }
     while (true) {
       const apps = await this.#driver.read();
-      this.#versions.checkRequest(request, apps.size > 0, this.#ground.state);
+      this.#versions.checkRequest(request, apps.size > 0, this.#dependencies.state);
       try {
         return await this.#serve(request, apps);
       } catch (error) {
@@ -92,7 +92,7 @@ export class OperatorRequest {
 
   async #serve(request: AppRequest, apps: Records): Promise<AppReply> {
     const { roster } = this.#driver;
-    const { hold } = this.#ground;
+    const { hold } = this.#dependencies;
     const assessment = this.#driver.assess();
     const view = (
       record: AppRecord,
@@ -100,7 +100,7 @@ export class OperatorRequest {
       cron = this.#driver.cron.latest(record.name),
     ) => {
       const own = volumes.filter(({ app }) => app === record.name);
-      const certificates = this.#ground.certificates()?.viewsOf(record.name);
+      const certificates = this.#dependencies.certificates()?.viewsOf(record.name);
       const shown = appView(
         record,
         [...apps.values()],
@@ -111,7 +111,7 @@ export class OperatorRequest {
         own,
         certificates,
         [
-          ...lostSecretNotes(this.#ground.secrets, record),
+          ...lostSecretNotes(this.#dependencies.secrets, record),
           ...this.#driver.copies.notes(record),
           ...this.#driver.queues.pausedNotes(record, hold),
         ],
@@ -160,7 +160,7 @@ export class OperatorRequest {
         const records = [...apps.values()].filter(isDeployed).sort(compareWithSiblings);
         const all = await volumes.views(records);
         const isolating = roster.hosts().filter(({ isolates }) => isolates).map(({ id }) => id);
-        const drained = [...this.#ground.table.copy.drains.values()];
+        const drained = [...this.#dependencies.table.copy.drains.values()];
         return {
           apps: records.map((each) => listedView(view(each, all))),
           ...isolating[0] && { isolating },
@@ -171,11 +171,13 @@ export class OperatorRequest {
       case "resume": {
         if (request.app !== undefined) find(apps, request.app);
         const { principal, signal } = this.#operator;
-        return await new Resumption(this.#ground, this.#driver, principal, signal).serve(request);
+        return await new Resumption(this.#dependencies, this.#driver, principal, signal).serve(
+          request,
+        );
       }
       case "drain":
       case "drain-status":
-        return await serveDrain(this.#ground, this.#driver, request);
+        return await serveDrain(this.#dependencies, this.#driver, request);
       case "volumes":
         return await volumes.list(request);
       case "move-volume":
@@ -183,7 +185,7 @@ export class OperatorRequest {
       case "adopt-volume":
         if (request.previous) {
           this.#versions.check("apps-0.5", "--previous needs");
-          await new VolumeRestores(this.#ground, this.#driver).adoptPrevious(request);
+          await new VolumeRestores(this.#dependencies, this.#driver).adoptPrevious(request);
           return await volumesOf(request.app);
         }
         if (request.copy !== undefined) {
@@ -191,13 +193,15 @@ export class OperatorRequest {
         }
         this.#versions.check("operations", "Volumes need");
         if (copiedVolume(volumes.recordOf(request.app))?.[0] === request.volume) {
-          const positions = await new VolumeRestores(this.#ground, this.#driver).adoptCopy(request);
+          const positions = await new VolumeRestores(this.#dependencies, this.#driver).adoptCopy(
+            request,
+          );
           return { positions, ...await volumesOf(request.app) };
         }
         return { ...await volumes.adopt(request), ...await volumesOf(request.app) };
       case "delete-volume":
         if (request.previous || request.copy !== undefined) {
-          await new VolumeRestores(this.#ground, this.#driver).deletePrevious(request);
+          await new VolumeRestores(this.#dependencies, this.#driver).deletePrevious(request);
           return await volumesOf(request.app);
         }
         await volumes.delete(request);
@@ -206,7 +210,7 @@ export class OperatorRequest {
   }
 
   #volumes(apps: Records): VolumeRequests {
-    return new VolumeRequests(this.#ground, this.#driver, apps);
+    return new VolumeRequests(this.#dependencies, this.#driver, apps);
   }
 
   async #plan(request: AppRequest<"plan">, apps: Records): Promise<DeployPlan> {
@@ -229,15 +233,20 @@ export class OperatorRequest {
       !this.#operator.isRestricted;
     // A new approval takes a deploy, even of a member that is away.
     const isCurrent = plan.isCurrent && record.approved.length === before.approved.length &&
-      !clearsMark && await allExist(this.#ground.queues, application);
-    const notes = plan.notes.concat(await redirections(this.#ground.queues, application, live));
-    const lost = lostSecretNotes(this.#ground.secrets, record, application);
-    const logins = this.#ground.secrets?.loginWarnings(record.name, loginSecrets(application));
+      !clearsMark && await allExist(this.#dependencies.queues, application);
+    const notes = plan.notes.concat(
+      await redirections(this.#dependencies.queues, application, live),
+    );
+    const lost = lostSecretNotes(this.#dependencies.secrets, record, application);
+    const logins = this.#dependencies.secrets?.loginWarnings(
+      record.name,
+      loginSecrets(application),
+    );
     const volumeOn = checked.volumes?.chosen;
     return {
       ...plan,
       ...volumeOn && { volumeOn },
-      ...await imagePlan(this.#ground.secrets, record, application),
+      ...await imagePlan(this.#dependencies.secrets, record, application),
       isCurrent,
       notes,
       warnings: [...lost, ...logins ?? [], ...plan.warnings ?? []],
@@ -310,7 +319,7 @@ export class OperatorRequest {
     // The table may have filled up since the plan, whose notes are all that the operator has seen.
     for (const release of deleted) {
       const reason = `The table of releases is full: the deploy of ${app} deletes ${release}`;
-      this.#ground.node.events.emit({ event: "warning", code: "NO_SPACE", message: reason });
+      this.#dependencies.node.events.emit({ event: "warning", code: "NO_SPACE", message: reason });
     }
     for (const [name, other] of trimmed) {
       if (name === app || name === evicted?.name) continue;
@@ -347,12 +356,12 @@ export class OperatorRequest {
   async #setMaintenance(request: AppRequest<"maintenance">, record: AppRecord): Promise<AppRecord> {
     if (!request.off === Boolean(record.maintenance)) return record;
     if (!request.off) {
-      const { log } = this.#ground.state;
+      const { log } = this.#dependencies.state;
       this.#versions.checkMaintenance(record);
       log?.checkKnown(APP_FIELDS_GATE);
       await log?.enable(APP_FIELDS_GATE);
     }
-    const since = Math.floor(this.#ground.node.ports.clock.wallTime());
+    const since = Math.floor(this.#dependencies.node.ports.clock.wallTime());
     const next = { ...record, maintenance: request.off ? null : { since } };
     await this.#driver.write(record, next);
     return next;
@@ -376,7 +385,7 @@ export class OperatorRequest {
   #origin(
     { requestId, user }: { readonly requestId?: string; readonly user?: string },
   ): Pick<Start, "id" | "by" | "startedAt"> {
-    const { ids, clock } = this.#ground.node.ports;
+    const { ids, clock } = this.#dependencies.node.ports;
     const by = { principal: this.#operator.principal, user: user ?? null };
     return { id: requestId ?? ids.next(), by, startedAt: Math.floor(clock.wallTime()) };
   }

@@ -9,7 +9,7 @@ import type { AppRequest, ResumeView } from "../../protocol/mod.ts";
 import { type AppRecord, releaseOf } from "../../records.ts";
 import { declarationOf } from "../../rollout/mod.ts";
 import { listQueues, listSchedules } from "../declared_queues.ts";
-import type { Driver, MasterGround } from "../driver.ts";
+import type { Driver, MasterDependencies } from "../driver.ts";
 import { untriedSecrets } from "../secret_versions.ts";
 
 /** A queue or a schedule. */
@@ -23,14 +23,19 @@ interface Definition {
 
 /** One request to resume an application, or the whole cluster. */
 export class Resumption {
-  readonly #ground: MasterGround;
+  readonly #dependencies: MasterDependencies;
   readonly #driver: Driver;
   readonly #caller: QueueCaller;
   readonly #view: ResumeView = { bound: [], paused: [], notes: [] };
 
   /** Acts for that principal, until `signal` aborts. */
-  constructor(ground: MasterGround, driver: Driver, principal: string | null, signal: AbortSignal) {
-    this.#ground = ground;
+  constructor(
+    dependencies: MasterDependencies,
+    driver: Driver,
+    principal: string | null,
+    signal: AbortSignal,
+  ) {
+    this.#dependencies = dependencies;
     this.#driver = driver;
     this.#caller = {
       timeoutMs: DEPLOY_CALL_MS,
@@ -42,7 +47,7 @@ export class Resumption {
 
   /** Changes nothing if that is not held. */
   async serve({ app, force = false }: AppRequest<"resume">): Promise<ResumeView> {
-    const { hold, unrecovered, hasExternalQueues } = this.#ground;
+    const { hold, unrecovered, hasExternalQueues } = this.#dependencies;
     if (app === undefined ? !hold.isHeld : !hold.holds(`app:${app}`)) return this.#view;
     const missing = await unrecovered(app);
     if (force) this.#view.notes.push(...missing.map((part) => `Not restored: ${part}`));
@@ -89,7 +94,7 @@ export class Resumption {
   }
 
   async #prepare(record: AppRecord): Promise<void> {
-    const { secrets, hasExternalQueues } = this.#ground;
+    const { secrets, hasExternalQueues } = this.#dependencies;
     const { live, rollouts: [latest] } = record;
     // The restore has ended that rollout without taking back its queues and schedules.
     if (
@@ -127,7 +132,7 @@ export class Resumption {
   }
 
   async #releaseOwn(record: AppRecord): Promise<void> {
-    const { hold, hasExternalQueues } = this.#ground;
+    const { hold, hasExternalQueues } = this.#dependencies;
     const live = releaseOf(record, record.live)?.application;
     if (live === undefined) return;
     const { notes } = this.#view;
@@ -141,7 +146,7 @@ export class Resumption {
 
   /** All queues and schedules, or those that can be resumed with `owner`. */
   async #definitions(owner?: Application): Promise<Definition[]> {
-    const { queues } = this.#ground;
+    const { queues } = this.#dependencies;
     const caller = this.#caller;
     const found: Definition[] = [];
     for (const { name: queue, options, problem } of await listQueues(queues, caller)) {
@@ -172,7 +177,7 @@ export class Resumption {
   }
 
   async #release(definitions: readonly Definition[]): Promise<void> {
-    const { hold, hasExternalQueues } = this.#ground;
+    const { hold, hasExternalQueues } = this.#dependencies;
     // A restore pauses nothing in PostgreSQL.
     const isExternal = hasExternalQueues();
     const left = definitions.filter(({ item, isBlocked }) =>

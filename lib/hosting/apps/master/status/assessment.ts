@@ -1,6 +1,6 @@
 import { isLive, type Metric, type NodeId } from "../../../../base/core/mod.ts";
 import { privatePortsOf } from "../../config/mod.ts";
-import type { AppDependencies } from "../../ground.ts";
+import type { AppDependencies } from "../../dependencies.ts";
 import {
   type AssessedApp,
   type Availability,

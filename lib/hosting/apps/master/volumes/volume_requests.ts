@@ -28,19 +28,23 @@ import {
   withVolume,
 } from "../../volumes/mod.ts";
 import { movedCopy, movesWithFiles } from "./copy_requests.ts";
-import type { Driver, MasterGround } from "../driver.ts";
+import type { Driver, MasterDependencies } from "../driver.ts";
 import { firstStartNotes, setupStateOn } from "./first_starts.ts";
 import { checkIdle, newRecord, strayNote } from "../starts.ts";
 
 /** The master's decisions about volumes. Each rests on a fresh survey of the members. */
 export class VolumeRequests {
-  readonly #ground: MasterGround;
+  readonly #dependencies: MasterDependencies;
   readonly #driver: Driver;
   readonly #apps: ReadonlyMap<string, AppRecord>;
 
   /** Serves one request, on these records. */
-  constructor(ground: MasterGround, driver: Driver, apps: ReadonlyMap<string, AppRecord>) {
-    this.#ground = ground;
+  constructor(
+    dependencies: MasterDependencies,
+    driver: Driver,
+    apps: ReadonlyMap<string, AppRecord>,
+  ) {
+    this.#dependencies = dependencies;
     this.#driver = driver;
     this.#apps = apps;
   }
@@ -62,17 +66,19 @@ export class VolumeRequests {
   ): Promise<VolumePlan | undefined> {
     if ((application.volumes ?? node) === undefined && !hasVolumes(record)) return undefined;
     const hosts = await this.survey([application]);
-    const newId = () => this.#ground.node.ports.ids.next();
+    const newId = () => this.#dependencies.node.ports.ids.next();
     const candidates = holderCandidates(this.#driver.placer.nextInput(record, application));
     const wanted = node === undefined ? undefined : this.hostIn(hosts, node);
     const plan = planVolumes({ kind, record, application, hosts, candidates, wanted, newId });
-    plan.notes.push(...await firstStartNotes(this.#ground.rpc.client, record, application, hosts));
+    plan.notes.push(
+      ...await firstStartNotes(this.#dependencies.rpc.client, record, application, hosts),
+    );
     return plan;
   }
 
   /** Creates a deploy's new volumes. */
   async prepare(record: AppRecord, application: Application, plan: VolumePlan): Promise<void> {
-    for (const request of plan.requests) await askMember(this.#ground.rpc.client, ...request);
+    for (const request of plan.requests) await askMember(this.#dependencies.rpc.client, ...request);
     const prepared = { ...record, volumes: plan.volumes };
     const isNew = (name: string) => named(record.volumes, name) === undefined;
     // Only now can it be seen whether all members have mounted the same directory.
@@ -189,7 +195,11 @@ export class VolumeRequests {
     if (intact.includes(target)) {
       const marker = copyOn(target, place)?.marker;
       if (marker && holder && await this.#isUnfinished(target, place)) {
-        await askMember(this.#ground.rpc.client, target.id, { op: "adopt", ...place, marker });
+        await askMember(this.#dependencies.rpc.client, target.id, {
+          op: "adopt",
+          ...place,
+          marker,
+        });
       }
       return {};
     }
@@ -209,18 +219,18 @@ export class VolumeRequests {
     const epochs = hosts.map((host) => copyOn(host, place)?.marker?.epoch ?? 0);
     // Another application may share a mount, and with it the marker.
     const marker = kind === "source" && found ? found : {
-      id: known?.id ?? found?.id ?? this.#ground.node.ports.ids.next(),
+      id: known?.id ?? found?.id ?? this.#dependencies.node.ports.ids.next(),
       epoch: holder || !known ? Math.max(known?.epoch ?? 0, ...epochs) + 1 : known.epoch,
     };
     const request = { op: "adopt", ...place, marker } as const;
-    const warning = await askMember(this.#ground.rpc.client, target.id, request);
+    const warning = await askMember(this.#dependencies.rpc.client, target.id, request);
     const held = kind === "single" && { holder: { id: target.id, name: target.name } };
     await this.#driver.write(record, withVolume(record, name, { kind, path, ...marker, ...held }));
     return typeof warning === "string" ? { warnings: [warning] } : {};
   }
 
   async #isUnfinished(member: Pick<VolumeHost, "id">, place: VolumePlace): Promise<boolean> {
-    return await setupStateOn(this.#ground.rpc.client, member, place) === "unfinished";
+    return await setupStateOn(this.#dependencies.rpc.client, member, place) === "unfinished";
   }
 
   /** Deletes a volume that no live release declares, or with `node` a copy that is not in use. */
@@ -265,7 +275,7 @@ export class VolumeRequests {
     }
     for (const host of hosts) {
       const marker = copyOn(host, { app, name })?.marker;
-      await askMember(this.#ground.rpc.client, host.id, { op: "delete", app, name, marker });
+      await askMember(this.#dependencies.rpc.client, host.id, { op: "delete", app, name, marker });
     }
     for (const host of keepers) await this.deletePrevious(host, previousOn(host, { app, name }));
   }
@@ -279,7 +289,7 @@ export class VolumeRequests {
         name,
         ...!host.keepsOnePrevious && { id },
       } as const;
-      await askMember(this.#ground.rpc.client, host.id, request);
+      await askMember(this.#dependencies.rpc.client, host.id, request);
     }
   }
 
@@ -288,7 +298,9 @@ export class VolumeRequests {
    * as silent may answer again. A `perMember` volume that is in use may have a new copy already.
    */
   confirmDeleted({ app, volume, node }: AppRequest<"delete-volume">, list: VolumeList): VolumeList {
-    const only = node === undefined ? undefined : this.#ground.membership.directory.findOnly(node);
+    const only = node === undefined
+      ? undefined
+      : this.#dependencies.membership.directory.findOnly(node);
     const { copies = [], previousCopies = [] } = list.volumes.find(({ name }) => name === volume) ??
       {};
     const unused = copies.filter(({ state }) => state === "old" || state === "unclaimed");
@@ -309,7 +321,7 @@ export class VolumeRequests {
 
   /** A holder that is only cut off still runs the programs on its copy. */
   checkHolderAnswers(hosts: readonly VolumeHost[], holder: NodeId | undefined): void {
-    const member = holder === undefined ? undefined : this.#ground.membership.member(holder);
+    const member = holder === undefined ? undefined : this.#dependencies.membership.member(holder);
     const host = hosts.find(({ id }) => id === holder);
     if (member === undefined || (host ? host.copies : member.removed || !isLive(member.state))) {
       return;
@@ -330,12 +342,12 @@ export class VolumeRequests {
     apps: readonly Application[],
     options?: Parameters<typeof surveyVolumes>[3],
   ): Promise<VolumeHost[]> {
-    return surveyVolumes(this.#ground.rpc.client, this.#driver.roster.hosts(), apps, options);
+    return surveyVolumes(this.#dependencies.rpc.client, this.#driver.roster.hosts(), apps, options);
   }
 
   /** The member that an operator names. */
   hostIn(hosts: readonly VolumeHost[], node: string): VolumeHost {
-    const { id, name } = this.#ground.membership.directory.findOnly(node);
+    const { id, name } = this.#dependencies.membership.directory.findOnly(node);
     const host = hosts.find((each) => each.id === id);
     if (host !== undefined) return host;
     throw refusal(`${name} does not accept deploys: start it with --deploys`);

@@ -15,7 +15,7 @@ import {
   withVolume,
 } from "../../volumes/mod.ts";
 import { checkAdoption } from "./copy_requests.ts";
-import type { Driver, MasterGround } from "../driver.ts";
+import type { Driver, MasterDependencies } from "../driver.ts";
 import {
   checkCanSetAside,
   checkQuiet,
@@ -37,12 +37,12 @@ export interface RestoreTarget {
 
 /** The master's decisions to replace a volume's files. `Moves` carries them out. */
 export class VolumeRestores {
-  readonly #ground: MasterGround;
+  readonly #dependencies: MasterDependencies;
   readonly #driver: Driver;
 
   /** Each request reads the records again. */
-  constructor(ground: MasterGround, driver: Driver) {
-    this.#ground = ground;
+  constructor(dependencies: MasterDependencies, driver: Driver) {
+    this.#dependencies = dependencies;
     this.#driver = driver;
   }
 
@@ -94,7 +94,7 @@ export class VolumeRestores {
     { node, copy, id }: { node: string; copy: string; id: string },
     signal: AbortSignal,
   ): Promise<string[]> {
-    const { clock } = this.#ground.node.ports;
+    const { clock } = this.#dependencies.node.ports;
     await this.#driver.awaitReports(signal);
     const { planned, epoch } = await retry(clock, async () => {
       const planned = await this.plan(place, node);
@@ -103,7 +103,7 @@ export class VolumeRestores {
     }, {
       pauseMs: DEPLOY_RETRY_MS,
       giveUpAt: clock.now() + TRANSIENT_MS,
-      mayPass: (error) =>
+      shouldRetry: (error) =>
         ["COMPARE_FAILED", "ROLLOUT_CONFLICT"].includes(ClusterError.from(error).code),
     });
     const volumeIn = (apps: ReadonlyMap<string, AppRecord>) =>
@@ -221,7 +221,7 @@ export class VolumeRestores {
   }
 
   async #requests(): Promise<VolumeRequests> {
-    return new VolumeRequests(this.#ground, this.#driver, await this.#driver.read());
+    return new VolumeRequests(this.#dependencies, this.#driver, await this.#driver.read());
   }
 }
 

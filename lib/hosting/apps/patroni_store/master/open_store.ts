@@ -7,7 +7,7 @@ import {
   type Timer,
 } from "../../../../base/core/mod.ts";
 import type { AgreedTable } from "../../../../cluster/state/mod.ts";
-import { nextEvent } from "../../ground.ts";
+import { nextEvent } from "../../dependencies.ts";
 import { DEPLOY_RETRY_MS } from "../../limits.ts";
 import { APP_STORE_QUEUED_WRITES } from "../limits.ts";
 import type { AppStore, AppStoreTable, StoreCall, StoreCommand, StoredLease } from "../mod.ts";

@@ -78,8 +78,8 @@ export async function copyDatabase(path: string): Promise<string[] | "damaged"> 
       removeCopy(path);
       const { message } = error as Error;
       if (CORRUPT.test(message)) return "damaged";
-      const mayPass = TRANSIENT.test(message) || error instanceof Deno.errors.NotFound;
-      if (mayPass && performance.now() < giveUpAt) continue;
+      const shouldRetry = TRANSIENT.test(message) || error instanceof Deno.errors.NotFound;
+      if (shouldRetry && performance.now() < giveUpAt) continue;
       throw new Error(`the SQLite database ${path} cannot be copied: ${message}`);
     }
   }

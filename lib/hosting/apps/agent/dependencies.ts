@@ -10,7 +10,7 @@ import type { ProxyPeers } from "../peers/mod.ts";
 import type { UnpackedLayers } from "../images/mod.ts";
 
 /** What a member needs to run applications. */
-export interface AgentGround {
+export interface AgentDependencies {
   readonly node: NodeContext;
   readonly tags: Readonly<Record<string, string>>;
   readonly store: ReleaseStore;

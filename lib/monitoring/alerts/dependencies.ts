@@ -40,7 +40,7 @@ export interface AlertsParts {
 }
 
 /** What the lazily loaded code works with. */
-export interface AlertsGround extends AlertsParts {
+export interface AlertsDependencies extends AlertsParts {
   readonly node: NodeContext;
   readonly table: AgreedTable<AlertsTable, AlertsWrite>;
 }
