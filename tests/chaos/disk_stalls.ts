@@ -3,7 +3,10 @@ import { setTimeout as delay } from "node:timers/promises";
 /** The range of a random stall, in milliseconds. */
 export const DISK_STALL_MS = { min: 200, max: 10_000 } as const;
 
-/** Blocks the syncs of chosen node processes, but not their reads or writes. Needs Linux and cc. */
+/**
+ * Simulates stalled disks: blocks `fsync` in chosen node processes, but not their reads or writes.
+ * The nodes preload `stalled_sync.c`, which waits while a marker file exists. Needs Linux and cc.
+ */
 export class DiskStalls {
   readonly #directory: string;
   readonly #library: string;
@@ -17,7 +20,7 @@ export class DiskStalls {
     if (!success) throw new Error("Cannot compile stalled_sync.c");
   }
 
-  /** The node's entry for `ProcessCluster.prefixes`. */
+  /** The command prefix that preloads the library into a node, for `ProcessCluster.prefixes`. */
   prefix(name: string): string[] {
     return ["env", `LD_PRELOAD=${this.#library}`, `STALL_FILE=${this.#file(name)}`];
   }

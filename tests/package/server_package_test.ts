@@ -126,7 +126,7 @@ Deno.test(
       const run = () => outputOf([Deno.execPath(), "eval", "--no-config", code], folder, env);
       await assertRejects(run, Error, "ETARGET");
       version = DENO_VERSION;
-      // Only a package that has arrived can fail this check.
+      // The checksum error proves that the fake package was downloaded this time.
       await assertRejects(run, Error, "has the wrong checksum");
     }),
 );

@@ -157,7 +157,7 @@ Deno.test("a program's client shows its token to no other member", () =>
     await eventually("the token is written", () => existsSync(`${folder}/token`));
     const token = Deno.readTextFileSync(`${folder}/token`).trim();
     await using client = await connect({ clusterip: edsger.address, token });
-    // Each offer has its own connection, for which the known members take turns.
+    // Each offer opens a connection to the next known member, so two would reach both members.
     for (const name of ["a", "b"]) await client.offer({ [name]: () => null });
     assertEquals((await client.members()).members.length, 2);
     const refusals = () => muster("call ada muster.metrics");
@@ -169,7 +169,7 @@ Deno.test("a program's client shows its token to no other member", () =>
     }).output();
     assertEquals(await new Blob([stdout, stderr]).text(), "2 []\n");
 
-    // As older clients do.
+    // Older clients do show the token to other members, which count the refusal but do not log it.
     await assertRejects(() => connect({ clusterip: ada.address, token }));
     assertMatch(await refusals(), /muster_refused_total/);
     assertNotMatch(JSON.stringify(ada.events), /Rejected/);

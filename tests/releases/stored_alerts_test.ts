@@ -1,4 +1,6 @@
-// The channels, silences, open alerts and waiting messages that release cdff3962 stored.
+// Upgrade test: this version must keep the alert channels, silences, open alerts and undelivered
+// messages that the older release cdff3962 stored, and that release must read them after a
+// rollback.
 import { assert, assertEquals } from "@std/assert";
 import { existsSync } from "node:fs";
 import type { Item } from "../../lib/monitoring/alerts/ledger/mod.ts";
@@ -15,8 +17,11 @@ const ignore = !HAS_RELEASES || (!existsSync(AIOSMTPD) && !Deno.env.get("CI"));
 /** There is one HTTP channel of each kind, with the kind as its name. */
 const KINDS = ["webhook", "slack", "discord", "ntfy", "heartbeat"];
 
-/** Puts a member's wall clock ahead by a second for each byte in the file `skipped`. */
-const CLOCK = `const realNow = Date.now;
+/**
+ * A module that members preload so that the test can skip the delays of alerts. It advances the
+ * wall clock by one second for each byte in the file `skipped`.
+ */
+const SKIPPING_CLOCK = `const realNow = Date.now;
 const read = () => Deno.statSync(new URL("skipped", import.meta.url)).size * 1000;
 let skippedMs = read();
 Deno.unrefTimer(setInterval(() => skippedMs = read(), 100));
@@ -28,7 +33,7 @@ async function settingsOf(site: VersionedCluster): Promise<object> {
 }
 
 Deno.test(
-  "alerts of cdff3962 open whole",
+  "alerts of cdff3962 survive an upgrade",
   { ignore, timeout: 300_000 },
   (t) =>
     inFolder(async (dir) => {
@@ -37,7 +42,7 @@ Deno.test(
       await using mail = new MailServer(dir);
       await using site = new VersionedCluster(dir, released);
       site.preload = `${dir}/clock.js`;
-      Deno.writeTextFileSync(site.preload, CLOCK);
+      Deno.writeTextFileSync(site.preload, SKIPPING_CLOCK);
       Deno.writeTextFileSync(`${dir}/skipped`, "");
       // Delivery is at least once, so a repeated message counts once.
       const aboutAlan = (channel: string): Item[] => {
@@ -45,7 +50,7 @@ Deno.test(
         return [...messages.values()].flat()
           .filter(({ code, subject }) => code === "MEMBER_DOWN" && subject.name === "alan");
       };
-      const hurryUntilSent = (channel: string, state: Item["state"]): Promise<Item> =>
+      const skipTimeUntilSent = (channel: string, state: Item["state"]): Promise<Item> =>
         untilPasses(() => {
           Deno.writeTextFileSync(`${dir}/skipped`, "..", { append: true });
           const item = aboutAlan(channel).find((each) => each.state === state);
@@ -68,7 +73,7 @@ Deno.test(
       const settings = await settingsOf(site);
       hook.faults.set("late", { status: 503 });
       await site.cluster.kill(site.nodes.get("alan")!);
-      const firing = await hurryUntilSent("webhook", "firing");
+      const firing = await skipTimeUntilSent("webhook", "firing");
       await site.until("alerts list", /late.*503/);
       await site.switchTo(MAIN, "ada", "grace");
       hook.faults.clear();
@@ -81,25 +86,26 @@ Deno.test(
           const login = hook.requests(kind)[before]?.headers.get("authorization");
           assertEquals(login, `Basic ${btoa(`ada:${SECRET}`)}`, kind);
         }
-        // This server accepts mail only with the login, and only the stored CA vouches for it.
+        // Delivery proves that the login and the CA were kept: the mail server requires the login,
+        // and no other CA verifies its certificate.
         await site.ok("alerts test mail");
       });
 
       await t.step("the waiting message is delivered", async () => {
-        assertEquals(await hurryUntilSent("late", "firing"), firing);
+        assertEquals(await skipTimeUntilSent("late", "firing"), firing);
       });
 
       await t.step(
         "the open alert ends with its id and start, and does not fire again",
         async () => {
           await site.start("alan", site.first);
-          const { id, since } = await hurryUntilSent("webhook", "resolved");
+          const { id, since } = await skipTimeUntilSent("webhook", "resolved");
           assertEquals({ id, since }, { id: firing.id, since: firing.since });
           assertEquals(aboutAlan("webhook").map(({ state }) => state), ["firing", "resolved"]);
         },
       );
 
-      await t.step("the release reads them again, and fails a chat that it lacks", async () => {
+      await t.step("a rollback keeps the settings, and fails a newer channel kind", async () => {
         await site.ok("alerts add chat --kind teams", hook.url("chat"));
         await site.ok("alerts test chat");
         await site.switchTo(released, "ada", "grace", "alan");

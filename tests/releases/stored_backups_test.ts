@@ -1,4 +1,5 @@
-// A repository, backup settings and a set-aside volume that release e6320a33 wrote.
+// Upgrade test: this version must be able to use what the older release e6320a33 wrote for backups:
+// the restic repository, the settings, and the old files of a volume that a restore set aside.
 import { assertEquals, assertMatch } from "@std/assert";
 import { execFileSync, spawnSync } from "node:child_process";
 import { DatabaseSync } from "node:sqlite";
@@ -35,22 +36,26 @@ async function answerOf({ client }: VersionedNode): Promise<unknown> {
   return await queue.result((await queue.put(null)).id, { timeoutMs: 60_000 });
 }
 
-function pagesIn(data: string): string {
+function pagesDirectory(data: string): string {
   return `${data}/volumes/wiki/pages/data`;
 }
 
-function inPages(data: string, script: string): string {
-  return execFileSync("sh", ["-ec", script], { cwd: pagesIn(data), encoding: "utf8" });
+function runInPages(data: string, script: string): string {
+  return execFileSync("sh", ["-ec", script], { cwd: pagesDirectory(data), encoding: "utf8" });
 }
 
-/** Writes `note` to a file, to Git and to SQLite, where it is only in the WAL until disposal. */
+/**
+ * Writes `note` to a file, a Git repository and an SQLite database in the volume. The database
+ * stays open until the result is disposed of, so a backup finds the row only in the write-ahead
+ * log.
+ */
 function writePages(data: string, note: string): Disposable {
-  inPages(
+  runInPages(
     data,
     `echo ${note} > note; chmod 640 note; ln -sf note link; mkdir -p empty; git init -q repo
     git -C repo -c user.name=a -c user.email=a@example.com commit -q --allow-empty -m ${note}`,
   );
-  const database = new DatabaseSync(`${pagesIn(data)}/db`);
+  const database = new DatabaseSync(`${pagesDirectory(data)}/db`);
   database.exec(`pragma journal_mode = wal; drop table if exists notes;
     create table notes as select '${note}' as note`);
   return { [Symbol.dispose]: () => database.close() };
@@ -59,22 +64,22 @@ function writePages(data: string, note: string): Disposable {
 function assertPages(data: string, note: string): void {
   const script = `cat note; stat -c %a note; readlink link; test -d empty
     git -C repo fsck; git -C repo log -1 --format=%s`;
-  assertEquals(inPages(data, script), `${note}\n640\nnote\n${note}\n`);
-  const database = new DatabaseSync(`${pagesIn(data)}/db`);
+  assertEquals(runInPages(data, script), `${note}\n640\nnote\n${note}\n`);
+  const database = new DatabaseSync(`${pagesDirectory(data)}/db`);
   const row = database.prepare("select note from notes").get();
   database.close();
   assertEquals(row?.["note"], note);
 }
 
-/** The start times of the complete runs, as `backups list` prints them. */
+/** The start times of the complete backup runs, as `backups list` prints them. */
 async function completeRuns(node: VersionedNode): Promise<string[]> {
   const rows = (await node.run("backups", "list")).matchAll(/^(\d\S+) .* complete$/gm);
   return Array.from(rows, ([, time = ""]) => time).sort();
 }
 
-/** Restores the latest run as a new cluster, and checks every kind of part. */
+/** Restores the latest backup as a new cluster. Checks its keys, secrets, volumes and releases. */
 async function assertRecovers(repository: string, data: string, note: string): Promise<void> {
-  // The new cluster makes backups too, so it gets its own copy.
+  // The new cluster makes backups too, so it gets its own copy of the repository.
   execFileSync("cp", ["-a", repository, `${data}.repository`]);
   await muster(MAIN, "restore", "--from", `${data}.repository`, "--data", data);
   await using node = await start(MAIN, data, ...NAME, ...FOUND);
@@ -88,7 +93,7 @@ async function assertRecovers(repository: string, data: string, note: string): P
   assertEquals(await answerOf(node), `one sesame ${note}`);
 }
 
-Deno.test("backups of e6320a33 open whole", {
+Deno.test("backups of e6320a33 survive an upgrade", {
   ignore: !HAS_RELEASES || LACKS_RESTIC,
 }, (t) =>
   inFolder(async (dir) => {
@@ -128,7 +133,7 @@ Deno.test("backups of e6320a33 open whole", {
       assertPages(data, "aside");
     });
 
-    await t.step("a new run on top is complete", async () => {
+    await t.step("a new backup into the old repository is complete", async () => {
       using _database = writePages(data, "new");
       await node.run("backups", "run");
       assertMatch(await node.run("backups", "verify"), /is complete/);

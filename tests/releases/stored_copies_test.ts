@@ -1,4 +1,6 @@
-// A volume with copies and its store for Patroni, as release cdff3962 stored and backed them up.
+// Upgrade test for replicated databases. The older release cdff3962 creates a volume with three
+// copies, and the etcd-compatible store in which Patroni elects the primary. Both must survive an
+// upgrade and a rollback, and this version must restore that release's backup of the volume.
 import { assertEquals, assertMatch } from "@std/assert";
 import type { JsonObject } from "../../lib/base/core/mod.ts";
 import { NEEDS_RESTIC } from "../hosting/backups/backup_site.ts";
@@ -15,6 +17,7 @@ const TCP_HOSTS = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
 class Database {
   readonly #port = freeRange(11);
 
+  /** The application's `services.json`, without its name. */
   get fields(): object {
     const port = this.#port;
     const each = { PORT: port, API_PORT: port + 5 };
@@ -35,11 +38,12 @@ class Database {
     return post(`http://${TCP_HOSTS[0]}:${this.#port + number}/`);
   }
 
-  /** The same for the copy that a member takes for the primary. */
+  /** The id, generation and rows of the copy to which the member at `host` routes as primary. */
   primary(host = TCP_HOSTS[0]): Promise<JsonObject> {
     return post(`http://${host}:${this.#port}/`);
   }
 
+  /** Calls the etcd API of the application's store, through the first copy. */
   store(path: string, body: object): Promise<JsonObject> {
     return post(`http://${TCP_HOSTS[0]}:${this.#port + 1}/v3/${path}`, body);
   }
@@ -53,7 +57,7 @@ class Database {
     });
   }
 
-  /** All that a change of version must keep. The keys come with their revisions and leases. */
+  /** The state that must survive a change of version, including the keys' revisions and leases. */
   async contents(): Promise<object> {
     const { kvs } = await this.store("kv/range", { key: btoa("a"), range_end: btoa("z") });
     const copies = await Promise.all([1, 2, 3].map((number) => this.copy(number)));
@@ -70,7 +74,7 @@ async function post(url: string, body: object = {}): Promise<JsonObject> {
   return JSON.parse(text);
 }
 
-Deno.test("copies and Patroni's store of cdff3962 open whole", {
+Deno.test("copies and Patroni's store of cdff3962 survive an upgrade", {
   ignore: !HAS_RELEASES || NEEDS_RESTIC.ignore || Deno.build.os !== "linux",
   timeout: 300_000,
 }, (t) =>
@@ -106,15 +110,15 @@ Deno.test("copies and Patroni's store of cdff3962 open whole", {
       }
     });
 
-    await t.step("this version starts them all, and renews the release's lease", async () => {
+    await t.step("this version starts all copies, and renews the old lease", async () => {
       await assertKept(MAIN, ...NAMES);
       const renewal = await untilPasses(() => db.store("lease/keepalive", { ID: lease }));
       assertMatch(JSON.stringify(renewal), /"TTL":"3600"/);
     });
 
-    await t.step("the release starts them again", () => assertKept(released, ...NAMES));
+    await t.step("a rollback keeps all copies", () => assertKept(released, ...NAMES));
 
-    await t.step("its backup restores the primary's rows", async () => {
+    await t.step("the old release's backup restores the primary's rows", async () => {
       await site.recover(...holder === "ada" ? [] : ["--map", `${holder}=ada`]);
       await untilPasses(async () => assertEquals((await db.primary())["rows"], holder));
     });

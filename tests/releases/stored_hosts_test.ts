@@ -1,4 +1,5 @@
-// The files that `muster machine` of a release leaves on a host.
+// Upgrade test for `muster machine`, which sets up servers by running steps of a shell script on
+// them. The steps of this version and of older releases must understand each other's files.
 import { assertEquals } from "@std/assert";
 import { readReport, type Report } from "../../lib/cli/machine/step_protocol.ts";
 import { FakeHost } from "../cli/machine/fake_host.ts";
@@ -6,12 +7,14 @@ import { NEEDS_BUBBLEWRAP } from "../support/bubblewrap.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { HAS_RELEASES, LAST_RELEASE, mainOf, type Release } from "../support/release.ts";
 
+/** The arguments of steps that wait for the node: a timeout in seconds, its host and its port. */
 const NODE = ["5", "127.0.0.1", "8001"];
 const MACHINES = { "10.7.0.1:8001": "root@ada" };
+/** A fake `muster` executable, which writes the files that founding a cluster would. */
 const FOUNDING = `mkdir -p /var/lib/muster; cd /var/lib/muster
   echo '1 {"node":"n","cluster":"c"}' >muster.record; echo t >admin.token; echo a`;
 
-/** A host that runs the steps of the release or of this version. */
+/** A fake host that runs the steps of an older release or of this version. */
 class SharedHost extends FakeHost {
   /** The release whose steps it runs; `null` for this version. */
   stepsOf: Release | null = null;
@@ -52,7 +55,7 @@ for (const commit of ["e6320a33", LAST_RELEASE] as const) {
       await host.upload("b");
       await host.step("switch", [...NODE, "b"]);
 
-      // The release left that upgrade uncommitted.
+      // The older release has switched to build b without committing, so this version can revert.
       host.stepsOf = null;
       assertEquals((await host.inspect()).upgrade, "started");
       await host.step("revert", NODE);

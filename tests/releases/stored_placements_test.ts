@@ -1,3 +1,5 @@
+// Upgrade test: the placement of a replica, the drain of a member and the maintenance mode of an
+// application, as the older release e6320a33 stored them, must survive upgrades and a rollback.
 import { assertMatch, assertNotMatch } from "@std/assert";
 import { MAIN } from "../cli/child.ts";
 import { inFolder } from "../support/in_folder.ts";
@@ -5,7 +7,7 @@ import { ProcessCluster } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { FOUND, start, type VersionedNode } from "./versioned_node.ts";
 
-/** Its one replica answers with its directory, whose path has the member's name. */
+/** An application whose only replica answers with its directory. That path names its member. */
 const SHOP = {
   name: "shop",
   programs: {
@@ -26,7 +28,7 @@ async function assertRunsOnGrace(node: VersionedNode): Promise<void> {
   assertNotMatch(await node.run("ps"), /orders#1 +ada/);
 }
 
-Deno.test("placements, drains and maintenance of e6320a33 open whole, and roll back", {
+Deno.test("placements, drains and maintenance of e6320a33 survive an upgrade and a rollback", {
   ignore: !HAS_RELEASES,
 }, () =>
   inFolder(async (dir) => {
@@ -44,7 +46,8 @@ Deno.test("placements, drains and maintenance of e6320a33 open whole, and roll b
       await ada.run("maintenance", "shop");
       await assertRunsOnGrace(ada);
     }
-    // Once the drain has ended, only the stored placement keeps the replica from ada.
+    // The drain is undone before the last round. From then on, only the stored placement keeps the
+    // replica from moving back to ada.
     for (const [round, main] of [MAIN, released, MAIN].entries()) {
       await using ada = await start(main, `${dir}/ada`, "--name", "ada");
       await using others = new ProcessCluster(main);

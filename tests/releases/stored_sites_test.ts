@@ -1,4 +1,6 @@
-// The environments, passwords and images that release cdff3962 stored, and its backups of them.
+// Upgrade tests for web applications. The staging environments, Basic Auth passwords and container
+// images that the older release cdff3962 stored must survive an upgrade and a rollback, and this
+// version must restore them from that release's backups.
 import { assertEquals, assertMatch } from "@std/assert";
 import { execFileSync } from "node:child_process";
 import { Webhook } from "../monitoring/alerts/webhook.ts";
@@ -14,7 +16,7 @@ import { untilPasses, VersionedCluster } from "./versioned_cluster.ts";
 const ignore = !HAS_RELEASES || NEEDS_RESTIC.ignore;
 const HTTP = { bind: "127.0.0.1", shutdownDelayMs: 0 };
 
-/** Waits until a port answers with a page, or with an error status. */
+/** Waits until a port answers with the `expected` page (a string) or error status (a number). */
 function serves(port: number, expected: string | number, login?: string): Promise<void> {
   const headers = new Headers({ connection: "close" });
   if (login !== undefined) headers.set("authorization", `Basic ${btoa(login)}`);
@@ -25,6 +27,7 @@ function serves(port: number, expected: string | number, login?: string): Promis
   });
 }
 
+/** The format version in the manifest of the latest backup. */
 function manifestFormat({ folder, environment }: VersionedCluster): number {
   const options = ["--repo", `${folder}/repository`, "--no-cache", "--no-lock"];
   const dump = ["dump", "--tag", "part=manifest", "latest", "/manifest.json"];
@@ -33,7 +36,10 @@ function manifestFormat({ folder, environment }: VersionedCluster): number {
     .format;
 }
 
-/** An image whose page shows its upper layer, its configuration, its user and its volume. */
+/**
+ * An image of a web server. Each word of its page checks one thing: `version` comes from the upper
+ * layer, the color and the user from the image's configuration, and the note from its volume.
+ */
 function blogImage(version: string): Uint8Array {
   const server = `#!/bin/sh
     echo ${version} $COLOR $(id -un) $(cat note) > /tmp/index.html
@@ -55,7 +61,7 @@ function blogImage(version: string): Uint8Array {
 }
 
 Deno.test(
-  "an environment and its passwords of cdff3962 open whole",
+  "an environment and its passwords of cdff3962 survive an upgrade",
   { ignore },
   (t) =>
     inFolder(async (dir) => {
@@ -86,7 +92,7 @@ Deno.test(
       await site.ok("alerts add team", hook.url("team"));
       await site.backUp();
 
-      await t.step("this version serves its releases, and deploys the same file", async () => {
+      await t.step("this version serves old deploys, and deploys the same file", async () => {
         await site.switchTo(MAIN, "ada");
         await assertServes("two");
         await site.ok("rollback shop-staging");
@@ -94,12 +100,12 @@ Deno.test(
         await deployStaging("three");
       });
 
-      await t.step("the release serves that deploy", async () => {
+      await t.step("the old release serves this version's deploy", async () => {
         await site.switchTo(released, "ada");
         await assertServes("three");
       });
 
-      await t.step("a backup of format 2 restores them, and its alert channel", async () => {
+      await t.step("a backup of format 2 restores the sites and the alert channel", async () => {
         assertEquals(manifestFormat(site), 2);
         await site.recover();
         await assertServes("two");
@@ -111,7 +117,7 @@ Deno.test(
 );
 
 Deno.test(
-  "an image of cdff3962 opens whole",
+  "an image of cdff3962 survives an upgrade",
   { ignore: ignore || NEEDS_IMAGES.ignore },
   (t) =>
     inFolder(async (dir) => {
@@ -134,7 +140,7 @@ Deno.test(
       Deno.writeTextFileSync(`${dir}/ada/volumes/blog/data/data/note`, "edited");
       await site.backUp();
 
-      await t.step("this version runs its releases, and deploys on its base layer", async () => {
+      await t.step("this version runs old deploys, and reuses their base layer", async () => {
         await site.switchTo(MAIN, "ada");
         await serves(port, "two red www edited");
         await site.ok("rollback blog");
@@ -142,12 +148,12 @@ Deno.test(
         await deploy("three");
       });
 
-      await t.step("the release runs that deploy", async () => {
+      await t.step("the old release runs this version's deploy", async () => {
         await site.switchTo(released, "ada");
         await serves(port, "three red www edited");
       });
 
-      await t.step("its backup restores the layers and the volume", async () => {
+      await t.step("the old release's backup restores the layers and the volume", async () => {
         await site.recover();
         await serves(port, "two red www edited");
       });

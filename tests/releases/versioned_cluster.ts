@@ -9,13 +9,16 @@ import type { ProcessNode } from "../support/process_cluster.ts";
 import { SecuredCluster } from "../support/secured_cluster.ts";
 import { PASSWORD } from "./versioned_node.ts";
 
-const COMMAND_MS = 120_000;
+const COMMAND_TIMEOUT_MS = 120_000;
 
-/** A secured cluster whose members restart with another version, at the same addresses. */
+/**
+ * A secured cluster of real processes for upgrade tests. Its members can restart with another
+ * version of Muster, and keep their addresses and data directories.
+ */
 export class VersionedCluster extends SecuredCluster {
-  /** The program of the commands, and of the members that start from now on. */
+  /** The `main.ts` of the version that runs CLI commands, and members that start from now on. */
   main: string;
-  /** A module that members load before their program. */
+  /** A module that members load before `main`. */
   preload: string | undefined;
   readonly #addressFlags = new Map<string, readonly string[]>();
 
@@ -26,7 +29,10 @@ export class VersionedCluster extends SecuredCluster {
     this.environment = { RESTIC_PASSWORD: PASSWORD };
   }
 
-  /** The first member has its private ports on 127.0.0.2, the next on 127.0.0.3, and so on. */
+  /**
+   * Starts a member. All members open the same TCP ports for applications, so each gets its own
+   * loopback address for them: the first 127.0.0.2, the next 127.0.0.3, and so on.
+   */
   override start(
     name: string,
     through: ProcessNode | undefined,
@@ -37,17 +43,22 @@ export class VersionedCluster extends SecuredCluster {
     this.#addressFlags.set(name, addressFlags);
     this.cluster.mains.set(name, this.main);
     if (this.preload !== undefined) {
+      // Rewrites the command `deno run ARGS` as `deno run --preload MODULE ARGS`.
       const script = 'deno=$1; shift 2; exec "$deno" run --preload "$0" "$@"';
       this.cluster.prefixes.set(name, ["sh", "-c", script, this.preload]);
     }
     return super.start(name, through, ...addressFlags, ...flags);
   }
 
+  /** Runs a CLI command of the version `main`. An older release needs a child process. */
   override run(typed: string, input = ""): Promise<Run> {
     if (this.main === MAIN) return super.run(typed, input);
     const access = ["--clusterip", this.first.address, "--token", this.admin];
     const args = ["run", "-q", "-A", this.main, ...typed.split(" "), ...access];
-    const options = { env: { ...Deno.env.toObject(), ...this.environment }, timeout: COMMAND_MS };
+    const options = {
+      env: { ...Deno.env.toObject(), ...this.environment },
+      timeout: COMMAND_TIMEOUT_MS,
+    };
     return new Promise((resolve) => {
       const child = execFile(Deno.execPath(), args, options, (_error, out, err) => {
         resolve({ code: child.exitCode ?? 1, out: out.trimEnd(), err: err.trimEnd() });
@@ -63,7 +74,7 @@ export class VersionedCluster extends SecuredCluster {
     await this.first.voters(3);
   }
 
-  /** Stops these members, and then starts them with another program. */
+  /** Stops these members, and then starts them with the version whose entry point is `main`. */
   async switchTo(main: string, ...names: string[]): Promise<void> {
     await Promise.all(names.map((name) => this.cluster.leave(this.nodes.get(name)!)));
     this.main = main;
@@ -89,7 +100,7 @@ export class VersionedCluster extends SecuredCluster {
     await this.ok("backups off");
   }
 
-  /** Replaces all members by one of this version, which has only what that backup holds. */
+  /** Simulates the loss of all members, and restores one of this version from `backUp`'s backup. */
   async recover(...flags: string[]): Promise<void> {
     await this.#stop();
     for (const name of this.nodes.keys()) {

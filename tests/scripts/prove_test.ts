@@ -1,3 +1,5 @@
+// Tests the runner behind `deno task prove`, which runs the proofs: the long end-to-end checks in
+// `scripts/prove`. Small Bash scripts stand in for them here.
 import { assertEquals, assertMatch } from "@std/assert";
 import { execSync } from "node:child_process";
 import { checkoutId } from "../../scripts/prove/runner/checkout.ts";
@@ -6,7 +8,7 @@ import { runProof } from "../../scripts/prove/runner/run.ts";
 import { schedule } from "../../scripts/prove/runner/schedule.ts";
 import { inFolder, namesIn } from "../support/in_folder.ts";
 
-/** Returns a function that runs a Bash script as a proof. */
+/** Returns a function that runs a Bash script as a proof, and resolves to `OUTCOME: DETAIL`. */
 function proverOf(folder: string, script: string) {
   Deno.writeTextFileSync(`${folder}/it.sh`, script);
   return async (proof: object, flags = {}) => {
@@ -98,7 +100,7 @@ Deno.test("an exclusive proof runs alone, and the others share the jobs", async 
   assertMatch(starts.join(), /^X,Y,a,ab,b?c$/);
 });
 
-Deno.test("an unknown name is refused, also behind --", async () => {
+Deno.test("an unknown name is refused, also after --", async () => {
   const main = import.meta.resolve("../../scripts/prove/runner/main.ts");
   const args = ["run", "-A", main, "--", "no-such-proof"];
   assertEquals((await new Deno.Command(Deno.execPath(), { args }).output()).code, 2);

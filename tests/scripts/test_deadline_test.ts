@@ -1,3 +1,4 @@
+// Tests the time limit that the test runner, `scripts/dev/test.ts`, puts on `deno test`.
 import { assertEquals, assertMatch } from "@std/assert";
 import { enforceDeadline } from "../../scripts/dev/test_deadline.ts";
 import { inFolder } from "../support/in_folder.ts";

@@ -6,10 +6,14 @@ import type { SimCluster, SimMember } from "./sim_cluster.ts";
 import { masterOf, othersOf, type Stage } from "./stage.ts";
 import { promise } from "./violation.ts";
 
-/** Long enough for the election timeout to drop to its shortest. */
+/** A time without faults that lets the adaptive election timeout drop to its minimum. */
 const CALM_MS = 22_000;
 
-/** Disks and processes that stall. */
+/**
+ * Simulator scenarios in which disk syncs stall or processes pause. They check that the cluster
+ * loses no writes, holds no needless elections, and names the cause in `muster why master`.
+ * `promise` is the simulator's assertion.
+ */
 export const STALL_SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<SimCluster>>> = {
   async "all disks stall"(stage) {
     const cluster = await durableCluster(stage);
@@ -30,7 +34,8 @@ export const STALL_SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<
       await cluster.expectWrite(masterOf(cluster), 2_500);
     }
     expectTerm(cluster, term);
-    // Each member announces its stall at one check, and the master records it at the next.
+    // Wait for two periodic checks: a member announces its stall at the first, and the master
+    // records it at the second.
     await cluster.run(5_000);
     for (const member of running) expectExplained(cluster, `The disk of ${member.node.name} took`);
     return await cluster.finish();
@@ -73,10 +78,12 @@ export const STALL_SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<
     const cluster = await durableCluster(stage);
     for (let round = 0; round < 4; round++) {
       const { running } = cluster.members;
-      const some = () => sample(random, running, Math.ceil(random.next() * running.length));
-      for (const { number } of some()) cluster.stallDisk(number, randomBetween(random, 100, 8_000));
+      const randomSubset = () => sample(random, running, Math.ceil(random.next() * running.length));
+      for (const { number } of randomSubset()) {
+        cluster.stallDisk(number, randomBetween(random, 100, 8_000));
+      }
       await cluster.run(randomBetween(random, 50, 6_000));
-      const victims = some();
+      const victims = randomSubset();
       for (const { process } of victims) process.silence();
       await cluster.run(randomBetween(random, 0, 2_000));
       await cluster.restart(victims.map(({ number }) => number));
@@ -102,7 +109,9 @@ export const STALL_SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<
     const cluster = await durableCluster(stage);
     const follower = othersOf(cluster, masterOf(cluster))[0]!;
     const blamed: string[] = [];
-    follower.node.on((event) => void (event.event === "master" && blamed.push(event.reason)));
+    follower.node.on((event) => {
+      if (event.event === "master") blamed.push(event.reason);
+    });
     await pause(cluster, [follower], 1_500);
     // When the whole machine pauses, the follower may run again before the master does.
     const { running } = cluster.members;
@@ -151,7 +160,7 @@ function expectExplained(cluster: AgreementCluster, cause: string) {
   promise(why.includes(cause), `"why master" lacks "${cause}": ${why}`);
 }
 
-/** Writes and reads through every member are quick for that long. */
+/** Checks for `durationMs` that every member completes each write and read within a second. */
 async function expectService(cluster: AgreementCluster, durationMs: number) {
   const { running, world } = cluster.members;
   for (const end = world.now + durationMs; world.now < end;) {

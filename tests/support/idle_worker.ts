@@ -1,4 +1,7 @@
-/** The command of a worker that is ready until its input ends, so its status does not change. */
+/**
+ * The command of a worker program that reports ready and then idles until its standard input
+ * closes. Tests use it when they need a worker whose status stays the same.
+ */
 export const IDLE_WORKER: string[] = [
   Deno.execPath(),
   "eval",

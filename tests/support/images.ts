@@ -1,4 +1,4 @@
-/** Builds small container images in memory. */
+/** Builds small OCI container images in memory, for tests. */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import zlib from "node:zlib";
@@ -14,30 +14,32 @@ const OCI = "application/vnd.oci.image";
 export const MANIFEST_TYPE = `${OCI}.manifest.v1+json`;
 
 /**
- * By default, it is a directory if its path ends in a slash, a symbolic link if it has a `link`,
- * and otherwise a file, which is executable if it starts with `#!`.
+ * An entry of a tar archive. By default, it is a directory if its path ends in a slash, a symbolic
+ * link if it has a `link`, and otherwise a file, which is executable if it starts with `#!`.
  */
 export interface Entry extends Partial<WrittenHeader> {
   readonly path: string;
   readonly contents?: string | Uint8Array;
 }
 
+/** The description of an image to build. */
 export interface TestImage {
   /** Plain tar archives, the lowest first. */
   readonly layers: readonly Uint8Array[];
   /** `Cmd`, `Entrypoint`, `Env`, `ExposedPorts`, `User`, `Volumes`, `WorkingDir` and so on. */
   readonly config?: Readonly<Record<string, unknown>>;
-  /** This machine's by default. */
+  /** The CPU architecture, such as `arm64`. Defaults to that of this machine. */
   readonly architecture?: string;
-  /** `gzip` by default. */
+  /** The compression of the layers. Defaults to `gzip`. */
   readonly compression?: "none" | "gzip" | "zstd";
 }
 
+/** An image as a registry stores it. */
 export interface BuiltImage {
-  /** Of its manifest. */
+  /** The digest of the manifest, which identifies the image. */
   readonly digest: string;
   readonly manifest: Uint8Array;
-  /** Its configuration and then its layers, by digest. */
+  /** The image's configuration and then its layers, by digest. */
   readonly blobs: ReadonlyMap<string, Uint8Array>;
 }
 
@@ -51,8 +53,9 @@ export function hasCommands(...names: string[]): boolean {
 export function layer(entries: readonly Entry[]): Uint8Array {
   const blocks = entries.flatMap(({ contents = "", ...entry }) => {
     const bytes = Buffer.from(contents);
-    const kind = entry.path.endsWith("/") ? "directory" : entry.link ? "symlink" : "file";
-    const mode = kind !== "file" || bytes.toString("latin1", 0, 2) === "#!" ? 0o755 : 0o644;
+    const kind = defaultKind(entry);
+    const isScript = bytes.toString("latin1", 0, 2) === "#!";
+    const mode = kind !== "file" || isScript ? 0o755 : 0o644;
     const size = bytes.length;
     const header = encodeHeader({ kind, mode, size, link: "", uid: 0, modifiedAt: 1e9, ...entry });
     return [header, bytes, padding(size)];
@@ -60,7 +63,14 @@ export function layer(entries: readonly Entry[]): Uint8Array {
   return Buffer.concat([...blocks, endMarker()]);
 }
 
-/** A base of 2 MB with `sh`, `httpd`, `wget` and more in `/bin`. It needs `busybox-static`. */
+function defaultKind({ path, link }: Entry): WrittenHeader["kind"] {
+  if (path.endsWith("/")) return "directory";
+  return link ? "symlink" : "file";
+}
+
+/**
+ * A base layer of 2 MB with `sh`, `httpd`, `wget` and more in `/bin`. It needs `busybox-static`.
+ */
 export function busyboxLayer(): Uint8Array {
   const { stdout } = new Deno.Command(BUSYBOX, { args: ["--list"] }).outputSync();
   const commands = new TextDecoder().decode(stdout).trim().split("\n");

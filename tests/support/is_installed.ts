@@ -9,7 +9,7 @@ const PROBES: Readonly<Record<string, string>> = {
     "golang-github-lib-pq-dev python3-mysqldb python3-psycopg-pool python3-psycopg2 python3-pymysql",
 };
 
-/** Whether this machine has a program, or one of `PROBES`. */
+/** Whether a test's requirement is installed: a program on the PATH, or a key of `PROBES`. */
 export function isInstalled(name: string): boolean {
   const probe = PROBES[name] ?? `command -v ${name}`;
   return new Deno.Command("sh", { args: ["-c", probe] }).outputSync().success;

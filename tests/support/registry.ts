@@ -1,3 +1,4 @@
+// A real container image registry for tests.
 import { dirname } from "node:path";
 import { eventually } from "./eventually.ts";
 import { buildImage, type TestImage } from "./images.ts";
@@ -7,19 +8,19 @@ export const LOGIN = { user: "ada", password: "open-sesame" } as const;
 const BCRYPT_OF_PASSWORD = "$2y$04$abcdefghijklmnopqrstuuXcjcm5avyCiJoD2uS24xa2lb6fjMB3G";
 
 export interface RegistryOptions {
-  /** A free port of the loopback address by default. */
+  /** The `HOST:PORT` to listen on. Defaults to a free port of the loopback address. */
   readonly address?: string;
-  /** The paths of PEM files. */
+  /** The paths of the PEM files with which to serve HTTPS. */
   readonly tls?: { readonly certificate: string; readonly key: string };
-  /** Whether it asks for {@linkcode LOGIN}. */
+  /** Whether the registry requires {@linkcode LOGIN}. */
   readonly hasLogin?: boolean;
 }
 
-/** Debian's `docker-registry`, with a temporary directory. */
+/** A process of Debian's `docker-registry`, which stores its images in a temporary directory. */
 export class Registry implements AsyncDisposable {
-  /** As `HOST:PORT`. */
+  /** The `HOST:PORT` that the registry listens on. */
   address = "";
-  /** Its output, with a line for each request. */
+  /** The registry's output, with a line for each request. */
   log = "";
   readonly #directory = Deno.makeTempDirSync();
   readonly #process: Deno.ChildProcess;
@@ -42,7 +43,7 @@ export class Registry implements AsyncDisposable {
       stdout: "null",
       stderr: "piped",
     }).spawn();
-    this.#ended = this.#follow();
+    this.#ended = this.#readLog();
   }
 
   static async start(options: RegistryOptions = {}): Promise<Registry> {
@@ -53,7 +54,7 @@ export class Registry implements AsyncDisposable {
     throw new Error(registry.log);
   }
 
-  /** Writes an image into its storage as `REPOSITORY:TAG`, and returns the full reference. */
+  /** Writes an image straight to storage as `REPOSITORY:TAG`, and returns the full reference. */
   push(name: string, image: TestImage): string {
     const [repository, tag = "latest"] = name.split(":");
     const { digest, manifest, blobs } = buildImage(image);
@@ -67,7 +68,7 @@ export class Registry implements AsyncDisposable {
     return `${this.address}/${repository}:${tag}`;
   }
 
-  /** The file that it serves for a digest. */
+  /** The file that the registry serves for a digest. */
   blobPath(digest: string): string {
     const hex = digest.slice("sha256:".length);
     return `${this.#directory}/docker/registry/v2/blobs/sha256/${hex.slice(0, 2)}/${hex}/data`;
@@ -83,7 +84,7 @@ export class Registry implements AsyncDisposable {
     await Deno.remove(this.#directory, { recursive: true });
   }
 
-  async #follow(): Promise<void> {
+  async #readLog(): Promise<void> {
     for await (const text of this.#process.stderr.pipeThrough(new TextDecoderStream())) {
       this.log += text;
       this.address ||= /listening on (\S+:\d+)\D/.exec(this.log)?.[1] ?? "";

@@ -78,7 +78,11 @@ export function untilFinished(caller: Caller): Promise<void> {
   );
 }
 
-/** Checks that a commit reports a hazard. It waits only 1 s, so a stall gets another try. */
+/**
+ * Checks that a commit reports a hazard (a branch with an unknown outcome). A commit waits only 1 s
+ * for its branches, so on a stalled machine it may return before it knows. Hence up to three
+ * attempts.
+ */
 export async function assertHazard(
   node: Node,
   reportsHazard: () => Promise<boolean>,

@@ -1,4 +1,9 @@
-/** The steps of `installed_test.ts` for `buildserver -r PostgreSQL`. */
+/**
+ * The steps of `installed_test.ts` that test the XA switch for PostgreSQL, through which C servers
+ * built with `buildserver -r PostgreSQL` take part in two-phase commits. A branch is one database
+ * session's share of a transaction. `clerks.ts` explains the scripts, such as `begin book:#
+ * commit`.
+ */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Node } from "../../lib/mod.ts";
 import { DATABASE_PASSWORD, DatabaseServer } from "../support/database_server.ts";
@@ -15,16 +20,16 @@ import {
   untilRuns,
 } from "./clerks.ts";
 
-const PATIENT = { timeoutMs: 60_000 };
-const RULE = "must not commit or roll back";
-/** What a service may do to its branch, and what `tpcommit` then says. */
+const LONG_TIMEOUT = { timeoutMs: 60_000 };
+const MUST_NOT_END = "must not commit or roll back";
+/** Scripts with which a service breaks its branch, each with part of the error of `tpcommit`. */
 const MISUSES = {
   "-sql(select 1/0)": "an SQL statement failed",
-  "-sql(commit)": RULE,
-  "-sql(commit and chain)": RULE,
-  "-sql(prepare transaction 'own')": RULE,
-  "sql(rollback)": RULE,
-  "-sql(rollback; insert into ledger values (#))": RULE,
+  "-sql(commit)": MUST_NOT_END,
+  "-sql(commit and chain)": MUST_NOT_END,
+  "-sql(prepare transaction 'own')": MUST_NOT_END,
+  "sql(rollback)": MUST_NOT_END,
+  "-sql(rollback; insert into ledger values (#))": MUST_NOT_END,
   "sql(rollback) sql(begin) -book:# -sql(commit)": "its own ROLLBACK",
   "sql(rollback and chain) -book:# -sql(commit)": "its own ROLLBACK",
   "sql(close all) -sql(commit)": "CLOSE ALL",
@@ -35,7 +40,7 @@ const MISUSES = {
 
 type BranchAction = (branch: string) => Promise<unknown>;
 
-interface Setting {
+interface Fixture {
   readonly cwd: string;
   readonly db: DatabaseServer;
   readonly books: Books;
@@ -49,16 +54,17 @@ async function untilLogged(node: Node, program: string, text: string): Promise<v
   assert(!(await log()).includes(DATABASE_PASSWORD));
 }
 
-/** Continues those stopped processes that still exist. */
+/** Sends SIGCONT to the processes, and ignores any that have exited. */
 async function resume(...pids: number[]): Promise<void> {
   await new Deno.Command("sh", { args: ["-c", `kill -CONT ${pids.join(" ")}`] }).output();
 }
 
+/** A script for a transaction in which `service` books an entry and then runs `script`. */
 function inBranch(service: string, script: string): string {
   return `begin book:# call:${service}(book:# ${script}) commit`;
 }
 
-async function checkUse({ cwd, db, books, step }: Setting): Promise<void> {
+async function checkUse({ cwd, db, books, step }: Fixture): Promise<void> {
   const { node } = books;
   await step("each call of a transaction sees its rows, on a kept connection", async () => {
     const mine = "sql(select count(*) from ledger where xmin::text = txid_current()::text)";
@@ -67,11 +73,11 @@ async function checkUse({ cwd, db, books, step }: Setting): Promise<void> {
         Array.from({ length: 12 }, async (_, index) => {
           const commits = index % 3 > 0;
           const done = node.transact(async (tx) => {
-            await tx.call(service, books.numbered("book:#", commits), PATIENT);
+            await tx.call(service, books.numbered("book:#", commits), LONG_TIMEOUT);
             const again = books.numbered(`sql:kept(#) ${mine}`, commits);
-            assertEquals(await tx.call(service, again, PATIENT), "2");
-            if (!commits) await tx.call(service, "fail", PATIENT);
-          }, PATIENT);
+            assertEquals(await tx.call(service, again, LONG_TIMEOUT), "2");
+            if (!commits) await tx.call(service, "fail", LONG_TIMEOUT);
+          }, LONG_TIMEOUT);
           await Promise.all([
             commits ? done : failureOf(done),
             books.commits(service, "sql:kept(#)"),
@@ -85,9 +91,11 @@ async function checkUse({ cwd, db, books, step }: Setting): Promise<void> {
   await step("AUTOTRAN, suspended transactions, and work outside them", async () => {
     await books.commits("auto", "book:# call:ecpg(book:#)");
     await books.aborts("auto", "book:# call:ecpg(book:#) fail");
-    for (
-      const [service, local] of [["pq", "book:#"], ["ecpg", "book:# sql:exec(commit)"]] as const
-    ) {
+    const cases = [{ service: "pq", local: "book:#" }, {
+      service: "ecpg",
+      local: "book:# sql:exec(commit)",
+    }];
+    for (const { service, local } of cases) {
       const aside = books.numbered(`${local} begin book:# commit ${local}`, true);
       await books.aborts("front", inBranch(service, `suspend ${aside} resume book:# fail`));
       await books.commits(service, "begin book:# suspend thread(resume book:# commit)");
@@ -141,10 +149,10 @@ async function checkUse({ cwd, db, books, step }: Setting): Promise<void> {
     for (const [script, why] of Object.entries(MISUSES)) {
       await refuses("pq", `${script} -book:#`, why);
     }
-    await refuses("pq", "sql(rollback and chain)", RULE);
+    await refuses("pq", "sql(rollback and chain)", MUST_NOT_END);
     await refuses("pq", "sql:send(select 1/0)", "unread");
     await refuses("pq", "sql(copy ledger from stdin)", "COPY");
-    await refuses("ecpg", "-sql:exec(commit) -book:# -sql:exec(commit)", RULE);
+    await refuses("ecpg", "-sql:exec(commit) -book:# -sql:exec(commit)", MUST_NOT_END);
     await refuses("ecpg", "sql:exec(rollback) -book:# -sql:exec(commit)", "its own ROLLBACK");
     await refuses("ecpg", "sql:exec(disconnect) -book:# -sql:exec(commit)", "closed or reset");
   });
@@ -154,7 +162,8 @@ async function checkUse({ cwd, db, books, step }: Setting): Promise<void> {
   });
 }
 
-async function checkStandby({ db, books, step }: Setting): Promise<void> {
+/** Checks that the switch confirms nothing that a synchronous standby has not received. */
+async function checkStandby({ db, books, step }: Fixture): Promise<void> {
   const { node } = books;
   const admin = (text: string) => db.query(text, db.adminUrl);
   const requireStandby = async (name: string) => {
@@ -172,7 +181,7 @@ async function checkStandby({ db, books, step }: Setting): Promise<void> {
       (await admin(`select pg_cancel_backend(pid) from pg_stat_activity
         where wait_event = 'SyncRep' and query like '%${statement}%'`)).length > 0
     );
-  await step("a vote that the standby lacks is no vote", async () => {
+  await step("a prepare that has not reached the standby aborts the transaction", async () => {
     const careless = "sql(set synchronous_commit = off; set client_min_messages = error)";
     for (const script of [careless, "sql:deafen"]) {
       await requireStandby("absent");
@@ -183,7 +192,7 @@ async function checkStandby({ db, books, step }: Setting): Promise<void> {
       await aborted;
       await untilFinished(node);
     }
-    // Only a new connection hears notices again.
+    // `sql:deafen` made this connection discard PostgreSQL's notices, so force a new connection.
     await runScript(node, "pq", "sql:finish");
   });
   await step("a commit that the standby lacks is not confirmed", async () => {
@@ -218,23 +227,27 @@ function commitAfter(
 ): Promise<{ finished: boolean }> {
   const voter = offerVoter(node, db, act);
   return node.transact(async (tx) => {
-    await tx.call(service, script, PATIENT);
-    await tx.call(voter, null, PATIENT);
-  }, PATIENT);
+    await tx.call(service, script, LONG_TIMEOUT);
+    await tx.call(voter, null, LONG_TIMEOUT);
+  }, LONG_TIMEOUT);
 }
 
-async function checkFailures({ cwd, db, books, step }: Setting): Promise<void> {
+async function checkFailures({ cwd, db, books, step }: Fixture): Promise<void> {
   const { node } = books;
   await step("an absent branch is confirmed only if it has committed", async () => {
     const finish = (verb: string) => (branch: string) =>
-      // A branch is listed a moment before its session releases it.
+      // Retry, because PostgreSQL lists a prepared branch just before its session releases it.
       until(() => db.query(`${verb} prepared '${branch}'`).then(() => true, () => false));
     await commitAfter(node, db, "pq", books.numbered("book:#", true), finish("commit"));
     await untilFinished(node);
     const voter = offerVoter(node, db, finish("rollback"));
     await node.serve("go", clerk(cwd, "go", "go"));
     await untilRuns(node, "go", "level");
-    for (const [initiator, work] of [["pq", "book:#"], ["go", "call:pq(book:#)"]] as const) {
+    const cases = [{ initiator: "pq", work: "book:#" }, {
+      initiator: "go",
+      work: "call:pq(book:#)",
+    }];
+    for (const { initiator, work } of cases) {
       const script = books.numbered(`begin ${work} call:${voter} commit`, false);
       await assertHazard(
         node,
@@ -263,13 +276,16 @@ async function checkFailures({ cwd, db, books, step }: Setting): Promise<void> {
       await runScript(node, "threads", "pid"),
     ].map(Number);
     const [backend = 0, server = 0] = frozen;
-    node.handle("freeze", () => (Deno.kill(backend, "SIGSTOP"), ""));
+    node.handle("freeze", () => {
+      Deno.kill(backend, "SIGSTOP");
+      return "";
+    });
     const blocked = books.aborts("front", "begin:1 outside:freeze sql(select pg_sleep(9))", /./);
     try {
       await failureOf(node.transact(async (tx) => {
-        await tx.call("threads", "book:hung", PATIENT);
+        await tx.call("threads", "book:hung", LONG_TIMEOUT);
         Deno.kill(server, "SIGSTOP");
-        await tx.call("pq", "fail", PATIENT);
+        await tx.call("pq", "fail", LONG_TIMEOUT);
       }, { timeoutMs: 3_600_000 }));
       await Promise.all([blocked, db.query("begin; lock ledger; commit")]);
     } finally {
@@ -313,7 +329,7 @@ async function checkFailures({ cwd, db, books, step }: Setting): Promise<void> {
   });
 }
 
-/** Needs the clerks in `cwd`. */
+/** Runs all steps against a new database. `buildClerks` must have built the servers in `cwd`. */
 export async function checkPostgresql(cwd: string, test: Deno.TestContext): Promise<void> {
   await using db = await DatabaseServer.start("postgres");
   await db.query(LEDGER_SCHEMA);
@@ -346,8 +362,8 @@ export async function checkPostgresql(cwd: string, test: Deno.TestContext): Prom
     await until(async () => (await db.prepared()).length === 0);
     return (await db.query("select entry from ledger")).map(({ entry }) => String(entry));
   });
-  const setting = { cwd, db, books, step: auditing(test, books) };
-  await checkUse(setting);
-  await checkStandby(setting);
-  await checkFailures(setting);
+  const fixture = { cwd, db, books, step: auditing(test, books) };
+  await checkUse(fixture);
+  await checkStandby(fixture);
+  await checkFailures(fixture);
 }

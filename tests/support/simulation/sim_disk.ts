@@ -64,11 +64,9 @@ export type Loss = "its last entries" | "its log" | "everything";
 /**
  * A disk that outlives processes, and behaves like `SqliteStore` with its write-ahead log.
  *
- * Each change is one record. In the background, those that wait share a sync. After a crash, every
- * record whose sync returned is present.
- *
- * The one being synced is complete, missing or torn, and a torn one is dropped
- * at the next mount. Later records were never written.
+ * Each change is one record. With background syncs, queued records share one sync. After a crash,
+ * every record whose sync returned is present. The record being synced is complete, missing or
+ * torn, and a torn one is dropped at the next mount. Later records were never written.
  */
 export class SimDisk {
   readonly #random: SeededRandom;
@@ -179,19 +177,18 @@ export class SimDisk {
     this.#death = { how, isIts };
   }
 
-  /** Writes and syncs a record. Returns when the process may take it for durable. */
+  /** Writes and syncs a record. Returns the time from which the process treats it as durable. */
   write(record: DiskRecord, blocks = true): Millis {
     const process = this.#owner as HostProcess;
     if (this.fault === "full") throw failed("database or disk is full");
     this.#fold(process.world.now);
     if (this.#death?.isIts(record) === true) process.dieInSync(this.#death.how, STALL_MS[1]);
     const last = this.#journal.at(-1);
-    const { from, to } = !blocks && last !== undefined && last.from > process.time
-      ? last
-      : process.sync(
-        this.#syncTime(Math.max(process.time, last?.to ?? 0)),
-        blocks && this.#isAwaited(record),
-      );
+    const joinsQueuedSync = !blocks && last !== undefined && last.from > process.time;
+    const { from, to } = joinsQueuedSync ? last : process.sync(
+      this.#syncTime(Math.max(process.time, last?.to ?? 0)),
+      blocks && this.#isAwaited(record),
+    );
     const isFailing = this.fault === "failing";
     if (!isFailing || this.#random.next() < 0.5) this.#journal.push({ record, from, to });
     if (isFailing) throw failed("disk I/O error");
@@ -258,9 +255,9 @@ class MountedDisk implements Store {
   /** Set after a failure: the contents are then unknown until the next mount. */
   #isBroken = false;
   #blocks = true;
-  /** When the changes so far are durable. */
+  /** The time at which all changes so far are durable. */
   #durableAt: Millis = 0;
-  /** What waits for a sync, in order. */
+  /** The callbacks that wait for a sync, in order. */
   readonly #waiting: { at: Millis; callback: () => void }[] = [];
   /** The last index that each unsynced truncation keeps. */
   readonly #truncations: number[] = [];
