@@ -6,6 +6,10 @@ jobs:
   check:
     runs-on: ubuntu-latest
     timeout-minutes: 90 # longer than the timeouts in scripts/dev/test.ts, to report a hung test
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [quick, slow 1/4, slow 2/4, slow 3/4, slow 4/4]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -13,8 +17,22 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 22
-      - run: .ci/run
-  # .ci/run skips this without root.
+      # Only downloads and Go's build cache. The README's command still starts with an empty Deno
+      # cache, and the nightly runs of .ci/run have no cache at all, so a missing step shows.
+      - uses: actions/cache@v5
+        with:
+          path: |
+            ~/.cache/deno/npm
+            ~/.cache/go-build
+            ~/.npm
+            .toolchain/deno-*
+            .toolchain/openssl4
+            .toolchain/python
+            .toolchain/ruff
+            .toolchain/unpacked
+          key: ${{ runner.os }}-${{ strategy.job-index }}-${{ hashFiles('deno.lock', '.ci/run', 'scripts/clients/check.sh') }}
+      - run: .ci/run ${{ matrix.part }}
+  # The parts of .ci/run leave this out, and it needs root.
   upgrade-and-recovery:
     uses: ./.github/workflows/prove.yml
     with:

@@ -87,6 +87,18 @@ export function isAmong(file: string, paths: readonly string[]): boolean {
 }
 
 /**
+ * The files of a shard, such as `2/4`. They are dealt out in turn, because the slowest files are
+ * neighbors in a few directories.
+ */
+export function shardOf(files: readonly string[], shard: string): string[] {
+  const [, index = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(shard)?.map(Number) ?? [];
+  if (index < 1 || index > count) {
+    throw new RangeError(`--shard takes INDEX/COUNT, such as 2/4, not "${shard}"`);
+  }
+  return files.filter((_, position) => position % count === index - 1);
+}
+
+/**
  * Splits quick test files into those that run alone, and groups, because `deno test` loads the
  * library again for each file, which takes longer than most files' tests. A group is named after
  * the directory in which it starts, as in `cli_7`.

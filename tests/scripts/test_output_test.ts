@@ -1,0 +1,23 @@
+import { assertMatch, assertNotMatch } from "@std/assert";
+import { failuresAndSummary } from "../../scripts/dev/test_output.ts";
+import { inFolder } from "../support/in_folder.ts";
+
+const TESTS = `
+  Deno.test("passes despite HANDLER_FAILED", () => console.log("noise"));
+  Deno.test("breaks", () => { throw new Error("the cause"); });
+`;
+
+Deno.test("the short output has each failure with its cause, and the summary", () =>
+  inFolder(async (cwd) => {
+    Deno.writeTextFileSync(`${cwd}/a_test.js`, TESTS);
+    Deno.writeTextFileSync(`${cwd}/b_test.js`, 'throw new Error("while loading");');
+    for (const FORCE_COLOR of ["", "1"]) {
+      const options = { args: ["test", "--no-config"], cwd, env: { FORCE_COLOR } };
+      const { stdout } = await new Deno.Command(Deno.execPath(), options).output();
+      const lines = new TextDecoder().decode(stdout).split("\n");
+      const short = (await Array.fromAsync(failuresAndSummary(lines))).join("\n");
+      assertMatch(short, /^breaks .*FAILED.*\nUncaught error from .*b_test/);
+      assertMatch(short, /the cause[^]*while loading[^]*1 passed \| 2 failed/);
+      assertNotMatch(short, /passes|noise/);
+    }
+  }));
