@@ -1,3 +1,7 @@
+/**
+ * Tests `basicAuth` on two real nodes. While an operator deploys, changes the password and restarts
+ * a node, a client without the password keeps sending requests, and must never get the content.
+ */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { once } from "node:events";
 import { request } from "node:http";
@@ -10,11 +14,13 @@ import { inFolder } from "../../support/in_folder.ts";
 import { ProcessCluster } from "../../support/process_cluster.ts";
 import { test } from "../web/local_proxy.ts";
 
-/** Shows whether a password reaches it. */
+/** A server that responds "hidden", followed by any password that has leaked to it. */
 const SERVER = `Deno.serve({ hostname: "127.0.0.1", port: +Deno.env.get("PORT") }, ({ headers }) =>
   new Response("hidden" + (headers.get("authorization") ?? Deno.env.get("TESTERS") ?? "")))`;
-/** The member `nN` has the address 127.0.0.N. The first only forwards. */
-const URLS = [1, 2].flatMap((at) => ["/api", "/", "/assets/old.js"].map((path) => ({ at, path })));
+/** Each path on each node. Node N listens on 127.0.0.N, and node 1 only forwards to node 2. */
+const URLS = [1, 2].flatMap((node) =>
+  ["/api", "/", "/assets/old.js"].map((path) => ({ node, path }))
+);
 
 test("a site needs its password through a deploy, a new password and a restart", () =>
   inFolder(async (folder) => {
@@ -22,10 +28,17 @@ test("a site needs its password through a deploy, a new password and a restart",
     const port = freePort();
     const nodePort = freePort();
     const first = { address: `127.0.0.1:${nodePort}` };
-    const start = (at: number, ...flags: string[]) => {
-      flags.push("--host", `127.0.0.${at}`, "--myport", `${nodePort}`, "--tag", `web=${at > 1}`);
-      flags.push("--deploys", "--data", `${folder}/n${at}`, "--proxy-listen", "0");
-      return cluster.start(`n${at}`, at > 1 ? first : undefined, ...flags);
+    const start = (node: number, ...flags: string[]) => {
+      flags.push(
+        "--host",
+        `127.0.0.${node}`,
+        "--myport",
+        `${nodePort}`,
+        "--tag",
+        `web=${node > 1}`,
+      );
+      flags.push("--deploys", "--data", `${folder}/n${node}`, "--proxy-listen", "0");
+      return cluster.start(`n${node}`, node > 1 ? first : undefined, ...flags);
     };
     const muster = async (words: string, input = "") => {
       const token = Deno.readTextFileSync(`${folder}/n1/admin.token`).trim();
@@ -46,15 +59,15 @@ test("a site needs its password through a deploy, a new password and a restart",
       Deno.writeTextFileSync(`${folder}/shop/services.json`, file);
       return muster(`deploy ${folder}/shop`);
     };
-    const get = async ({ at, path }: { at: number; path: string }, auth?: string) => {
-      const sent = request({ host: `127.0.0.${at}`, port, path, auth, agent: false }).end();
+    const get = async ({ node, path }: { node: number; path: string }, auth?: string) => {
+      const sent = request({ host: `127.0.0.${node}`, port, path, auth, agent: false }).end();
       const [response] = await once(sent, "response");
       return `${response.statusCode} ${await text(response)}`;
     };
     const answers = (auth?: string) => Promise.all(URLS.map((url) => get(url, auth).catch(String)));
-    const admits = (auth: string) => {
-      const holds = async () => (await answers(auth)).every((each) => each === "200 hidden");
-      return secondsUntil(`${auth} is admitted`, holds, 60);
+    const untilAdmitted = (auth: string) => {
+      const isAdmitted = async () => (await answers(auth)).every((each) => each === "200 hidden");
+      return secondsUntil(`${auth} is admitted`, isAdmitted, 60);
     };
 
     await start(1, "--secure");
@@ -67,28 +80,31 @@ test("a site needs its password through a deploy, a new password and a restart",
     await muster("secret set shop TESTERS", 'ada:first\n{"bob":"pasted"}\n');
 
     let isDone = false;
-    const strangersGot = new Set<string>();
-    const strangers = async () => {
-      while (!isDone) for (const url of URLS) strangersGot.add(await get(url).catch(String));
+    const anonymousResponses = new Set<string>();
+    const requestAnonymously = async () => {
+      while (!isDone) {
+        for (const url of URLS) anonymousResponses.add(await get(url).catch(String));
+      }
     };
-    const operator = async () => {
+    const operate = async () => {
       assert(!(await deploy()).includes("leaves out"));
+      // From now on, `old.js` is served from the previous release, and must stay protected.
       Deno.renameSync(`${dist}/assets/old.js`, `${dist}/assets/new.js`);
       assertStringIncludes(await deploy(), "TESTERS looks like JSON");
       const again = await muster("secret set shop TESTERS", 'ada:first\n{"bob":"pasted"}');
       assertStringIncludes(again, "TESTERS looks like JSON");
       const malformed = () => muster("secret set shop TESTERS", "password");
       await assertRejects(malformed, Error, "line 1 is not of the form user:password");
-      await admits("ada:first");
+      await untilAdmitted("ada:first");
       await muster("secret set shop TESTERS", "ada:second");
       for (const each of await answers("ada:first")) assertStringIncludes(each, "401 ");
       await cluster.leave(second);
       await start(2);
-      await admits("ada:second");
+      await untilAdmitted("ada:second");
     };
-    await Promise.all([strangers(), operator().finally(() => isDone = true)]);
-    assertStringIncludes([...strangersGot].join(), "401 ");
-    assertEquals([...strangersGot].filter((each) => each.includes("hidden")), []);
+    await Promise.all([requestAnonymously(), operate().finally(() => isDone = true)]);
+    assertStringIncludes([...anonymousResponses].join(), "401 ");
+    assertEquals([...anonymousResponses].filter((each) => each.includes("hidden")), []);
 
     const plan = await deploy({ basicAuth: undefined });
     assertStringIncludes(plan, "shop/api is public, although shop/site");

@@ -1,3 +1,7 @@
+/**
+ * Tests how a cron program's status shows a run that was ended by a clean stop of its node. The run
+ * counts as interrupted rather than failed, unless the program was already failing.
+ */
 import { assertEquals } from "@std/assert";
 import { STOPPED_WITH_NODE } from "../../../lib/hosting/apps/cron/run_record.ts";
 import { CronSurvey } from "../../../lib/hosting/apps/cron/survey.ts";
@@ -13,7 +17,7 @@ const RECORD = {
 const STOPPED = { state: "failed", reason: STOPPED_WITH_NODE };
 const FAILED = { state: "failed" };
 
-/** A survey of a program with these runs, oldest first. */
+/** A `CronSurvey` that reads these runs, oldest first, from a fake job queue. */
 function surveyOf(runs: object[]): CronSurvey {
   const execute = ({ queue }: { queue?: string }) => ({
     counts: {},
@@ -35,14 +39,14 @@ function surveyOf(runs: object[]): CronSurvey {
 
 Deno.test("a clean stop excuses a cron run only if the program was not failing", async () => {
   const cases = [
-    { runs: [STOPPED], isExcused: true },
-    { runs: [FAILED, { state: "succeeded" }, STOPPED], isExcused: true },
-    { runs: [FAILED, STOPPED], isExcused: false },
-    { runs: [FAILED, STOPPED, STOPPED], isExcused: false },
+    { runs: [STOPPED], isInterrupted: true },
+    { runs: [FAILED, { state: "succeeded" }, STOPPED], isInterrupted: true },
+    { runs: [FAILED, STOPPED], isInterrupted: false },
+    { runs: [FAILED, STOPPED, STOPPED], isInterrupted: false },
   ];
-  for (const { runs, isExcused } of cases) {
+  for (const { runs, isInterrupted } of cases) {
     const [view] = await surveyOf(runs).read(RECORD as never, false);
-    assertEquals(view?.isInterrupted ?? false, isExcused, JSON.stringify(runs));
+    assertEquals(view?.isInterrupted ?? false, isInterrupted, JSON.stringify(runs));
     assertEquals(view?.isFirstFailure, undefined);
   }
 });

@@ -7,7 +7,7 @@ import { Host } from "./host.ts";
 /** It has what SQL, a shell or a configuration file would misread. */
 const PASSWORD = `it's "a" $$ \\x; #é`;
 
-/** Each would stop a start from setting the password, or would log it. */
+/** PostgreSQL settings that could keep the start script from setting the password, or log it. */
 const AWKWARD_SETTINGS = [
   "default_transaction_read_only = on",
   "password_encryption = md5",
@@ -23,7 +23,7 @@ function needingCommands(test: string, ...commands: string[]): { name: string; i
   return { name: ignore ? `${test} (ignored: there is no ${missing})` : test, ignore };
 }
 
-/** Deploys a recipe on a port, which it returns. `before` runs ahead of its script. */
+/** Deploys a recipe, and returns its port. `before` is shell code to run ahead of `start.sh`. */
 async function deployRecipe(
   host: Host,
   recipe: string,
@@ -132,10 +132,11 @@ Deno.test("the Redis recipe names a server that is too old", () =>
   inFolder(async (folder) => {
     const script = new URL("../../../scripts/examples/redis/start.sh", import.meta.url).pathname;
     const env = { PATH: `${folder}:/usr/bin:/bin`, PORT: "0", REDISCLI_AUTH: PASSWORD };
-    const versions = { "5.0.7": true, "6.0.16": true, "6.2.0": false, "10.0.1": false };
-    for (const [version, isTooOld] of Object.entries(versions)) {
+    const isTooOldByVersion = { "5.0.7": true, "6.0.16": true, "6.2.0": false, "10.0.1": false };
+    for (const [version, isTooOld] of Object.entries(isTooOldByVersion)) {
       const server = `#!/bin/sh\necho Redis server v=${version} sha=00000000:0 bits=64`;
-      // Written here, it could be open in a process that another test forks, and fail to run.
+      // A child process writes the script. If this process did, another test's fork could inherit
+      // the open file, and running it would fail with ETXTBSY.
       const args = ["-c", 'echo "$0" > valkey-server; chmod +x valkey-server', server];
       await new Deno.Command("sh", { args, cwd: folder }).output();
       const { success, stderr } = await new Deno.Command("sh", { args: [script], env }).output();

@@ -56,6 +56,7 @@ function features(field: string, subscriber: string, cached: string): Record<str
   };
 }
 
+/** The rows of `CLAIMS` for each source that `image` or `runtime` can name. */
 function imageSources(field: string): Record<string, Excess[]> {
   return {
     [field]: [[field, "node:24", 'images from "docker.io/library/node"']],
@@ -164,7 +165,7 @@ const FREE: Record<string, string> = {
   "schedules.*.": "cron timeZone everyMs body priority missed overlap",
 };
 
-/** Likewise for a file with `copies`, which rules the other volumes out. */
+/** Like `CLAIMS`, but applied to `COPIED`, since a file with `copies` can have no other volume. */
 const COPY_CLAIMS: Record<string, Excess> = {
   "volumes.*.copies": ["volumes.data.copies", 5, '"copies": 5'],
   "programs.*.tcp.each": ["programs.main.tcp.each", { PORT: 20 }, "the private ports after 20"],
@@ -182,7 +183,7 @@ function changed(values: Record<string, Json | undefined>, given = GRANTED): App
     const parent = steps.slice(0, -1).reduce((each, step) => each[step] as JsonObject, file);
     parent[steps.at(-1) as string] = value as Json;
   }
-  // The volumes of an image have other paths.
+  // With an image, volumes need absolute paths, so the granted file's volumes would be invalid.
   if ("image" in file) delete file["volumes"];
   return readApplication(JSON.parse(JSON.stringify(file)));
 }

@@ -1,8 +1,10 @@
+/** Tests `muster health --wait` on a member that joins a simulated cluster with applications. */
 import { assertEquals } from "@std/assert";
 import { assertRun, DAEMON, DeployWorld } from "./deploy_world.ts";
 
 Deno.test("a new member is healthy once it has started each application, or failed to", async () => {
   using world = await DeployWorld.of([["--deploys"]]);
+  // `shop` takes 20 s to count as started, and the install hook of `blog` fails on machine 2.
   const programs = { app: { ...DAEMON, minHealthyMs: 20_000 } };
   assertRun(await world.deploy({ version: "v1" }, { programs }), 0);
   assertRun(await world.deploy({ version: "b1", fails: { install: [2] } }, { name: "blog" }), 0);

@@ -64,15 +64,15 @@ Deno.test("clients wait for a member that may take over a replica", () => {
 });
 
 Deno.test("a program is down once none of its hosts can be expected", () => {
-  for (
-    const { hosts, forMs, isDown } of [
-      { hosts: ["dead"], forMs: 0, isDown: true },
-      { hosts: ["dead", "suspect"], forMs: MEMBER_RETURN_MS },
-      { hosts: ["left"], forMs: 0 },
-      { hosts: ["left"], forMs: MEMBER_RETURN_MS, isDown: true },
-      { hosts: [], forMs: 0 },
-    ]
-  ) {
+  const cases = [
+    { hosts: ["dead"], forMs: 0, isDown: true },
+    { hosts: ["dead", "suspect"], forMs: MEMBER_RETURN_MS },
+    { hosts: ["left"], forMs: 0 },
+    { hosts: ["left"], forMs: MEMBER_RETURN_MS, isDown: true },
+    { hosts: [], forMs: 0 },
+  ];
+  for (const { hosts, forMs, isDown } of cases) {
+    // Each host's ID is also its membership state, which it has had for `forMs`.
     const db = { program: "db/main", kind: "tcp", servers: [], users: [], hosts } as const;
     assertEquals(withOutages([db], (state) => ({ state, forMs }))[0]?.isDown, isDown, `${hosts}`);
   }

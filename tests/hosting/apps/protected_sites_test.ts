@@ -1,3 +1,4 @@
+/** Tests the notes and warnings that a deploy prints about sites with a password (`basicAuth`). */
 import { assertEquals, assertMatch } from "@std/assert";
 import { readApplication } from "../../../lib/hosting/apps/config/mod.ts";
 import {

@@ -1,3 +1,7 @@
+/**
+ * Tests, on a simulated cluster, that the master's checks of a release also hold for rollbacks and
+ * for concurrent requests.
+ */
 import { assert, assertEquals } from "@std/assert";
 import { MemberVersions } from "../../../lib/hosting/apps/master/checks/capabilities.ts";
 import { Driver } from "../../../lib/hosting/apps/master/mod.ts";
@@ -10,14 +14,18 @@ const SCHEDULE = {
   schedules: { nightly: { queue: "mail", cron: "0 3 * * *" } },
 };
 
-/** Holds back the first request that reaches the lock, until a second one does. */
-function meetAtLock(): Disposable {
-  const met = Promise.withResolvers<void>();
+/**
+ * Forces a race: the first request to reach the master's lock (`Driver.inTurn`) waits for a second,
+ * so both have passed every check that runs before the lock.
+ */
+function barrierBeforeLock(): Disposable {
+  const bothArrived = Promise.withResolvers<void>();
   let arrived = 0;
   return inject(Driver.prototype, "inTurn", (inTurn) =>
     async function (this: Driver, task) {
-      if (++arrived === 2) met.resolve();
-      await met.promise;
+      arrived++;
+      if (arrived === 2) bothArrived.resolve();
+      await bothArrived.promise;
       return await inTurn.call(this, task);
     } as Driver["inTurn"]);
 }
@@ -29,7 +37,7 @@ Deno.test("of two concurrent rollouts that take one name, exactly one starts", a
     assertRun(await world.deploy({ version: "v2" }), 0);
     world.write({ version: "v3" }, SCHEDULE);
     world.write({ version: "v1" }, { ...SCHEDULE, name: "blog" }, "/blog");
-    using _meeting = meetAtLock();
+    using _barrier = barrierBeforeLock();
     const both = [world.start(command).done, world.start(["deploy", "/blog"], DESK + 1).done];
     const runs = await world.machines.until(Promise.all(both));
     assertEquals(runs.map(({ code }) => code).sort(), [0, 1]);
@@ -46,7 +54,7 @@ Deno.test("of two concurrent deploys that take one host name, exactly one starts
     for (const name of ["shop", "blog"]) {
       world.write(behaviour, { name, programs: { web } }, `/${name}`);
     }
-    using _meeting = meetAtLock();
+    using _barrier = barrierBeforeLock();
     const both = [world.start(["deploy", "/shop"]), world.start(["deploy", "/blog"], DESK + 1)];
     const runs = await world.machines.until(Promise.all(both.map(({ done }) => done)));
     assertEquals(runs.filter(({ err }) => err.includes("would both serve a.test")).length, 1);

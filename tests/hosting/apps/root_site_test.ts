@@ -1,3 +1,6 @@
+/**
+ * Tests, on a real node, a static site that serves its whole project directory (`"static": "."`).
+ */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import { freePort } from "../../support/free_ports.ts";
 import { ask } from "../web/http_peers.ts";
@@ -10,6 +13,7 @@ test("a site at the root of its release serves no configuration or credentials",
     const port = freePort();
     const hidden = [".env", ".npmrc", "prod.env", "admin.token", "tls/site.key", "services.json~"];
     for (const path of [...hidden, "docs/index.html"]) host.write(`shop/${path}`, path);
+    // A deploy leaves these two out by default. Upload them, so that the proxy has to hide them.
     host.write("shop/.musterignore", "!.env\n!prod.env\n");
     const programs = { site: { static: ".", http: { port, shutdownDelayMs: 0 } } };
     assertStringIncludes(await host.deploy("shop", { programs }), "index.html is missing");

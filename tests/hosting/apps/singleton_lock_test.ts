@@ -1,9 +1,13 @@
+/**
+ * A singleton program runs only on the member that holds the lock `group/APP/NAME`. These tests
+ * check who else may take that lock, and what commands report when no member can get it.
+ */
 import { assertEquals } from "@std/assert";
 import type { Run } from "../../cli/harness.ts";
 import { assertRun, DeployWorld } from "./deploy_world.ts";
 import { copiesOf, daemons } from "./placement_world.ts";
 
-/** Three voters. The second and third have a singleton, which is stopped. */
+/** A simulated cluster of three voters. The singleton `beat` is deployed to two, and stopped. */
 async function stoppedSingleton(): Promise<DeployWorld> {
   const world = await DeployWorld.of([[], ["--deploys"], ["--deploys"]]);
   assertRun(await world.deploy({ version: "v1" }, daemons({ beat: { singleton: true } })), 0);

@@ -1,3 +1,7 @@
+/**
+ * A master's process can stall, as when its virtual machine is paused. These tests, on a simulated
+ * cluster, check that it does not take the lost time for a failure of a member or a deploy.
+ */
 import { assertEquals } from "@std/assert";
 import { ROLLOUT_STEP_MS } from "../../../lib/hosting/apps/limits.ts";
 import { assertRun, DeployWorld } from "./deploy_world.ts";
@@ -6,15 +10,17 @@ import { chosenFor, copiesOf, daemons } from "./placement_world.ts";
 const FLAGS = ["--deploys", "--tag", "role=web"];
 
 Deno.test("a master that was stalled moves no replica", async () => {
-  // The only voter is still the master afterwards.
+  // Machine 1 is the only voter, so it is still the master after a stall.
   using world = await DeployWorld.of([["--deploys"]]);
   for (const machine of [2, 3]) await world.add(machine, "--join", FLAGS);
   await world.machines.pass(3_000);
   const file = daemons({ web: { replicas: 1, on: { role: "web" } } });
   assertRun(await world.deploy({ version: "v1" }, file, "--approve=node2", "--approve=node3"), 0);
   const [holder = 0] = chosenFor(world.record, "web");
+  const spare = holder === 2 ? 3 : 2;
   for (const stalledMs of [5_000, 40_000, 130_000]) {
-    for (const stalled of [[1], [1, 5 - holder, holder]]) {
+    // The master stalls alone, or all machines do, and the one with the replica resumes last.
+    for (const stalled of [[1], [1, spare, holder]]) {
       for (const machine of stalled) world.process(machine).pause();
       await world.machines.pass(stalledMs);
       for (const machine of stalled) {

@@ -1,3 +1,7 @@
+/**
+ * When a move replaces a volume's files on a member, the old files are kept as a previous copy.
+ * These tests list, adopt and delete such copies on a simulated cluster.
+ */
 import { assertEquals } from "@std/assert";
 import type { VolumeList } from "../../../lib/hosting/apps/protocol/mod.ts";
 import { VolumeService } from "../../../lib/hosting/apps/volumes/mod.ts";
@@ -13,7 +17,8 @@ async function deployed(): Promise<VolumeWorld> {
   return world;
 }
 
-function commandOf(world: VolumeWorld) {
+/** Returns a function that runs `muster volume VERB shop/files`. */
+function volumeCommand(world: VolumeWorld) {
   return (verb: string, ...rest: string[]) => world.run("volume", verb, "shop/files", ...rest);
 }
 
@@ -24,8 +29,9 @@ async function previousIds(world: VolumeWorld): Promise<string[]> {
 
 Deno.test("previous copies stay listed and usable until they are deleted on purpose", async () => {
   using world = await deployed();
-  const volume = commandOf(world);
+  const volume = volumeCommand(world);
   const disk = world.machines.fileSystem(1);
+  // Version 0.5.0 kept one previous copy, without a date in its name. Its ID is "undated".
   disk.put("/data1/volumes/shop/files.previous/data/count", "1000");
   assertRun(await volume("move", "node2"), 0);
   assertRun(await volume("delete", "--node", "node1"), 0);
@@ -46,6 +52,7 @@ Deno.test("previous copies stay listed and usable until they are deleted on purp
   await disk.remove("/data1/volumes/shop/files");
   await world.runs("");
   assertRun(await volume("delete", "--previous"), 1, "may be the last");
+  // The program checks a counter in its volume, and must now expect the adopted copy's value.
   world.count = 1000;
   world.violations.length = 0;
   assertRun(await volume("adopt", "node1", "--copy", "undated"), 0);
@@ -67,7 +74,7 @@ Deno.test("a member of version 0.5.0 is not asked for what would delete its prev
         return Promise.reject(new ClusterError("BAD_REQUEST", '"op" is unknown'));
       },
   );
-  const volume = commandOf(world);
+  const volume = volumeCommand(world);
   world.machines.fileSystem(1).put("/data1/volumes/shop/files.previous/data/count", "1000");
   assertRun(await volume("move", "node2"), 0);
   assertRun(await volume("delete", "--node", "node1"), 1, "would delete its previous copy");
@@ -78,7 +85,7 @@ Deno.test("a member of version 0.5.0 is not asked for what would delete its prev
 
 Deno.test("a move fails if the programs do not start, and the way back is open", async () => {
   using world = await deployed();
-  const volume = commandOf(world);
+  const volume = volumeCommand(world);
   world.broken.add(2);
   assertRun(await volume("move", "node2"), 1, "does not run", "volume move shop/files node1");
   assertRun(await volume("move", "node2", "--json"), 1, "does not run");

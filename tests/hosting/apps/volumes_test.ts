@@ -102,7 +102,8 @@ Deno.test("a new master waits for the target's report before a move or an adopti
   await world.boot(3);
   await world.machines.pass(10_000);
   for (const command of [["move"], ["adopt", "--previous"]]) {
-    // Once resumed, node3 answers the survey before it reports.
+    // Once resumed, node3 answers the new master's query about volumes before it reports which
+    // release it has.
     world.process(3).pause();
     await world.succeed("transfer", await world.master() === 1 ? "node2" : "node1");
     const early = world.start(["volume", ...command, "shop/files", "node3"]);

@@ -4,12 +4,17 @@ import { parseSnapshots, type Snapshot } from "../../../lib/hosting/backups/repo
 import { createCheapRepository } from "../../support/cheap_repository.ts";
 import { SecuredCluster } from "../../support/secured_cluster.ts";
 
+/** Skips a test if restic is not installed, except in CI, where the test should fail instead. */
 export const NEEDS_RESTIC = {
   ignore: spawnSync("restic", ["version"]).status !== 0 && !Deno.env.get("CI"),
 };
 const PASSWORD = "given by the user";
 
-/** A cluster with a repository, whose first member's restic can be made to misbehave. */
+/**
+ * A test fixture: a cluster of real nodes with a restic repository for its backups. The first
+ * member, ada, has `folder` first on its `PATH`, so that `replaceCommands` can inject faults into
+ * restic.
+ */
 export class BackupSite extends SecuredCluster {
   readonly repository: string;
 
@@ -41,10 +46,11 @@ export class BackupSite extends SecuredCluster {
     await this.ok(`deploy ${project}`);
   }
 
-  async fails(typed: string, wanted: RegExp): Promise<void> {
-    const { code, out, err } = await this.run(typed);
-    assertMatch(out + err, wanted);
-    assert(code !== 0, typed);
+  /** Asserts that a `muster` command fails with this output. */
+  async fails(command: string, expected: RegExp): Promise<void> {
+    const { code, out, err } = await this.run(command);
+    assertMatch(out + err, expected);
+    assert(code !== 0, command);
   }
 
   /** Runs these scripts instead of restic's commands of the same names. */
@@ -56,6 +62,7 @@ export class BackupSite extends SecuredCluster {
     Deno.writeTextFileSync(`${this.folder}/restic`, text, { mode: 0o755 });
   }
 
+  /** Runs the real restic on the repository, and returns its output. */
   restic(...args: string[]): string {
     const env = { PATH: Deno.env.get("PATH"), RESTIC_PASSWORD: PASSWORD };
     return String(execFileSync("restic", ["--no-cache", "-r", this.repository, ...args], { env }));

@@ -11,7 +11,7 @@ const HEAD = "ref: refs/heads/main";
 
 function argumentsOf(args: string[]) {
   const code = `await (await import(${JSON.stringify(MODULE)})).runCopies(${JSON.stringify(args)})`;
-  // Like a compiled binary, it lacks `--allow-all`, on which some of Deno's APIs depend.
+  // Like the compiled binary, the child runs without `--allow-all`, which some Deno APIs need.
   return ["run", "--no-config", "-RW", `data:text/javascript,${encodeURIComponent(code)}`];
 }
 
@@ -51,6 +51,7 @@ Deno.test("copies hold what was committed, and replace whatever was read later",
     for (const name of ["git/refs/main", "git/refs/new", "git/packed-refs"]) {
       write(`${data}/${name}`, "later");
     }
+    // These bytes are the magic number of SQLite's rollback journal.
     Deno.writeFileSync(`${data}/journal-journal`, Uint8Array.fromHex("d9d505f920a163d7"));
     assertMatch(copies(folder, "merge"), /^{/);
     const names = ["git", "journal", "junk", "upload", "wal [$1]", "wal [$1]-wal"];

@@ -1,3 +1,8 @@
+/**
+ * Tests `withPipefail`, which makes a backup command like `pg_dump | gzip` fail if any stage does.
+ * It must not break working scripts, in which a reader closes its pipe early or `grep` finds
+ * nothing.
+ */
 import { assertEquals } from "@std/assert";
 import { spawnSync } from "node:child_process";
 import { withPipefail } from "../../../lib/hosting/backups/member/pipefail.ts";
@@ -5,18 +10,18 @@ import { randomBelow, SeededRandom } from "../../../lib/base/core/mod.ts";
 
 Deno.test("only a command that may close a pipe early goes unchecked", () => {
   const isChecked = (script: string) => withPipefail(["sh", "-c", script]).note === undefined;
-  const whole = [
+  const readingToEnd = [
     "pg_dump | sed 's/old_seq/new_seq/' | gzip",
     "pg_dump | grep -E 'a|b' | gzip -q",
     "ls | while read f; do cp $f out; done",
   ];
-  const early = [
+  const closingEarly = [
     "ls | sed 1q",
     "dump | grep -E 'a|b' -q",
     "dump | cmp - last",
     "ls | while read f; do cp $f out; break; done",
   ];
-  assertEquals([...whole, ...early].filter(isChecked), whole);
+  assertEquals([...readingToEnd, ...closingEarly].filter(isChecked), readingToEnd);
 });
 
 Deno.test("a search without matches works as in sh, and hides no failed stage", () => {
@@ -32,6 +37,7 @@ Deno.test("a search without matches works as in sh, and hides no failed stage", 
     "{ echo a | grep b || echo none; }",
     "count=$(echo a | grep b | wc -l) && echo $count",
   ];
+  // Rewriting a script could misread this syntax. Each script must behave as it did before.
   const unusual = [
     `echo 'a; grep b | c' "d\\"; grep e | f" \\; grep g | cat`,
     "echo a | LC_ALL=C grep x | cat && echo dump; echo done",

@@ -1,3 +1,7 @@
+/**
+ * Tests what the `muster backups` commands report when restic fails. A real node runs with shell
+ * scripts in place of single restic commands.
+ */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { existsSync, readdirSync } from "node:fs";
 import { inFolder } from "../../support/in_folder.ts";

@@ -54,7 +54,7 @@ class Repository {
     const plan = () => planExpiry(this.snapshots, "own", latest, keep, forgotten);
     const { manifests, expired } = plan();
     for (const tags of manifests) this.store(tags);
-    // After an interruption or a refused deletion, nothing is stored twice.
+    // The deletion may be interrupted or refused. A second plan must not store the manifests again.
     assertEquals(plan(), { manifests: [], expired });
     this.snapshots = this.snapshots.filter(({ id }) => !expired.includes(id));
     return runsOf(this.snapshots).filter(({ cluster }) => cluster === "own");

@@ -1,3 +1,8 @@
+/**
+ * Tests backup runs with real nodes and restic. A run is one backup of the cluster. It has a restic
+ * snapshot for each part (the state, an application's releases, a volume), and a manifest that
+ * lists them.
+ */
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import type { TaskResults } from "../../../lib/hosting/backups/protocol/mod.ts";
 import { runsOf } from "../../../lib/hosting/backups/repository/mod.ts";
@@ -28,6 +33,7 @@ Deno.test(
       assertMatch(await site.ok(`restore --from ${site.repository} --dry-run`), /may lack/);
       await site.ok("backups run");
       await site.ok("backups run");
+      // Run 2 therefore stores the releases again, and run 3 reuses its snapshot.
       const storedBy = runsOf(site.snapshots()).map(({ parts }) => parts.get("release:wiki")?.run);
       assertEquals(storedBy, [1, 2, 2]);
     }),
@@ -107,7 +113,7 @@ Deno.test(
           await site.fails("backups forget wiki", /still backed up/);
           Deno.writeTextFileSync(`${folder}/slow`, "");
           const restored = site.ok(`volume restore wiki/pages --backup ${id}`);
-          // The volume is no longer "being restored", however long the start takes.
+          // While the programs start slowly, the status must say so, and not "being restored".
           await site.until("status", /its programs are starting/);
           Deno.removeSync(`${folder}/slow`);
           await restored;

@@ -1,3 +1,7 @@
+/**
+ * Backs up and restores one volume with the real restic: unusual files, files that change during
+ * the backup, a disk that is nearly full, and `backup` commands with pipelines.
+ */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { spawnSync } from "node:child_process";
 import { namesIn } from "../../support/in_folder.ts";
@@ -6,11 +10,13 @@ import { createMember, installed, type Member } from "./round_trip/member.ts";
 import { describe, roundTrip, SETUPS, startWriter } from "./round_trip/mod.ts";
 
 const MIB = 2 ** 20;
+/** A Git that is new enough for the reftable format, if one is installed. */
 const REFTABLE_GIT = installed("git").find((git) =>
   /ref-format/.test(spawnSync(git, ["init", "-h"]).output.join())
 );
 const EACH_RESTIC = SETUPS.filter(({ isIsolated }) => !isIsolated);
 
+/** Registers a test that runs with a new member for each setup, and is skipped if there is none. */
 function test(
   name: string,
   body: (member: Member) => Promise<void>,
@@ -25,6 +31,7 @@ function test(
 }
 
 for (const [at, setup] of SETUPS.entries()) {
+  // Odd seeds add a concurrent writer. The seeds 0, 1, 3, 4 try it with and without a sandbox.
   const seed = at + Math.floor(at / 2);
   Deno.test(`random tree ${seed} comes back equal with ${JSON.stringify(setup)}`, async () => {
     await roundTrip(seed, setup);
@@ -51,7 +58,7 @@ test("a directory that restic misses is read again, or the backup fails", async 
   const saved = await member.save();
   await member.fetch(saved);
   assertEquals([saved.note, namesIn(`${member.restored}/photos`)], [undefined, ["1"]]);
-  // Without room, no copy can save it.
+  // On a full disk, the member cannot fall back on making a local copy of the directory.
   member.room = 0;
   missedReads = Infinity;
   await assertRejects(() => member.save(), Error, "photos/1 was moved");
@@ -97,7 +104,7 @@ test("hard links and holes take no room", async (member) => {
   });
   assert(parseInt(await outputOf(["du", "-sm"], member.restored)) <= 2);
   await outputOf(["diff", "-r", member.live, "."], member.restored);
-  // Version 0.5.0 counted each link.
+  // Version 0.5.0 recorded a size that counted each hard link. Its snapshots must still fit.
   member.room = 45 * MIB;
   await member.fetch(saved, 126 * MIB);
   member.room = MIB / 2;
@@ -141,7 +148,7 @@ test("a temporary clone that vanishes in every read does not fail the backup", a
   assertMatch(String((await member.save()).note), /changed during the backup/);
 });
 
-// Outside a sandbox, root can read everything.
+// This runs only in a sandbox, because outside one, root can read every directory.
 test("an unreadable directory fails the backup, also if its path is not UTF-8", async (member) => {
   await member.shell(String.raw`mkdir -p "$(printf 'caf\351')/photos"; chmod 0 caf*/photos`);
   try {

@@ -1,9 +1,14 @@
+/** Tests, on virtual time, the order and concurrency in which a member's volumes are backed up. */
 import { assertEquals } from "@std/assert";
 import { setImmediate } from "node:timers/promises";
 import { saveInTurn } from "../../../lib/hosting/backups/master/volume_queue.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
-/** Returns when each volume starts, and when the run is first called slow, in seconds. */
+/**
+ * Backs up fake volumes, each of which takes the given seconds. All but `files` have a backup
+ * command, and `large` fails with a full disk. Returns the second at which each starts, and at
+ * which the run is first reported as slow.
+ */
 async function traceOf(concurrency: number, seconds: Record<string, number>): Promise<string[]> {
   const clock = new ManualClock();
   const trace: string[] = [];
@@ -18,8 +23,10 @@ async function traceOf(concurrency: number, seconds: Record<string, number>): Pr
   const done = saveInTurn(clock, volumes, concurrency, () => {
     if (!trace.some((line) => line.endsWith("slow"))) trace.push(`${clock.time / 1_000} slow`);
   });
-  for (await setImmediate(); clock.due.length > 0; await setImmediate()) {
+  await setImmediate();
+  while (clock.due.length > 0) {
     clock.advance(Math.min(...clock.due));
+    await setImmediate();
   }
   await done;
   return trace;

@@ -1,13 +1,17 @@
+/**
+ * Runs a few scenarios of `scripts/prove/postgres.ts`, which injects faults into a real PostgreSQL
+ * cluster under Patroni. The tests are skipped on a machine that cannot run one.
+ */
 import { assertStringIncludes } from "@std/assert";
 import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
 import { outputOf } from "../../support/npm_package.ts";
 import { HAS_RELEASES } from "../../support/release.ts";
 
 const ROOT = new URL("../../../", import.meta.url).pathname;
-const NEEDS = "unshare --net --mount true && command -v ip pg_ctlcluster && " +
+const PREREQUISITES_CHECK = "unshare --net --mount true && command -v ip pg_ctlcluster && " +
   "/usr/bin/python3 -c 'import etcd, patroni.quorum'";
 const ignore = NEEDS_BUBBLEWRAP.ignore ||
-  !new Deno.Command("sh", { args: ["-c", NEEDS] }).outputSync().success;
+  !new Deno.Command("sh", { args: ["-c", PREREQUISITES_CHECK] }).outputSync().success;
 
 const options = { ignore, timeout: 600_000 };
 

@@ -1,3 +1,4 @@
+/** Tests HTTP Basic authentication in the proxy, and the parser of its `user:password` secret. */
 import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { Buffer } from "node:buffer";
 import fc from "fast-check";
@@ -23,25 +24,27 @@ function header(login: string) {
   return `Authorization: ${basic(login)}`;
 }
 
-function raw(port: number, text: string) {
+/** Sends the text as it is, and returns all that arrives until the connection closes. */
+function sendRaw(port: number, text: string) {
   return new RawClient(port, text).closed();
 }
 
 Deno.test("a secret admits exactly its lines, or is refused without being quoted", () => {
+  // No error message has a "q" or an "ä", so either letter in one would be a leak of the secret.
   const word = fc.string({ unit: fc.constantFrom(..."qä:# \t$"), maxLength: 5 });
   const line = fc.oneof(word, fc.tuple(word, word).map(([a, b]) => `q${a}:${b}q`));
   fc.assert(
     fc.property(fc.array(line, { maxLength: 3 }), line, (lines, other) => {
-      const meant = lines.map((each) => each.trim()).filter((each) => /^[^#]/.test(each));
+      const loginLines = lines.map((each) => each.trim()).filter((each) => /^[^#]/.test(each));
       const read = () => readLogins(lines.join("\n"), "it");
-      const isWhole = (each: string) =>
+      const hasUserAndPassword = (each: string) =>
         each.indexOf(":") > 0 && each[each.indexOf(":") + 1]?.trim();
-      if (meant.length === 0 || !meant.every(isWhole)) {
+      if (loginLines.length === 0 || !loginLines.every(hasUserAndPassword)) {
         return assert(!/[qä]/.test(assertThrows(read, ClusterError).message));
       }
       const auth = new BasicAuth(read());
-      for (const each of [...lines, ...meant, other]) {
-        assertEquals(auth.refusalOf(basic(each)) === undefined, meant.includes(each), each);
+      for (const each of [...lines, ...loginLines, other]) {
+        assertEquals(auth.refusalOf(basic(each)) === undefined, loginLines.includes(each), each);
       }
     }),
     { seed: 81, numRuns: 500 },
@@ -76,12 +79,12 @@ test("no path, method or protocol reaches a worker without the password", () =>
       head("PUT /", "Expect: 100-continue", "Content-Length: 1"),
     ];
     for (const each of requests) {
-      assertMatch(await raw(port, each), /^HTTP\/1.1 401 .*WWW-Authenticate: Basic/s);
+      assertMatch(await sendRaw(port, each), /^HTTP\/1.1 401 .*WWW-Authenticate: Basic/s);
     }
     assertEquals(await ask(port, "GET /.muster/up"), "200 Ready");
     assertEquals(worker.seen.length, 0);
 
-    const both = await raw(port, head("GET /", ADA, ADA) + head("GET /", "Connection: close"));
+    const both = await sendRaw(port, head("GET /", ADA, ADA) + head("GET /", "Connection: close"));
     assertMatch(both, /^HTTP\/1.1 200 .*Cache-Control: private, max-age=5\r.*HTTP\/1.1 401 /s);
     assert(!both.includes("CDN-"), both);
 
@@ -130,7 +133,7 @@ test("a member checks the requests of a forwarder that still has a public releas
   await holder.open([worker.port], { ...PROTECTED, forward: true }, WEB, release);
   assertEquals(await ask(forwarder.port), REFUSED);
   const post = head("POST /", "Content-Length: 1", "Connection: close");
-  assertMatch(await raw(forwarder.port, `${post}x`), /^HTTP\/1.1 401 /);
+  assertMatch(await sendRaw(forwarder.port, `${post}x`), /^HTTP\/1.1 401 /);
   assertEquals(await ask(forwarder.port, "GET /", ADA), "200 private");
   assertEquals(worker.seen.map(({ headers }) => headers.authorization), [undefined]);
 });

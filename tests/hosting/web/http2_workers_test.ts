@@ -14,6 +14,7 @@ import { Proxy, test } from "./local_proxy.ts";
 
 const GRPC = { "content-type": "application/grpc" };
 
+/** The values of one header in a raw header list, in which names and values alternate. */
 function valuesOf(raw: readonly string[], name: string): string[] {
   return raw.filter((_, at) => at % 2 === 1 && raw[at - 1] === name);
 }

@@ -318,7 +318,7 @@ test(
       { certified: "old.test", path: "/admin", status: 308 },
       { certified: "old.test", path: "//admin", status: 308 },
       { certified: "*.test", status: 308 },
-      // Behind a CDN, visitors see another certificate.
+      // A certificate for neither name suggests a CDN, which shows visitors its own certificate.
       { certified: "origin", status: 308 },
     ];
     for (const { certified, path = "/", status } of cases) {
@@ -350,7 +350,10 @@ test(
     const port = freePort();
     const open = async (name: string) => {
       const { promise, resolve } = Promise.withResolvers<CertifiedRoute>();
-      const certify = (route: CertifiedRoute) => (resolve(route), Promise.resolve(() => {}));
+      const certify = (route: CertifiedRoute) => {
+        resolve(route);
+        return Promise.resolve(() => {});
+      };
       await proxy.open(name, { port, hosts: [name], tls: "auto" }, { certify });
       return await promise;
     };
@@ -376,9 +379,9 @@ test(
     Deno.kill(proxy.pid as number, "SIGKILL");
     await eventually("it is replaced", () => proxy.restarts === 1);
     let served: unknown;
-    do served = await certificateAt(port, "late.test").catch((error) => error.code); while (
-      served === "ECONNREFUSED"
-    );
+    do {
+      served = await certificateAt(port, "late.test").catch((error) => error.code);
+    } while (served === "ECONNREFUSED");
     assertEquals(served, "late.test");
   },
 );

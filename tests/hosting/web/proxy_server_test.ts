@@ -667,6 +667,7 @@ test("a client that gives up before the response counts as aborted, and not as 4
     statuses = proxy.server.takeReport().traffic[0]?.statuses ?? [];
     return statuses.includes(1);
   });
+  // The counts are for 1xx to 5xx, and then for aborted requests.
   assertEquals(statuses, [0, 0, 0, 0, 0, 1]);
 });
 

@@ -82,7 +82,8 @@ for (const way of ["on one member", "between members", "between members with TLS
 
 Deno.test("a copy that was replaced can neither be reached, nor reach the others", async () => {
   await using cleanups = new AsyncDisposableStack();
-  const [near, far] = [new PeerNetwork(), new PeerNetwork()];
+  const near = new PeerNetwork();
+  const far = new PeerNetwork();
   const sweep = () => [near, far].forEach((each) => each.sweep(performance.now()));
   cleanups.adopt(setInterval(sweep, 10), clearInterval);
   for (const each of [near, far]) cleanups.defer(() => each.follow(null));
@@ -90,6 +91,7 @@ Deno.test("a copy that was replaced can neither be reached, nor reach the others
   const workers = [program, route].map((program) => ({ program, port: 1, copy: "b" }));
   await new RelayServer(far).apply({ relays: [], workers });
   const plans = await linkPeers([near, far], [{ kind: "tcp", program }]);
+  // Tells one proxy which copy each member should have. `near` is member m0, and `far` is m1.
   const tell = (network: PeerNetwork, copies: Record<string, string>) => {
     const plan = plans[network === near ? 0 : 1]!;
     return network.follow({ ...plan, programs: [{ ...plan.programs[0]!, copies }] });

@@ -16,13 +16,14 @@ test("requests wait longer for a program's first worker than for a replacement",
   await proxy.route([worker.port]);
   assertEquals(await first, "200 ok");
   await proxy.route([]);
-  // Without a sweep, a request that waited would get no response.
+  // Sweeps time out waiting requests. With them off, a response proves that it did not wait.
   proxy.isSweeping = false;
   assertEquals(await ask(port), "503 No worker is ready");
 });
 
 test("requests for a starting site reach no other program, and wait for a limited time", async () => {
-  await using other = await startWorker("other"), own = await startWorker("own");
+  await using other = await startWorker("other");
+  await using own = await startWorker("own");
   await using proxy = new Proxy();
   const port = await proxy.open([other.port], {}, "any");
   const hosts = ["late.test"];
@@ -51,7 +52,7 @@ test("only a limited number of requests wait for starting sites", async () => {
   await using worker = await startWorker("ok");
   await using proxy = new Proxy({ waiting: 1 });
   const port = await proxy.open([worker.port]);
-  // Each round needs the place that the one before it has given up.
+  // Only one request may wait, so each round shows that the round before it has freed that slot.
   for (const expires of [true, false, false]) {
     await announce(proxy, port);
     const answers: string[] = [];

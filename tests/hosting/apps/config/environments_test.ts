@@ -1,3 +1,7 @@
+/**
+ * Tests two parts of services.json: `environments`, whose entries patch the rest of the file, and
+ * the shorthand `http.domain`.
+ */
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { Ajv } from "ajv";
 import {
@@ -22,24 +26,25 @@ const SHOP = {
   },
 };
 
+/** `SHOP` with an environment `staging` that applies this patch. */
 function fileWith(patch: object): ApplicationFile {
   const file: unknown = { ...SHOP, environments: { staging: { uses: [], ...patch } } };
   return file as ApplicationFile;
 }
 
-function staging(patch: object): Promise<Environment> {
+function readStaging(patch: object): Promise<Environment> {
   return readEnvironment(fileWith(patch), "staging");
 }
 
 Deno.test("domain is stored as the fields that it stands for, and those beside it win", () => {
   const read = (http: object) =>
     readApplication({ name: "shop", programs: { site: { static: "dist", http } } });
-  const spelled = { port: 443, bind: "0.0.0.0", hosts: [domain], tls: "auto", forward: true };
-  assertEquals(read({ domain }), read(spelled));
+  const expanded = { port: 443, bind: "0.0.0.0", hosts: [domain], tls: "auto", forward: true };
+  assertEquals(read({ domain }), read(expanded));
   const own = { port: 8443, bind: "::", forward: false };
-  assertEquals(read({ domain: [domain], ...own }), read({ ...spelled, ...own }));
+  assertEquals(read({ domain: [domain], ...own }), read({ ...expanded, ...own }));
   const tls = { cert: "cert.pem", key: "key.pem" };
-  assertEquals(read({ domain, tls }), read({ ...spelled, tls, forward: false }));
+  assertEquals(read({ domain, tls }), read({ ...expanded, tls, forward: false }));
   const names = ["", [], `https://${domain}`, `${domain}:443`, "*.example.com", "localhost"];
   const mistakes = [{ hosts: [domain] }, { port: 80 }, ...names.map((domain) => ({ domain }))];
   for (const mistake of mistakes) {
@@ -60,7 +65,7 @@ Deno.test("an inherited port that overrides a domain is shown, and a credential 
 Deno.test("an environment merges objects, replaces arrays and removes with null", async () => {
   const web = { command: ["serve"], replicas: null, http: { domain: "staging.example.com" } };
   const patch = { env: { MODE: "test" }, programs: { web, mailer: null } };
-  const { file, application, inherited } = await staging(patch);
+  const { file, application, inherited } = await readStaging(patch);
   assertEquals(file, {
     name: "shop-staging",
     environmentOf: "shop",
@@ -85,6 +90,7 @@ Deno.test("an environment merges objects, replaces arrays and removes with null"
 });
 
 Deno.test("an error in an environment names its place in the file as written", async () => {
+  // Each key is what the error message has after `environments.staging`.
   const mistakes: Record<string, object> = {
     ".programs.web.replicas is 0": { programs: { web: { replicas: 0 } } },
     ".programs.web.http.domian is not": { programs: { web: { http: { domian: "a.test" } } } },
@@ -98,7 +104,7 @@ Deno.test("an error in an environment names its place in the file as written", a
     ", programs.mailer.after has": { programs: { web: null } },
   };
   for (const [message, patch] of Object.entries(mistakes)) {
-    await assertRejects(() => staging(patch), TypeError, `environments.staging${message}`);
+    await assertRejects(() => readStaging(patch), TypeError, `environments.staging${message}`);
   }
   await assertRejects(() => readEnvironment(fileWith({}), "constructor"), Error, "it has staging");
   assertThrows(() => readApplication({ ...SHOP, environmentOf: "blog" }), Error, "blog-staging");

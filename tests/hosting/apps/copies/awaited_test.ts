@@ -1,9 +1,16 @@
+/**
+ * Tests how long a command waits for the copies of a replicated volume to become ready. The clock
+ * and the cluster's replies are fakes.
+ */
 import { assertMatch } from "@std/assert";
 import { awaitCopies } from "../../../../lib/cli/commands/apps/copies.ts";
 
 const HOUR_MS = 3_600_000;
 
-/** How a wait ends if the copies go through these stages, 10 s each, and stay in the last. */
+/**
+ * Runs a wait that needs the third copy, and returns when and how it ends, as in `20 s: done`. A
+ * stage has one word for the state of each copy. Each stage lasts 10 s, and the last one forever.
+ */
 async function outcomeOf(
   stages: readonly string[],
   phase?: string,
@@ -11,6 +18,7 @@ async function outcomeOf(
 ): Promise<string> {
   let now = 0;
   const setTimer = (delayMs: number, callback: () => void) => {
+    // Timers fire at once. After an hour, time passes in steps of an hour, to keep the test short.
     now += now > HOUR_MS ? HOUR_MS : delayMs;
     queueMicrotask(callback);
     return { cancel() {} };

@@ -1,4 +1,10 @@
-// A copy that replicates nothing. It is the primary while the file $CONTROL/primary has its number.
+// A fake database for `deployed_test.ts`, of which Muster runs one process for each copy of a
+// volume. It replicates nothing. The test controls it through files in the directory $CONTROL:
+//
+//   primary   the numbers of the copies that claim to be the primary
+//   unready   the numbers of the copies that report that they are not ready
+//   slow      if this exists, a start takes a second, and then appends "up" to `starts`
+//   starts    each start appends its copy's number, with "!" if MUSTER_FIRST_COPY is set
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import http from "node:http";
 import net from "node:net";
@@ -12,10 +18,13 @@ if (existsSync(`${CONTROL}/slow`)) {
   await new Promise((resolve) => setTimeout(resolve, 1_000));
   appendFileSync(`${CONTROL}/starts`, "up ");
 }
+// The copy with the highest number appears to have the latest writes.
 writeFileSync("data/.muster-position", `byte ${MUSTER_COPY}`);
+// Muster polls this endpoint for the copy's role. Status 200 means primary.
 http.createServer((_request, response) => {
   response.writeHead(read("primary").includes(MUSTER_COPY) ? 200 : 503);
   response.end(JSON.stringify({ ready: !read("unready").includes(MUSTER_COPY), lagBytes: 7 }));
 }).listen(API_PORT, "127.0.0.1");
+// The greeting tells a client which copy it has reached.
 net.createServer((socket) => socket.on("error", () => {}).write(MUSTER_COPY_ID))
   .listen(PORT, "127.0.0.1");

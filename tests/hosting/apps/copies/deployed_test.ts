@@ -1,3 +1,8 @@
+/**
+ * Follows a replicated volume (`copies: 3`) through failovers, deploys and recovery on real nodes.
+ * The database is the fake in `copy_program.js`, which describes the control files that the steps
+ * write. Each step builds on the one before it.
+ */
 import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
 import { installedMain } from "../../../../scripts/package/installed.ts";
@@ -10,8 +15,8 @@ import { ProcessCluster, type ProcessNode } from "../../../support/process_clust
 const HOSTS = { ada: "127.0.0.2", bob: "127.0.0.3", cat: "127.0.0.4", dan: "127.0.0.5" };
 type Name = keyof typeof HOSTS;
 
-/** What a connection receives next; "" at its end. */
-async function next(connection: Deno.Conn): Promise<string> {
+/** Reads the next chunk from a connection. Returns "" once it is closed. */
+async function readChunk(connection: Deno.Conn): Promise<string> {
   const buffer = new Uint8Array(100);
   const count = await connection.read(buffer).catch(() => 0);
   return new TextDecoder().decode(buffer.subarray(0, count ?? 0));
@@ -24,6 +29,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
   inFolder(async (folder) => {
     await using cluster = new ProcessCluster(await installedMain());
     const nodes: Partial<Record<Name, ProcessNode>> = {};
+    // This port leads to the primary, and `port + N` to copy N.
     const port = freeRange(11);
     const start = async (name: Name, ...flags: string[]) => {
       flags.push("--deploys", "--host", "127.0.0.1", "--data", `${folder}/${name}`);
@@ -37,33 +43,43 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertEquals(code, expected, `${words}: ${out}\n${err}`);
       return out + err;
     };
-    const shows = async (pattern: RegExp) => {
+    const untilStatus = async (pattern: RegExp) => {
       let text = "";
-      await secondsUntil(`${pattern}`, async () => pattern.test(text = await muster("status")), 60)
+      const matches = async () => {
+        text = await muster("status");
+        return pattern.test(text);
+      };
+      await secondsUntil(`${pattern}`, matches, 60)
         .catch((cause) => Promise.reject(new Error(text, { cause })));
     };
     // A busy machine can cause an election, after which the master briefly lacks all reports.
     const retried = async (check: () => Promise<unknown>) => {
       let failure: unknown;
-      const passes = () => check().then(() => true, (error) => (failure = error, false));
+      const passes = () =>
+        check().then(() => true, (error) => {
+          failure = error;
+          return false;
+        });
       await secondsUntil("the check passes", passes, 60).catch(() => Promise.reject(failure));
     };
+    // The rename keeps a copy from reading a half-written control file.
     const write = (name: string, text: string) => {
       Deno.writeTextFileSync(`${folder}/new`, text);
       Deno.renameSync(`${folder}/new`, `${folder}/${name}`);
     };
-    let taken = 0;
+    let startsOffset = 0;
+    // Returns the copies that have started since the last call, in order.
     const takeStarts = () => {
-      const starts = Deno.readTextFileSync(`${folder}/starts`).slice(taken);
-      taken += starts.length;
+      const starts = Deno.readTextFileSync(`${folder}/starts`).slice(startsOffset);
+      startsOffset += starts.length;
       return starts.trim();
     };
     const greeting = async (name: Name, at = port) => {
       using connection = await Deno.connect({ hostname: HOSTS[name], port: at });
-      return await next(connection);
+      return await readChunk(connection);
     };
-    // The relays hear of a change a moment before or after the master.
-    const firstGreeting = async (name: Name, at = port) => {
+    // A member's TCP relay may learn of a change later than the master does, so this retries.
+    const untilGreeting = async (name: Name, at = port) => {
       let text = "";
       await secondsUntil("it is routed", async () => {
         text = await greeting(name, at).catch(() => "");
@@ -97,7 +113,8 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
     await start("bob");
 
     await test.step("no other copy starts before the first is the primary", async () => {
-      // This is what a deploy leaves if its request has to be repeated.
+      // A deploy whose request had to be retried leaves a volume directory like this behind. The
+      // next deploy may reuse it only if it has no data.
       Deno.mkdirSync(`${folder}/ada/volumes/db/data/data`, { recursive: true });
       write("ada/volumes/db/data/.muster-volume", '{"format":1,"id":"left","epoch":0}');
       write("ada/volumes/db/data/data/old", "");
@@ -109,36 +126,36 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertEquals(takeStarts(), "1!");
       write("primary", "1");
       await deployed;
-      await shows(/primary on ada, 2 of 3 copies ready, lag 7B/);
+      await untilStatus(/primary on ada, 2 of 3 copies ready, lag 7B/);
       assertEquals(await greeting("ada", port + 3), "");
       await start("cat");
-      await shows(/3 of 3 copies ready[^]*fails over after a pause/);
+      await untilStatus(/3 of 3 copies ready[^]*fails over after a pause/);
       assertEquals(takeStarts(), "2 3");
       assertMatch(await deploy(1, 1), /can only grow/);
     });
 
     await test.step("clients follow the primary, and wait while there are two", async () => {
       using open = await Deno.connect({ hostname: HOSTS.cat, port });
-      assertMatch(await next(open), /^copy1_/);
+      assertMatch(await readChunk(open), /^copy1_/);
       write("primary", "12");
-      await shows(/it has no primary/);
+      await untilStatus(/it has no primary/);
       let waiting = Promise.resolve("");
       await secondsUntil("a client waits", async () => {
         waiting = greeting("ada");
         return await Promise.race([waiting, delay(1_000)]) === undefined;
       }, 60);
       write("primary", "2");
-      assertEquals(await next(open), "");
+      assertEquals(await readChunk(open), "");
       assertMatch(await waiting, /^copy2_/);
     });
 
     await test.step("planned work takes the unready copy first, and the primary last", async () => {
       write("unready", "3");
-      await shows(/primary on bob[^]*copy 3 on cat is not ready/);
-      assertMatch(await firstGreeting("ada", port + 3), /^copy3_/);
+      await untilStatus(/primary on bob[^]*copy 3 on cat is not ready/);
+      assertMatch(await untilGreeting("ada", port + 3), /^copy3_/);
       await retried(async () => {
         await muster("transfer ada");
-        await shows(/primary on bob, 2 of 3/);
+        await untilStatus(/primary on bob, 2 of 3/);
         const metrics = await (await fetch(`http://${http}/metrics`)).text();
         assertMatch(metrics, /^muster_volume_copies_missing{.*} 1$/m);
         assertMatch(metrics, /^muster_volume_has_primary{.*} 1$/m);
@@ -172,7 +189,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertMatch(takeStarts(), /^1 up 3 up 2/);
       Deno.removeSync(`${folder}/slow`);
       write("unready", "");
-      await shows(/3 of 3 copies ready/);
+      await untilStatus(/3 of 3 copies ready/);
       takeStarts();
     });
 
@@ -192,16 +209,16 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
         Deno.kill(nodes.bob!.pid, "SIGCONT");
       }
       write("primary", "2");
-      await shows(/primary on bob, 3 of 3/);
+      await untilStatus(/primary on bob, 3 of 3/);
     });
 
     await test.step("a lost directory is not made again under its old id", async () => {
-      const before = await firstGreeting("ada", port + 3);
+      const before = await untilGreeting("ada", port + 3);
       assertMatch(await muster("volume delete db/data --node cat", 1), /is in use/);
       Deno.removeSync(`${folder}/cat/volumes/db`, { recursive: true });
-      await shows(/primary on bob[^]*copy 3 on cat is stopped: .* is missing/);
+      await untilStatus(/primary on bob[^]*copy 3 on cat is stopped: .* is missing/);
       await muster("volume move db/data cat --from cat");
-      const after = await firstGreeting("cat", port + 3);
+      const after = await untilGreeting("cat", port + 3);
       assertMatch(after, /^copy3_/);
       assertNotEquals(after, before);
     });
@@ -214,7 +231,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       takeStarts();
       write("primary", "1");
       await deploy(3);
-      await shows(/primary on cat, 3 of 3/);
+      await untilStatus(/primary on cat, 3 of 3/);
       assertMatch(takeStarts(), /^1! \d \d$/);
       await retried(async () =>
         assertMatch(await muster("volume list"), /ada +previous[^]*bob +previous/)
@@ -226,10 +243,10 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
         await cluster.leave(node);
       }
       await start("ada", "--force-new-cluster");
-      await shows(/does not know which copy is the latest/);
+      await untilStatus(/does not know which copy is the latest/);
       assertMatch(await muster("volume adopt db/data ada", 1), /cat: not seen/);
       assertMatch(await muster("volume adopt db/data ada --force"), /1 +ada +primary/);
-      assertMatch(await firstGreeting("ada"), /^copy1_/);
+      assertMatch(await untilGreeting("ada"), /^copy1_/);
     });
 
     await test.step("the only placed copy moves with its files", async () => {
@@ -240,7 +257,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertMatch(await muster("volume move db/data dan --from dan", 1), /name one of ada/);
       assertMatch(await muster("volume move db/data dan"), /an "on" that matches/);
       await deploy(3, 0, { host: "dan" });
-      await shows(/primary on dan, 1 of 3/);
+      await untilStatus(/primary on dan, 1 of 3/);
       assertEquals(Deno.readTextFileSync(`${folder}/dan/volumes/db/data/data/rows`), "42");
     });
   }));

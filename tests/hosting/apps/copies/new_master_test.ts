@@ -1,3 +1,7 @@
+/**
+ * A newly elected master knows nothing about the copies of a replicated volume until their members
+ * report to it. These tests check that it does not mistake a missing report for a failed copy.
+ */
 import { assertEquals, assertMatch } from "@std/assert";
 import { copyId, copyViews, lossObstacle } from "../../../../lib/hosting/apps/copies/mod.ts";
 import { CopyKeeper } from "../../../../lib/hosting/apps/master/members/copy_keeper.ts";
@@ -16,21 +20,25 @@ const VOLUME = {
   copies: { wanted: 3, generation: 1, hasBegun: true, placed: PLACED },
 } as const;
 
-function reporting(number: number, isPrimary: boolean) {
+/** The master's view of a member that has reported its copy as ready. */
+function reporting({ number, isPrimary }: { number: number; isPrimary: boolean }) {
   const copy = { id: copyId(VOLUME, PLACED[number - 1]!), isPrimary, isReady: true };
   return { isPresent: true, boot: "boot", reports: [{ app: "db", programs: [{ copy }] }] };
 }
 
 const UNREPORTED = { isPresent: true, reports: [] };
 
-/** What a master records when bob reports that it is the primary, and ada was before. */
+/**
+ * What the master records when bob reports that it has replaced ada as the primary. `ada` is the
+ * master's view of ada, and `state` is ada's state in the member list.
+ */
 function outcomeWith(ada: object, state: string): string {
   const dependencies = {
     membership: { member: (id: string) => ({ state: id === ADA.id ? state : "alive" }) },
     table: { copy: { drains: new Map() } },
     node: { ports: { clock: { now: () => 0, wallTime: () => 0 } } },
   };
-  const hosts = [{ ...ADA, ...ada }, { ...BOB, ...reporting(2, true) }];
+  const hosts = [{ ...ADA, ...ada }, { ...BOB, ...reporting({ number: 2, isPrimary: true }) }];
   const roster = { hosts: () => hosts, host: (id: string) => hosts.find((host) => host.id === id) };
   const keeper = new CopyKeeper(dependencies as never, roster as never, {} as never, () => {});
   const volume = keeper.step({ ...newRecord("db"), volumes: { data: VOLUME } }).volumes?.["data"];
@@ -44,7 +52,7 @@ Deno.test("a new master records a change of primary once it knows the old primar
     { ada: UNREPORTED, state: "suspect", expected: "failover" },
     { ada: UNREPORTED, state: "left", expected: "switchover" },
     { ada: { ...UNREPORTED, isPresent: false }, state: "alive", expected: "failover" },
-    { ada: reporting(1, false), state: "alive", expected: "switchover" },
+    { ada: reporting({ number: 1, isPrimary: false }), state: "alive", expected: "switchover" },
   ];
   for (const each of cases) {
     assertEquals(outcomeWith(each.ada, each.state), each.expected, JSON.stringify(each));
@@ -55,7 +63,7 @@ Deno.test("a copy is not given up before its member has reported", () => {
   const record = { ...newRecord("db"), volumes: { data: VOLUME } };
   const copies = copyViews(
     record,
-    (id) => id === ADA.id ? UNREPORTED : reporting(2, true) as never,
+    (id) => id === ADA.id ? UNREPORTED : reporting({ number: 2, isPrimary: true }) as never,
   );
   assertMatch(lossObstacle(copies, ADA.id) ?? "", /has not reported/);
 });
@@ -80,7 +88,7 @@ Deno.test("a moved copy waits for its target's first report to a new master", ()
     node: { ports: { clock: { now: () => 0, wallTime: () => 0 } } },
     rpc: { client: { call: (id: string) => new Promise(() => asked.push(id)) } },
   };
-  const hosts = [{ ...ADA, ...reporting(1, true) }];
+  const hosts = [{ ...ADA, ...reporting({ number: 1, isPrimary: true }) }];
   const roster = { hosts: () => hosts, host: () => hosts[0], hasAllReports: () => false };
   const keeper = new CopyKeeper(dependencies as never, roster as never, {} as never, () => {});
   const copies = { ...VOLUME.copies, placed: PLACED.slice(0, 1), next: cat.id };

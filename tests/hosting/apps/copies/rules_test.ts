@@ -1,3 +1,8 @@
+/**
+ * Unit tests of the rules for replicated volumes (`copies`): their configuration, the order in
+ * which a rollout restarts the copies, when a copy may be removed or moved, and routing to the
+ * primary.
+ */
 import { assert, assertEquals, assertMatch, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import {
@@ -48,8 +53,26 @@ Deno.test("a file with copies is refused with the rule that it breaks", () => {
   for (const mistake of mistakes) assertThrows(() => fileWith(mistake), TypeError, mistake.reason);
 });
 
-/** Each copy has a word for its state, with `+` once it has switched. */
-function sceneOf(description: string, more = {}) {
+const HOUR_MS = 3_600_000;
+
+/** A member's progress in the rollout, for one word of a description. */
+function progressOf(state: string): string {
+  if (state === "away") return "away";
+  return state.endsWith("+") ? "switched" : "installed";
+}
+
+/**
+ * Builds a rollout from a description with one word for each copy. Member IDs count from 0.
+ *
+ * - `primary`, `unready-primary`: the primary
+ * - `ready`, `unready`: a standby
+ * - `successor`: a ready standby that can take over from the primary
+ * - `away`: its member is down
+ * - `unreported`: its member is up, but has not reported to the master
+ *
+ * A trailing `+` means that the copy has switched to the new release.
+ */
+function scenarioOf(description: string, rolloutFields = {}) {
   const states = description.split(" ");
   const placed = states.map((_, at) => ({
     number: at + 1,
@@ -59,17 +82,12 @@ function sceneOf(description: string, more = {}) {
   const copies = { wanted: 3, generation: 0, hasBegun: true, placed };
   const data = { kind: "copies", path: "data", id: "id", epoch: 9, copies } as const;
   const releases = [{ number: 2, application: fileWith({}) } as Release];
-  const members = states.map((state, at) => (
-    {
-      id: `${at}`,
-      state: state === "away" ? state : state.endsWith("+") ? "switched" : "installed",
-    }
-  ));
+  const members = states.map((state, at) => ({ id: `${at}`, state: progressOf(state) }));
   const rollout = {
     from: { release: 2 },
     to: { release: 2 },
     members,
-    ...more,
+    ...rolloutFields,
   } as unknown as Rollout;
   const member = (id: string) => {
     const state = states[Number(id)]!.replace("+", "");
@@ -90,13 +108,17 @@ function sceneOf(description: string, more = {}) {
   return { record, rollout, member };
 }
 
-function turnFor(description: string, waitedMs: number, more = {}) {
-  const { record, rollout, member } = sceneOf(description, more);
+function turnFor(description: string, waitedMs: number, rolloutFields = {}) {
+  const { record, rollout, member } = scenarioOf(description, rolloutFields);
   return copiesTurn(record, rollout, { member, waitedMs });
 }
 
-function turnOf(description: string, waitedMs: number, more = {}): string {
-  const turn = turnFor(description, waitedMs, more);
+/**
+ * The IDs of the members that switch next, or else "wait", "done" or "unproven". The last means
+ * that the rollout has given up waiting for the copies to become healthy.
+ */
+function decisionFor(description: string, waitedMs: number, rolloutFields = {}): string {
+  const turn = turnFor(description, waitedMs, rolloutFields);
   if (turn?.type !== "switch") return turn?.type ?? "done";
   return turn.rollout.members.filter(({ state }) => state.endsWith("ing")).map(({ id }) => id)
     .join();
@@ -104,44 +126,55 @@ function turnOf(description: string, waitedMs: number, more = {}): string {
 
 Deno.test("a rollout stops a copy only when the others can do without it", () => {
   const rows = [
-    { copies: "primary successor ready", soon: "2", late: "2" },
-    { copies: "primary successor unready+", soon: "wait", late: "unproven" },
-    { copies: "primary unready unready+", soon: "1", late: "1" },
-    { copies: "primary unreported unready+", soon: "wait", late: "wait" },
-    { copies: "primary ready+ ready+", soon: "wait", late: "unproven" },
-    { copies: "primary successor+ away", soon: "0", late: "0" },
-    { copies: "primary successor unready+", unready: ["2"], soon: "wait", late: "1" },
-    { copies: "unready+ unready+ away", unready: ["0", "1"], soon: "wait", late: "done" },
-    { copies: "primary+ successor+ ready+", step: "revert", soon: "2", late: "2" },
-    { copies: "primary+ ready ready", step: "revert", soon: "wait", late: "0" },
-    { copies: "primary away away", soon: "0", late: "0" },
-    { copies: "unready unready away", soon: "wait", late: "0,1" },
-    { copies: "unready", soon: "0", late: "0" },
-    { copies: "ready+ ready+ ready+", soon: "wait", late: "unproven" },
-    { copies: "ready+ primary+ away", soon: "done", late: "done" },
+    { copies: "primary successor ready", atOnce: "2", afterAnHour: "2" },
+    { copies: "primary successor unready+", atOnce: "wait", afterAnHour: "unproven" },
+    { copies: "primary unready unready+", atOnce: "1", afterAnHour: "1" },
+    { copies: "primary unreported unready+", atOnce: "wait", afterAnHour: "wait" },
+    { copies: "primary ready+ ready+", atOnce: "wait", afterAnHour: "unproven" },
+    { copies: "primary successor+ away", atOnce: "0", afterAnHour: "0" },
+    // The field `unready` lists the members whose copies were unready before they switched.
+    { copies: "primary successor unready+", unready: ["2"], atOnce: "wait", afterAnHour: "1" },
+    { copies: "unready+ unready+ away", unready: ["0", "1"], atOnce: "wait", afterAnHour: "done" },
+    { copies: "primary+ successor+ ready+", step: "revert", atOnce: "2", afterAnHour: "2" },
+    { copies: "primary+ ready ready", step: "revert", atOnce: "wait", afterAnHour: "0" },
+    { copies: "primary away away", atOnce: "0", afterAnHour: "0" },
+    { copies: "unready unready away", atOnce: "wait", afterAnHour: "0,1" },
+    { copies: "unready", atOnce: "0", afterAnHour: "0" },
+    { copies: "ready+ ready+ ready+", atOnce: "wait", afterAnHour: "unproven" },
+    { copies: "ready+ primary+ away", atOnce: "done", afterAnHour: "done" },
   ];
-  for (const { copies, soon, late, ...more } of rows) {
-    assertEquals([turnOf(copies, 0, more), turnOf(copies, 3_600_000, more)], [soon, late], copies);
+  for (const { copies, atOnce, afterAnHour, ...rolloutFields } of rows) {
+    assertEquals(decisionFor(copies, 0, rolloutFields), atOnce, copies);
+    assertEquals(decisionFor(copies, HOUR_MS, rolloutFields), afterAnHour, copies);
   }
 });
 
 Deno.test("a rollout is not blamed when the next primary is as unready as the last", () => {
-  for (const [former, expected] of [["unready-primary", "done"], ["primary", "unproven"]]) {
+  const cases = [
+    { former: "unready-primary", expected: "done" },
+    { former: "primary", expected: "unproven" },
+  ];
+  for (const { former, expected } of cases) {
     const turn = turnFor(`${former} successor+ ready+`, 0);
     assert(turn?.type === "switch");
-    const { members: _members, ...more } = turn.rollout;
-    assertEquals(turnOf("ready+ unready-primary+ successor+", 3_600_000, more), expected);
-    assertEquals(turnOf("unready+ unready+ unready+", 3_600_000, more), "unproven");
+    const { members: _members, ...rolloutFields } = turn.rollout;
+    assertEquals(
+      decisionFor("ready+ unready-primary+ successor+", HOUR_MS, rolloutFields),
+      expected,
+    );
+    assertEquals(decisionFor("unready+ unready+ unready+", HOUR_MS, rolloutFields), "unproven");
   }
 });
 
 Deno.test("an unready primary waits for its turn to go back", () => {
-  const { record, rollout, member } = sceneOf("unready-primary+ successor+ unready+");
+  const { record, rollout, member } = scenarioOf("unready-primary+ successor+ unready+");
   const members = rollout.members.map((each) => ({ ...each, state: "reverting" as const }));
   const spared = sparingCopies(record, rollout, { ...rollout, members }, { member, waitedMs: 0 });
   assertEquals(spared.members.map(({ state }) => state), ["switched", "switched", "reverting"]);
-  // It may be what keeps the others unready, so it waits no longer than a failover takes.
-  const turnAfter = (ms: number) => turnOf("unready-primary+ ready ready", ms, { step: "revert" });
+  // A broken primary may be what keeps the standbys from catching up, so its revert waits no longer
+  // than a failover takes.
+  const turnAfter = (ms: number) =>
+    decisionFor("unready-primary+ ready ready", ms, { step: "revert" });
   assertEquals([turnAfter(0), turnAfter(COPY_FAILOVER_MS)], ["wait", "0"]);
 });
 
@@ -187,19 +220,20 @@ Deno.test("a hung node's primary keeps its clients until another copy is the pri
   assertEquals(closed, ["old"]);
 });
 
-Deno.test("positions compare as tuples of integers, and any answer gives a bounded status", () => {
+Deno.test("positions compare as tuples of integers", () => {
   const pair = fc.tuple(fc.bigInt(0n, 11n), fc.bigInt(0n, 2n ** 64n));
   const text = ([timeline, byte]: bigint[]) => `timeline ${timeline}, byte ${byte}`;
   fc.assert(
     fc.property(pair, pair, (one, other) => {
       const expected = one[0] === other[0] ? one[1] > other[1] : one[0] > other[0];
-      assertEquals([isAhead(text(one), text(other)), isAhead(text(one), text(one))], [
-        expected,
-        false,
-      ]);
+      assertEquals(isAhead(text(one), text(other)), expected);
+      assertEquals(isAhead(text(one), text(one)), false);
     }),
     { seed: 1 },
   );
+});
+
+Deno.test("any answer to the probe of a copy gives a bounded status", () => {
   const value = fc.oneof(fc.jsonValue(), fc.string().map((text) => text + "😀".repeat(150)));
   const fields = fc.record({ ready: value, lagBytes: value, note: value });
   fc.assert(

@@ -1,3 +1,7 @@
+/**
+ * Tests how a member prepares a container image's sandbox and seeds its volumes. As in Docker,
+ * seeding copies the files that the image has at a volume's path into the new volume.
+ */
 import { assertEquals, assertRejects } from "@std/assert";
 import { readdirSync } from "node:fs";
 import { AppImages } from "../../../../lib/hosting/apps/agent/app_images.ts";
@@ -11,10 +15,12 @@ import { SystemProcesses } from "../../../../lib/base/io/processes/mod.ts";
 import { inFolder } from "../../../support/in_folder.ts";
 import { NEEDS_IMAGES } from "./needs.ts";
 
-const LAYER = `mkdir -p data layers/top; cd layers/top; mkdir app store etc empty hidden
+/** A script that creates an unpacked layer, in which `/app/data` is a link to `/store`. */
+const CREATE_LAYER = `mkdir -p data layers/top; cd layers/top; mkdir app store etc empty hidden
 touch store/a store/b hidden/.a; ln -s /store app/data; echo old:x:1:1::/: >etc/passwd`;
 const PLACE = { app: "my_blog", name: "data" };
 
+/** A release that mounts its volume at `path`. `volumes` are the image's `VOLUME` paths. */
 function releaseWith(path: string, volumes: string[] = []): ReleaseContents {
   const application = readApplication({
     name: PLACE.app,
@@ -28,17 +34,17 @@ function releaseWith(path: string, volumes: string[] = []): ReleaseContents {
 
 Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
   inFolder(async (folder) => {
-    new Deno.Command("sh", { args: ["-ec", LAYER], cwd: folder }).outputSync();
+    new Deno.Command("sh", { args: ["-ec", CREATE_LAYER], cwd: folder }).outputSync();
     const processes = new SystemProcesses();
     await processes.isolate(`${folder}/data`, { visible: [], hidden: [] });
-    let room = Infinity;
-    let inodes = Infinity;
+    let freeBytes = Infinity;
+    let freeInodes = Infinity;
     let beforeRename = (_to: string) => {};
     const ports = { clock: new SystemClock(), ids: { next: () => crypto.randomUUID() } };
     const disk = new VolumeDisk(ports as never, {
       ...SYSTEM_FILES,
-      room: () => room,
-      inodeRoom: () => inodes,
+      room: () => freeBytes,
+      inodeRoom: () => freeInodes,
       async rename(from, to) {
         if (!to.endsWith(".setup")) beforeRename(to);
         await SYSTEM_FILES.rename(from, to);
@@ -91,33 +97,34 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
       await images.seed(releaseWith(path), signal);
     }
 
-    async function renew(): Promise<void> {
-      room = inodes = Infinity;
+    async function resetVolume(): Promise<void> {
+      freeBytes = Infinity;
+      freeInodes = Infinity;
       beforeRename = () => {};
       await disk.delete(PLACE);
       await disk.create(PLACE);
     }
 
     await t.step("only files need room, and a volume stays new until it has some", async () => {
-      room = -1;
+      freeBytes = -1;
       await seedFrom("/typo");
       await seedFrom("/empty");
       await assertRejects(() => seedFrom("/hidden"), Error, "no room");
-      room = Infinity;
+      freeBytes = Infinity;
       await Promise.all([images.seed(release, signal), images.seed(release, signal)]);
       assertEquals(readdirSync(volume).sort(), ["a", "b"]);
     });
 
     await t.step("seeding stops at the reserve of inodes, and when it is aborted", async () => {
-      await renew();
+      await resetVolume();
       await assertRejects(() => images.seed(release, AbortSignal.abort()));
-      inodes = -1;
+      freeInodes = -1;
       await assertRejects(() => images.seed(release, signal), Error, "no room");
       assertEquals(readdirSync(volume), []);
     });
 
     await t.step("the live release keeps the directory that it has mounted", async () => {
-      await renew();
+      await resetVolume();
       await assertRejects(
         () => images.seed(release, signal, releaseWith("/typo")),
         Error,
@@ -128,14 +135,14 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
     });
 
     await t.step("a volume is never half seeded", async () => {
-      await renew();
+      await resetVolume();
       beforeRename = () => assertEquals(readdirSync(volume), []);
       await images.seed(release, signal);
       assertEquals(readdirSync(volume).sort(), ["a", "b"]);
     });
 
     await t.step("an interrupted seed is not merged into later data", async () => {
-      await renew();
+      await resetVolume();
       beforeRename = (to) => {
         if (to.startsWith(volume)) throw new Error("interrupted");
       };
@@ -147,11 +154,11 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
     });
 
     await t.step("a file that a live worker writes at the last moment wins", async () => {
-      await renew();
+      await resetVolume();
       beforeRename = () => Deno.writeTextFileSync(`${volume}/own`, "");
       await images.seed(release, signal);
       assertEquals(readdirSync(volume), ["own"]);
-      await renew();
+      await resetVolume();
     });
 
     await t.step("a volume from elsewhere stays empty", async () => {

@@ -1,3 +1,7 @@
+/**
+ * A Dockerfile can copy files into an image that a deploy would never upload, such as `.env`. This
+ * tests which of them make the deploy fail, and which only cause a warning.
+ */
 import { assertMatch } from "@std/assert";
 import { dirname } from "node:path";
 import type { ArchivedImage } from "../../../../lib/hosting/apps/images/mod.ts";
@@ -9,7 +13,27 @@ import { inFolder } from "../../../support/in_folder.ts";
 const NOTHING = /^$/;
 const WARNED = /^The image contains/;
 const REFUSED = /Error: the image contains/;
-const CASES = [
+
+/** A project with one file, and an image with one file. */
+interface Case {
+  /** The file's path in the project. */
+  readonly path: string;
+  /** Its contents in the project. The default is a secret. */
+  readonly local?: string;
+  /** Its path in the image, with one character for each byte. The default is under `app/`. */
+  readonly stored?: string;
+  /** Its contents in the image, if they differ. */
+  readonly contents?: string;
+  /** The project's `.musterignore`. */
+  readonly ignored?: string;
+  readonly dockerignore?: string;
+  readonly dockerfile?: string;
+  /** Whether the image comes from an archive, and so has no Dockerfile. */
+  readonly isArchive?: boolean;
+  readonly expected: RegExp;
+}
+
+const CASES: readonly Case[] = [
   { path: ".env", expected: REFUSED },
   { path: "api/café.env", stored: "srv/caf\xc3\xa9.env", expected: REFUSED },
   { path: "data/muster.record", expected: REFUSED },

@@ -1,3 +1,7 @@
+/**
+ * Tests, on a real node, that common failures of container images are explained and recoverable: a
+ * database whose first setup is interrupted, a port that collides with the node's, and a full disk.
+ */
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { freePort } from "../../../support/free_ports.ts";
 import { busyboxLayer, layer, ociArchive } from "../../../support/images.ts";
@@ -5,7 +9,11 @@ import { MountNamespace, NEEDS_MOUNTS } from "../../../support/mount_namespace.t
 import { Host } from "../host.ts";
 import { NEEDS_IMAGES } from "./needs.ts";
 
-/** Like an official entrypoint, it skips its setup if that has ever begun. */
+/**
+ * A fake database, whose setup runs the script in `$SETUP`. Like the entrypoints of official
+ * images, it skips the setup if one has ever begun. With an empty `$SETUP`, a first start fails
+ * before it writes anything.
+ */
 const DATABASE = `#!/bin/sh -e
 if [ ! -e /data/tables/system ]; then
   : "\${SETUP:?}"
@@ -40,48 +48,55 @@ Deno.test("an image's mishaps are explained, and can be put right", {
       return host.deploy(app, { image: { archive: "image.tar" }, programs: { main }, ...fields });
     };
     const tcp = () => ({ tcp: { port: freePort() } });
-    const setUp = (app: string, SETUP: string, port: object = tcp(), fields: object = {}) =>
+    const deployDatabase = (
+      app: string,
+      SETUP: string,
+      port: object = tcp(),
+      fields: object = {},
+    ) =>
       deploy(app, { command: "database", env: { SETUP }, ...port }, {
         volumes: { data: { path: "/data" } },
         ...fields,
       });
 
     await t.step("a database does not go live on half of its setup", async () => {
-      await assertRejects(() => setUp("db", ""), Error, "SETUP");
-      await assertRejects(() => setUp("db", "exit 7"), Error, "code 7");
-      await assertRejects(() => setUp("db", "true"), Error, "volume delete db/data");
+      await assertRejects(() => deployDatabase("db", ""), Error, "SETUP");
+      await assertRejects(() => deployDatabase("db", "exit 7"), Error, "code 7");
+      await assertRejects(() => deployDatabase("db", "true"), Error, "volume delete db/data");
       await host.muster("volume delete db/data");
-      await setUp("db", "sleep 11");
+      await deployDatabase("db", "sleep 11");
       await host.shown("logs db/main", /(is not ready yet: it does not listen)/);
       await host.muster("undeploy db");
-      await setUp("db", "");
+      await deployDatabase("db", "");
       assertEquals(await host.shell("db", "echo $(ls /data/tables)"), "seed system users\n");
     });
 
     await t.step("an operator may keep such files, and a web program is only warned", async () => {
-      await assertRejects(() => setUp("kept", "exit 7"));
+      await assertRejects(() => deployDatabase("kept", "exit 7"));
       await host.muster("volume adopt kept/data ada");
-      await setUp("kept", "");
+      await deployDatabase("kept", "");
       const web = { http: { port: freePort(), bind: "127.0.0.1" } };
-      await assertRejects(() => setUp("wiki", "exit 7", web));
-      assertMatch(await setUp("wiki", "", web), /may\s+be\s+incomplete/);
+      await assertRejects(() => deployDatabase("wiki", "exit 7", web));
+      assertMatch(await deployDatabase("wiki", "", web), /may\s+be\s+incomplete/);
     });
 
     await t.step("a volume that may have real data is not refused", async () => {
-      await assertRejects(() => setUp("loaded", "exit 7", tcp(), { migrate: "touch /data/rows" }));
-      await setUp("loaded", "");
+      await assertRejects(() =>
+        deployDatabase("loaded", "exit 7", tcp(), { migrate: "touch /data/rows" })
+      );
+      await deployDatabase("loaded", "");
 
-      await assertRejects(() => setUp("copied", ""));
+      await assertRejects(() => deployDatabase("copied", ""));
       await namespace.run(`touch ${data}/volumes/copied/data/data/tables/system`);
-      await setUp("copied", "");
+      await deployDatabase("copied", "");
 
       const served = { ...tcp(), minHealthyMs: 60_000 };
       const crash = "httpd -p $PORT; until [ -e /data/crash ]; do sleep 0.1; done; exit 7";
-      const failed = assertRejects(() => setUp("served", crash, served), Error, "code 7");
+      const failed = assertRejects(() => deployDatabase("served", crash, served), Error, "code 7");
       await host.shown("ps", /served\/main.*(ready)/);
       await namespace.run(`touch ${data}/volumes/served/data/data/crash`);
       await failed;
-      await setUp("served", "");
+      await deployDatabase("served", "");
     });
 
     const http = { port: freePort(), bind: "127.0.0.1" };

@@ -1,3 +1,7 @@
+/**
+ * A differential test: Muster and Podman unpack the same random stacks of image layers, and must
+ * produce the same root file system.
+ */
 import { assert, assertEquals } from "@std/assert";
 import { SeededRandom } from "../../../../lib/base/core/mod.ts";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
@@ -7,15 +11,22 @@ import { linesOf, unpackerIn } from "./unpacker.ts";
 
 const STACKS = Number(Deno.env.get("MUSTER_TEST_STACKS") ?? 100);
 const LAYERS = [0, 1, 2, 3];
-/** They are few, so that layers collide. One needs an extended header, and is not UTF-8. */
+/** Few file names, so that layers collide. The last needs a pax header, and is not UTF-8. */
 const NAMES = ["a", "b c", "\xc3\xa9\xff".repeat(35)];
 const KINDS = ["absent", "file", "symlink", "hardlink", "fifo", "whiteout"] as const;
+/**
+ * How a directory appears in a layer: with an entry before or after its files, with no entry, as
+ * one that hides the lower layers' files, or behind a symbolic link.
+ */
 const DIRECTORIES = ["listed", "listed last", "implicit", "opaque", "linked"] as const;
-/** Directories have no time here, since an implicit one gets the current time from Podman. */
+/**
+ * A script that lists a tree for comparison. It omits the times of directories, since Podman gives
+ * the current time to a directory without an entry.
+ */
 const LIST = `{ find . -mindepth 1 -type d -printf '%p %m\\n' -o -type f,l,p \
   -printf '%p %y %m %n %Ts %l\\n'; find . -type f -exec md5sum {} +; } | sort`;
 
-/** The entries of one layer in a directory. `files` collects the targets for hard links. */
+/** Random entries of one layer under `top`. `files` collects the targets for hard links. */
 function entriesIn(top: string, depth: number, random: SeededRandom, files: string[]): Entry[] {
   const pick = <T>(all: readonly T[]): T => all[Math.floor(random.next() * all.length)] as T;
   return NAMES.flatMap((name): Entry[] => {
@@ -84,7 +95,8 @@ Deno.test(`seeded stacks of layers give the same root as in Podman${NO_FULL_DISK
       ["unshare", "--mount", "--net"],
     );
     assert(ours.length > 5 * STACKS);
-    const only = (one: string[], other: string[]): string[] =>
+    const firstDifferences = (one: string[], other: string[]): string[] =>
       [...new Set(one).difference(new Set(other))].slice(0, 5);
-    assertEquals(only(ours, theirs), only(theirs, ours));
+    // The two differences are equal only if both are empty. A failure shows a few lines of each.
+    assertEquals(firstDifferences(ours, theirs), firstDifferences(theirs, ours));
   }));

@@ -1,3 +1,7 @@
+/**
+ * Tests how services.json and a container image's configuration together decide a program's
+ * command, user and stop signal, and which combinations are refused.
+ */
 import { assertEquals, assertMatch, assertThrows } from "@std/assert";
 import { chooseUser } from "../../../../lib/hosting/apps/agent/image_user.ts";
 import { splitCommand } from "../../../../lib/hosting/apps/config/image_programs.ts";
@@ -95,16 +99,17 @@ Deno.test("the user is the program's, the image's, a directory's owner, or 1000"
     group: "staff:x:50:\n",
     resolved: [],
   };
+  // `wanted` is from services.json, and `user` is the image's `USER`. The result is `UID:GID HOME`.
   const cases = [
-    { wanted: 0, user: "db", is: "0:0 /" },
-    { wanted: "db:staff", user: "node", is: "70:50 /db" },
-    { user: "node", owner: 70, is: "1000:1000 /node" },
-    { user: "0:0", owner: 70, is: "70:71 /db" },
-    { user: "root", is: "1000:1000 /root" },
+    { wanted: 0, user: "db", expected: "0:0 /" },
+    { wanted: "db:staff", user: "node", expected: "70:50 /db" },
+    { user: "node", owner: 70, expected: "1000:1000 /node" },
+    { user: "0:0", owner: 70, expected: "70:71 /db" },
+    { user: "root", expected: "1000:1000 /root" },
   ];
-  for (const { wanted, user, owner, is } of cases) {
+  for (const { wanted, user, owner, expected } of cases) {
     const { user: { uid, gid }, home } = chooseUser({ ...files, user, owner }, wanted);
-    assertEquals(`${uid}:${gid} ${home}`, is);
+    assertEquals(`${uid}:${gid} ${home}`, expected);
   }
   const accounts = { ...files, user: "5", owner: undefined };
   assertEquals(chooseUser(accounts).user.passwd, "muster:x:5:5::/:/bin/sh");

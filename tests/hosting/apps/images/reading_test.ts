@@ -1,3 +1,7 @@
+/**
+ * Tests the parsers for container images: references, registry logins, indexes, manifests,
+ * configurations and archives.
+ */
 import fc from "fast-check";
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { Buffer } from "node:buffer";
@@ -20,17 +24,18 @@ const DIGEST = `sha256:${"a".repeat(64)}`;
 const LINUX = { os: "linux", architecture: "amd64" };
 const FILE = { name: "shop", programs: { web: { command: "true" } } };
 const LAYER = layer([{ path: "hello", contents: "world" }]);
-const KNOWN = {
+const IMAGE = {
   source: "a.tar",
   digest: DIGEST,
   architecture: "amd64",
   layers: [[hashIn(DIGEST), 1]],
 } as const;
 
+/** Opens an image archive that is in memory. */
 function open(bytes: Uint8Array): Promise<ArchivedImage> {
   const readAt = (_path: string, at: number, into: Uint8Array) =>
     Promise.resolve(Buffer.from(bytes).copy(into, 0, at));
-  return openArchive({ readAt }, { path: "", size: bytes.length }, KNOWN);
+  return openArchive({ readAt }, { path: "", size: bytes.length }, IMAGE);
 }
 
 Deno.test("references have Docker's short names", () => {
@@ -130,12 +135,12 @@ Deno.test("an index leads to the members' platform, and only to plain layers", a
   for (const [reason, digest] of Object.entries(refused)) {
     await assertRejects(() => find(digest), ClusterError, reason);
   }
-  const huge = { ...KNOWN, layers: [[hashIn(DIGEST), 1e10]] } as const;
+  const huge = { ...IMAGE, layers: [[hashIn(DIGEST), 1e10]] } as const;
   assertThrows(() => describeImage(huge, LINUX), ClusterError, "bytes of layers; the limit is");
 });
 
 Deno.test("any configuration is refused, or gives a record that the master accepts", () => {
-  const application = readApplication({ ...FILE, image: { archive: KNOWN.source } });
+  const application = readApplication({ ...FILE, image: { archive: IMAGE.source } });
   const text = fc.string({ unit: fc.constantFrom(..."a8=/. ") });
   const field = fc.constantFrom(
     "Env",
@@ -157,7 +162,7 @@ Deno.test("any configuration is refused, or gives a record that the master accep
     fc.property(fc.dictionary(field, value, { maxKeys: 2 }), (config) => {
       let image;
       try {
-        image = describeImage(KNOWN, { ...LINUX, config });
+        image = describeImage(IMAGE, { ...LINUX, config });
       } catch (error) {
         return assert(error instanceof ClusterError);
       }
@@ -190,15 +195,16 @@ Deno.test("an archive of Docker's may link a layer, or compress it", async () =>
 
 Deno.test("a damaged archive is refused, or gives the same image", async () => {
   const archive = ociArchive({ layers: [LAYER], architecture: "amd64" });
-  const { image: sound } = await open(archive);
+  const { image: intact } = await open(archive);
   await fc.assert(
     fc.asyncProperty(fc.nat(archive.length - 1), fc.option(fc.nat(255)), async (at, byte) => {
       try {
         const { image, read } = await open(
+          // The archive is either truncated, or has one byte replaced.
           byte === null ? archive.subarray(0, at) : archive.with(at, byte),
         );
         await concatenated(read(image.layers[0]![0])!);
-        assertEquals(image, sound);
+        assertEquals(image, intact);
       } catch (error) {
         if (!(error instanceof ClusterError)) throw error;
       }
@@ -212,7 +218,7 @@ Deno.test("a release cannot record another digest than its reference has", () =>
   const request = {
     op: "plan",
     application: FILE,
-    image: describeImage({ ...KNOWN, source }, LINUX),
+    image: describeImage({ ...IMAGE, source }, LINUX),
   } as const;
   assertThrows(
     () => checkRequestedImage(request, readApplication({ ...FILE, image: source })),

@@ -1,3 +1,7 @@
+/**
+ * Runs programs in container images on a real, unprivileged node: their configuration, network,
+ * signals, volumes and cleanup. The images are built from BusyBox, and the steps share one node.
+ */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { existsSync, readdirSync } from "node:fs";
@@ -18,13 +22,13 @@ import { runProgram } from "../../../support/process_cluster.ts";
 import { Host } from "../host.ts";
 import { NEEDS_IMAGES, succeeds } from "./needs.ts";
 
-/** Gives a mount namespace its own device, which at first only root may open. */
+/** Gives a mount namespace its own `/dev/net/tun`, which at first only root may open. */
 const OWN_TUN = 'mount -t tmpfs none /dev/net && mknod -m 600 /dev/net/tun c 10 200 && exec "$@"';
 const NEEDS = {
   ignore: NEEDS_IMAGES.ignore ||
     (Deno.uid() === 0 && !succeeds(`unshare --mount sh -c '${OWN_TUN}' sh head -c 0 /dev/net/tun`)),
 };
-/** A worker that calls the service that a call names, and replies with the node's response. */
+/** A worker that takes a service's name as its request, calls it, and replies with the outcome. */
 const CALLER = `#!/bin/sh
 echo '{"type":"ready"}'
 field() { echo "$line" | grep -o "\\"$1\\":[^,}]*" | head -n 1 | cut -d : -f 2; }
@@ -35,6 +39,10 @@ while read -r line; do
     '"ping"') echo "$line" | sed s/ping/pong/;;
   esac
 done`;
+/**
+ * A web server. On its stop signal, it fetches `$PEER` into the file `stops`. It logs "dirty" if it
+ * sees an earlier worker's write to the root, and allocates 60 MB when the file `grow` appears.
+ */
 const SERVER = `#!/bin/sh
 trap 'sleep 0.2; wget -qO- $PEER >>/var/run/data/stops; echo quit >>/var/run/data/stops; exit' USR1
 [ -e /written ] && echo dirty >/dev/stderr
@@ -43,7 +51,10 @@ httpd -f -p $PORT -h /www &
 grow() { dd if=/dev/zero bs=60M count=1 | sleep 999 & }
 while sleep 0.1; do rm /run/data/grow && grow; done 2>/dev/null`;
 
-/** Like an official image: it has an entrypoint, and its volume's owner is the user. */
+/**
+ * An image that, like official ones, has an entrypoint and a volume owned by the user to run as.
+ * Two links point into the host's directory `outside`, where nothing must be created.
+ */
 function serverImage(outside: string): TestImage {
   const files = layer([
     { path: "bin/entry", contents: '#!/bin/sh\nENTERED=yes exec "$@"' },
@@ -69,7 +80,7 @@ function serverImage(outside: string): TestImage {
   return { layers: [busyboxLayer(), files], config };
 }
 
-function archive(host: Host, app: string, image: TestImage): { archive: string } {
+function writeArchive(host: Host, app: string, image: TestImage): { archive: string } {
   host.write(`${app}/image.tar`, "");
   Deno.writeFileSync(`${host.folder}/${app}/image.tar`, ociArchive(image));
   return { archive: "image.tar" };
@@ -85,7 +96,10 @@ async function assertTerminal({ node, token }: Host, app: string): Promise<void>
   assertMatch(out, /^\/dev\/pts\/0/, err);
 }
 
-/** The keepers and pastas of a host's sandboxes. */
+/**
+ * The helper processes of a host's sandboxes: each has a pasta, which provides its network, and a
+ * shell, the keeper, which cleans up after it.
+ */
 async function helpersOf(host: Host): Promise<{ pid: number; name?: string }[]> {
   const rows = await processTable();
   const environments = await Promise.all(
@@ -107,8 +121,9 @@ Deno.test(
         host.cluster.prefixes.set("ada", [...prefix, ...host.cluster.prefixes.get("ada")!]);
       }
       const start = () => host.start("--isolate", "--tcp-host", "127.0.0.2");
-      const allowTun = () =>
-        isRoot && Deno.chmodSync(`/proc/${host.node.pid}/root/dev/net/tun`, 0o666);
+      const allowTun = () => {
+        if (isRoot) Deno.chmodSync(`/proc/${host.node.pid}/root/dev/net/tun`, 0o666);
+      };
       await start();
       const logged = (pattern: RegExp) => host.shown("logs blog/ --lines 999", pattern);
       const volume = `${host.folder}/data/volumes/blog/data/data`;
@@ -116,7 +131,7 @@ Deno.test(
       const privatePort = freePort();
       const web = { http: { port, bind: "127.0.0.1" }, minHealthyMs: 0 };
       const blog = {
-        image: archive(host, "blog", serverImage(host.folder)),
+        image: writeArchive(host, "blog", serverImage(host.folder)),
         env: { B: "file", PEER: `$MUSTER_TCP_HOST:${privatePort}` },
         volumes: { data: { path: "/var/run/data" } },
         migrate: "sh -c 'cat; echo migrate $ENTERED $(cat seed)'",
@@ -145,7 +160,8 @@ Deno.test(
         async () => {
           const contents = Deno.readFileSync("/bin/busybox");
           const layers = [layer([{ path: "opt/busybox", contents, mode: 0o755 }])];
-          // The host's loader would obey these.
+          // If the `LD_` variables reached a process on the host, its dynamic loader would write
+          // `leak`.
           const Env = [
             "PATH=/opt",
             "a.b=c",
@@ -153,7 +169,10 @@ Deno.test(
             `LD_DEBUG_OUTPUT=${host.folder}/leak`,
           ];
           await host.deploy("shop", {
-            runtime: archive(host, "shop", { layers, config: { Env, Entrypoint: ["absent"] } }),
+            runtime: writeArchive(host, "shop", {
+              layers,
+              config: { Env, Entrypoint: ["absent"] },
+            }),
             volumes: { files: { path: "files" } },
             install: ["busybox", "cp", "/proc/self/environ", "variables"],
             migrate: ["busybox", "cp", "variables", "files/"],
@@ -235,7 +254,7 @@ Deno.test(
       await t.step("a worker restarts without its writes when pasta dies", async () => {
         for (const name of readdirSync(volume)) Deno.removeSync(`${volume}/${name}`);
         for (const { pid, name } of await helpersOf(host)) {
-          // That of a replaced worker may have ended since.
+          // The kill may fail, since the pasta of a replaced worker may have exited by now.
           if (name?.startsWith("pas")) succeeds(`kill -KILL ${pid}`);
         }
         assert(!(await logged(/(.*pasta.*has ended.*up as www)/s)).includes("dirty"));
@@ -243,7 +262,7 @@ Deno.test(
       });
 
       await t.step("an image that listens on another port fails its deploy", async () => {
-        const image = archive(host, "deaf", { layers: [busyboxLayer()] });
+        const image = writeArchive(host, "deaf", { layers: [busyboxLayer()] });
         const http = { ...web.http, port: freePort() };
         const programs = {
           web: { ...web, http, command: "httpd -f -p 81", listen: 80, startTimeoutMs: 8_000 },
@@ -257,7 +276,7 @@ Deno.test(
 
       await t.step("an added program does not seed a volume under the live ones", async () => {
         const layers = [busyboxLayer(), layer([{ path: "full/seed", contents: "seeded" }])];
-        const image = archive(host, "wiki", { layers });
+        const image = writeArchive(host, "wiki", { layers });
         const idle = { command: "sleep 999", protocol: "none", minHealthyMs: 0 };
         const deploy = (path: string, programs: object) =>
           host.deploy("wiki", { image, volumes: { data: { path } }, programs });
@@ -270,12 +289,12 @@ Deno.test(
 
       await t.step("a killed node leaves no process, and its next start no layer", async () => {
         const roots = `${host.folder}/data/muster.isolation/roots`;
-        // The layers of checks come and go, so this takes the web worker's.
-        const lasting = readdirSync(roots).find((name) =>
+        // Health checks have short-lived writable layers too, so look for the web worker's.
+        const webLayer = readdirSync(roots).find((name) =>
           existsSync(`${roots}/${name}/upper/written`)
         );
-        // As if a power failure had taken its keeper too.
-        Deno.renameSync(`${roots}/${lasting}`, `${roots}/left`);
+        // The rename hides the layer from its keeper, so it stays behind as after a power failure.
+        Deno.renameSync(`${roots}/${webLayer}`, `${roots}/left`);
         await host.cluster.kill(host.node);
         await secondsUntil("all have ended", async () => (await helpersOf(host)).length === 0);
         await eventually("only that layer is left", () => readdirSync(roots).join() === "left");

@@ -1,4 +1,7 @@
-/** Run by `sources_test.ts`, in namespaces of its own. */
+/**
+ * Deploys images from a local registry, a Dockerfile and an archive to a real node. It changes
+ * `/etc/containers` and mounts over skopeo, so `sources_test.ts` runs it in private namespaces.
+ */
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { randomBytes } from "node:crypto";
 import { readdirSync } from "node:fs";
@@ -15,7 +18,7 @@ import {
 import { outputOf } from "../../../support/npm_package.ts";
 import { LOGIN, Registry } from "../../../support/registry.ts";
 import { Host } from "../host.ts";
-import { FaultyFront } from "./faulty_front.ts";
+import { FaultyProxy } from "./faulty_proxy.ts";
 
 assert(Deno.env.has("IN_OWN_NAMESPACES"), "Run sources_test.ts");
 
@@ -27,11 +30,12 @@ const WEB = {
   http: { port: 3000 },
   minHealthyMs: 0,
 };
-/** Stands in for the version in Ubuntu 22.04. */
+/** Imitates the skopeo of Ubuntu 22.04, which lacks `--preserve-digests`. */
 const OLD_SKOPEO = `#!/bin/sh
   case "$*" in *--help) exit 0;; *--preserve-digests*) exit 1;; esac
   exec /etc/containers/skopeo "$@"`;
 
+/** An image with a shared base layer, and a top layer with this start page. */
 function site(page: string): TestImage {
   const top = layer([{ path: "www/index.html", contents: page }, {
     path: "www/padding",
@@ -40,7 +44,7 @@ function site(page: string): TestImage {
   return { layers: [BASE, top], config: { Env: ["PATH=/bin"] } };
 }
 
-function blobOf({ layers }: TestImage, at: number): string {
+function layerDigest({ layers }: TestImage, at: number): string {
   return digestOf(compress(layers[at]!, "gzip"));
 }
 
@@ -49,7 +53,7 @@ async function page(path = ""): Promise<string> {
   return await (await fetch(`http://127.0.0.1:3000/${path}`, { headers })).text();
 }
 
-/** The application `shop` on a host. */
+/** Deploys the application `shop` to a host, with a given image as its `runtime`. */
 class Shop {
   fields: object = { secrets: "*" };
   token: string;
@@ -83,7 +87,7 @@ class Shop {
     return out;
   }
 
-  async refuses(runtime: unknown, reason: RegExp, ...flags: string[]): Promise<void> {
+  async assertRefused(runtime: unknown, reason: RegExp, ...flags: string[]): Promise<void> {
     const { code, out, err } = await this.start(runtime, ...flags).done;
     console.log(out, err);
     assert(code !== 0);
@@ -125,22 +129,22 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     -out cert -subj /CN=registry -addext subjectAltName=IP:${ADDRESS}`);
   const tls = { certificate: `${host.folder}/cert`, key: `${host.folder}/key` };
   await using registry = await Registry.start({ address: `${ADDRESS}:0`, tls, hasLogin: true });
-  using front = new FaultyFront(registry.address, {
+  using proxy = new FaultyProxy(registry.address, {
     cert: Deno.readTextFileSync(tls.certificate),
     key: Deno.readTextFileSync(tls.key),
   });
-  await front.listen(ADDRESS);
+  await proxy.listen(ADDRESS);
   const first = registry.push("shop:1", site("one"));
-  const tagged = (tag: string) => `${front.address}/shop:${tag}`;
+  const tagged = (tag: string) => `${proxy.address}/shop:${tag}`;
 
   await t.step(
     "a pull needs a trusted certificate and a login, which no program gets",
     async () => {
-      await shop.refuses(first, /certificate is not trusted/);
-      for (const { address } of [registry, front]) {
+      await shop.assertRefused(first, /certificate is not trusted/);
+      for (const { address } of [registry, proxy]) {
         await shop.sh(`install -D cert /etc/containers/certs.d/${address}/ca.crt`);
       }
-      await shop.refuses(first, /needs a login: run muster secret set shop/);
+      await shop.assertRefused(first, /needs a login: run muster secret set shop/);
       await shop.logIn(registry.address);
       assertNotMatch(await shop.deploy(first, "--dry-run"), /Pulled/);
       assertMatch(await shop.deploy(first), new RegExp(buildImage(site("one")).digest));
@@ -152,68 +156,68 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
   );
 
   await t.step("another registry does not get the login", async () => {
-    await shop.refuses(tagged("1"), /is for another registry/);
+    await shop.assertRefused(tagged("1"), /is for another registry/);
     const sent = btoa(`${LOGIN.user}:${LOGIN.password}`);
-    assert(!front.requests.some(({ headers }) => headers.authorization?.includes(sent)));
+    assert(!proxy.requests.some(({ headers }) => headers.authorization?.includes(sent)));
   });
 
   await t.step("each failure has a clear error, and the live release keeps serving", async () => {
-    const digest = blobOf(site("two"), 1);
+    const digest = layerDigest(site("two"), 1);
     registry.push("shop:2", site("two"));
     registry.push("shop:mips", { ...site("two"), architecture: "mips" });
-    await shop.logIn(front.address, "wrong");
-    await shop.refuses(tagged("2"), /refused the login/);
-    await shop.logIn(front.address);
-    await shop.refuses(tagged("429"), /has no such image or tag/);
-    await shop.refuses(tagged("mips"), /it is for linux\/mips, and the members are/);
+    await shop.logIn(proxy.address, "wrong");
+    await shop.assertRefused(tagged("2"), /refused the login/);
+    await shop.logIn(proxy.address);
+    await shop.assertRefused(tagged("429"), /has no such image or tag/);
+    await shop.assertRefused(tagged("mips"), /it is for linux\/mips, and the members are/);
     const reasons = {
       429: /limits the rate/,
       cut: /connection to .* was cut/,
       endless: /more than the manifest states/,
     };
     for (const kind of ["429", "cut", "endless"] as const) {
-      front.fault = { kind, digest };
-      await shop.refuses(tagged("2"), reasons[kind]);
+      proxy.fault = { kind, digest };
+      await shop.assertRefused(tagged("2"), reasons[kind]);
     }
-    front.fault = { kind: "silent", digest };
-    front.requests.length = 0;
+    proxy.fault = { kind: "silent", digest };
+    proxy.requests.length = 0;
     const interrupted = shop.start(tagged("2"));
     await eventually(
       "the download",
-      () => front.requests.some(({ url }) => url?.endsWith(digest)),
+      () => proxy.requests.some(({ url }) => url?.endsWith(digest)),
       [],
       60_000,
     );
     interrupted.signal();
     await interrupted.done;
     await eventually("the end of the pull", () => shop.stored(".tmp").length === 0);
-    front.fault = undefined;
+    proxy.fault = undefined;
     Deno.writeFileSync(
       registry.blobPath(digest),
       Deno.readFileSync(registry.blobPath(digest)).fill(0, 99, 199),
     );
-    await shop.refuses(tagged("2"), /sent a corrupt layer/);
+    await shop.assertRefused(tagged("2"), /sent a corrupt layer/);
     assertEquals(await page(), "one");
   });
 
   await t.step("a known layer is neither pulled nor read again", async () => {
-    const base = blobOf(site("two"), 0);
+    const base = layerDigest(site("two"), 0);
     const path = `${host.folder}/data/apps/shop/objects/${base.replace("sha256:", "")}`;
-    const sound = Deno.readFileSync(path);
-    Deno.writeFileSync(path, new Uint8Array(sound.length));
+    const intact = Deno.readFileSync(path);
+    Deno.writeFileSync(path, new Uint8Array(intact.length));
     registry.push("shop:2", site("two"));
     shop.fields = { ...shop.fields, volumes: { cache: { path: "cache", perMember: true } } };
     await shop.deploy(first, "--image", tagged("2"));
     assertEquals(await page(), "two");
-    assert(!front.requests.some(({ url }) => url?.endsWith(base)));
-    Deno.writeFileSync(path, sound);
+    assert(!proxy.requests.some(({ url }) => url?.endsWith(base)));
+    Deno.writeFileSync(path, intact);
   });
 
   await t.step("with volumes, a tag keeps its digest until --pull", async () => {
     registry.push("shop:2", { ...site("three"), compression: "zstd" });
-    front.requests.length = 0;
+    proxy.requests.length = 0;
     assertMatch(await shop.deploy(first, "--image", tagged("2")), /--pull.*is up to date/s);
-    assertEquals(front.requests.length, 0);
+    assertEquals(proxy.requests.length, 0);
     await shop.deploy(tagged("2"), "--pull");
     assertEquals(await page(), "three");
   });
@@ -223,7 +227,10 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     const ci = new Shop(host);
     ci.fields = shop.fields;
     ci.token = /muster-1-\S+/.exec(await host.muster("token create --role ci"))![0];
-    await ci.refuses(`${front.address}/other:1`, /exceeds what an admin granted.*images from/);
+    await ci.assertRefused(
+      `${proxy.address}/other:1`,
+      /exceeds what an admin granted.*images from/,
+    );
     registry.push("shop:oci", site("four"));
     await shop.sh(
       `skopeo --insecure-policy copy --format v2s2 --src-creds ${LOGIN.user}:${LOGIN.password} \\
@@ -234,10 +241,11 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
       chmod 755 old-skopeo; mount --bind old-skopeo "$(command -v skopeo)"`);
     await ci.deploy(tagged("4")).finally(() => shop.sh('umount "$(command -v skopeo)"'));
     assertEquals(await page(), "four");
-    // An admin does not take the token's word for what that digest names.
-    front.requests.length = 0;
+    // A deploy token could have recorded a false description of that digest, so an admin's deploy
+    // fetches the manifest again.
+    proxy.requests.length = 0;
     await shop.deploy(tagged("4"), "--dry-run");
-    assert(front.requests.some(({ url }) => url?.includes("/manifests/sha256:")));
+    assert(proxy.requests.some(({ url }) => url?.includes("/manifests/sha256:")));
   });
 }
 
@@ -283,7 +291,7 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     Deno.writeFileSync(`${host.folder}/shop/base.tar`, BASE);
     host.write("shop/.musterignore", "base.tar");
     host.write("shop/Dockerfile", "FROM scratch\nADD base.tar /\nCOPY index.html .en* /www/\n");
-    await shop.refuses(
+    await shop.assertRefused(
       { dockerfile: "Dockerfile" },
       /index.html.*build exited with status/s,
       "--builder",
@@ -292,10 +300,20 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     host.write("shop/index.html", "built");
     host.write("shop/.env.example", "KEY=");
     host.write("shop/.env", "KEY=secret");
-    await shop.refuses({ dockerfile: "Dockerfile" }, /image contains \.env/, "--builder", podman);
+    await shop.assertRefused(
+      { dockerfile: "Dockerfile" },
+      /image contains \.env/,
+      "--builder",
+      podman,
+    );
     host.write("shop/.dockerignore", ".env");
     host.write("shop/.containerignore", "unrelated");
-    await shop.refuses({ dockerfile: "Dockerfile" }, /in \.containerignore/, "--builder", podman);
+    await shop.assertRefused(
+      { dockerfile: "Dockerfile" },
+      /in \.containerignore/,
+      "--builder",
+      podman,
+    );
     Deno.removeSync(`${host.folder}/shop/.containerignore`);
     // A wrapper may print something itself, which would corrupt an archive in a pipe.
     Deno.writeTextFileSync(podman, script.replace(/case .*/, "echo Starting podman"));
@@ -320,10 +338,10 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     const isEmpty = () =>
       shop.stored(".layers").join() === "users" && !shop.stored("").includes("shop");
     await eventually("the deletion", isEmpty);
-    const guard = new RegExp(`volumes from before its undeploy.*--pull.*${digest}`);
-    await shop.refuses(`${ADDRESS}/shop:1`, guard);
+    const refusal = new RegExp(`volumes from before its undeploy.*--pull.*${digest}`);
+    await shop.assertRefused(`${ADDRESS}/shop:1`, refusal);
     shop.fields = { ...shop.fields, install: "exit 1" };
-    await shop.refuses({ archive: "shop.tgz" }, /install/);
-    await shop.refuses(`${ADDRESS}/shop:1`, guard);
+    await shop.assertRefused({ archive: "shop.tgz" }, /install/);
+    await shop.assertRefused(`${ADDRESS}/shop:1`, refusal);
   });
 }

@@ -1,3 +1,4 @@
+/** Runs the tests of `sources.ts` in private network, PID and mount namespaces. */
 import { hasCommands } from "../../../support/images.ts";
 import { NEEDS_MOUNTS } from "../../../support/mount_namespace.ts";
 import { outputOf } from "../../../support/npm_package.ts";
@@ -6,9 +7,14 @@ import { NEEDS_RUNTIMES } from "./needs.ts";
 const ROOT = new URL("../../../../", import.meta.url).pathname;
 const ignore = NEEDS_RUNTIMES.ignore || NEEDS_MOUNTS.ignore ||
   !hasCommands("skopeo", "docker-registry", "podman", "openssl", "ip");
-/** A network without a way out, and its own trusted certificates for registries. */
+/** A command prefix that gives a loopback-only network, and an empty `/etc/containers`. */
 const ISOLATED = [
-  ...["unshare", "-npf", "--kill-child", "--mount-proc", "sh", "-ec"],
+  "unshare",
+  "-npf",
+  "--kill-child",
+  "--mount-proc",
+  "sh",
+  "-ec",
   `ip link set lo up
    ip address add 10.77.0.1/32 dev lo
    mount -t tmpfs -o mode=755 none /etc/containers

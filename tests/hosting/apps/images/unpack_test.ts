@@ -1,3 +1,7 @@
+/**
+ * Tests the unpacking of image layers, which are untrusted tar archives. In a layer, an entry
+ * `.wh.NAME` is a whiteout: it deletes `NAME` from the layers below.
+ */
 import { Buffer } from "node:buffer";
 import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
 import fc from "fast-check";
@@ -14,6 +18,7 @@ const MIB = 2 ** 20;
 const HEADER = { kind: "file", link: "", size: 0, mode: 0, uid: 0, modifiedAt: 0 } as const;
 const ignore = NEEDS_BUBBLEWRAP.ignore || !hasCommands("getfattr");
 
+/** Registers a test that gets an unpacker and its temporary directory. */
 function test(name: string, check: (unpack: Unpack, folder: string) => Promise<void>): void {
   Deno.test(name, { ignore }, () => inFolder(async (top) => check(await unpackerIn(top), top)));
 }
@@ -83,27 +88,30 @@ test("links and absolute paths stay inside a layer", async (unpack, top) => {
 
 test("a bad layer is refused with the reason, and leaves nothing", async (unpack, top) => {
   Deno.writeTextFileSync(`${top}/secret`, "");
-  const of = (...entries: Entry[]): Uint8Array => layer(entries);
-  const good = of({ path: "a", contents: crypto.getRandomValues(new Uint8Array(9_999)) });
-  const extension = of({ path: "a".repeat(101) }).subarray(0, 1_024);
+  const layerOf = (...entries: Entry[]): Uint8Array => layer(entries);
+  const good = layerOf({ path: "a", contents: crypto.getRandomValues(new Uint8Array(9_999)) });
+  const extendedHeader = layerOf({ path: "a".repeat(101) }).subarray(0, 1_024);
   const cases = [
-    { blob: of({ path: "a/../../b" }), reason: "is outside the image" },
+    { blob: layerOf({ path: "a/../../b" }), reason: "is outside the image" },
     {
-      blob: of({ path: "a", kind: "hardlink", link: `${top}/secret` }),
+      blob: layerOf({ path: "a", kind: "hardlink", link: `${top}/secret` }),
       reason: "not in its layer",
     },
-    { blob: of({ path: ".wh..." }), reason: "invalid whiteout" },
-    { blob: of({ path: "a", link: "a" }, { path: "a/b" }), reason: "loop of links" },
-    { blob: of({ path: "a/".repeat(999) }), reason: "too deep" },
-    { blob: of({ path: "a".repeat(300) }), reason: "tar: " },
-    { blob: of({ path: "a".repeat(200_000) }), reason: "header is too large" },
+    { blob: layerOf({ path: ".wh..." }), reason: "invalid whiteout" },
+    { blob: layerOf({ path: "a", link: "a" }, { path: "a/b" }), reason: "loop of links" },
+    { blob: layerOf({ path: "a/".repeat(999) }), reason: "too deep" },
+    { blob: layerOf({ path: "a".repeat(300) }), reason: "tar: " },
+    { blob: layerOf({ path: "a".repeat(200_000) }), reason: "header is too large" },
     { blob: compress(new Uint8Array(2 * MIB), "gzip"), reason: "the 1 MiB allowed" },
-    { blob: of({ path: "a/".repeat(200) }, { path: "b/".repeat(200) }), reason: "1 MiB allowed" },
+    {
+      blob: layerOf({ path: "a/".repeat(200) }, { path: "b/".repeat(200) }),
+      reason: "1 MiB allowed",
+    },
     { blob: good.subarray(0, 5_000), reason: "cut short" },
     { blob: compress(good, "gzip").subarray(0, -2), reason: "unexpected end" },
     { blob: compress(good, "zstd").subarray(0, -2), reason: "cut short" },
     { blob: Buffer.from("<html>".repeat(99)), reason: "not a valid tar archive" },
-    { blob: Buffer.concat(Array(5).fill(extension)), reason: "too many extended headers" },
+    { blob: Buffer.concat(Array(5).fill(extendedHeader)), reason: "too many extended headers" },
   ];
   for (const { blob, reason } of cases) {
     await assertRejects(() => unpack("one", blob, { maxBytes: MIB }), Error, reason);
@@ -125,11 +133,11 @@ Deno.test(`a layer leaves the node's share of the disk free${NO_FULL_DISK}`, {
   }));
 
 Deno.test("the highest layer that has a directory decides its owner", () => {
-  const crowd = Array.from({ length: 2_000 }, (_, index) => [`home/${index}`, 7]);
+  const manyHomes = Array.from({ length: 2_000 }, (_, index) => [`home/${index}`, 7]);
   const layers: Record<string, number>[] = [
     { "app": 501, "a/d": 101 },
     { "app": 0, "a": 999, "a/d": 999 },
-    { ...Object.fromEntries(crowd), data: 33 },
+    { ...Object.fromEntries(manyHomes), data: 33 },
   ];
   const owners = layers.map((directories) => {
     const tree = new LayerTree();
@@ -180,6 +188,7 @@ Deno.test("whatever a layer says, tar writes only into directories that it has m
 
 Deno.test("a damaged archive is read or refused, but breaks no parser", async () => {
   const tar = layer([{ path: "a".repeat(101), link: "b".repeat(101) }]);
+  // The extended header's first record starts at byte 512, and gets extra attention.
   const place = fc.oneof(fc.nat(tar.length - 1), fc.integer({ min: 512, max: 522 }));
   await fc.assert(
     fc.asyncProperty(place, fc.nat(127), async (at, byte) => {
@@ -192,9 +201,9 @@ Deno.test("a damaged archive is read or refused, but breaks no parser", async ()
 
 Deno.test("every frame of a compressed layer is read", async () => {
   const parts = [Buffer.from("one"), Buffer.alloc(MIB, "x"), Buffer.alloc(0), Buffer.from("two")];
-  const skippable = Buffer.from("502a4d180100000000", "hex");
+  const skippableFrame = Buffer.from("502a4d180100000000", "hex");
   const gzip = parts.map((part) => compress(part, "gzip"));
-  const zstd = parts.flatMap((part) => [compress(part, "zstd"), skippable]);
+  const zstd = parts.flatMap((part) => [compress(part, "zstd"), skippableFrame]);
   for (const frames of [gzip, zstd]) {
     for (const size of [3, MIB]) {
       const pieces = await Array.fromAsync(decompressed(inPieces(Buffer.concat(frames), size)));

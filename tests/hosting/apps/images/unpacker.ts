@@ -1,3 +1,4 @@
+/** Test support for unpacking image layers with the real sandbox, and inspecting the result. */
 import {
   type LayerUnpacking,
   type UnpackedLayer,
@@ -13,6 +14,7 @@ export type Unpack = (
   more?: Partial<LayerUnpacking>,
 ) => Promise<UnpackedLayer>;
 
+/** Sets up a sandbox and a directory `layers` in `folder`. */
 export async function unpackerIn(folder: string): Promise<Unpack> {
   const processes = new SystemProcesses();
   await processes.isolate(folder, { visible: [], hidden: [] });
@@ -29,7 +31,7 @@ export async function unpackerIn(folder: string): Promise<Unpack> {
     });
 }
 
-/** Reuses one buffer, as `FileSystem.read` does. */
+/** Yields `bytes` in chunks. Like `FileSystem.read`, it overwrites one buffer for each chunk. */
 export async function* inPieces(bytes: Uint8Array, size: number): AsyncGenerator<Uint8Array> {
   const buffer = new Uint8Array(size);
   for (let at = 0; at < bytes.length; at += size) {

@@ -1,11 +1,22 @@
+/**
+ * Tests the master's side of the etcd-compatible store in which Patroni elects a database's
+ * primary: leases, writes that time out, limits and access control. Time is virtual.
+ */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { APP_STORE_LEASES } from "../../../../lib/hosting/apps/patroni_store/limits.ts";
-import { AppStoreTable, STORE_METHODS } from "../../../../lib/hosting/apps/patroni_store/mod.ts";
+import {
+  AppStoreTable,
+  STORE_METHODS,
+  type StoreCommand,
+} from "../../../../lib/hosting/apps/patroni_store/mod.ts";
 import { ClusterError, type Json, SeededRandom } from "../../../../lib/base/core/mod.ts";
 import { StoreWorld } from "./store_world.ts";
 
 const key = btoa("leader");
 
+/**
+ * A store with one key on a lease of 20 s. `renew` returns the TTL, unless the lease has expired.
+ */
 async function withLeasedKey() {
   const world = new StoreWorld();
   const { ID } = await world.ask("lease/grant", { TTL: 20 });
@@ -24,6 +35,7 @@ Deno.test("a lease lasts its whole TTL after a keep-alive, an election and a sta
   await world.pass(19_999);
   world.elect();
   assert(await exists());
+  // The master stalls: the clock jumps, and the lease's timer fires late.
   world.clock.advance(world.clock.time + 60_000);
   assertEquals(await renew(), "20");
   await world.pass(19_999);
@@ -47,7 +59,8 @@ Deno.test("a lease is not renewed while its expiry may still be committed", asyn
 
 Deno.test("a late or abandoned write does not overwrite a newer one", async () => {
   const world = new StoreWorld();
-  const late = world.inDoubt = [];
+  const late: StoreCommand[] = [];
+  world.inDoubt = late;
   await assertRejects(() => world.ask("kv/put", { key, value: btoa("late") }));
   world.inDoubt = undefined;
   await world.ask("kv/put", { key, value: btoa("new") });
@@ -78,6 +91,7 @@ Deno.test("keys, leases and history are bounded, and survive a snapshot", async 
   assertEquals(restored.stores, world.table.stores);
 });
 
+// A restore or an adoption of a volume begins a new generation of its copies.
 Deno.test("each generation has its own store, which only its copies can use", async () => {
   const world = new StoreWorld();
   const place = (generation: number, id: string, more = {}) => {
@@ -105,12 +119,11 @@ Deno.test("a store serves only admitted members, and ends with the last volume",
   world.member.isTrusted = false;
   await assertRejects(exists, ClusterError, "runs no program");
   world.member.isTrusted = true;
-  for (
-    const { fields, isKept } of [
-      { fields: { releases: [] }, isKept: true },
-      { fields: { volumes: {} }, isKept: false },
-    ]
-  ) {
+  const cases = [
+    { fields: { releases: [] }, isKept: true },
+    { fields: { volumes: {} }, isKept: false },
+  ];
+  for (const { fields, isKept } of cases) {
     world.records.set("db", { ...record, ...fields });
     await assertRejects(exists, ClusterError, "runs no program");
     await world.stores.prune();

@@ -1,3 +1,8 @@
+/**
+ * Tests, on a real node, the lifetime of the etcd-compatible store that a program gets with `etcd:
+ * true`. A new store has revision 1 and each write adds 1, so the revision shows whether the store
+ * was kept.
+ */
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
 import { Host } from "../host.ts";

@@ -20,14 +20,17 @@ const RECORD = {
   releases: [{ application: { programs: { patroni: { etcd: true } } } }],
 } as unknown as AppRecord;
 
-/** A master's stores for the applications `db` and `other`, on a table in memory. */
+/**
+ * A test fixture: the master's etcd-compatible stores for the applications `db` and `other`. A
+ * table in memory replaces the replicated state, and the clock is manual.
+ */
 export class StoreWorld {
   readonly clock = new ManualClock();
   readonly table = new AppStoreTable();
   readonly records = new Map(["db", "other"].map((name) => [name, { ...RECORD, name }]));
   readonly member = { id: "member" as NodeId, isTrusted: true };
   hasQuorum = true;
-  /** While it is set, proposals time out and are collected here. */
+  /** While this is an array, writes time out and are collected in it, for a test to apply late. */
   inDoubt: StoreCommand[] | undefined;
   stores!: AppStores;
   readonly #random = new SeededRandom(1);
@@ -37,7 +40,7 @@ export class StoreWorld {
     this.elect();
   }
 
-  /** Replaces the master. */
+  /** Simulates an election: the table stays, and what the master had only in memory is lost. */
   elect(): void {
     this.#term.abort();
     this.#term = new AbortController();
@@ -53,7 +56,9 @@ export class StoreWorld {
     this.stores = new AppStores(ports, table, (app) => this.records.get(app), this.#term.signal);
   }
 
-  /** Returns the response, or else the refusal. */
+  /**
+   * Sends a request to the store of `db`. Returns the response, or the refusal with its `status`.
+   */
   async ask(
     method: string,
     request: Json,
@@ -63,6 +68,7 @@ export class StoreWorld {
     return JSON.parse(JSON.stringify("response" in reply ? reply.response : reply));
   }
 
+  /** Advances the clock timer by timer, and lets pending promises settle after each. */
   async pass(ms: number): Promise<void> {
     for (const end = this.clock.time + ms; this.clock.time < end;) {
       this.clock.advance(Math.min(end, ...this.clock.due));
@@ -71,7 +77,10 @@ export class StoreWorld {
   }
 
   #commit(command: StoreCommand): void {
-    if (this.inDoubt?.push(command)) throw new ClusterError("TIMEOUT", "In doubt");
+    if (this.inDoubt !== undefined) {
+      this.inDoubt.push(command);
+      throw new ClusterError("TIMEOUT", "In doubt");
+    }
     const result = this.table.apply(JSON.parse(JSON.stringify(command)));
     if (result instanceof CommandError) throw new ClusterError("COMPARE_FAILED", "Changed");
   }

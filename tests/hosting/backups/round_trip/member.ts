@@ -1,4 +1,7 @@
-/** A member's jobs on one volume, with real processes and restic, but no cluster. */
+/**
+ * A test fixture that backs up and restores one volume as a member does, with real processes and
+ * restic, but without a cluster.
+ */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Accepting } from "../../../../lib/hosting/apps/agent/mod.ts";
@@ -20,7 +23,7 @@ const PLACE = { app: "shop", name: "files" };
 const MARKER = { id: "0198c1de-0000-7000-8000-000000000001", epoch: 1 };
 const TAGS = ["muster-1", "cluster=c", "run=1", "part=volume:shop/files"];
 
-/** Every version of a program on the `PATH`. */
+/** The real path of every executable of this name on the `PATH`. */
 export function installed(program: string): string[] {
   const paths = String(Deno.env.get("PATH")).split(":").map((each) => `${each}/${program}`);
   return [...new Set(paths.filter(existsSync).map((path) => Deno.realPathSync(path)))];
@@ -28,30 +31,38 @@ export function installed(program: string): string[] {
 
 /** How a member runs restic. */
 export interface Setup {
+  /** The path of the executable. */
   readonly restic: string;
+  /** Whether commands run in a sandbox, as with `--isolate`. */
   readonly isIsolated: boolean;
 }
 
-/** What a test can do with it. */
+/** A member with one volume, and hooks with which a test changes files during a backup. */
 export interface Member extends AsyncDisposable {
+  /** The volume's directory. */
   readonly live: string;
+  /** The directory into which `fetch` restores. */
   readonly restored: string;
   /** The free bytes that its disk reports. */
   room: number;
   /** How often restic has read the volume in the last backup. */
   reads: number;
+  /** Runs before each `restic backup`. */
   beforeRead?: () => unknown;
+  /** Runs after restic has read the volume, before the check for files that changed meanwhile. */
   afterRead?: () => unknown;
   /** Runs a script in the live volume. */
   shell(script: string): Promise<string>;
+  /** Backs up the volume's files, or else the output of the command `backup`. */
   save(backup?: string | string[]): Promise<Saved>;
-  /** `bytes` replaces the size in the snapshot's tag. */
+  /** Restores a snapshot. `bytes` overrides the size that the snapshot's tag records. */
   fetch(saved: Saved, bytes?: number): Promise<void>;
 }
 
 /** Creates a member with an empty volume and repository. */
 export async function createMember({ restic, isIsolated }: Setup): Promise<Member> {
   const folder = Deno.makeTempDirSync();
+  // The name has glob characters, which must not be read as a pattern.
   const data = `${folder}/data [1]`;
   const release = `${data}/release`;
   Deno.mkdirSync(release, { recursive: true });
@@ -63,6 +74,7 @@ export async function createMember({ restic, isIsolated }: Setup): Promise<Membe
   const startCommand = processes.startCommand.bind(processes);
   const intercept: typeof startCommand = async (start, events) => {
     const env = { PATH: `${dirname(restic)}:/usr/bin:/bin` };
+    // The member's search for restic must find the version under test.
     if (start.isProbe) return await startCommand({ ...start, env }, events);
     if (start.command.includes("backup")) {
       member.reads++;

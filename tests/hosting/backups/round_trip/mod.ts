@@ -1,4 +1,7 @@
-/** Backs up a random tree and fetches it. What comes back is equal, or the job says what is not. */
+/**
+ * A property test of volume backups: it backs up a random directory tree from `tree.py`, and
+ * restores it. The result must equal the original, unless the backup has reported the difference.
+ */
 import { fileURLToPath } from "node:url";
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
@@ -7,14 +10,15 @@ import { createMember, installed, type Setup } from "./member.ts";
 
 const TREE = ["python3", fileURLToPath(import.meta.resolve("./tree.py"))];
 
-/** Each restic on the `PATH`, isolated and not. */
+/** Each restic on the `PATH`, with and without a sandbox. */
 export const SETUPS: Setup[] = installed("restic").flatMap((restic) =>
   (NEEDS_BUBBLEWRAP.ignore ? [false] : [false, true]).map((isIsolated) => ({ restic, isIsolated }))
 );
 
+/** The attributes of each path, as `describe` in `tree.py` prints them. */
 type Tree = Record<string, Record<string, unknown>>;
 
-/** Everything about the files in a directory. */
+/** The metadata and content hash of each file under a directory, except those in `busy`. */
 export async function describe(directory: string): Promise<Tree> {
   return JSON.parse(await outputOf([...TREE, "describe"], directory));
 }
@@ -34,7 +38,10 @@ export async function startWriter(
   };
 }
 
-/** With an odd seed, a program writes meanwhile. Returns what the job has said. */
+/**
+ * Backs up, restores and compares one tree. With an odd seed, a program keeps writing in the
+ * directory `busy` during the backup. Returns a line that summarizes the backup's outcome.
+ */
 export async function roundTrip(seed: number, setup: Setup): Promise<string> {
   await using member = await createMember(setup);
   const isBusy = seed % 2 === 1;
@@ -46,6 +53,7 @@ export async function roundTrip(seed: number, setup: Setup): Promise<string> {
   await writers.disposeAsync();
   assertSame(await describe(member.live), before, "The backup has changed");
   if (saved instanceof Error) {
+    // The only acceptable failure is about the directory that the writer keeps renaming.
     assertMatch(saved.message, /busy\/records/);
     return `missed: ${saved.message}`;
   }
@@ -53,18 +61,27 @@ export async function roundTrip(seed: number, setup: Setup): Promise<string> {
   const { note = "" } = saved;
   await member.fetch(saved);
   const restored = await describe(member.restored);
-  assertSame(promised(restored, before, note), promised(before, before, note), "Not restored:");
+  assertSame(
+    guaranteedPart(restored, before, note),
+    guaranteedPart(before, before, note),
+    "Not restored:",
+  );
   const fault = isBusy ? await outputOf([...TREE, "verify"], member.restored) : "";
   if (fault !== "") assertMatch(note, /busy\/.*changed/, fault);
   if (!isBusy) assertEquals([member.reads, /changed/.test(note)], [1, false], note);
   return `${member.reads} reads. ${note}`;
 }
 
-/** Sockets and SQLite's `-shm` are of no use without their process. */
-function promised(tree: Tree, original: Tree, note: string): Tree {
+/**
+ * Reduces a tree to what a restore guarantees. That excludes ctimes, and also sockets and SQLite's
+ * `-shm` files, which are useless without their process. If the backup's `note` warns of names that
+ * are not UTF-8, those files and their hard links keep only mode and content, and such symbolic
+ * links only their mode.
+ */
+function guaranteedPart(tree: Tree, original: Tree, note: string): Tree {
   const entries = Object.entries(tree).filter(([, entry]) => !entry["isTransient"]);
-  const isNamed = /UTF-8/.test(note);
-  const unchecked = Object.values(original).filter((entry) => isNamed && !entry["isUtf8"]);
+  const warnsOfEncoding = /UTF-8/.test(note);
+  const unchecked = Object.values(original).filter((entry) => warnsOfEncoding && !entry["isUtf8"]);
   return Object.fromEntries(entries.map(([path, entry]) => {
     const { mode, content } = entry;
     const isChecked = !unchecked.some((each) =>

@@ -1,6 +1,12 @@
-"""Builds, changes and describes awkward trees. Deno cannot name files that are not UTF-8.
+"""Random directory trees that are hard to back up, for the round-trip test in mod.ts.
 
-    tree.py build SEED | churn SEED | describe | verify
+This is Python because Deno cannot name files that are not UTF-8. Each command works in the
+current directory:
+
+    tree.py build SEED    creates a tree
+    tree.py churn SEED    keeps changing the directory `busy`, until stdin closes
+    tree.py describe      prints the attributes of every path outside `busy`, as JSON
+    tree.py verify        checks that a restored `busy` is consistent
 """
 
 import hashlib
@@ -18,8 +24,10 @@ NAMES = [name.encode() for name in [
     "a\nb", "a\r", "\t", "'\"", "%41", "a?mode=rw", "\u00e9", "e\u0301", "\U0001f600", "\ufffd",
     "a\u00a0", "\ufeffa", "\u2028", "...", "data", "copies", "x.lock", "n" * 240, "n" * 255,
 ]]
-SIDES = [b"-wal", b"-shm", b"-journal"]
+SIDECAR_SUFFIXES = [b"-wal", b"-shm", b"-journal"]
 RECORDS = 20
+# The first bytes of an SQLite `-shm` file.
+SHM_HEADER = b"\x18\xe2\x2d\0"
 
 
 def write(path, content):
@@ -28,6 +36,7 @@ def write(path, content):
 
 
 def create_database(path, mode, is_crashed):
+    """Creates an SQLite database in a child process, which can exit in mid-transaction."""
     if os.fork() == 0:
         database = sqlite3.connect("new.db", isolation_level=None)
         database.executescript(f"""PRAGMA synchronous=OFF; PRAGMA journal_mode={mode};
@@ -38,9 +47,31 @@ def create_database(path, mode, is_crashed):
             database.close()
         os._exit(0)
     os.wait()
-    for suffix in [b"", *SIDES]:
+    for suffix in [b"", *SIDECAR_SUFFIXES]:
         if os.path.exists(b"new.db" + suffix):
             os.rename(b"new.db" + suffix, path + suffix)
+
+
+def create_git_directory(rng, path, name):
+    """Creates a directory with the file names of a Git repository. Half have a valid HEAD."""
+    os.makedirs(path + b"/refs")
+    is_real = rng.random() < 0.5
+    write(path + b"/HEAD", b"ref: refs/heads/main\n" if is_real else b"a heading")
+    for each in [b"config", b"objects", b"refs-wal", b"refs/" + name.replace(b".l", b"")]:
+        write(path + b"/" + each, b"text")
+    if not is_real:
+        write(path + b"/refs/yarn.lock", b"text")
+
+
+def maybe_create_false_sidecar(rng, path):
+    """May create something that is only named like one of a database's sidecar files."""
+    sidecar = path + rng.choice(SIDECAR_SUFFIXES)
+    if not os.path.lexists(sidecar) and rng.random() < 0.6:
+        content = rng.choice([b"", b"bought 3", b"\0\0\0\0sold", None, None])
+        if content is None:
+            rng.choice([os.mkdir, os.mkfifo])(sidecar)
+        else:
+            write(sidecar, content)
 
 
 def build(rng):
@@ -57,13 +88,7 @@ def build(rng):
             os.mkdir(path)
             directories.append(path)
         elif kind == "git":
-            os.makedirs(path + b"/refs")
-            is_real = rng.random() < 0.5
-            write(path + b"/HEAD", b"ref: refs/heads/main\n" if is_real else b"a heading")
-            for each in [b"config", b"objects", b"refs-wal", b"refs/" + name.replace(b".l", b"")]:
-                write(path + b"/" + each, b"text")
-            if not is_real:
-                write(path + b"/refs/yarn.lock", b"text")
+            create_git_directory(rng, path, name)
         elif kind == "symlink":
             os.symlink(rng.choice(names + [b"..", b"/absent"]), path)
         elif kind == "link" and files:
@@ -76,10 +101,7 @@ def build(rng):
         elif kind == "database" and len(name) < 247:
             create_database(path, rng.choice(["wal", "delete", "persist"]), rng.random() < 0.3)
             files.append(path)
-            side = path + rng.choice(SIDES)
-            if not os.path.lexists(side) and rng.random() < 0.6:
-                content = rng.choice([b"", b"bought 3", b"\0\0\0\0sold", None, None])
-                write(side, content) if content is not None else rng.choice([os.mkdir, os.mkfifo])(side)
+            maybe_create_false_sidecar(rng, path)
         else:
             with open(path, "wb") as file:
                 for _ in range(rng.randrange(3)):
@@ -96,7 +118,7 @@ def build(rng):
 
 
 def churn(rng):
-    """Works in `busy` as programs do, until its input ends."""
+    """Keeps committing to a database, appending to a log, and replacing and renaming files."""
     os.makedirs("busy/store")
     os.chdir("busy")
     os.mkdir("records0")
@@ -123,12 +145,15 @@ def churn(rng):
         if rng.random() < rename_chance:
             os.rename(f"records{renames % 3}", f"records{(renames + 1) % 3}")
             renames += 1
-        os.remove(f"store/{step - 1}") if step else print("ready", flush=True)
+        if step == 0:
+            print("ready", flush=True)
+        else:
+            os.remove(f"store/{step - 1}")
         step += 1
 
 
 def verify():
-    """Prints what is wrong with a restored `busy`."""
+    """Fails on a damaged database or lost records. Prints a fault that a warning may excuse."""
     os.chdir("busy")
     database = sqlite3.connect("db")
     assert database.execute("PRAGMA integrity_check").fetchone() == ("ok",)
@@ -159,7 +184,7 @@ def describe():
             "content": hashlib.md5(content).hexdigest(),
             "firstLink": first_links.setdefault(info.st_ino, ascii(path)),
             "isSparse": info.st_size - info.st_blocks * 512 > max(300_000, info.st_size * 0.9),
-            "isTransient": stat.S_ISSOCK(info.st_mode) or content[:4] == b"\x18\xe2\x2d\0",
+            "isTransient": stat.S_ISSOCK(info.st_mode) or content[:4] == SHM_HEADER,
             "isUtf8": is_utf8(path + b"/" + (content if stat.S_ISLNK(info.st_mode) else b"")),
             "changedAt": str(info.st_ctime_ns),
         }
@@ -170,4 +195,6 @@ def is_utf8(name):
     return name.decode(errors="ignore").encode() == name
 
 
-globals()[sys.argv[1]](*(random.Random(int(seed)) for seed in sys.argv[2:]))
+COMMANDS = {"build": build, "churn": churn, "describe": describe, "verify": verify}
+command, *seeds = sys.argv[1:]
+COMMANDS[command](*(random.Random(int(seed)) for seed in seeds))

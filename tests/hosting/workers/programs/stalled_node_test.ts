@@ -1,3 +1,7 @@
+/**
+ * A node's process can stall, as when its virtual machine is paused. These tests check, on virtual
+ * time, that the stall does not count toward any timeout that the node applies to a worker.
+ */
 import { assertEquals, assertMatch } from "@std/assert";
 import type { Millis } from "../../../../lib/base/core/mod.ts";
 import type { ProgramOptions } from "../../../../lib/hosting/workers/program_options.ts";
@@ -6,17 +10,19 @@ import { ProgramMachine } from "./program_machine.ts";
 const READY = { type: "ready", ping: true };
 
 interface Case {
+  /** What the node waits for, as the test's name says it. */
   readonly awaited: string;
   readonly options?: Partial<ProgramOptions>;
   /** Makes the node wait for a worker that never reacts. */
   readonly begin?: (machine: ProgramMachine) => Promise<unknown>;
   /** The time that the worker then has left, roughly. */
   readonly leftMs: Millis;
-  readonly verdict: RegExp;
+  /** The event that shows the timeout. `-NAME` is the end of that process. */
+  readonly timeoutEvent: RegExp;
 }
 
 const CASES: readonly Case[] = [
-  { awaited: "a start", options: { startTimeoutMs: 10_000 }, leftMs: 10_000, verdict: /-it/ },
+  { awaited: "a start", options: { startTimeoutMs: 10_000 }, leftMs: 10_000, timeoutEvent: /-it/ },
   {
     awaited: "a ping",
     begin(machine) {
@@ -24,7 +30,7 @@ const CASES: readonly Case[] = [
       return machine.pass(10_100);
     },
     leftMs: 10_000,
-    verdict: /does not answer a ping/,
+    timeoutEvent: /does not answer a ping/,
   },
   {
     awaited: "a call",
@@ -34,13 +40,13 @@ const CASES: readonly Case[] = [
       return machine.pass(100);
     },
     leftMs: 12_000,
-    verdict: /does not answer a call/,
+    timeoutEvent: /does not answer a call/,
   },
   {
     awaited: "a check",
     options: { protocol: "none", check: ["daemon", "check"] },
     leftMs: 5_000,
-    verdict: /-check/,
+    timeoutEvent: /-check/,
   },
   {
     awaited: "a stop",
@@ -51,11 +57,11 @@ const CASES: readonly Case[] = [
       return machine.pass(100);
     },
     leftMs: 8_000,
-    verdict: /-it/,
+    timeoutEvent: /-it/,
   },
 ];
 
-for (const { awaited, options, begin, leftMs, verdict } of CASES) {
+for (const { awaited, options, begin, leftMs, timeoutEvent } of CASES) {
   Deno.test(`a stall of the node does not use up the time for ${awaited}`, async () => {
     for (const stalledMs of [5_000, 40_000]) {
       const machine = new ProgramMachine();
@@ -69,7 +75,7 @@ for (const { awaited, options, begin, leftMs, verdict } of CASES) {
       await machine.pass(leftMs - 2_000);
       assertEquals(machine.take(), []);
       await machine.pass(3_000);
-      assertMatch(machine.take().join(), verdict);
+      assertMatch(machine.take().join(), timeoutEvent);
     }
   });
 }
