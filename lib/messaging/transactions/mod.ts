@@ -8,10 +8,13 @@
  *
  * | owns                                         | file                                 |
  * |----------------------------------------------|--------------------------------------|
- * | the part: services, participants, databases  | `transactions_part.ts`               |
+ * | the part: its services and life cycle        | `transactions_part.ts`               |
  * | what it is given                             | `dependencies.ts`                    |
+ * | requests from clients and workers            | `client_requests.ts`                 |
+ * | requests from the master                     | `member_requests.ts`                 |
+ * | in-process handlers as participants          | `local_participants.ts`              |
  * | reaching the master, and becoming it         | `coordination.ts`                    |
- * | what it loads on first use                   | `roles.ts`                           |
+ * | what it loads on first use                   | `roles.ts`, `lazy_roles.ts`          |
  * | the coordinator's effects; its requests      | `master.ts`, `master_requests.ts`    |
  * | its verdicts on branches that were left      | `recovery.ts`                        |
  * | transactions that are not logged yet         | `deferred_records.ts`                |

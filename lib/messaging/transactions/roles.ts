@@ -1,4 +1,4 @@
-/** A node's roles in transactions. `transactions_part.ts` loads them on first use. */
+/** A node's roles in transactions. `lazy_roles.ts` loads them on first use. */
 export { BranchHost } from "./branch_host.ts";
 export { Initiator, Participant } from "./client/mod.ts";
 export { JobAttempts } from "./job_attempts.ts";

@@ -1,0 +1,42 @@
+/** Serves the transaction requests that clients and workers send to this node. */
+import type { Clock, Json } from "../../base/core/mod.ts";
+import type { ServedCall } from "../../base/rpc/mod.ts";
+import { checkNotCron } from "../queues/protocol/mod.ts";
+import type { Coordination } from "./coordination.ts";
+import { disclosed } from "./disclosure.ts";
+import type { LazyRoles } from "./lazy_roles.ts";
+import { parseTxRequest } from "./protocol/mod.ts";
+
+interface Dependencies {
+  readonly clock: Clock;
+  readonly roles: LazyRoles;
+  readonly coordination: Coordination;
+}
+
+/**
+ * Forwards a request to the master, and removes from the reply what the caller may not read. Only
+ * `stage`, which adds job operations to a participant's vote, is served on this node.
+ */
+export function serveClient(
+  { clock, roles, coordination }: Dependencies,
+  body: Json,
+  { principal, rights, deadline, traceparent }: ServedCall,
+): Promise<Json> {
+  const request = parseTxRequest(body);
+  if (request.op === "stage") {
+    const { tx, effects } = request;
+    checkNotCron({ op: "commit", effects });
+    return roles.load().then(({ host }) => host.stage(tx, { ...effects, principal }));
+  }
+  const timeoutMs = Math.max(1, 0.9 * (deadline - clock.now()));
+  return coordination.sendTraced({ request, principal }, timeoutMs, traceparent).catch(
+    (error) => {
+      // The master accepts `isOperator` only from voters. So an abort is first tried without it,
+      // which lets a transaction's owner abort through any member.
+      const mayAbortAsOperator = request.op === "abort" && error.code === "FORBIDDEN" &&
+        rights?.allows({ action: "operate" }) === true;
+      if (!mayAbortAsOperator) throw error;
+      return coordination.send({ request, isOperator: true }, timeoutMs);
+    },
+  ).then((reply) => disclosed(request.op, reply, { principal, rights }));
+}
