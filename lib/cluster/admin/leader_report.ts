@@ -147,11 +147,11 @@ export class LeaderReport {
   #tellVoters(): void {
     const { leader, view: { voters } } = this.#consensus;
     // A brief gap between two masters is not worth a note while a majority is alive.
-    const isPassing = leader === undefined && (this.#isNew || !this.#consensus.isMajorityDead());
+    const isTransient = leader === undefined && (this.#isNew || !this.#consensus.isMajorityDead());
     // With a master and several voters there is nothing to note: this keeps events cheap in a large
     // cluster.
     const isPlain = leader !== undefined && voters.length > 1;
-    const isQuiet = isPassing || isPlain || this.#context.phase === "leaving";
+    const isQuiet = isTransient || isPlain || this.#context.phase === "leaving";
     const notes = isQuiet ? [] : this.#consensus.notes();
     if (!this.#voterChanges.isNews(voters, notes)) return;
     const names = this.voterNames();

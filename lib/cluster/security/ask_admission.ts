@@ -35,7 +35,7 @@ import {
 /** The message type of an admission request and its reply. */
 export const ADMIT = "admit";
 /** Errors that are worth a retry. */
-const PASSING: ReadonlySet<string> = new Set([
+const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   ...["OVERLOADED", "AUTHORITY_LOCKED", "NO_QUORUM", "NOT_MASTER", "NOT_READY"],
   ...["UNREACHABLE", "TIMEOUT"],
 ]);
@@ -140,7 +140,7 @@ async function askInTurn(
       if (code === "OVERLOADED") giveUpAt = startedAt + CROWD_MS;
       if (isUnresolved) return clock.now() < startedAt + UNRESOLVED_MS;
       // A member with too many handshakes closes new connections without a reply.
-      const shouldRetry = PASSING.has(code) || details?.["closed"] === true;
+      const shouldRetry = TRANSIENT_CODES.has(code) || details?.["closed"] === true;
       return shouldRetry && clock.now() < giveUpAt;
     },
   });

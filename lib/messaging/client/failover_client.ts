@@ -44,7 +44,7 @@ const RETRY_MS = 100;
 /** Default milliseconds for one attempt: the member may itself have to wait for a leader. */
 const SILENT_MS = LEADER_WAIT_MS + RETRY_MS;
 /** Error codes for which an unstarted call is retried through another member. */
-const PASSING: ReadonlySet<string> = new Set([
+const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   "NO_CLUSTER",
   "NOT_A_MEMBER",
   "SHUTTING_DOWN",
@@ -276,7 +276,7 @@ export class FailoverClient implements AsyncDisposable {
     const openBy = request.pipe && this.#ports.clock.now() + CALL_TIMEOUT_MS;
     // `details.tries` means that the member has already retried on others, so its error is final.
     const isOver = ({ code, details }: ClusterError) =>
-      !fate.isUnstarted || !PASSING.has(code) || details?.["tries"] !== undefined ||
+      !fate.isUnstarted || !TRANSIENT_CODES.has(code) || details?.["tries"] !== undefined ||
       (openBy !== undefined && this.#ports.clock.now() > openBy);
     // On Node.js 20, a spread followed by more fields gives each request a hidden class of its own.
     const attempt = (client: Client, leftMs: Millis) =>
@@ -321,8 +321,8 @@ export class FailoverClient implements AsyncDisposable {
             yield next.value;
           }
         } catch (error) {
-          const isPassing = error instanceof ClusterError && error.retryable;
-          if (!isPassing || this.#connection.stopped.aborted) throw error;
+          const isTransient = error instanceof ClusterError && error.retryable;
+          if (!isTransient || this.#connection.stopped.aborted) throw error;
           this.#connection.drop(client);
         } finally {
           // Not awaited: a generator that is waiting for a message may not return until the

@@ -16,7 +16,7 @@ import type { FailedTry } from "./retry.ts";
  * - `lost`: the member, its connection or its program is gone.
  * - `failed`: its handler threw, which might happen on any member.
  * - `late`: it timed out, which might happen on any member.
- * - `nothing`: the cause was the request, the caller or a passing condition.
+ * - `nothing`: the cause was the request, the caller or a transient condition.
  */
 export type Evidence = "well" | "lost" | "failed" | "late" | "nothing";
 

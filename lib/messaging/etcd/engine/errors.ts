@@ -13,7 +13,7 @@ const TEXTS = {
 } as const;
 
 /** Status codes of transient errors, such as etcd being down or leaderless. */
-const PASSING: ReadonlySet<number> = new Set([
+const TRANSIENT_CODES: ReadonlySet<number> = new Set([
   ETCD_CODES.CANCELLED,
   ETCD_CODES.UNKNOWN,
   ETCD_CODES.DEADLINE_EXCEEDED,
@@ -24,7 +24,7 @@ const PASSING: ReadonlySet<number> = new Set([
 
 /** Whether a retry may succeed. */
 export function shouldRetry(error: EtcdError): boolean {
-  return PASSING.has(error.code) || error.message.includes(TEXTS.authentication);
+  return TRANSIENT_CODES.has(error.code) || error.message.includes(TEXTS.authentication);
 }
 
 /** Whether a failed request may have been applied. A non-etcd error arose after the reply. */

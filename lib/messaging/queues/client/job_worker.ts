@@ -71,7 +71,7 @@ export class JobWorker implements QueueWorker, SessionOwner {
   report(error: ClusterError): void {
     const { onError } = this.#plan;
     if (onError !== undefined) callBack("onError", () => onError(error));
-    // Unlike an outage, these do not pass by themselves.
+    // Unlike an outage, these errors are not transient.
     else if (["parked", "diverged"].some((key) => error.details?.[key] !== undefined)) {
       console.error(`muster: ${error.message}`);
     }
