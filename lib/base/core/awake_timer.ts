@@ -1,21 +1,23 @@
 import type { Millis } from "./machine.ts";
 import type { Clock, Timer } from "./ports.ts";
 
-/** Steps of one timeout. A stall uses up one, however long it is. */
+/** A timeout runs as this many short timers in a row, so that a stall uses up only one of them. */
 const STEPS = 10;
 
 /**
- * Sets a timeout for another process's work. A stall of this process counts for at most a tenth of
- * it, since the other may have been stalled too, or its answer may be waiting to be read.
+ * Sets a timeout for another process's work. If this process is stalled, as by swapping, the stall
+ * counts for at most a tenth of the timeout: the other process may have been stalled too, or its
+ * answer may be waiting to be read.
  */
 export function setAwakeTimer(clock: Clock, delayMs: Millis, callback: () => void): Timer {
   const stepMs = delayMs / STEPS;
   let timer: Timer;
-  const wait = (steps: number) => {
+  const wait = (stepsLeft: number) => {
     const dueAt = clock.now() + stepMs;
     timer = clock.setTimer(stepMs, () => {
-      const endsInStall = steps === 1 && clock.now() - dueAt > stepMs;
-      if (steps > 1 || endsInStall) wait(steps - 1);
+      // If the last timer fires late, one extra step leaves time to read the answer.
+      const endsInStall = stepsLeft === 1 && clock.now() - dueAt > stepMs;
+      if (stepsLeft > 1 || endsInStall) wait(stepsLeft - 1);
       else callback();
     });
   };

@@ -1,11 +1,15 @@
-/** The names under which proxies know the ports of `tcp.each`. No program name has a space. */
+/**
+ * Route names for the TCP proxy. A replicated program, such as a database, runs as numbered copies,
+ * and its `tcp.each` setting gives each copy ports of its own. Proxies route by program name, so
+ * each such port gets a name too. That name contains spaces, which no program's name does.
+ */
 
-/** The name of one port of one copy. */
+/** The route to the port that copy `number` receives in the environment variable `variable`. */
 export function copyRoute(program: string, number: number, variable: string): string {
   return `${program} ${number} ${variable}`;
 }
 
-/** The program that a name belongs to. Any other name than a `copyRoute` is the program's own. */
+/** The program that a route leads to. A plain program name is returned unchanged. */
 export function programOfRoute(route: string): string {
   return route.replace(/ .*/s, "");
 }

@@ -1,3 +1,5 @@
+/** Lets a parser add specific advice to its error when invalid input shows a common mistake. */
+
 /** A recognizable way to get an input wrong, usually the syntax of another tool. */
 export interface Mistake {
   /** Matches such an input. */

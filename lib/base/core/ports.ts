@@ -290,8 +290,8 @@ export interface Store {
   persist(change: LogChange): void;
   /**
    * From now on, changes return before they are durable. They can be read at once, and become
-   * durable in order. Callers bound how much waits. A store has all of this and the next three
-   * methods, or none.
+   * durable in order. Callers bound how much waits. A store that has this method must also have
+   * `whenDurable`, `flush` and `whenIdle`.
    *
    * @param onFailure called if a change cannot be made durable. The node must stop.
    */

@@ -1,8 +1,8 @@
 import type { Isolation, ProgramStart } from "./processes.ts";
 
 /**
- * Where an application's processes run: workers, hooks, cron runs and commands. No field is
- * optional, so that code which forgets the sandbox does not compile.
+ * The environment that all of an application's processes share: workers, hooks, cron runs and
+ * commands. No field is optional, so that code which forgets the sandbox does not compile.
  */
 export interface ProcessSetting {
   /** The working directory; `undefined` for the node's. */
@@ -18,7 +18,7 @@ export interface ProcessSetting {
 /** What differs between the processes of one setting. Its `env` is added to the setting's. */
 export type Invocation = Omit<ProgramStart, "cwd" | "secrets" | "isolation">;
 
-/** How to start a process in a setting. */
+/** Combines the shared setting with one process's command and options. */
 export function startIn(setting: ProcessSetting, invocation: Invocation): ProgramStart {
   const { cwd, env, secrets, isolation } = setting;
   return {

@@ -23,7 +23,7 @@ export interface ProgramLease {
   readonly onRenewed: { subscribe(subscriber: () => void): () => void };
 }
 
-/** Who gets the CPU first and is killed last for lack of memory, from the highest to the lowest. */
+/** From highest to lowest. A higher priority gets more CPU, and the OOM killer picks it later. */
 export type ProcessPriority = "node" | "program" | "background";
 
 /** How a program is started. */
@@ -77,21 +77,24 @@ export interface ImageRoot {
   readonly layers: { readonly directory: string; readonly names: readonly string[] };
   /** The one user, who owns every file. */
   readonly user: ImageUser;
-  /** Variables that rank below all others. */
+  /** The image's environment variables, which all other variables override. */
   readonly env: Readonly<Record<string, string>>;
-  /** A working directory in the image. With it, the sandbox gets only `mounts` of the host. */
+  /** A working directory in the image. If it is set, only `mounts` are mounted from the host. */
   readonly cwd?: string;
-  /** Whom its writable layer counts towards, as `APP/PROGRAM` or `APP`. */
+  /** The `APP/PROGRAM` or `APP` whose disk usage includes the writable layer. */
   readonly owner?: string;
   /** Its host name. Default: the host's. */
   readonly hostname?: string;
   /** Its own network. Default: the host's. */
   readonly network?: OwnNetwork;
-  /** Makes the command a script for the host's shell, and its arguments. It can call these. */
+  /**
+   * If set, the command is a script and its arguments. The host's shell runs it inside the image,
+   * where it can call these programs of the host.
+   */
   readonly tools?: readonly ("cp" | "head" | "realpath")[];
 }
 
-/** What writable layers take of the disk. */
+/** The disk usage of writable layers. */
 export interface LayerUsage {
   /** The space. */
   readonly bytes: number;
@@ -121,7 +124,7 @@ export interface ImageUser {
 
 /** A network namespace that reaches other machines, and only chosen ports of the loopback. */
 export interface OwnNetwork {
-  /** The host's loopback addresses that it gets, each at its port of 127.0.0.1. */
+  /** The host's loopback addresses that are forwarded to ports of the sandbox's 127.0.0.1. */
   reachable(): readonly ForwardedPort[];
   /** The port that its program listens on. */
   readonly listen?: number;
@@ -301,7 +304,9 @@ export interface Processes {
    * @throws {ClusterError} `NOT_SUPPORTED`, with the cause and the fix.
    */
   enableImages?(field: "image" | "runtime"): Promise<void>;
-  /** The last measurement by `ImageRoot.owner`. It is empty unless the disk is nearly full. */
+  /**
+   * The layers' last measured usage, by `ImageRoot.owner`. Empty unless the disk is nearly full.
+   */
   layerUsage?(): ReadonlyMap<string, LayerUsage>;
   /** The owners of the layers that a full disk has put into memory, once it has room again. */
   leftInMemory?(): ReadonlySet<string>;

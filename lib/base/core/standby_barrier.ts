@@ -1,15 +1,21 @@
-/** Backends that may wait in a barrier. Each stays until a standby answers, even with no client. */
+/** SQL that keeps Muster from acting on PostgreSQL rows that a failover could still undo. */
+
+/**
+ * PostgreSQL backends that may wait for the standby at once, enforced by as many advisory locks. A
+ * backend keeps waiting even after its client has gone, so retries could use up all connections.
+ */
 const WAITING_BACKENDS = 8;
 
-/** A PostgreSQL condition: commits wait for a standby. */
+/** An SQL condition that is true if the server's commits wait for a standby. */
 export const HAS_SYNCHRONOUS_STANDBY = "current_setting('synchronous_standby_names') <> ''";
 
 /**
  * PostgreSQL statements that make their transaction's commit wait until the synchronous standby has
  * all that the transaction has read.
  *
- * A commit becomes visible when its wait for the standby is interrupted, and a failover can then
- * undo it. Only a warning reports such an interruption.
+ * A visible row may not be replicated yet: a commit also becomes visible when its wait for the
+ * standby is interrupted. The barrier's own wait can be interrupted too. PostgreSQL reports that
+ * only in a warning, so the statements turn warnings on.
  *
  * @param write statements that write WAL, without which a commit does not wait.
  */

@@ -1,6 +1,6 @@
 import { ClusterError, isJsonObject, type JsonObject, type Millis } from "../core/mod.ts";
 
-/** With the name of a singleton or a singleton group, the name of its lock. */
+/** The lock of a singleton or a singleton group is named by this prefix and its own name. */
 export const GROUP_LOCK_PREFIX = "group/";
 
 /** A worker's state. */

@@ -1,3 +1,6 @@
+/**
+ * Tests the CPU and memory figures of hosts and programs. Fixtures are `PATH:LINE`, as from grep.
+ */
 import { assert, assertEquals } from "@std/assert";
 import { hostCpu, hostMemory } from "../../../lib/base/io/usage/host_usage.ts";
 import { parseKernelFiles } from "../../../lib/base/io/usage/kernel_files.ts";
@@ -36,7 +39,7 @@ Deno.test("a host's figures are those of its tightest limit", () => {
       usage: { cores: 2, busyMs: 1_360, bytes: 1_024_000, availableBytes: 614_400 },
     },
     { text: MACHINE + CGROUP_V2, usage: limited },
-    // systemd's ProcSubset=pid hides the machine.
+    // With systemd's ProcSubset=pid, `/proc/stat` and `/proc/meminfo` are hidden.
     { text: CGROUP_V2, usage: limited },
     {
       text: MACHINE + CGROUP_V1,

@@ -7,11 +7,12 @@ import { prefetchStep, type Syncable } from "./synced_file.ts";
 import type { WalFile } from "./wal_file.ts";
 
 /**
- * Moves the WAL's pages into the database, in place of SQLite's automatic checkpoints, whose syncs
- * would block the thread. The order is SQLite's (https://sqlite.org/wal.html#checkpointing):
+ * Moves the pages of the write-ahead log (WAL) into the database, in place of SQLite's automatic
+ * checkpoints, whose syncs would block the thread. The order is SQLite's
+ * (https://sqlite.org/wal.html#checkpointing):
  *
  * 1. The WAL is durable before any of its pages is copied.
- * 2. The database is durable before the WAL is given up.
+ * 2. The database is durable before the WAL's frames are invalidated.
  * 3. A new WAL header is durable before the next commit overwrites frames. Otherwise a power
  *    failure could leave the first old frames valid, and recovery would put back stale pages.
  */
@@ -22,9 +23,12 @@ export class Checkpoints {
   readonly #wal: WalFile;
   readonly #reserve: SpaceReserve;
   readonly #file: DatabaseFile;
-  /** Set from a checkpoint until the next commit. SQLite itself syncs nothing meanwhile. */
+  /**
+   * True from a checkpoint until the next commit, which makes SQLite write the WAL from its start
+   * again. SQLite's own syncs are turned off meanwhile.
+   */
   #isRestarting = false;
-  /** Set until the copied pages are durable. */
+  /** True while the pages that were copied into the database are durable only in the WAL. */
   #needsWal = false;
 
   constructor(path: string, database: DatabaseSync, sql: Sql, wal: WalFile, reserve: SpaceReserve) {
@@ -38,7 +42,7 @@ export class Checkpoints {
 
   /** Checkpoints a durable WAL if it is long enough. Yields each file that must be synced. */
   *runIfDue(isBusy: boolean): Generator<Syncable, void, void> {
-    // Its two further syncs delay the next commit, so it can wait for a quieter moment.
+    // A checkpoint's two syncs delay the next commit, so on a busy disk the WAL may grow longer.
     const pages = this.#reserve.checkpointPages * (isBusy ? BUSY_WAL_FACTOR : 1);
     if (!this.#wal.hasFrames(pages)) return;
     if (isBusy) yield prefetchStep(() => this.#wal.prefetchFrames());
@@ -55,7 +59,7 @@ export class Checkpoints {
   commit(): void {
     this.#reserve.beforeCommit(this.#sql.transactionBytes);
     if (!this.#isRestarting) return this.#sql.commit();
-    // Only a commit that changes a page restarts the WAL.
+    // Only a commit that changes a page restarts the WAL, so this statement rewrites one.
     this.#sql.run("PRAGMA user_version = 0");
     this.#sql.commit();
     if (!this.#wal.hasFrames(1)) throw new Error("SQLite did not restart its write-ahead log");
@@ -70,7 +74,8 @@ export class Checkpoints {
 
   /** Closes the database. */
   close(): void {
-    // SQLite deletes a WAL that it has copied, but after a failed sync that is the only good copy.
+    // On closing, SQLite deletes a WAL that it has checkpointed. After a failed sync, that WAL is
+    // the only good copy of its pages, so a hard link preserves it.
     const wal = `${this.#path}-wal`;
     const kept = `${wal}.${crypto.randomUUID()}`;
     if (this.#needsWal) ignoreFailure(() => Deno.linkSync(wal, kept));

@@ -1,6 +1,9 @@
 import type { Syncable } from "./synced_file.ts";
 
-/** Replies with the sync's error message, or `null`. It throws if it cannot open the same file. */
+/**
+ * The worker thread's code. It replies with the sync's error message, or `null` on success. It
+ * throws if it cannot open the file that SQLite has open.
+ */
 const WORKER_SOURCE = `
 let file;
 onmessage = ({ data: { path, inode } }) => {
@@ -25,7 +28,7 @@ export class DatabaseFile implements Syncable {
   readonly #file: Deno.FsFile;
   #worker: Worker | undefined;
   #hasWorkerFailed = false;
-  /** The worker's last request. It takes one at a time. */
+  /** The last sync that was queued. The worker handles one request at a time. */
   #request: Promise<void> = Promise.resolve();
 
   constructor(path: string) {
@@ -41,12 +44,13 @@ export class DatabaseFile implements Syncable {
     return this.#request = this.#request.then(() => this.#syncInWorker());
   }
 
-  /** Must follow the closing of the database. */
+  /** Call this only after the database is closed, since it releases SQLite's lock. */
   close(): void {
     this.#worker?.terminate();
     this.#file.close();
   }
 
+  /** Falls back to a blocking sync if the worker cannot run. */
   async #syncInWorker(): Promise<void> {
     if (!this.#hasWorkerFailed) {
       const failure = await this.#askWorker().catch(() => void (this.#hasWorkerFailed = true));

@@ -1,3 +1,4 @@
+/** Batches the changes to a node's SQLite store, so that many share one disk sync. */
 import { ClusterError, type Held, heldDuring } from "../../core/mod.ts";
 import type { Checkpoints } from "./checkpoints.ts";
 import { diskReason } from "./disk_reason.ts";
@@ -8,11 +9,14 @@ import type { Sql } from "./sql.ts";
 import { prefetchStep, type Syncable } from "./synced_file.ts";
 import type { WalFile } from "./wal_file.ts";
 
-/** What a change means for the directory's record, which must never claim more than is durable. */
+/**
+ * How a change affects the `FolderRecord`, a small file that summarizes the database so that lost
+ * data can be detected. That record must never claim more than is durable.
+ */
 export interface RecordUpdate {
   /** The summary once the change is durable. */
   after(held: Held): Held;
-  /** If the change removes entries: the last index that stays. */
+  /** If the change removes Raft log entries, the index of the last entry that stays. */
   readonly keepsThrough?: number | undefined;
 }
 
@@ -38,18 +42,20 @@ export interface CommitParts {
  */
 export class GroupCommit {
   readonly #parts: CommitParts;
+  /** The group that new changes join. */
   #open: Group | undefined;
-  /** Committed, but not durable yet. */
+  /** The group that is committed to the write-ahead log (WAL), but not synced yet. */
   #committed: Group | undefined;
   /** The work in progress, and the file whose sync it waits for. */
   #waiting: { readonly steps: Iterator<Syncable, void>; readonly file: Syncable } | undefined;
-  /** Syncs on other threads. `flush` may have overtaken them, but their errors still count. */
-  readonly #threads = new Set<Promise<void>>();
+  /** Syncs in flight. Even if `flush` has synced their file since, an error breaks the store. */
+  readonly #backgroundSyncs = new Set<Promise<void>>();
   /** Set while syncs run in the background. */
   #onFailure: ((error: unknown) => void) | undefined;
   /** When the running background sync began. */
   #syncingSince = Infinity;
   #busyUntil = 0;
+  /** Until when the last prefetch is assumed to be in the page cache. */
   #cachedUntil = 0;
   /** Set after a failure: the disk's contents are unknown, so no retry may appear to succeed. */
   isBroken = false;
@@ -110,7 +116,7 @@ export class GroupCommit {
 
   /** Resolves when no other thread uses the files. */
   async idle(): Promise<void> {
-    while (this.#threads.size > 0) await Promise.all(this.#threads);
+    while (this.#backgroundSyncs.size > 0) await Promise.all(this.#backgroundSyncs);
   }
 
   /** Commits groups until none is open. Yields each file that must be synced before it goes on. */
@@ -121,6 +127,8 @@ export class GroupCommit {
         yield prefetchStep(() => Promise.allSettled([wal.prefetchEnd(), record.prefetch()]));
         this.#cachedUntil = performance.now() + PREFETCH_MS;
       }
+      // The record must stop claiming entries before they are deleted, or a crash in between would
+      // look like data loss.
       while (lastKept(group) < record.held.last) {
         record.note(heldDuring(record.held, lastKept(group)));
         yield record.file;
@@ -140,7 +148,7 @@ export class GroupCommit {
     if (updates.length === 0) return;
     const { record } = this.#parts;
     const held = updates.reduce((held, update) => update.after(held), record.held);
-    // A candidate relies on a vote at once, so its loss must be detectable at once.
+    // A Raft candidate counts this node's vote at once, so the record of a vote is not delayed.
     if (held.term !== record.held.term || held.votedFor !== record.held.votedFor) record.note(held);
     else record.noteSoon(held);
   }
@@ -154,7 +162,7 @@ export class GroupCommit {
     const waiting = this.#waiting;
     if (waiting === undefined) return;
     this.#syncingSince = performance.now();
-    const thread: Promise<void> = waiting.file.syncInBackground()
+    const sync: Promise<void> = waiting.file.syncInBackground()
       .then(() => {
         this.#timeSync();
         if (this.isBroken || this.#waiting !== waiting) return;
@@ -165,8 +173,8 @@ export class GroupCommit {
         this.isBroken = true;
         this.#onFailure?.(this.#asFailure(error));
       })
-      .then(() => void this.#threads.delete(thread));
-    this.#threads.add(thread);
+      .then(() => void this.#backgroundSyncs.delete(sync));
+    this.#backgroundSyncs.add(sync);
   }
 
   #timeSync(): void {
@@ -175,6 +183,7 @@ export class GroupCommit {
     this.#syncingSince = Infinity;
   }
 
+  /** Runs a write unless the store is broken. Any error marks it as broken. */
   #guarded(write: () => void): void {
     if (this.isBroken) throw folderFailure(this.#parts.folder, "it failed before, or is closed");
     try {
@@ -192,6 +201,9 @@ export class GroupCommit {
   }
 }
 
+/**
+ * The last log index that survives all of a group's changes; `Infinity` if none removes entries.
+ */
 function lastKept({ updates }: Group): number {
   return updates.reduce((last, { keepsThrough = last }) => Math.min(last, keepsThrough), Infinity);
 }

@@ -58,7 +58,10 @@ export class SpaceReserve {
     return Math.min(CHECKPOINT_PAGES, this.#walBytes / PAGE_BYTES / 4 || Infinity);
   }
 
-  /** See `Store.reserveSpace`. A busy disk with ample space is at first only measured. */
+  /**
+   * See `Store.reserveSpace`. Soon after opening, allocation is put off while the disk is busy and
+   * has ample space.
+   */
   refill(isBusy = false): DiskSpace | undefined {
     const space = diskSpace(this.#folder);
     if (space === undefined || space.bytes === 0) return undefined;

@@ -38,7 +38,7 @@ export class Sql {
     this.run("COMMIT");
   }
 
-  /** Rolls back any open transaction for the time of an action, and then repeats it. */
+  /** Rolls back any open transaction, runs `action`, and replays that transaction's statements. */
   outsideTransaction(action: () => void): void {
     const statements = this.#transaction;
     if (statements === undefined) return action();

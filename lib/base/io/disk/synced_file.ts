@@ -1,3 +1,4 @@
+/** File handles with which the store syncs and prefetches without blocking the event loop. */
 import { PREFETCH_BYTES } from "./limits.ts";
 
 /** A file that can be made durable on this thread or on another. */
@@ -17,7 +18,10 @@ export function prefetchStep(prefetch: () => Promise<unknown>): Syncable {
 /** An existing file, open for small reads and writes in place. */
 export class SyncedFile implements Syncable {
   readonly #file: Deno.FsFile;
-  /** An error is reported once for each open file, so syncs that may overlap need one each. */
+  /**
+   * A second handle, for background work. The kernel reports a write error only once per handle, so
+   * of two overlapping syncs on one handle, one could wrongly succeed.
+   */
   readonly #background: Deno.FsFile;
 
   constructor(path: string) {
@@ -52,7 +56,12 @@ export class SyncedFile implements Syncable {
   async prefetch(position: number, length: number): Promise<void> {
     const buffer = new Uint8Array(Math.min(length, PREFETCH_BYTES));
     await this.#background.seek(position, Deno.SeekMode.Start);
-    for (let left = length; left > 0;) left -= await this.#background.read(buffer) ?? left;
+    let left = length;
+    while (left > 0) {
+      const bytesRead = await this.#background.read(buffer);
+      if (bytesRead === null) return;
+      left -= bytesRead;
+    }
   }
 
   sync(): void {

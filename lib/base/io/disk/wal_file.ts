@@ -4,7 +4,7 @@ import { SyncedFile } from "./synced_file.ts";
 const HEADER_BYTES = 32;
 const FRAME_HEADER_BYTES = 24;
 const MAGIC = 0x377f0682;
-/** Frames between two that are read to find the end: well within the prefetched range. */
+/** The search for the WAL's end advances by this many frames, well within the prefetched range. */
 const STRIDE_FRAMES = 8;
 
 /** SQLite's write-ahead log (WAL), which stays the same file while the database is open. */
@@ -22,7 +22,10 @@ export class WalFile extends SyncedFile {
     }
   }
 
-  /** Whether that many frames were written since the WAL last restarted: they have its salts. */
+  /**
+   * Whether `count` frames were written since the WAL last restarted. Such frames carry the salts
+   * of the current header, and leftovers from before do not.
+   */
   hasFrames(count: number): boolean {
     const header = new DataView(this.readAt(0, HEADER_BYTES).buffer);
     const pageBytes = header.getUint32(8);

@@ -3,8 +3,8 @@ import { shellName } from "./guard.ts";
 import type { Launch } from "./launch.ts";
 import { shellQuoted } from "./shell_words.ts";
 
-/** Prints the path of `env` if it finds signals that are ignored or blocked, as GNU's can. */
-const SURVEY = `PATH=/usr/bin:/bin:$PATH
+/** Prints the path of `env` if it reports ignored or blocked signals. That takes GNU's `env`. */
+const PROBE_SCRIPT = `PATH=/usr/bin:/bin:$PATH
 listed=$(env --list-signal-handling true 2>&1) && [ -n "$listed" ] && command -v env`;
 
 /**
@@ -12,21 +12,24 @@ listed=$(env --list-signal-handling true 2>&1) && [ -n "$listed" ] && command -v
  * SIGQUIT, which may be a program's `stopSignal`. A shell can neither trap nor reset such a signal.
  */
 export class DefaultSignals {
-  /** Empty if there is nothing to reset, or no way to do it. */
-  readonly #env: string;
+  /** The path of `env`; empty if no signal needs a reset, or `env` cannot reset signals. */
+  readonly #envPath: string;
 
-  /** Looks at this machine and process. Throws if `sh` cannot be started. */
+  /** Checks whether this process ignores or blocks signals. Throws if `sh` cannot be started. */
   constructor() {
     const options = { env: withoutSecrets, stdin: "null", stderr: "null" } as const;
-    const { stdout } = new Deno.Command(shellName(), { args: ["-c", SURVEY], ...options })
+    const { stdout } = new Deno.Command(shellName(), { args: ["-c", PROBE_SCRIPT], ...options })
       .outputSync();
-    this.#env = new TextDecoder().decode(stdout).trim();
+    this.#envPath = new TextDecoder().decode(stdout).trim();
   }
 
-  /** The same launch of a gate or a sandbox, with default signals. It keeps its process id. */
+  /**
+   * Wraps a launch, whose command must start with a shell, so that all signals are reset first. The
+   * wrapper uses `exec`, so the process id stays the same.
+   */
   restore(launch: Launch): Launch {
-    if (this.#env === "") return launch;
-    const script = `exec ${shellQuoted(this.#env)} --default-signal "$@"`;
+    if (this.#envPath === "") return launch;
+    const script = `exec ${shellQuoted(this.#envPath)} --default-signal "$@"`;
     const [shell = ""] = launch.command;
     return { ...launch, command: [shell, "-c", script, "signals", ...launch.command] };
   }

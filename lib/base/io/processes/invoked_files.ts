@@ -12,7 +12,7 @@ export interface InvokedFile {
   readonly name: string;
   /** The working directory at that point. */
   readonly cwd: string;
-  /** What reads it. The `system` follows its `#!` line. */
+  /** What executes the file. `system` means that it is run directly, by its `#!` line. */
   readonly by: "system" | "shell" | "interpreter";
 }
 
@@ -43,15 +43,23 @@ export function filesOfCommand(words: readonly string[], cwd: string, depth = 0)
   if (!isShell(program) && program !== "." && program !== "source") {
     return [{ name: program, cwd, by: "system" }];
   }
-  const at = args.findIndex((word, at) =>
-    !word.startsWith("-") && !/^-\w*o$/.test(args[at - 1] ?? "")
-  );
+  return filesOfShell(args, cwd, depth);
+}
+
+/** The files that a shell runs with these arguments: a script file, or those of a `-c` script. */
+function filesOfShell(args: readonly string[], cwd: string, depth: number): InvokedFile[] {
+  const at = args.findIndex((word, index) => {
+    // As in `-o pipefail`, the word after `-o` belongs to that option.
+    const isOptionValue = /^-\w*o$/.test(args[index - 1] ?? "");
+    return !word.startsWith("-") && !isOptionValue;
+  });
   const operand = args[at];
   if (operand === undefined) return [];
   const isInline = args.slice(0, at).some((flag) => /^-\w*c/.test(flag));
   if (!isInline) return [{ name: operand, cwd, by: "shell" }];
+  // In `sh -c SCRIPT NAME ARGS...`, a script that uses "$@" probably runs ARGS as a command.
   const wrapped = operand.includes('"$@"') ? args.slice(at + 2) : [];
-  // A launcher that starts another shell gets the script as an argument.
+  // If the script contains something like `bash -c "$1"`, its arguments may be scripts too.
   const scripts = operand.includes('-c "$') ? [operand, ...wrapped] : [operand];
   return [
     ...scripts.flatMap((script) => filesOfScript(script, cwd, depth + 1)),

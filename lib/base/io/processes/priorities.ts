@@ -1,3 +1,4 @@
+/** Lowers the CPU, disk and memory priority of programs, so that they cannot starve the node. */
 import { backoffMs, type Millis, type ProcessPriority } from "../../core/mod.ts";
 import { withoutSecrets } from "./environment.ts";
 import { type Guard, shellName } from "./guard.ts";
@@ -5,7 +6,9 @@ import type { Launch } from "./launch.ts";
 import { shellQuoted } from "./shell_words.ts";
 
 /**
- * What is added to the node's values, and the lowest results: its privileges are not passed on.
+ * `nice` and `oom` are added to the node's own niceness and `oom_score_adj`. The results are at
+ * least `leastNice` and `leastOom`, so that a node with a raised priority does not pass it on.
+ *
  * Five steps of `nice` give a third of the CPU weight; more would starve a program beside unrelated
  * processes. A point of `oom_score_adj` counts like a thousandth of the machine's memory.
  */
@@ -26,10 +29,11 @@ const AUTOGROUP_ATTEMPTS = 20;
 const IONICE = "-c 2 -n 7";
 
 /**
- * Prints the paths of `nice` and `ionice` if they work, our two values, and whether there are
- * autogroups in a `/proc` that has our process ids. Each is ended by NUL.
+ * Prints five fields, each ended by NUL: the paths of `nice` and `ionice` if they work, the node's
+ * niceness and `oom_score_adj`, and whether autogroups can be set. The last needs a `/proc` that
+ * belongs to the node's PID namespace.
  */
-const SURVEY = `PATH=/usr/bin:/bin:$PATH
+const PROBE_SCRIPT = `PATH=/usr/bin:/bin:$PATH
 works() { said=$("$@" true 2>&1) && [ -z "$said" ] && command -v "$1"; }
 read -r oom < /proc/self/oom_score_adj
 [ /proc/self/autogroup -ef /proc/$$/autogroup ] && grouped=yes || grouped=
@@ -46,10 +50,10 @@ export class Priorities {
   readonly #ownOom: number;
   readonly #hasAutogroups: boolean;
 
-  /** Looks at this machine and process. Throws if `sh` cannot be started. */
+  /** Finds the tools and the node's own priority. Throws if `sh` cannot be started. */
   constructor() {
     const options = { env: withoutSecrets, stdin: "null", stderr: "null" } as const;
-    const { stdout } = new Deno.Command(shellName(), { args: ["-c", SURVEY], ...options })
+    const { stdout } = new Deno.Command(shellName(), { args: ["-c", PROBE_SCRIPT], ...options })
       .outputSync();
     const [nice = "", ionice = "", ownNice, ownOom, grouped] = new TextDecoder().decode(stdout)
       .split("\0");
@@ -60,7 +64,10 @@ export class Priorities {
     this.#hasAutogroups = grouped === "yes";
   }
 
-  /** The same launch of a gate or a sandbox, at that priority. It keeps its process id. */
+  /**
+   * Wraps a launch, whose command must start with a shell, so that it runs at `priority`. The
+   * wrapper uses `exec`, so the process id stays the same.
+   */
   lower(launch: Launch, priority: ProcessPriority): Launch {
     if (priority === "node") return launch;
     const level = LEVELS[priority];
@@ -75,9 +82,10 @@ export class Priorities {
   }
 
   /**
-   * Outside a CPU cgroup, Linux divides the CPU among sessions first, and `nice` counts only within
-   * one: see "The autogroup feature" in sched(7). Changes are rate-limited, so the process does not
-   * wait for this one, and its guard tries repeatedly.
+   * Lowers the priority of the child's session. Outside a CPU cgroup, Linux divides the CPU among
+   * sessions first, and `nice` counts only within one: see "The autogroup feature" in sched(7).
+   * Linux rate-limits such changes, so the child starts at once, and its guard (the shell that
+   * watches over it) repeats the change in the background.
    */
   lowerSession(child: Deno.ChildProcess, guard: Guard, priority: ProcessPriority): void {
     if (priority === "node" || !this.#hasAutogroups) return;

@@ -10,7 +10,10 @@ import { atMost } from "./output_pipe.ts";
 import { Priorities } from "./priorities.ts";
 import type { Sandbox } from "./sandbox.ts";
 
-/** Milliseconds that a start or an exit waits for the record: a healthy disk needs a few. */
+/**
+ * Milliseconds that a start or an exit waits for the on-disk record of process groups. A healthy
+ * disk needs only a few.
+ */
 export const RECORD_WAIT_MS: Millis = 1_000;
 
 /** A process that leads a group of its own. */
@@ -46,7 +49,9 @@ export class Spawner {
   /** Throws `CannotRun` if it cannot be started. */
   spawn(start: ProgramStart, policy: StopPolicy, window?: TerminalWindow): Spawned {
     const { priority = "program" } = start;
-    let guard: Guard | undefined, launch: Launch | undefined, child: Deno.ChildProcess;
+    let guard: Guard | undefined;
+    let launch: Launch | undefined;
+    let child: Deno.ChildProcess;
     try {
       if (policy.lease?.leftMs === 0) throw new Error("its lease has ended");
       launch = this.#launchOf({ ...start, env: { ...start.env, ...policy.mark } }, window);
@@ -104,8 +109,10 @@ export class Spawner {
       ? undefined
       : this.record?.add(pid, delayMs + stopTimeoutMs, guard?.pid, stopSignal);
     await guard?.watch(-pid);
-    // A full or slow disk must not keep programs down, but the next run could not wait for this
-    // one. A command keeps its time: it is not started again, and its guard does its normal stop.
+    // A full or slow disk must not keep a program from starting. But a restarted node cannot wait
+    // for a process that was never recorded, so until then the guard would kill it without a grace
+    // period. A command, which has a `mark`, keeps its grace period: it is not started again, and
+    // its guard also performs its normal stop.
     if (recorded !== undefined && mark === undefined) await guard?.forgoGrace();
     const restored = recorded?.then((isRecorded) => isRecorded ? guard?.restoreGrace() : undefined);
     if (restored !== undefined) await atMost(RECORD_WAIT_MS, restored);

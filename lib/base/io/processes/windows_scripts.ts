@@ -1,3 +1,4 @@
+/** Diagnoses scripts that were saved on Windows: with CRLF, a byte order mark, or as UTF-16. */
 import { ENV_FILE_BYTES, type ProgramStart } from "../../core/mod.ts";
 import { pathFrom } from "./environment.ts";
 import { filesOfCommand, filesOfScript, type InvokedFile, isShell } from "./invoked_files.ts";
@@ -5,13 +6,13 @@ import { readIsolatedFile } from "./read_isolated_file.ts";
 import { isBrokenByCrlf } from "./script_header.ts";
 
 /** Names that are looked up for one process. */
-const LOOKUPS = 256;
+const MAX_LOOKUPS = 256;
 /** Files that are read for one process. With isolation, each takes a few milliseconds. */
-const READS = 8;
+const MAX_READS = 8;
 /** Bytes at the start of a script that are examined. */
 const EXAMINED_BYTES = 16_384;
 /** Exit codes of a process that succeeded or was stopped. Shells add 128 to a signal. */
-const ORDINARY_ENDS: readonly (number | null)[] = [0, null, 130, 137, 143];
+const ORDINARY_EXIT_CODES: readonly (number | null)[] = [0, null, 130, 137, 143];
 
 type Invocation = Pick<ProgramStart, "command" | "cwd" | "env" | "isolation">;
 
@@ -20,19 +21,20 @@ type Invocation = Pick<ProgramStart, "command" | "cwd" | "env" | "isolation">;
  * in a way that is misread here. Such a script is not refused, since it may still do its job.
  *
  * @param code its exit code. After a failure, the scripts that its scripts run are checked too.
- * @param isLogged whether its output goes to a log. Other output changes only after a failure.
+ * @param isLogged whether its output goes to a log. If not, a caller may parse the output, so
+ *   the line is added only after a failure.
  */
 export function windowsScriptNote(
   start: Invocation,
   code: number | null,
   isLogged = false,
 ): string | undefined {
-  const hasFailed = !ORDINARY_ENDS.includes(code);
+  const hasFailed = !ORDINARY_EXIT_CODES.includes(code);
   if (Deno.build.os === "windows" || !(hasFailed || isLogged)) return undefined;
   const files = filesOfCommand(start.command, start.cwd ?? start.isolation?.release ?? ".");
   const read = new Set<string>();
   for (const [index, file] of files.entries()) {
-    if (index >= LOOKUPS || read.size >= READS) break;
+    if (index >= MAX_LOOKUPS || read.size >= MAX_READS) break;
     const path = pathsOf(file, start).find(isSmallFile);
     if (path === undefined || read.has(path)) continue;
     read.add(path);
@@ -48,6 +50,7 @@ export function windowsScriptNote(
 
 /** Interpreters other than shells accept CRLF and a byte order mark, except in the `#!` line. */
 function misreadFormat(text: string, by: InvokedFile["by"]): string | undefined {
+  // Read as UTF-8, UTF-16 has an undecodable byte order mark, and a NUL beside each character.
   if (/^(\ufffd{2})?\0?([^\0]\0){2}/.test(text)) return "the Windows encoding UTF-16";
   if (by === "interpreter") return undefined;
   if (text.startsWith("\ufeff")) return "a byte order mark (BOM), as Windows editors add";
@@ -64,7 +67,7 @@ function shebangIn(text: string): string {
   return /^#![ \t]*([^\n]*)/.exec(text)?.[1] ?? "";
 }
 
-/** Of `PATH`, only the program's own directories are searched. */
+/** The paths that a name may refer to. Of `PATH`, only directories within `cwd` are searched. */
 function pathsOf({ name, cwd, by }: InvokedFile, { env }: Invocation): string[] {
   if (by !== "system" || name.includes("/")) return [pathFrom(cwd, name)];
   const directories = (env?.["PATH"]?.split(":") ?? []).map((each) => pathFrom(cwd, each));
@@ -82,7 +85,10 @@ function isSmallFile(path: string): boolean {
   }
 }
 
-/** Empty if it cannot be read. An isolated program learns nothing about files outside. */
+/**
+ * The start of a file; empty if it cannot be read. For a sandboxed program, files outside its own
+ * directories count as unreadable, so that the note reveals nothing about them.
+ */
 function beginningOf(path: string, { isolation }: Invocation): string {
   try {
     const isOwn = (top: string) => path.startsWith(`${top}/`);

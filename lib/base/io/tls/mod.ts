@@ -5,19 +5,19 @@
  *     TcpNetwork ─ each connection ─► TlsSecuring ─ handshake, parsed certificates ─► judge
  *                                          └─► StreamConnection ─► TcpLink
  *
- * | owns                                   | file                    |
- * |----------------------------------------|-------------------------|
- * | a connection until its peer is checked | `tls_securing.ts`       |
- * | the dialling side of that              | `tls_dialing.ts`        |
- * | admitting and throttling handshakes    | `handshakes.ts`         |
- * | back-pressure below `node:tls`         | `conn_duplex.ts`        |
- * | the server side of a handshake         | `handshake_server.ts`   |
- * | checking the runtime's TLS             | `self_check.ts`         |
- * | parsing a peer's certificates          | `shown_certificates.ts` |
- * | parsing P-256 public keys              | `public_key.ts`         |
+ * | owns                                   | file                                     |
+ * |----------------------------------------|------------------------------------------|
+ * | a connection until its peer is checked | `tls_securing.ts`                        |
+ * | the dialling side of that              | `tls_dialing.ts`                         |
+ * | admitting and throttling handshakes    | `handshakes.ts`                          |
+ * | back-pressure below `node:tls`         | `conn_duplex.ts`                         |
+ * | the server side of a handshake         | `handshake_server.ts`                    |
+ * | checking the runtime's TLS             | `self_check.ts`                          |
+ * | parsing a peer's certificates          | `shown_certificates.ts`                  |
+ * | parsing P-256 public keys              | `public_key.ts`                          |
  * | cryptography; issuing certificates     | `system_cryptography.ts`, `authority.ts` |
- * | what a client needs                    | `client/mod.ts`         |
- * | limits                                 | `limits.ts`             |
+ * | what a client needs                    | `client/mod.ts`                          |
+ * | limits                                 | `limits.ts`                              |
  *
  * @module
  */

@@ -1,3 +1,6 @@
+/**
+ * Computes the host's CPU and memory usage from `/proc`, within the limits of the node's cgroups.
+ */
 import type { HostCpu, HostMemory } from "../../core/mod.ts";
 import { TICK_MS } from "../processes/mod.ts";
 import { bytesIn, type KernelFiles, numbersIn } from "./kernel_files.ts";
@@ -52,7 +55,8 @@ function* memories(files: KernelFiles): Iterable<HostMemory> {
 function* cpus(files: KernelFiles): Iterable<HostCpu> {
   const cores = files.get("/proc/stat")?.filter((line) => /^cpu\d/.test(line)).length;
   if (cores) {
-    // See proc_stat(5): all but idle and iowait. The times of guests are part of the first two.
+    // Busy time is the sum of the columns in proc_stat(5) other than idle and iowait. The guest
+    // columns are left out too, because user and nice already include them.
     const ticks = numbersIn(files, "/proc/stat", "cpu ");
     yield { cores, busyMs: sum([...ticks.slice(0, 3), ...ticks.slice(5, 8)]) * TICK_MS };
   }

@@ -1,11 +1,13 @@
+/** Reads and parses the files of `/proc` and of the node's cgroups that report CPU and memory. */
 import { mayRun, outputOf } from "../processes/mod.ts";
 
 /** The lines of files, by path. */
 export type KernelFiles = ReadonlyMap<string, readonly string[]>;
 
 /**
- * Deno itself reads `/proc` and `/sys` only with `--allow-all`. A limit may be set on any ancestor
- * of our cgroup, and a container may see its own cgroup as the root.
+ * Prints the relevant lines as `PATH:LINE`. It is a shell script because Deno reads `/proc` and
+ * `/sys` only with `--allow-all`. It walks from the node's cgroup up to the root, since any
+ * ancestor may set a limit, and a container may see its own cgroup as the root.
  */
 const SCRIPT = `while IFS=: read -r _ controllers path; do
   case ",$controllers," in
@@ -29,7 +31,10 @@ export async function readKernelFiles(others: readonly string[]): Promise<Kernel
   return parseKernelFiles(await outputOf("sh", ["-c", SCRIPT, "sh", ...others]).catch(() => ""));
 }
 
-/** Reads the output of `grep`. A cgroup's name may contain colons, but no line has a slash. */
+/**
+ * Parses the `PATH:LINE` output of `grep`. A cgroup's name may contain colons, but no file's line
+ * has a slash, so the path ends at the first colon after the last slash.
+ */
 export function parseKernelFiles(text: string): KernelFiles {
   const files = new Map<string, string[]>();
   for (const [, path = "", line = ""] of text.matchAll(/^(.*\/[^:\n]*):(.*)$/gm)) {

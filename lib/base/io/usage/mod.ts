@@ -1,11 +1,11 @@
 /**
  * Measures the CPU and memory of this host and of programs.
  *
- * | owns                                     | file              |
- * |------------------------------------------|-------------------|
- * | reading `/proc` and the node's cgroups   | `kernel_files.ts` |
- * | the host's usage, within cgroup limits   | `host_usage.ts`   |
- * | the usage of a process and its offspring | `tree_usage.ts`   |
+ * | owns                                       | file              |
+ * |--------------------------------------------|-------------------|
+ * | reading `/proc` and the node's cgroups     | `kernel_files.ts` |
+ * | the host's usage, within cgroup limits     | `host_usage.ts`   |
+ * | the usage of a process and its descendants | `tree_usage.ts`   |
  *
  * @module
  */

@@ -1,8 +1,12 @@
+/** Adds up the CPU time and memory of a program and all the processes that it has started. */
 import type { ProcessUsage } from "../../core/mod.ts";
 import type { ProcessRow } from "../processes/mod.ts";
 import { bytesIn, type KernelFiles } from "./kernel_files.ts";
 
-/** Each leader's group with its descendants, which may have left it, as PostgreSQL's do. */
+/**
+ * For each process group leader, the group's processes and all their descendants. A descendant may
+ * have left the group, as PostgreSQL's backends do.
+ */
 export function processTrees(
   rows: readonly ProcessRow[],
   leaders: readonly number[],
@@ -12,7 +16,7 @@ export function processTrees(
   const trees = new Map<number, ProcessRow[]>();
   for (const leader of leaders) {
     const tree = new Set(groups.get(leader));
-    // The loop also visits what it adds.
+    // Iterating a Set also visits the items added meanwhile, so this reaches every descendant.
     for (const { pid } of tree) children.get(pid)?.forEach((child) => tree.add(child));
     if (tree.size > 0) trees.set(leader, [...tree]);
   }

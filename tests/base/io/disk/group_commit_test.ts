@@ -1,3 +1,4 @@
+/** Tests that the SQLite store keeps every durable change when background syncs stall or fail. */
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ClusterError, randomBelow, SeededRandom } from "../../../../lib/base/core/mod.ts";
@@ -15,6 +16,7 @@ const SECTOR_BYTES = 512;
 /** A store with frequent checkpoints, whose background syncs return when the test says so. */
 class StalledDisk {
   readonly #cleanup = new DisposableStack();
+  /** Each file's contents as of its last completed sync. */
   readonly #durable = new Map<string, Uint8Array>();
   readonly folder = this.#temporary();
   readonly store = new SqliteStore(this.folder);
@@ -29,14 +31,7 @@ class StalledDisk {
     }
     this.#replace(SpaceReserve.prototype, "checkpointPages", { get: () => 12 });
     this.#replace(SyncedFile.prototype, "prefetch", { value: () => this.prefetched });
-    const begin = (file: object) =>
-      this.#begin(
-        file instanceof WalFile
-          ? WAL_FILE
-          : file instanceof DatabaseFile
-          ? DATABASE_FILE
-          : RECORD_FILE,
-      );
+    const begin = (file: object) => this.#beginSync(fileNameOf(file));
     for (const { prototype } of [SyncedFile, DatabaseFile]) {
       this.#replace(prototype, "syncInBackground", {
         value() {
@@ -47,6 +42,7 @@ class StalledDisk {
     this.store.syncInBackground((error) => this.failures.push(error));
   }
 
+  /** Completes the oldest pending sync, or fails it with `error`. */
   async endSync(error?: Error) {
     await nextTurn();
     this.syncs.shift()?.end(error);
@@ -58,14 +54,14 @@ class StalledDisk {
     const copy = this.#temporary();
     for (const [name, durable] of this.#durable) {
       const bytes = this.#read(name);
-      const lost = [0, 0.1, 0.9, 1][randomBelow(random, 4)]!;
+      const lossRate = [0, 0.1, 0.9, 1][randomBelow(random, 4)]!;
       for (let at = 0; at < bytes.length; at += SECTOR_BYTES) {
-        if (random.next() >= lost) continue;
+        if (random.next() >= lossRate) continue;
         bytes.fill(0, at, at + SECTOR_BYTES).set(durable.subarray(at, at + SECTOR_BYTES), at);
       }
       Deno.writeFileSync(`${copy}/${name}`, bytes);
     }
-    return logIn(copy);
+    return loadLog(copy);
   }
 
   [Symbol.dispose]() {
@@ -73,7 +69,7 @@ class StalledDisk {
     this.#cleanup.dispose();
   }
 
-  #begin(name: string) {
+  #beginSync(name: string) {
     const bytes = this.#read(name);
     return new Promise<void>((resolve, reject) => {
       const end = (error?: Error) => {
@@ -103,7 +99,12 @@ class StalledDisk {
   }
 }
 
-function logIn(folder: string) {
+function fileNameOf(file: object): string {
+  if (file instanceof WalFile) return WAL_FILE;
+  return file instanceof DatabaseFile ? DATABASE_FILE : RECORD_FILE;
+}
+
+function loadLog(folder: string) {
   const store = new SqliteStore(folder);
   const log = store.load()!;
   store.close();
@@ -118,6 +119,7 @@ Deno.test("a power failure during any sync keeps a prefix of the changes, with a
   using disk = new StalledDisk();
   const { store } = disk;
   const random = new SeededRandom(1);
+  // Each change has a new term, so the term that survives says which log to expect.
   const logs = new Map([[1, [] as ReturnType<typeof entryOf>[]]]);
   const synced = new Set<string | undefined>();
   let durableTerm = 1;
@@ -155,7 +157,7 @@ Deno.test("a commit index is not recorded before its entries are durable", async
     disk.store.whenDurable(() => isDurable = true);
     await disk.endSync(error);
     disk.store.close();
-    assertEquals([isDurable, logIn(disk.folder).commit], error ? [false, undefined] : [true, 1]);
+    assertEquals([isDurable, loadLog(disk.folder).commit], error ? [false, undefined] : [true, 1]);
   }
 });
 
@@ -196,7 +198,7 @@ Deno.test("the WAL is kept if a checkpoint's pages never reach the disk", async 
   await disk.endSync(new Error("Input/output error"));
   disk.store.close();
   Deno.writeFileSync(path, before);
-  assertEquals(logIn(disk.folder).entries, entries);
+  assertEquals(loadLog(disk.folder).entries, entries);
 });
 
 Deno.test("checkpoints bound the WAL, block on no sync, and keep other processes out", async () => {
@@ -243,6 +245,6 @@ Deno.test({
       store.close();
       assertEquals(failures, []);
       Deno.removeSync(`${folder}/filling`);
-      assertEquals(logIn(folder).entries.length, 13);
+      assertEquals(loadLog(folder).entries.length, 13);
     }),
 });

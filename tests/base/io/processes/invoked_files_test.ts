@@ -1,3 +1,4 @@
+/** A property test of the parser that guesses which script files a shell command runs. */
 import { assertEquals } from "@std/assert";
 import fc from "fast-check";
 import { filesOfCommand } from "../../../../lib/base/io/processes/invoked_files.ts";

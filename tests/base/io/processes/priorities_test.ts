@@ -1,3 +1,4 @@
+/** Tests that programs get a lower CPU, disk and memory priority than the node that starts them. */
 import { assertEquals } from "@std/assert";
 import { existsSync } from "node:fs";
 import { getPriority } from "node:os";
@@ -7,16 +8,18 @@ import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
 import { inFolder } from "../../../support/in_folder.ts";
 import { outputOf } from "../../../support/npm_package.ts";
 
+/** A script that starts one program the way a node does. */
 const NODE = new URL("./crashing_node.ts", import.meta.url).pathname;
 const REPORT = ["sh", "-c", "echo $(nice) $(cat /proc/self/oom_score_adj)"];
 
-/** What a program prints under a node in a user namespace, after a script has set that up. */
+/** Runs `setUp` and then a node in new user and mount namespaces. Returns the program's output. */
 async function underNode(setUp: string, start: ProgramStart): Promise<string> {
   const node = [Deno.execPath(), "run", "--allow-run", NODE, JSON.stringify({ start })];
   const command = ["unshare", "-Urm", "sh", "-ec", `${setUp}\nexec "$@"`, "sh", ...node];
   return (await outputOf(command, Deno.cwd())).trim();
 }
 
+/** What `REPORT` prints if these amounts were added to this process's own values. */
 function lowered(nice: number, oom: number): string {
   const ownOom = Number(Deno.readTextFileSync("/proc/self/oom_score_adj"));
   return `${Math.min(19, getPriority() + nice)} ${Math.min(1_000, ownOom + oom)}`;

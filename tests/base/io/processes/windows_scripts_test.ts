@@ -1,3 +1,4 @@
+/** Tests the hint that is added to the output of a script with Windows line endings or encoding. */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { durably } from "../../../../lib/hosting/apps/agent/hook.ts";
@@ -13,6 +14,7 @@ const FORMATS = {
   "BOM": Buffer.from(`\ufeff${SCRIPT}exit 1`),
   "UTF-16": Buffer.from(`\ufeff${SCRIPT}exit 1`, "utf16le"),
 };
+/** Direct and indirect ways to run the script `bin/job`. */
 const COMMANDS = [
   ["./bin/job"],
   ["sh", "bin/job"],
@@ -22,7 +24,10 @@ const COMMANDS = [
   [...withPipefail(["sh", "-c", "sh bin/job | cat"]).words],
 ];
 
-/** The output of a command as a program or hook, and as one of cron, exec or a backup. */
+/**
+ * Runs a command in both ways, and returns both outputs: with `spawn`, as for programs and hooks,
+ * and with `startCommand`, as for cron, exec and backups.
+ */
 function outputsOf(processes: SystemProcesses, start: ProgramStart): Promise<string[]> {
   const asProgram = new Promise<string>((resolve) => {
     let text = "";
@@ -58,11 +63,13 @@ for (const isIsolated of [false, true]) {
         }
       }
 
+      // Perl accepts CRLF, so its failure gets no hint.
       const perl = '#!/usr/bin/perl -w\r\nprint "ran\\n";\r\nexit 1;\r\n';
       Deno.writeTextFileSync(`${cwd}/works`, perl, { mode: 0o755 });
       for (const command of [["./works"], ["perl", "works", "bin/job"]]) {
         assertEquals(await run(command), ["ran\n", "ran\n"]);
       }
+      // A shell script that succeeds despite CRLF gets the hint only if its output is a log.
       Deno.writeTextFileSync(`${cwd}/works`, "echo ran #\r\n");
       assertEquals(await run(["sh", "works"]), ["ran\n", "ran\n"]);
       const hook = { command: ["sh", "-c", "sh works | cat"], cwd, env, isolation, isDaemon: true };
@@ -70,6 +77,7 @@ for (const isIsolated of [false, true]) {
       assertMatch(logged, /^ran\n.*CRLF/);
       if (!isIsolated) return;
 
+      // The hint must reveal nothing about files outside the sandbox.
       Deno.writeFileSync(`${folder}/data/private`, FORMATS.CRLF);
       Deno.symlinkSync("../private", `${cwd}/link`);
       for (const name of ["link", "../private", `${folder}/data/private`]) {

@@ -1,3 +1,7 @@
+/**
+ * Lets a sandbox reach host addresses such as 127.0.0.2, which a node uses with `--tcp-host`.
+ * pasta, the tool that provides the sandbox's network, forwards ports only to 127.0.0.1.
+ */
 import { type Address, type Millis, sleep } from "../../../core/mod.ts";
 import { SystemClock } from "../../clock_and_entropy.ts";
 
@@ -5,12 +9,12 @@ import { SystemClock } from "../../clock_and_entropy.ts";
 export const LOOPBACK = "127.0.0.1";
 /** Milliseconds after a failed accept, so that a lack of file descriptors causes no busy loop. */
 const ACCEPT_PAUSE_MS: Millis = 100;
-/** Connections of one process: more than any pool has, and few of the node's descriptors. */
-const CONNECTIONS = 1_024;
-/** Bytes of one read: a TLS record. */
+/** Connections per sandbox: more than a database pool opens, but few of the node's descriptors. */
+const MAX_CONNECTIONS = 1_024;
+/** Bytes of one read: the size of a full TLS record. */
 const BUFFER_BYTES = 16_384;
 
-/** Relays from free ports of 127.0.0.1 to other loopback addresses, as with `--tcp-host`. */
+/** One sandbox's TCP relays, from free ports of 127.0.0.1 to other loopback addresses. */
 export class Bridges {
   readonly #listeners: Deno.TcpListener[] = [];
   readonly #closed = new AbortController();
@@ -25,7 +29,7 @@ export class Bridges {
     return listener.addr.port;
   }
 
-  /** Closes the ports. Their connections end with pasta. */
+  /** Stops listening. Open connections end when the sandbox's pasta process exits. */
   close(): void {
     this.#closed.abort();
     for (const listener of this.#listeners.splice(0)) listener.close();
@@ -36,7 +40,7 @@ export class Bridges {
     while (!signal.aborted) {
       const client = await listener.accept().catch(() => undefined);
       if (client === undefined) await sleep(new SystemClock(), ACCEPT_PAUSE_MS, signal);
-      else if (this.#connections === CONNECTIONS) client.close();
+      else if (this.#connections === MAX_CONNECTIONS) client.close();
       else void this.#relay(client, address);
     }
   }
@@ -55,7 +59,7 @@ export class Bridges {
   }
 }
 
-/** Streams would close both directions when one ends. */
+/** Copies one direction, and half-closes it. Piping web streams would close both directions. */
 async function copy(from: Deno.TcpConn, to: Deno.TcpConn): Promise<void> {
   to.setNoDelay(true);
   const buffer = new Uint8Array(BUFFER_BYTES);

@@ -1,4 +1,7 @@
-/** What runs inside an image's sandbox, up to the program. */
+/**
+ * Builds the shell code that runs inside a container image's sandbox before the program does. It
+ * adds the user's account, creates the working directory, and sets up the environment and terminal.
+ */
 import {
   type ImageRoot,
   type ProgramStart,
@@ -14,14 +17,20 @@ const NOT_FOUND = "muster: this program runs in an image, and has only the comma
   "image. In a script, check the #! line for a missing interpreter or CRLF";
 /** Docker's default. */
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-/** `script` runs `$SHELL -c COMMAND`, and so needs the host's shell as one executable file. */
+/**
+ * script(1), which provides the terminal, runs `$SHELL -c COMMAND`. The host's shell can only be
+ * started through its dynamic loader, so `$SHELL` is this generated wrapper.
+ */
 const TERMINAL_SHELL = `${TOOLS}/shell`;
 
-/** The inner end of a launch. */
+/** The part of a launch that concerns the inside of the sandbox. */
 export interface Entry {
   /** The last arguments of `bwrap`: the mounts of the tools, and the command. */
   readonly words: readonly string[];
-  /** See `Launch.preamble`. Only this has the variables, which no tool must be started with. */
+  /**
+   * The script that the sandbox's shell reads from its input. The program's environment variables
+   * appear only here, so that they cannot affect the tools that build the sandbox.
+   */
   readonly preamble: string;
 }
 
@@ -35,12 +44,7 @@ export function entryOf(
   const { env } = environmentOf(start, { PATH, ...image.env });
   const command = image.tools ? toolScript(start.command, image.tools, tools) : start.command;
   const run = startScript(command, start.cwd, env, tools.command("env"));
-  const accounts = (["passwd", "group"] as const).flatMap((file) => {
-    const line = image.user[file];
-    if (line === undefined) return [];
-    const rest = `"$(${shellLine(tools.command("dd"))} if=/etc/${file} 2>/dev/null)"`;
-    return `rest=${rest}; printf '%s\\n' ${shellQuoted(line)} "$rest" >/etc/${file}`;
-  });
+  const accounts = accountScripts(image, tools);
   const last = window ? inTerminal(run, env["MUSTER_EXEC_ID"] ?? "", window, tools) : run;
   const cwd = shellQuoted(start.cwd);
   // As in Docker, the layers need not have the working directory.
@@ -55,6 +59,17 @@ export function entryOf(
   return { words: [...tools.mounts(names), ...shell], preamble };
 }
 
+/** Commands that put the image's user first in `/etc/passwd` and `/etc/group`. */
+function accountScripts(image: ImageRoot, tools: HostTools): string[] {
+  return (["passwd", "group"] as const).flatMap((file) => {
+    const line = image.user[file];
+    if (line === undefined) return [];
+    const rest = `"$(${shellLine(tools.command("dd"))} if=/etc/${file} 2>/dev/null)"`;
+    return `rest=${rest}; printf '%s\\n' ${shellQuoted(line)} "$rest" >/etc/${file}`;
+  });
+}
+
+/** The command that runs a script in the host's shell, with each named tool as a function. */
 function toolScript(
   [script, ...args]: readonly string[],
   names: readonly ToolName[],
@@ -64,10 +79,15 @@ function toolScript(
   return [...tools.command("sh"), "-c", [...functions, script].join("\n"), "sh", ...args];
 }
 
-/** Does what `PseudoTerminal.command` does on a host. The guard finds `script` by `mark`. */
+/**
+ * Wraps `run` in a pseudo-terminal, as `PseudoTerminal.command` does outside images. `mark` goes
+ * into the environment of script(1), by which the node's guard process finds it in order to stop
+ * it.
+ */
 function inTerminal(run: string, mark: string, window: TerminalWindow, tools: HostTools): string {
   const call = (name: ToolName) => shellLine(tools.command(name));
-  // A `#!` line has room for one argument, so the loader gets its option as a variable.
+  // A `#!` line takes only one argument, so the dynamic loader gets its library path from
+  // `LD_LIBRARY_PATH` instead of an option.
   const shell = `#!${tools.command("sh", []).join(" ")}
 unset LD_LIBRARY_PATH SHELL
 ${call("stty")} iutf8 cols ${window.columns} rows ${window.rows}

@@ -1,3 +1,4 @@
+/** Makes the host's shell and basic commands available inside a container image's sandbox. */
 import { posix } from "node:path";
 
 /** Where a sandbox has the host's tools and their libraries. */
@@ -22,7 +23,7 @@ const NAMES = [
 export type ToolName = typeof NAMES[number];
 
 /** Prints each argument's path and libraries, and then NUL. */
-const SURVEY = `for name do path=$(command -v "$name") && echo "$path" && ldd "$path"
+const PROBE_SCRIPT = `for name do path=$(command -v "$name") && echo "$path" && ldd "$path"
 printf '\\0'; done`;
 
 interface Tool {
@@ -39,9 +40,9 @@ interface Tool {
 export class HostTools {
   readonly #tools = new Map<ToolName, Tool>();
 
-  /** Finds those that this host has. */
+  /** Locates the tools and their libraries. A missing tool is an error only once it is used. */
   static async find(): Promise<HostTools> {
-    const reports = (await hostShell(SURVEY, NAMES)).split("\0");
+    const reports = (await hostShell(PROBE_SCRIPT, NAMES)).split("\0");
     const found = new HostTools();
     for (const [at, name] of NAMES.entries()) {
       const files = reports[at]?.match(/(?<!\S)\/\S+/g);
@@ -59,7 +60,7 @@ export class HostTools {
     return ["--tmpfs", TOOLS, ...[...targets].flatMap(([to, from]) => ["--ro-bind", from, to])];
   }
 
-  /** The words that run a tool in the sandbox. `options` are the loader's. */
+  /** The command line that runs a tool in the sandbox. `options` go to the dynamic loader. */
   command(name: ToolName, options: readonly string[] = ["--library-path", TOOLS]): string[] {
     const { loader } = this.#tool(name);
     const path = `${TOOLS}/${name}`;

@@ -1,3 +1,7 @@
+/**
+ * Starts programs in container images without a daemon or privileges. It uses overlayfs for the
+ * root, bubblewrap (`bwrap`) for isolation, and pasta for a private network.
+ */
 import {
   ClusterError,
   formatAddress,
@@ -26,7 +30,7 @@ import { REMOVE, type Root, rootOf } from "./root.ts";
 import { oneUserFilter } from "./seccomp.ts";
 import { MEMORY_NOTE, MOUNT_MEMORY, WritableLayers } from "./writable_layers.ts";
 
-/** Prints what a network of its own lacks on this host. */
+/** Prints why this host cannot give a sandbox a private network, or nothing if it can. */
 const NETWORK_NEEDS = `if ! command -v pasta >/dev/null; then
   echo 'pasta is missing. Install it, as in apt install passt'
 elif ! command -v ip >/dev/null; then
@@ -35,23 +39,29 @@ elif ! [ -c /dev/net/tun ] || ! (: <>/dev/net/tun); then
   echo 'the node cannot open /dev/net/tun. It needs mode 0666, and the systemd unit must allow it'
 fi`;
 
-/** What to do about a failed trial. */
-const FIXES: readonly (readonly [RegExp, string])[] = [
-  [/(unshare|setsid|mount): not found/, "Install util-linux and mount"],
-  [/^unshare:/, "On Ubuntu, set the sysctl kernel.apparmor_restrict_unprivileged_userns=0"],
-  [/^mount:/, "An overlay needs Linux 5.11, and --data on a file system such as ext4 or XFS"],
+/** Advice for the errors with which the trial run of a sandbox can fail. */
+const FIXES: readonly { readonly pattern: RegExp; readonly fix: string }[] = [
+  { pattern: /(unshare|setsid|mount): not found/, fix: "Install util-linux and mount" },
+  {
+    pattern: /^unshare:/,
+    fix: "On Ubuntu, set the sysctl kernel.apparmor_restrict_unprivileged_userns=0",
+  },
+  {
+    pattern: /^mount:/,
+    fix: "An overlay needs Linux 5.11, and --data on a file system such as ext4 or XFS",
+  },
 ];
 
 /**
- * Runs programs in images. The processes are those of `Sandbox`, whose first shell enters new
- * namespaces and mounts the overlay before it starts `bwrap`:
+ * Runs programs in images. The process tree is that of a plain `Sandbox`, but the first shell
+ * enters new namespaces and mounts the overlay before it starts `bwrap`:
  *
  *     sh (OUTER) ── bwrap ── bwrap (pid 1) ── sh (inner) ── the program
  *     sh (keeper) ── pasta
  *
- * The keeper has its own session, so that the network outlasts the stop signal. It reads a FIFO
- * that the first shell and process 1 hold open. However they end, it then stops pasta and removes
- * the writable layer, without the node.
+ * The keeper is a shell that cleans up. It has its own session, so that the network outlasts the
+ * stop signal. It reads a FIFO that the first shell and process 1 hold open. When both have ended,
+ * the keeper stops pasta and removes the writable layer, even if the node has died.
  */
 export class ImageSandbox {
   /** The writable layers of its processes. */
@@ -68,9 +78,12 @@ export class ImageSandbox {
     this.layers = new WritableLayers(directory);
   }
 
-  /** See `Processes.enableImages`. */
+  /**
+   * Checks with a trial run that this host supports an application's `image` or `runtime` setting.
+   * Only a success is remembered, so a repaired host needs no restart.
+   */
   enable(field: "image" | "runtime"): Promise<void> {
-    const trial = this.#trials.get(field) ?? this.#try(field === "image").catch((cause) => {
+    const trial = this.#trials.get(field) ?? this.#runTrial(field === "image").catch((cause) => {
       this.#trials.delete(field);
       const message = `This host cannot run applications with "${field}": ${cause.message}`;
       throw new ClusterError("NOT_SUPPORTED", message, { cause });
@@ -87,28 +100,25 @@ export class ImageSandbox {
     window?: TerminalWindow,
   ): Launch {
     if (this.#tools === undefined) throw new Error("images have not been enabled");
-    const { network, user, hostname } = image;
+    const { network, hostname } = image;
     const { facts, env: { TZ } } = this.#host;
     const layer = this.layers.place(start.isProbe ? undefined : image.owner);
     const { scratch } = layer;
     const root = rootOf(this.#host, isolation, image, scratch);
     const cwd = image.cwd ?? start.cwd ?? isolation.release;
+    // With `runtime`, the image supplies only the system, and the code comes from the release.
     const isRuntime = image.cwd === undefined;
     const env = { ...TZ && { TZ }, ...image.env, ...isRuntime && { HOME } };
     const inside = { ...start, cwd, env: withNodeAddress(start.env, network) };
     const { words, preamble } = entryOf(inside, { ...image, env }, this.#tools, window);
     const bridges = new Bridges();
-    // A terminal's error stream carries the name of its device.
+    // With a terminal, stderr is reserved for telling the node the terminal's device name.
     const note = window ? "" : `echo ${shellQuoted(MEMORY_NOTE)} >&2`;
     const prepare = layer.isInMemory ? [MOUNT_MEMORY, note, root.prepare].join("\n") : root.prepare;
-    const scripts = this.#scripts({ ...root, prepare }, network, forwardsOf(network, bridges));
-    const command = [
-      ...["/bin/sh", "-c", 'eval "$MUSTER_PREPARE"', "muster-isolate", String(facts.bwrap)],
-      ...[...NAMESPACES, "--uid", String(user.uid), "--gid", String(user.gid)],
-      ...hostname === undefined ? [] : ["--unshare-uts", "--hostname", hostname],
-      ...["--sync-fd", "6", "--seccomp", "7", ...root.options, ...words],
-    ];
-    // In the arguments, the scripts would fill the output of `ps`.
+    const scripts = this.#scripts({ ...root, prepare }, network, openForwards(network, bridges));
+    const shell = ["/bin/sh", "-c", 'eval "$MUSTER_PREPARE"', "muster-isolate"];
+    const command = [...shell, String(facts.bwrap), ...bwrapOptions(image, root), ...words];
+    // The scripts are passed as variables, because as arguments they would clutter `ps`.
     const variables = {
       ...scripts,
       PATH: SYSTEM_PATH,
@@ -124,7 +134,10 @@ export class ImageSandbox {
     return { command, options, preamble, release };
   }
 
-  /** What runs on the host, what its keeper runs, and what runs in the new namespaces. */
+  /**
+   * The scripts of a start, by variable. `MUSTER_PREPARE` runs first, on the host. It starts the
+   * keeper, which runs `MUSTER_KEEP`, and then runs `MUSTER_ENTER` in the new namespaces.
+   */
   #scripts(
     root: Root,
     network: OwnNetwork | undefined,
@@ -142,7 +155,7 @@ mkfifo alive
 exec 6<>alive
 setsid --fork sh -c 'eval "$MUSTER_KEEP"' muster-keeper $$ <alive >/dev/null 6>&-
 exec ${enterCommand(network)} sh -c 'eval "$MUSTER_ENTER"' "$0" "$@"`,
-      // The sandbox's last processes may still be writing during the first removal.
+      // The removal is tried twice, since the sandbox's last processes may still be writing.
       MUSTER_KEEP: `cd /
 ${pasta ? `if read -r _; then { ${pasta}; } & fi` : ""}
 exec 2>/dev/null
@@ -167,9 +180,9 @@ ${OUTER}`,
   }
 
   /** Runs the host's shell in an empty image. */
-  async #try(hasNetwork: boolean): Promise<void> {
-    const lack = hasNetwork ? (await hostShell(NETWORK_NEEDS, [])).trim() : "";
-    if (lack !== "") throw new Error(lack);
+  async #runTrial(hasNetwork: boolean): Promise<void> {
+    const problem = hasNetwork ? (await hostShell(NETWORK_NEEDS, [])).trim() : "";
+    if (problem !== "") throw new Error(problem);
     this.#tools ??= await HostTools.find();
     const directory = this.#directory;
     await Deno.mkdir(`${directory}/empty`, { recursive: true });
@@ -185,9 +198,17 @@ ${OUTER}`,
     const failure = await failureOf(this.launch({ command: ["echo ok"] }, isolation, image));
     if (failure === undefined) return;
     const cause = failure.replaceAll(/\s+/g, " ");
-    const fix = FIXES.find(([pattern]) => pattern.test(cause))?.[1];
+    const fix = FIXES.find(({ pattern }) => pattern.test(cause))?.fix;
     throw new Error(fix === undefined ? cause : `${cause}. ${fix}`);
   }
+}
+
+function bwrapOptions({ user, hostname }: ImageRoot, root: Root): string[] {
+  const identity = ["--uid", String(user.uid), "--gid", String(user.gid)];
+  const ownHostname = hostname === undefined ? [] : ["--unshare-uts", "--hostname", hostname];
+  // The scripts open the keeper's FIFO as descriptor 6, and the seccomp filter as 7.
+  const descriptors = ["--sync-fd", "6", "--seccomp", "7"];
+  return [...NAMESPACES, ...identity, ...ownHostname, ...descriptors, ...root.options];
 }
 
 /** The command that enters a sandbox's outer namespaces, in which it may mount. */
@@ -195,11 +216,13 @@ function enterCommand(network: OwnNetwork | undefined): string {
   if (network?.sharedWith === undefined) {
     return `unshare --user --map-root-user --mount${network ? " --net" : ""}`;
   }
-  // Until that process has its namespaces, this fails: nobody can enter their own user namespace.
+  // If that process has no namespaces of its own yet, this fails instead of joining the host's
+  // network: Linux does not let a process enter the user namespace that it is already in.
   return `nsenter -t ${network.sharedWith} --user --net --preserve-credentials unshare --mount`;
 }
 
-function forwardsOf(network: OwnNetwork | undefined, bridges: Bridges): Forwards {
+/** Opens the bridges that a new network needs, and returns the ports that pasta must forward. */
+function openForwards(network: OwnNetwork | undefined, bridges: Bridges): Forwards {
   if (network === undefined || network.sharedWith !== undefined) return new Map();
   const addresses = network.reachable().filter(({ port, inside = port }) =>
     inside !== network.listen
@@ -207,7 +230,7 @@ function forwardsOf(network: OwnNetwork | undefined, bridges: Bridges): Forwards
   return new Map(addresses.map((each) => [each.inside ?? each.port, bridges.portFor(each)]));
 }
 
-/** A node on any loopback address is at 127.0.0.1 in a sandbox's own network. */
+/** Rewrites `MUSTER_CLUSTERIP` to the address at which the sandbox's network reaches the node. */
 function withNodeAddress(
   env: ProgramStart["env"] = {},
   network?: OwnNetwork,

@@ -1,15 +1,22 @@
+/** The readiness check for a program that runs in a container image with a private network. */
 import type { OwnNetwork } from "../../../core/mod.ts";
 import { hostShell } from "./host_tools.ts";
 
-/** Prints the first listening sockets of the process `$1`, once it has its own network. */
+/**
+ * Prints up to 1,000 listening sockets (state 0A) of each IP version in the network of process
+ * `$1`, or `host` if that process is still in the host's network.
+ */
 const LISTENING = `[ "/proc/$1/ns/net" -ef /proc/self/ns/net ] && echo host && exit
 exec grep -hs -m 1000 ':0000 0A ' "/proc/$1/net/tcp" "/proc/$1/net/tcp6"`;
 /** 127.0.0.0/8, also mapped to IPv6, and ::1, as proc_net(5) has them. */
 const LOOPBACK = /^(?:(?:0{16}FFFF0000)?\w{6}7F|0{24}01000000)$/;
-/** Ports that a reason names, so that it stays one line. */
+/** The most ports that a message lists, so that it stays one line. */
 const NAMED_PORTS = 5;
 
-/** See `Processes.checkListening`. Connecting proves nothing, since pasta always accepts. */
+/**
+ * Says why the program cannot be reached at its `listen` port; `undefined` if it can. A test
+ * connection would prove nothing, since pasta, which forwards the port, always accepts.
+ */
 export async function checkListening(
   pid: number,
   network: OwnNetwork,
@@ -25,6 +32,7 @@ export async function checkListening(
   if (sockets.some(({ port }) => port === listen)) {
     return `it listens on port ${listen} only at localhost: in an image, listen on 0.0.0.0`;
   }
+  // pasta itself listens on the ports that lead out to the host.
   for (const { port, inside = port } of network.reachable()) open.delete(inside);
   const others = [...open].slice(0, NAMED_PORTS).join(", ");
   const advice = others && `, but on ${others}: set "listen"`;

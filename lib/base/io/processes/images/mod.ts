@@ -1,17 +1,19 @@
 /**
- * Sandboxes whose root is a container image. They need no daemon and no privileges.
+ * Sandboxes whose root is a container image. They need no daemon and no privileges: overlayfs
+ * stacks the layers, bubblewrap (`bwrap`) isolates the process, and pasta gives it a network in
+ * user space.
  *
- * | owns                                               | file               |
- * |----------------------------------------------------|--------------------|
- * | the order of a start; whether this host can        | `image_sandbox.ts` |
- * | the overlay, its mount points and its removal      | `root.ts`          |
- * | where writable layers are, and what they take      | `writable_layers.ts` |
- * | the host's shell and tools inside an image         | `host_tools.ts`    |
- * | the variables, the terminal and the command        | `entry.ts`         |
- * | making changes of user and owner do nothing        | `seccomp.ts`       |
- * | a network of its own, through pasta                | `network.ts`       |
- * | the host's loopback addresses other than 127.0.0.1 | `bridges.ts`       |
- * | whether a program listens in that network          | `listeners.ts`     |
+ * | owns                                               | file                 |
+ * |----------------------------------------------------|----------------------|
+ * | starting a sandbox; checking the host's support    | `image_sandbox.ts`   |
+ * | the overlay, its mount points and its removal      | `root.ts`            |
+ * | where writable layers are, and their disk usage    | `writable_layers.ts` |
+ * | the host's shell and tools inside an image         | `host_tools.ts`      |
+ * | the variables, the terminal and the command        | `entry.ts`           |
+ * | making changes of user and owner do nothing        | `seccomp.ts`         |
+ * | a network of its own, through pasta                | `network.ts`         |
+ * | the host's loopback addresses other than 127.0.0.1 | `bridges.ts`         |
+ * | whether a program listens in that network          | `listeners.ts`       |
  *
  * @module
  */

@@ -1,19 +1,26 @@
-/** The scripts that give a sandbox its own network. They run in its scratch directory. */
+/**
+ * The shell scripts that give a sandbox a private network. They use pasta (https://passt.top),
+ * which connects a network namespace to the host without privileges, and they run in the sandbox's
+ * scratch directory.
+ */
 import type { OwnNetwork } from "../../../core/mod.ts";
 import { shellLine } from "../shell_words.ts";
 
 /**
- * Every sandbox has this address. It is a private one, since frameworks trust only a proxy on such
- * an address. With the host's own, which is pasta's default, it could not reach the host.
+ * Every sandbox has this address. It is in a private range, since web frameworks trust a proxy only
+ * there. By default pasta copies the host's address, which would make the host unreachable.
  */
 export const OWN_ADDRESS = "10.254.253.2";
 const GATEWAY = "10.254.253.1";
-/** Stands for a resolver on the host's loopback, such as systemd-resolved. */
+/** pasta forwards DNS queries for this address to the host's resolver, such as systemd-resolved. */
 const RESOLVER = "10.254.253.3";
-/** Polls of 10 ms for pasta's start, which takes about ten on an idle machine. */
+/** The most polls, 10 ms apart, for pasta's start. An idle machine needs about ten. */
 const START_POLLS = 2_000;
 
-/** Writes `hosts` and `resolv.conf` from the host's, whose loopback and IPv6 are out of reach. */
+/**
+ * Copies the host's `hosts` and `resolv.conf` into the writable layer. Loopback and IPv6 addresses
+ * are dropped or replaced, because the sandbox cannot reach them.
+ */
 export const RESOLVER_FILES = `name=$MUSTER_HOSTNAME
 printf '127.0.0.1 localhost\\n::1 localhost\\n${OWN_ADDRESS} %s\\n' "$name" >upper/etc/hosts
 grep -sEv '^[[:space:]]*(127\\.|[0-9a-f]*:)' /etc/hosts >>upper/etc/hosts || :
@@ -30,17 +37,16 @@ export function pastaScript(
   isRoot: boolean,
 ): string {
   const outbound = [...forwards].flatMap(([inside, outside]) => ["-T", `${inside}:${outside}`]);
-  const options = [
-    ...["--foreground", "--quiet", "--config-net", "--ipv4-only", "--no-map-gw"],
-    // With all of these given, the host needs no default route.
-    ...["-i", "lo", "-I", "eth0", "-M", "02:00:00:00:00:01"],
-    ...["-a", OWN_ADDRESS, "-n", "29", "-g", GATEWAY, "--dns-forward", RESOLVER],
-    ...["-t", published === undefined ? "none" : `127.0.0.1/${published}:${listen}`],
-    ...outbound.length > 0 ? outbound : ["-T", "none"],
-    ...["-u", "none", "-U", "none"],
-    // It would become `nobody`, who may not enter root's namespaces.
-    ...isRoot ? ["--runas", "0:0"] : [],
-  ];
+  const mode = ["--foreground", "--quiet", "--config-net", "--ipv4-only", "--no-map-gw"];
+  // With explicit interfaces and addresses, pasta works on a host that has no default route.
+  const interfaces = ["-i", "lo", "-I", "eth0", "-M", "02:00:00:00:00:01"];
+  const addresses = ["-a", OWN_ADDRESS, "-n", "29", "-g", GATEWAY, "--dns-forward", RESOLVER];
+  const tcpIn = ["-t", published === undefined ? "none" : `127.0.0.1/${published}:${listen}`];
+  const tcpOut = outbound.length > 0 ? outbound : ["-T", "none"];
+  const noUdp = ["-u", "none", "-U", "none"];
+  // Started by root, pasta would switch to `nobody`, who may not enter root's namespaces.
+  const user = isRoot ? ["--runas", "0:0"] : [];
+  const options = [mode, interfaces, addresses, tcpIn, tcpOut, noUdp, user].flat();
   return `said=$(pasta ${shellLine(options)} "$1" 2>&1 | tail -n 6)
 trap '' PIPE
 said=$(printf %s "$said" | grep -v -e syslog -e nameserver)
@@ -66,7 +72,10 @@ export function configureScript({ listen }: OwnNetwork): string {
   return `${lowPorts}\nprintf '%s\\n' ${shellLine(commands)} | ip -batch -`;
 }
 
-/** Waits for pasta's route and ports. Its AppArmor profile would forbid a pid file here. */
+/**
+ * Polls until pasta has set up the default route and the forwarded ports. pasta could signal that
+ * with a pid file, but its AppArmor profile forbids writing one in this directory.
+ */
 export function awaitScript(forwards: Forwards): string {
   const tests = ["grep -q '^eth0.00000000' /proc/net/route"];
   if (forwards.size > 0) {

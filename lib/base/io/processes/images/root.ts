@@ -1,4 +1,7 @@
-/** The file system of an image's sandbox. Its scripts run in the process's scratch directory. */
+/**
+ * Builds a sandbox's root file system: an overlay of a container image's layers and a writable
+ * layer (`upper`), plus mounts from the host. The scripts run in the process's scratch directory.
+ */
 import { posix } from "node:path";
 import { type ImageRoot, type Isolation, isWithin } from "../../../core/mod.ts";
 import type { SandboxHost } from "../sandbox_host.ts";
@@ -7,7 +10,7 @@ import { CREATE } from "../sandbox_scripts.ts";
 import { shellLine, shellQuoted } from "../shell_words.ts";
 import { TOOLS } from "./host_tools.ts";
 
-/** Runs a command that ignores the modes of files, which a user namespace lets their owner do. */
+/** A prefix that lets a command ignore the modes of our own files, as root of a user namespace. */
 export const AS_OWNER = "unshare --user --map-root-user";
 /** Removes its arguments. */
 export const REMOVE = `${AS_OWNER} rm -rf --`;
@@ -15,7 +18,10 @@ export const REMOVE = `${AS_OWNER} rm -rf --`;
 /** The directories that every sandbox mounts. */
 const SYSTEM: readonly string[] = ["/proc", "/dev", "/sys", TOOLS];
 const RESOLVER_FILES: readonly string[] = ["/etc/resolv.conf", "/etc/hosts"];
-/** The host's loader reads this file too, and would run the image's code in the node's scripts. */
+/**
+ * Empties the image's preload list. The host's dynamic loader would read it too, and load the
+ * image's libraries into the host tools that the node runs in the sandbox.
+ */
 const NO_PRELOAD = ": >upper/etc/ld.so.preload";
 
 /** How to build a root. */
@@ -29,8 +35,10 @@ export interface Root {
 }
 
 /**
+ * The scripts and the options of bubblewrap (`bwrap`) that build a root.
+ *
  * Every mount point is created in the empty writable layer, before the overlay is mounted. There it
- * hides any link that the image has on its path, so `bwrap` follows none.
+ * hides any symbolic link that the image has on the same path, so `bwrap` follows none.
  */
 export function rootOf(
   host: SandboxHost,
@@ -39,6 +47,7 @@ export function rootOf(
   scratch: string,
 ): Root {
   const { release, home, volumes, mounts = [] } = isolation;
+  // With `runtime`, the image supplies only the system, and the code comes from the release.
   const isRuntime = image.cwd === undefined;
   const own = [release, ...volumes].map((path) => ({ from: path, to: path }));
   const writable: typeof mounts = isRuntime
@@ -55,9 +64,16 @@ export function rootOf(
   ];
   const inUpper = directories.map((path) => `upper${posix.resolve("/", path)}`);
   const lower = image.layers.names.toReversed().join(":");
-  // Mount options cannot quote a path, and must fit in 4 kB. `volatile` skips every sync.
+  // Mount options cannot quote a path and must fit in 4 kB, so the layers have relative names, and
+  // the scratch directory is reached through descriptor 8. `volatile` skips every sync.
   const overlay = `userxattr,volatile,lowerdir=${lower},` +
     "upperdir=/proc/self/fd/8/upper,workdir=/proc/self/fd/8/work";
+  const rootMount = ["--bind", `${scratch}/root`, "/"];
+  const deviceMounts = ["--dev", "/dev", "--ro-bind-try", "/sys", "/sys"];
+  const bindMounts = writable.flatMap(({ from, to, isReadOnly }) => {
+    return [isReadOnly ? "--ro-bind" : "--bind", from, to];
+  });
+  const layersDirectory = shellQuoted(image.layers.directory);
   return {
     prepare: `mkdir -p -m 1777 upper/tmp
 mkdir -p root work ${shellLine(inUpper)}
@@ -65,23 +81,20 @@ ${image.tools ? NO_PRELOAD : ""}
 for path in ${shellLine(visible)}; do
   if [ -d "$path" ]; then mkdir -p "upper$path"; else : >"upper$path"; fi
 done`,
-    // The newer system calls for mounting take only 256 bytes of layers.
-    mount: `(exec 8<.; cd ${
-      shellQuoted(image.layers.directory)
-    }; export LIBMOUNT_FORCE_MOUNT2=always
+    // The old mount(2) is forced, since the newer API limits the list of layers to 256 bytes.
+    mount: `(exec 8<.; cd ${layersDirectory}; export LIBMOUNT_FORCE_MOUNT2=always
 exec mount -n -t overlay -o ${shellLine([overlay, "overlay", `${scratch}/root`])})`,
     options: [
-      ...["--bind", `${scratch}/root`, "/", "--dev", "/dev", "--ro-bind-try", "/sys", "/sys"],
+      ...rootMount,
+      ...deviceMounts,
       ...OWN_PROCESSES,
       ...visible.flatMap((path) => visibleMount(host, path)),
-      ...writable.flatMap((
-        { from, to, isReadOnly },
-      ) => [isReadOnly ? "--ro-bind" : "--bind", from, to]),
+      ...bindMounts,
     ],
   };
 }
 
-/** A mount point inside another mount would be reached through links that a program has made. */
+/** Refuses nested mounts: a program could redirect the inner one with a symbolic link. */
 function checkTargets(targets: readonly string[]): void {
   const taken = [...SYSTEM];
   for (const target of targets) {

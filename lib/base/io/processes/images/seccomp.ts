@@ -1,4 +1,9 @@
 /**
+ * Container images often call `chown` or `setuid` as they start. Those calls would fail in a
+ * sandbox, whose user namespace has only one user, so a seccomp filter fakes their success.
+ */
+
+/**
  * For each architecture, its `AUDIT_ARCH` and the system calls that change a file's owner
  * (`chown` and its variants), or a process's identity (`set*uid`, `set*gid` and `setgroups`).
  */
@@ -19,12 +24,12 @@ const ARCHITECTURES = {
 const OPCODE = { load: 0x20, jumpIfEqual: 0x15, return: 0x06 } as const;
 /** Offsets in `struct seccomp_data`. */
 const FIELD = { call: 0, architecture: 4 } as const;
-/** `SECCOMP_RET_ALLOW`, and `SECCOMP_RET_ERRNO` with the error 0. */
+/** `skip` is `SECCOMP_RET_ERRNO` with errno 0: the call is not made, and reports success. */
 const VERDICT = { allow: 0x7fff0000, skip: 0x00050000 } as const;
 
 /**
- * A seccomp filter under which those calls succeed and do nothing. They would fail in a user
- * namespace that maps one id. It is no security boundary: see seccomp(2).
+ * The bytes of a BPF program that skips the calls in `ARCHITECTURES`, and allows all others. It is
+ * for compatibility, and is no security boundary: see seccomp(2).
  */
 export function oneUserFilter(): number[] {
   const { audit, owner, identity } = ARCHITECTURES[Deno.build.arch];

@@ -1,3 +1,7 @@
+/**
+ * A process in a container image writes to a temporary overlay layer of its own. This file decides
+ * where those layers are stored, and measures them when the disk runs low.
+ */
 import { type LayerUsage, type Millis, sleep } from "../../../core/mod.ts";
 import { SystemClock } from "../../clock_and_entropy.ts";
 import { diskSpace } from "../../measure_disk.ts";
@@ -8,17 +12,19 @@ import { AS_OWNER, REMOVE } from "./root.ts";
 const FULL = { bytes: 1_048_576, inodes: 64 } as const;
 /** MiB of a layer in memory: enough for sockets and small temporary files. */
 const MEMORY_MIB = 64;
-/** The free share of the disk below which layers are measured: just before that is a problem. */
+/**
+ * Layers are measured once less than this share of the disk is free, shortly before it runs low.
+ */
 const MEASURED_BELOW = 0.15;
-/** Milliseconds between measurements at least, and as a multiple of the last one's duration. */
-const REST = { ms: 5_000, factor: 10 } as const;
-/** Milliseconds to wait for a layer's removal from a full disk, and between looks at it. */
+/** The pause between measurements: `factor` times the last one's duration, and at least `ms`. */
+const MEASURE_PAUSE = { ms: 5_000, factor: 10 } as const;
+/** Milliseconds to wait for a layer's removal from a full disk, and between polls. */
 const REMOVAL = { ms: 10_000, pollMs: 50 } as const;
 
-/** Replaces the scratch directory with a bounded one, in a sandbox's mount namespace. */
+/** Mounts a tmpfs of limited size over the scratch directory, in a sandbox's mount namespace. */
 export const MOUNT_MEMORY: string =
   `mount -n -t tmpfs -o size=${MEMORY_MIB}m,mode=700 tmpfs "$MUSTER_SCRATCH"; cd "$MUSTER_SCRATCH"`;
-/** What such a process is told. */
+/** The warning in the output of a process whose layer is in memory. */
 export const MEMORY_NOTE: string = "muster: the disk is full (see muster status), so this " +
   `process can write only ${MEMORY_MIB} MiB outside its volumes, in memory`;
 
@@ -26,7 +32,7 @@ export const MEMORY_NOTE: string = "muster: the disk is full (see muster status)
 export interface WritableLayer {
   /** Its scratch directory, which its scripts create and remove. */
   readonly scratch: string;
-  /** See `ImageRoot.owner`. */
+  /** The `APP/PROGRAM` or `APP` whose disk usage includes this layer. */
   readonly owner: string | undefined;
   readonly isInMemory: boolean;
 }
@@ -47,7 +53,7 @@ export class WritableLayers {
     this.#roots = `${directory}/roots`;
   }
 
-  /** Starts to remove the layers whose keepers were killed, as by a power failure. */
+  /** Starts to remove the layers that an earlier run left behind, as after a power failure. */
   async sweep(): Promise<void> {
     const left = await Array.fromAsync(Deno.readDir(this.#roots)).catch(() => []);
     const paths = left.map(({ name }) => `${this.#roots}/${name}`);
@@ -78,14 +84,17 @@ export class WritableLayers {
     }
   }
 
-  /** See `Processes.leftInMemory`. */
+  /** The owners whose layers are still in memory although the disk has room again. */
   leftInMemory(): Set<string> {
     const owners = [...this.#layers].filter(({ isInMemory }) => isInMemory)
       .flatMap(({ owner }) => owner ?? []);
     return new Set(owners.length > 0 && this.#isDiskFull() ? [] : owners);
   }
 
-  /** See `Processes.layerUsage`. */
+  /**
+   * The last measured usage by owner; empty unless the disk is low. Starts the next measurement in
+   * the background if that is due.
+   */
   usage(): Map<string, LayerUsage> {
     const totals = new Map<string, LayerUsage>();
     if (this.#layers.size === 0 || !this.#isDiskLow()) return totals;
@@ -110,7 +119,7 @@ export class WritableLayers {
       this.#measured.set(layer, { bytes, inodes });
     }
     const now = performance.now();
-    this.#measureAt = now + Math.max(REST.ms, REST.factor * (now - startedAt));
+    this.#measureAt = now + Math.max(MEASURE_PAUSE.ms, MEASURE_PAUSE.factor * (now - startedAt));
   }
 
   #isDiskFull(): boolean {
