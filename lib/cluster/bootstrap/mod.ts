@@ -15,23 +15,23 @@
  * `ADDRESS_TAKEN`, `REMOVED`, `NOT_A_MEMBER`). Each attempt emits a `join-attempt` event. The
  * node's identity is on disk before it votes or acknowledges anything.
  *
- * | owns | file |
- * |---|---|
- * | choosing the way in; its options | `bootstrap.ts`, `bootstrap_plan.ts` |
- * | joining: all rounds, and one round | `join.ts`, `join_round.ts` |
- * | one cluster from N nodes that start together | `expect_bootstrap.ts` |
- * | former fellow members that dial this address | `seekers.ts` |
- * | the stored identity, and rejoining with it | `kept_identity.ts`, `rejoin.ts` |
- * | duplicates started from a copied data directory | `twin.ts` |
- * | ownership of an external backend's state | `claim_state.ts` |
+ * | owns                                            | file                                       |
+ * |-------------------------------------------------|--------------------------------------------|
+ * | choosing the way in; its options                | `bootstrap.ts`, `bootstrap_plan.ts`        |
+ * | joining: all rounds, and one round              | `join.ts`, `join_round.ts`                 |
+ * | one cluster from N nodes that start together    | `expect_bootstrap.ts`                      |
+ * | former fellow members that dial this address    | `seekers.ts`                               |
+ * | the stored identity, and rejoining with it      | `kept_identity.ts`, `rejoin.ts`            |
+ * | duplicates started from a copied data directory | `twin.ts`                                  |
+ * | ownership of an external backend's state        | `claim_state.ts`                           |
  * | forced recovery: its checks, and the log change | `forced_return.ts`, `force_new_cluster.ts` |
- * | restoring a backup | `restore_state.ts` |
- * | advancing term and revision after either | `regain.ts` |
- * | accepting connections; logging refusals | `reception.ts` |
- * | answering join requests | `admission.ts` |
- * | checking which node listens at an address | `ask_address.ts`, `address_check.ts` |
- * | warning of two clusters that share an address | `other_clusters.ts` |
- * | limits | `limits.ts` |
+ * | restoring a backup                              | `restore_state.ts`                         |
+ * | advancing term and revision after either        | `regain.ts`                                |
+ * | accepting connections; logging refusals         | `reception.ts`                             |
+ * | answering join requests                         | `admission.ts`                             |
+ * | checking which node listens at an address       | `ask_address.ts`, `address_check.ts`       |
+ * | warning of two clusters that share an address   | `other_clusters.ts`                        |
+ * | limits                                          | `limits.ts`                                |
  *
  * @module
  */

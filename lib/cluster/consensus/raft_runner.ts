@@ -10,7 +10,7 @@ export interface RaftDriver {
   stalled(stalledMs: Millis): void;
 }
 
-/** Runs Raft, and tells it when this process was stalled: its timer is a heartbeat late. */
+/** Runs Raft. If its timer is over a heartbeat late, Raft is told that this process was stalled. */
 export function raftRunner(
   clock: Clock,
   consensus: Consensus,
@@ -23,7 +23,8 @@ export function raftRunner(
     const lateMs = now - (dueAt ?? now);
     const isStalled = lateMs > heartbeatMs;
     if (isStalled) driver.stalled(lateMs);
-    // A late tick waits once for the next turn, by which the connections have been read.
+    // A late tick is put off for one turn of the event loop, so that the messages which arrived
+    // during the stall are read before any timeout fires.
     if (input.type === "tick") isTickDeferred = isStalled && !isTickDeferred;
     const given = input.type === "tick" && isTickDeferred ? NO_INPUT : input;
     const effects = consensus.handle(now, isStalled ? afterStall(lateMs, given) : given);

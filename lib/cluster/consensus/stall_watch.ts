@@ -13,7 +13,7 @@ import { PACE_LOOK_MS, STALL_SHOWN_MS, STALL_WARNING_MS, STALLS_KEPT } from "./l
 import { majority } from "./raft/mod.ts";
 import type { RaftNode } from "./raft_node.ts";
 
-/** Lists `cpu`, `disk` or both while a replica is held up by them. */
+/** A membership tag that lists `cpu`, `disk` or both, for a while after they stalled a replica. */
 export const STALLED_TAG = `${RESERVED_TAG_PREFIX}stalled`;
 
 const RESOURCES = ["cpu", "disk"] as const;
@@ -27,7 +27,10 @@ export interface StallReport {
   readonly text: string;
 }
 
-/** Warns when this replica's CPU or disk holds it up, and tells the others through a tag. */
+/**
+ * Warns the operator when this Raft replica is starved of CPU or waits long for its disk. The other
+ * members learn of it through gossiped tags, so `muster status` shows it on any node.
+ */
 export class StallWatch {
   readonly #context: Pick<NodeContext, "id" | "ports" | "events">;
   readonly #membership: Pick<MembershipService, "member" | "step">;
@@ -36,7 +39,7 @@ export class StallWatch {
   /** Since the last check: the time without CPU, and the longest wait for the disk. */
   #stalledMs: Record<Resource, Millis> = { cpu: 0, disk: 0 };
   readonly #shownUntil: Record<Resource, Millis> = { cpu: -Infinity, disk: -Infinity };
-  /** When a long pause ended, until this node is known to have a master again. */
+  /** When this process resumed after a long pause. Tags are not updated while this is set. */
   #resumedAt: Millis | undefined;
   #lastNotes: string[] = [];
   /** The latest warnings about any replica, oldest first. */
@@ -60,6 +63,7 @@ export class StallWatch {
       }
     });
     raft.onChange.subscribe((_view, reason) => {
+      // A stall that cost this node its leadership is always worth a warning.
       if (reason === "this node was stalled") this.#stalledMs.cpu = Infinity;
     });
   }
@@ -77,7 +81,10 @@ export class StallWatch {
     return this.#membership.member(node)?.tags[BLOCKED_TAG] !== undefined;
   }
 
-  /** The stalled disks that make this node unhealthy: its own, or those that a write needs. */
+  /**
+   * The members whose stalled disks make this node unhealthy: the stalled voters if there is no
+   * majority without them, and otherwise only this node, if it is stalled.
+   */
   blockers(): NodeId[] {
     const { voters } = this.#leaders.view;
     const live = voters.filter((voter) => isLive(this.#membership.member(voter)?.state ?? "dead"));
@@ -94,26 +101,43 @@ export class StallWatch {
     );
   }
 
-  /** @param areLinksSlow whether round trips are too long, which even short stalls explain. */
+  /**
+   * Reports the stalls since the last check.
+   *
+   * @param areLinksSlow whether round trips to the voters are too long. Even short CPU stalls are
+   *   reported then, as a likely cause.
+   */
   check(areLinksSlow: boolean): void {
     const now = this.#context.ports.clock.now();
+    this.#warnOfOwnStalls(now, areLinksSlow);
+    this.#updateTags(now);
+    this.#recordNewReports(now);
+  }
+
+  #warnOfOwnStalls(now: Millis, areLinksSlow: boolean): void {
     const { cpu, disk } = this.#stalledMs;
     this.#stalledMs = { cpu: 0, disk: 0 };
     if (cpu >= STALL_WARNING_MS || (cpu > 0 && areLinksSlow)) this.#warn("cpu", now);
     if (Math.max(disk, this.#raft.diskWaitMs) >= STALL_WARNING_MS) this.#warn("disk", now);
-    // A copy of the data directory may have replaced a paused node. A new tag would raise this
-    // process's incarnation above that one's, and the wrong one of the two would stop.
+  }
+
+  #updateTags(now: Millis): void {
+    // During a long pause, a replacement may have been started from a copy of this node's data
+    // directory. Changing a tag would raise this process's incarnation above the replacement's, and
+    // the wrong process would stop. So tags wait until this node has a master again.
     const hasSettled = now - (this.#resumedAt ?? now) >= PACE_LOOK_MS;
     if (hasSettled && this.#leaders.view.leader !== undefined) this.#resumedAt = undefined;
     if (this.#resumedAt === undefined) {
       this.#announce(RESOURCES.filter((resource) => now < this.#shownUntil[resource]).join());
     }
+  }
+
+  #recordNewReports(now: Millis): void {
     const notes = this.notes();
     const added = notes.filter((text) => !this.#lastNotes.includes(text));
     this.#lastNotes = notes;
-    this.reports = [...this.reports, ...added.map((text) => ({ at: now, text }))].slice(
-      -STALLS_KEPT,
-    );
+    const newReports = added.map((text) => ({ at: now, text }));
+    this.reports = [...this.reports, ...newReports].slice(-STALLS_KEPT);
   }
 
   #warn(resource: Resource, now: Millis): void {

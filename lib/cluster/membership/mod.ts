@@ -14,13 +14,13 @@
  * **Joining.** `lib/cluster/bootstrap` sends `join` to a member and gets `joined`, to which other
  * parts can add fields (`addJoinAnswer`). Then `enter` creates the state machine, once per process.
  *
- * | owns | file |
- * |---|---|
- * | running the state machine; change events | `membership_service.ts` |
- * | members by name, address, id or service | `directory.ts` |
- * | long service lists                      | `service_lists.ts`|
- * | warnings about members that cannot be dialled | `reach_notes.ts` |
- * | warnings about duplicate names | `namesakes.ts` |
+ * | owns                                          | file                    |
+ * |-----------------------------------------------|-------------------------|
+ * | running the state machine; change events      | `membership_service.ts` |
+ * | members by name, address, id or service       | `directory.ts`          |
+ * | long service lists                            | `service_lists.ts`      |
+ * | warnings about members that cannot be dialled | `reach_notes.ts`        |
+ * | warnings about duplicate names                | `namesakes.ts`          |
  *
  * @module
  */

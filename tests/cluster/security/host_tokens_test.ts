@@ -1,18 +1,23 @@
+/**
+ * Tests, through the CLI of a simulated cluster, that removing a machine revokes the access tokens
+ * in its files. A token that may still be needed is only named in the output, for the operator to
+ * revoke.
+ */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { parseToken } from "../../../lib/cluster/security/mod.ts";
 import { SimulatedCluster } from "../../cli/simulated_cluster.ts";
 
 /** Creates the `admin.token` that `muster machine` gives a machine. */
-async function grant(cluster: SimulatedCluster, machine: number): Promise<string> {
+async function createMachineToken(cluster: SimulatedCluster, machine: number): Promise<string> {
   const { id } = (await cluster.json(machine, "members")).members
     .find(({ name }: { name: string }) => name === `node${machine}`);
   return cluster.ok(machine, "token", "create", "--role=admin", `--note=admin.token of node ${id}`);
 }
 
 /** Whether the cluster still has each token. */
-async function valid(cluster: SimulatedCluster, ...texts: string[]): Promise<boolean[]> {
+async function areValid(cluster: SimulatedCluster, ...tokens: string[]): Promise<boolean[]> {
   const list = await cluster.ok(2, "token", "list");
-  return texts.map((text) => list.includes(idOf(text)));
+  return tokens.map((token) => list.includes(idOf(token)));
 }
 
 function idOf(token: string): string {
@@ -27,16 +32,16 @@ Deno.test("a removal revokes the tokens that the host keeps, and no others", asy
   await cluster.boot(4, "-e", "10.0.0.1", "--token", voter);
   await cluster.stop(4);
   await cluster.boot(4, "--new-admin-token", "/new");
-  const fourth = [await grant(cluster, 4), voter, cluster.files.get("/new")!];
-  const second = await grant(cluster, 2);
+  const fourth = [await createMachineToken(cluster, 4), voter, cluster.files.get("/new")!];
+  const second = await createMachineToken(cluster, 2);
 
   const { err } = await cluster.ask(2, "remove", "node4");
-  assertEquals(await valid(cluster, ...fourth), [false, false, false]);
+  assertEquals(await areValid(cluster, ...fourth), [false, false, false]);
   for (const token of fourth) assertMatch(err, new RegExp(`Revoked.* ${idOf(token)}`));
-  assertEquals(await valid(cluster, ...first, second), [true, true, true]);
+  assertEquals(await areValid(cluster, ...first, second), [true, true, true]);
   await cluster.ok(2, "remove", "node1");
   await cluster.ok(2, "ca", "--rotate");
-  assertEquals(await valid(cluster, ...first, second), [false, false, true]);
+  assertEquals(await areValid(cluster, ...first, second), [false, false, true]);
 });
 
 for (const caller of ["that token", "--role=operator", "--role=admin --expires=1h"]) {
@@ -52,23 +57,23 @@ for (const caller of ["that token", "--role=operator", "--role=admin --expires=1
     cluster.access = ["--token", first];
     assertMatch((await cluster.ask(2, "ca", "--rotate")).err, advice);
     await cluster.pass(10_000);
-    assertEquals(await valid(cluster, first), [true]);
+    assertEquals(await areValid(cluster, first), [true]);
 
     cluster.access = ["--token", own];
     assertNotMatch((await cluster.ask(2, "ca", "--rotate")).err, advice);
-    assertEquals(await valid(cluster, first), [false]);
+    assertEquals(await areValid(cluster, first), [false]);
   });
 }
 
 Deno.test("a rotation revokes the tokens of voters that a forced new cluster lost", async () => {
   const cluster = await SimulatedCluster.of("secured");
-  const tokens = [await grant(cluster, 2), await grant(cluster, 3)];
+  const tokens = [await createMachineToken(cluster, 2), await createMachineToken(cluster, 3)];
   for (const machine of [1, 2, 3]) cluster.kill(machine);
   await cluster.boot(2, "--force-new-cluster");
   await cluster.pass(5_000);
-  assertEquals(await valid(cluster, ...tokens), [true, true]);
+  assertEquals(await areValid(cluster, ...tokens), [true, true]);
   await cluster.ok(2, "ca", "--rotate");
-  assertEquals(await valid(cluster, ...tokens), [true, false]);
+  assertEquals(await areValid(cluster, ...tokens), [true, false]);
 });
 
 Deno.test("a removal names a --join token that other machines may need", async () => {
@@ -77,5 +82,5 @@ Deno.test("a removal names a --join token that other machines may need", async (
   await cluster.boot(4, "-e", "10.0.0.1", "--token", shared);
   const { err } = await cluster.ask(1, "remove", "node4");
   assertMatch(err, new RegExp(`muster token revoke ${idOf(shared)}`));
-  assertEquals(await valid(cluster, shared), [true]);
+  assertEquals(await areValid(cluster, shared), [true]);
 });

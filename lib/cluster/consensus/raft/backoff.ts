@@ -1,10 +1,14 @@
 import type { Millis } from "../../../base/core/mod.ts";
 import { ELECTION_REPEAT_MS, ELECTIONS_REMEMBERED_MS, STALL_BACKOFF_MS } from "./limits.ts";
 
-/** Stalls per election timeout: the next one may be longer. */
+/** After a stall, the timeout is this many times its length, since the next may be longer. */
 const STALLS_PER_TIMEOUT = 4;
 
-/** The lower bound that recent stalls and elections put on the election timeout, across terms. */
+/**
+ * Raises Raft's election timeout for a while after stalls or repeated elections, so that an
+ * overloaded cluster does not keep replacing its leader. The raised value outlasts a change of
+ * term.
+ */
 export class Backoff {
   readonly #usualMs: Millis;
   #stalls = { timeoutMs: 0, until: -Infinity };
@@ -15,7 +19,9 @@ export class Backoff {
     this.#usualMs = usualMs;
   }
 
-  /** The bound; 0 if there is none. It may exceed the longest timeout. */
+  /**
+   * The lower bound on the timeout; 0 if there is none. It is not capped at the configured maximum.
+   */
   timeoutAt(now: Millis): Millis {
     const { count, until } = this.#elections;
     const afterElections = now < until && count > 1 ? this.#usualMs * count : 0;
@@ -34,7 +40,7 @@ export class Backoff {
     this.#stalls = { timeoutMs: Math.max(keptMs, timeoutMs), until: now + STALL_BACKOFF_MS };
   }
 
-  /** Records an election that a timeout has caused. One alone changes nothing. */
+  /** Records an election that a timeout has caused. Only repeated elections raise the bound. */
   timedOut(now: Millis): void {
     const earlier = now < this.#elections.until ? this.#elections.count : 0;
     const keptMs = earlier === 0 ? ELECTION_REPEAT_MS : ELECTIONS_REMEMBERED_MS;

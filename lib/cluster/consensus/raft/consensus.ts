@@ -117,7 +117,7 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
   /** Whether the others may be committing entries without this node's disk. */
   get isDiskLeftBehind(): boolean {
     const { role, commitIndex, syncedIndex } = this.#replica;
-    // A candidate that waits for its disk takes no appends, so it cannot tell.
+    // A candidate that waits for its disk accepts no appends, so its commit index may be stale.
     return role === "candidate" || (role !== "leader" && commitIndex > syncedIndex);
   }
 

@@ -54,7 +54,8 @@ export class Election {
     if (!replica.isVoter) {
       return replica.follow(replica.term, undefined, "the leader fell silent");
     }
-    // Its vote requests would wait for the disk, and keep a voter with a better one from winning.
+    // A node with a slow disk does not campaign. Its vote requests would wait for the disk, and
+    // could keep a voter with a faster disk from winning.
     if (!replica.rules.mayElect(replica.isVoteSynced && !replica.isDiskSlow)) {
       if (replica.role === "follower" && !replica.isLeaderBroken) {
         replica.follow(replica.term, undefined, "the leader fell silent");
@@ -66,7 +67,7 @@ export class Election {
     else this.#campaign(false, cause);
   }
 
-  /** A vote or vote request is sent only now, so the wait for its result starts now. */
+  /** Restarts the election timer, since a vote or vote request is sent only once it is durable. */
   voteSynced(): void {
     const replica = this.#replica;
     if (replica.leader !== undefined || replica.votedFor === null) return;

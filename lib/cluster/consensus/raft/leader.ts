@@ -39,6 +39,7 @@ export class Leader {
   readonly #disk: LeaderDisk;
   /** Until when this node's own stall explains a lack of replies. */
   #excusedUntil: Millis = -Infinity;
+  /** Until when, after a stall, replies are processed before the quorum is checked. */
   #readsRepliesUntil: Millis = -Infinity;
   /** The counts last reported in a `copies` effect. */
   #told: Counts | undefined;
@@ -435,7 +436,8 @@ export class Leader {
     const { log, rules, commitIndex, config, id } = replica;
     if (log.lastIndex <= commitIndex) return;
     const own = rules.ownMatch(replica.syncedIndex, log.lastIndex);
-    // A majority without the leader will do, unless it could then be on fewer disks.
+    // An entry may commit before the leader has synced it, but only if every voter has a disk.
+    // Otherwise a majority without the leader could leave it on fewer disks.
     const isDurable = config.voters.every((voter) => hasFolder(config, voter));
     const agreed = Math.min(
       this.#ofMajority(({ match }) => match, own),
@@ -472,7 +474,9 @@ export class Leader {
       (progress) => isAnswering(progress) ? progress.match : 0,
       0,
     );
-    // Behind a configuration that cannot be sent, the voters of the last one could go on alone.
+    // A configuration of one or two voters is withheld until this disk has stored it, which blocks
+    // all later entries. If the committed configuration has more voters, they can go on without
+    // this node.
     const isWithholding = lastSendable(replica) < replica.log.lastIndex &&
       replica.configs.at(replica.commitIndex).config.voters.length > 2;
     this.#disk.update(isWithholding ? Infinity : othersIndex);

@@ -4,9 +4,10 @@ import { STALLED_DISK_TIMEOUTS } from "./limits.ts";
 import type { Replica } from "./replica.ts";
 
 /**
- * Decides when a leader should hand over because of its disk: when that has completed no write for
- * a while, and all that time a majority without it has been ahead. Disks that stall together cause
- * no handover, since no voter is better off.
+ * Decides when a Raft leader should transfer leadership because its disk is stalled. That is when
+ * the disk has completed no write for a while, and all that time a majority without the leader has
+ * stored more of the log. Disks that stall together cause no handover, since no voter is better
+ * off.
  */
 export class LeaderDisk {
   readonly #replica: Replica;

@@ -109,7 +109,8 @@ export class Pace {
     if (this.appendedBytes >= HEAVY_BYTES) this.#heavyAt = Math.max(this.#heavyAt, replica.now);
     this.appendedBytes = 0;
     const isHeavy = !isAlone && replica.now - this.#heavyAt < EVEN_MS;
-    // The first value stands for what the voters use until they have heard from this leader.
+    // A leader's first timeout gets no backoff: it also stands for the timeout that voters use
+    // until they have heard from this leader.
     const backoffMs = isAlone || this.#told.length === 0
       ? 0
       : replica.backoff.timeoutAt(replica.now);
@@ -132,12 +133,10 @@ export class Pace {
   #noteWait(roundTripMs: Millis, waitedMs: Millis): void {
     const { backoff, heartbeatMs, now } = this.#replica;
     const lateMs = this.#waitedMs - roundTripMs - heartbeatMs;
-    // It is infinite after a change of the voters.
-    if (
-      waitedMs < this.#waitedMs && Number.isFinite(lateMs) && lateMs > EVEN_HEARTBEATS * heartbeatMs
-    ) {
-      backoff.stalled(now, lateMs);
-    }
+    const hasAnswered = waitedMs < this.#waitedMs;
+    // `lateMs` is infinite after a change of the voters, which is no stall.
+    const wasLate = Number.isFinite(lateMs) && lateMs > EVEN_HEARTBEATS * heartbeatMs;
+    if (hasAnswered && wasLate) backoff.stalled(now, lateMs);
     this.#waitedMs = waitedMs;
   }
 

@@ -246,7 +246,10 @@ export class Replica {
     else this.electionDeadline = this.now + (isOnlyVoter && this.isVoteSynced ? 0 : delay);
   }
 
-  /** Picks a randomized election timeout, with less jitter at stable latency and in a long one. */
+  /**
+   * Picks a randomized election timeout. The jitter is a smaller share of it when latency is
+   * stable, or when the timeout has been raised.
+   */
   #drawTimeout(): Millis {
     const { electionTimeoutMs, usualTimeoutMs } = this;
     const jitter = electionTimeoutMs < usualTimeoutMs

@@ -1,3 +1,7 @@
+/**
+ * Lets Raft keep running while its log is synced in the background. Votes and acknowledgements
+ * promise that something is on disk, so they are held here until it is.
+ */
 import type { Millis, NodeId } from "../../../base/core/mod.ts";
 import type { Index } from "./entry.ts";
 import type { ConsensusMessage } from "./messages.ts";
@@ -9,7 +13,7 @@ export interface Outgoing {
   readonly message: ConsensusMessage;
 }
 
-/** One `persist` or `install`. */
+/** One write to the store: a `persist` of entries or a vote, or the `install` of a snapshot. */
 export interface Write {
   /** When it began. */
   readonly at: Millis;
@@ -29,9 +33,12 @@ export interface Write {
 export class UnsyncedWrites {
   readonly #writes: (Write & { held: Outgoing[] })[] = [];
   #votes = 0;
-  /** The size of their entries. */
+  /** The total size of the entries in the unsynced writes. */
   bytes = 0;
-  /** Where the log on disk ends. Only on a leader is that always a prefix of the log in memory. */
+  /**
+   * The last index on disk. On a follower, the disk may still hold entries that were since replaced
+   * in memory. A leader never replaces entries, so its log is durable up to here.
+   */
   syncedIndex: Index;
 
   constructor(syncedIndex: Index) {
@@ -42,7 +49,7 @@ export class UnsyncedWrites {
     return this.#writes.length === 0;
   }
 
-  /** When the oldest began; `Infinity` if there is none. */
+  /** When the oldest unsynced write began; `Infinity` if there is none. */
   get since(): Millis {
     return this.#writes[0]?.at ?? Infinity;
   }
@@ -57,7 +64,7 @@ export class UnsyncedWrites {
     this.#votes += Number(hasVote);
   }
 
-  /** Holds a message until the writes so far are durable. There must be one. */
+  /** Holds a message until the writes so far are durable. At least one must be unsynced. */
   hold(send: Outgoing): void {
     const last = this.#writes.at(-1) as { held: Outgoing[] };
     last.held = withLatest(last.held, send);
@@ -76,7 +83,10 @@ export class UnsyncedWrites {
   }
 }
 
-/** Keeps one message of each type for each node, which bounds them. Raft tolerates the loss. */
+/**
+ * Adds a message, and drops any earlier one of the same type to the same node. That bounds the held
+ * messages, and Raft tolerates the loss.
+ */
 function withLatest(sends: Outgoing[], latest: Outgoing): Outgoing[] {
   const others = sends.filter(({ to, message }) =>
     to !== latest.to || message.type !== latest.message.type

@@ -146,25 +146,25 @@
  * - A leap in incarnation is capped at what its member can still refute, and further leaps are
  *   ignored for 30 s. Otherwise two false claims could exclude a member permanently.
  *
- * | owns | file |
- * |---|---|
- * | the state machine; its inputs and effects | `membership.ts`, `interface.ts` |
- * | dispatching messages | `receiver.ts` |
- * | records, and which of two wins | `record.ts` |
- * | all members, indexed; the live ones | `roster.ts`, `live_list.ts` |
- * | merging claims and evidence | `member_table.ts` |
- * | one suspicion's timeout; all open ones | `suspicion.ts`, `suspicions.ts` |
- * | our own record, and refutation | `local_member.ts` |
- * | name and address checks for a join | `admission.ts` |
- * | our own probes, and those for others | `prober.ts`, `indirect_probe.ts` |
- * | Lifeguard's health score | `local_health.ts` |
- * | sending messages and gossip | `dissemination.ts` |
- * | syncing whole views | `anti_entropy.ts`, `digest.ts` |
- * | dialling the addresses of gone members | `return_watch.ts` |
- * | leaving gracefully | `leave.ts` |
- * | message types and validation | `messages.ts`, `parse.ts` |
- * | shared state and timers | `context.ts`, `timers.ts` |
- * | timing and limits | `profile.ts`, `limits.ts` |
+ * | owns                                      | file                             |
+ * |-------------------------------------------|----------------------------------|
+ * | the state machine; its inputs and effects | `membership.ts`, `interface.ts`  |
+ * | dispatching messages                      | `receiver.ts`                    |
+ * | records, and which of two wins            | `record.ts`                      |
+ * | all members, indexed; the live ones       | `roster.ts`, `live_list.ts`      |
+ * | merging claims and evidence               | `member_table.ts`                |
+ * | one suspicion's timeout; all open ones    | `suspicion.ts`, `suspicions.ts`  |
+ * | our own record, and refutation            | `local_member.ts`                |
+ * | name and address checks for a join        | `admission.ts`                   |
+ * | our own probes, and those for others      | `prober.ts`, `indirect_probe.ts` |
+ * | Lifeguard's health score                  | `local_health.ts`                |
+ * | sending messages and gossip               | `dissemination.ts`               |
+ * | syncing whole views                       | `anti_entropy.ts`, `digest.ts`   |
+ * | dialling the addresses of gone members    | `return_watch.ts`                |
+ * | leaving gracefully                        | `leave.ts`                       |
+ * | message types and validation              | `messages.ts`, `parse.ts`        |
+ * | shared state and timers                   | `context.ts`, `timers.ts`        |
+ * | timing and limits                         | `profile.ts`, `limits.ts`        |
  *
  * @module
  */

@@ -1,5 +1,6 @@
 /**
- * Which tokens a member's host keeps in its files, and which of them a removal revokes.
+ * A machine that is removed from the cluster still has access tokens in its files. These rules find
+ * those tokens, and decide which of them can be revoked automatically.
  *
  * @module
  */
@@ -9,7 +10,9 @@ import { kindOf } from "./token.ts";
 
 /** The note of the tokens that a cluster's first node writes to its data directory. */
 export const FIRST_TOKEN_NOTE = "created with the cluster";
-/** Followed by a node's ID, the note of the token that `muster machine` gives its host. */
+/**
+ * The note of the token that `muster machine` writes on a host is this prefix and the node's ID.
+ */
 export const MACHINE_TOKEN_NOTE = "admin.token of node ";
 
 /** The parts of the security table that tie tokens to hosts. */
@@ -22,9 +25,9 @@ export interface TokenHolders {
 
 /** What becomes of the usable tokens on removed hosts. */
 export interface Revocations {
-  /** Those to revoke. */
+  /** The tokens to revoke now. */
   readonly revoked: TokenRecord[];
-  /** Those that someone may depend on, which the operator must revoke. */
+  /** The tokens that someone may depend on, which the operator must revoke. */
   readonly kept: TokenRecord[];
 }
 
@@ -44,7 +47,7 @@ export function isOrphaned(table: TokenHolders, token: TokenRecord): boolean {
  * Decides which of the `exposed` tokens can be revoked without locking an operator out.
  *
  * @param caller the ID of the token that the operator is using; `null` if a member asks for
- *   itself; `undefined` if it could be any, because a member of 0.5.0 forwarded the request.
+ *   itself; `undefined` if it could be any, because a member on version 0.5.0 forwarded it.
  */
 export function planRevocations(
   table: TokenHolders,
@@ -52,16 +55,17 @@ export function planRevocations(
   caller: string | null | undefined,
   now: Millis,
 ): Revocations {
-  const admins = [...table.tokens.values()]
+  const remainingAdmins = [...table.tokens.values()]
     .filter((token) => isPermanentAdmin(token) && !exposed.includes(token));
   const mayRevoke = (token: TokenRecord): boolean => {
     if (kindOf(token.id) === "voter") return true;
     if (caller === undefined || token.id === caller) return false;
     // A --join token has no single host: a fleet may need it at every start.
     if (hostOf(table, token) === undefined) return false;
-    if (token.note.startsWith(MACHINE_TOKEN_NOTE)) return admins.length > 0;
-    // People log in with copies of the other tokens. Only a token in use is known not to be lost.
-    return admins.some(({ id }) => id === caller);
+    if (token.note.startsWith(MACHINE_TOKEN_NOTE)) return remainingAdmins.length > 0;
+    // People may log in with copies of this token. It is revoked only if the caller is using
+    // another permanent admin token, which proves that they still have one.
+    return remainingAdmins.some(({ id }) => id === caller);
   };
   const usable = exposed
     .filter(({ usesLeft, expiresAt }) => usesLeft !== 0 && (expiresAt ?? Infinity) > now);
@@ -72,7 +76,8 @@ function hostOf({ issued }: TokenHolders, { node, note }: TokenRecord): NodeId |
   if (node !== undefined) return node;
   if (note.startsWith(MACHINE_TOKEN_NOTE)) return note.slice(MACHINE_TOKEN_NOTE.length);
   if (note !== FIRST_TOKEN_NOTE) return undefined;
-  // Up to 0.5.0, these had no `node`. Only the founder has no join token, unless it has rejoined.
+  // Up to version 0.5.0, a cluster's first tokens had no `node`. They are on the founder, which is
+  // the only member that was admitted without a token, unless it has since rejoined.
   return [...issued.values()].find(({ token }) => token === undefined)?.node;
 }
 

@@ -1,15 +1,15 @@
 /**
  * The pure rules of a secured cluster, without cryptography, clocks or randomness.
  *
- * | owns                                    | file               |
- * |-----------------------------------------|--------------------|
- * | verifying a peer's certificates         | `judge.ts`         |
- * | the token format                        | `token.ts`         |
- * | records of CAs, tokens and certificates | `table_records.ts` |
- * | the tokens that a removed host keeps    | `host_tokens.ts`   |
- * | roles and their rules                   | `permissions.ts`   |
+ * | owns                                    | file                   |
+ * |-----------------------------------------|------------------------|
+ * | verifying a peer's certificates         | `judge.ts`             |
+ * | the token format                        | `token.ts`             |
+ * | records of CAs, tokens and certificates | `table_records.ts`     |
+ * | the tokens that a removed host keeps    | `host_tokens.ts`       |
+ * | roles and their rules                   | `permissions.ts`       |
  * | rate limiting certificate requests      | `queued_rate_limit.ts` |
- * | limits                                  | `limits.ts`        |
+ * | limits                                  | `limits.ts`            |
  *
  * @module
  */

@@ -1,3 +1,8 @@
+/**
+ * Tests how one Raft state machine reacts when its process is paused or its disk is stalled. Times
+ * are virtual milliseconds: `leaderOf` is elected at 1,400, and heartbeats are 150 apart. After
+ * `syncInBackground`, the disk is stalled until the test passes `SYNCED`.
+ */
 import { assertEquals } from "@std/assert";
 import { Consensus } from "../../../../lib/cluster/consensus/raft/mod.ts";
 import { UNSYNCED_BYTES } from "../../../../lib/cluster/consensus/raft/limits.ts";
@@ -7,9 +12,8 @@ import { appendedOf, appendOf, leaderOf, machineOf, sent, tell, THREE } from "./
 const SYNCED = { type: "synced", writes: 1, waitedMs: 1 } as const;
 
 Deno.test("a stalled leader reads the replies that have arrived, and otherwise blames itself", () => {
-  for (
-    const { wakesAt, stays } of [{ wakesAt: 2_100, stays: true }, { wakesAt: 2_200, stays: false }]
-  ) {
+  const cases = [{ wakesAt: 2_100, staysLeader: true }, { wakesAt: 2_200, staysLeader: false }];
+  for (const { wakesAt, staysLeader } of cases) {
     const leader = leaderOf();
     leader.handle(1_550, { type: "tick" });
     const reasons = [
@@ -17,7 +21,7 @@ Deno.test("a stalled leader reads the replies that have arrived, and otherwise b
       ...tell(leader, wakesAt, "n2", appendedOf(leader, { round: 2, sentAt: 1_550 })),
       ...leader.handle(wakesAt, { type: "tick" }),
     ].flatMap((effect) => effect.type === "role" ? [effect.reason] : []);
-    assertEquals(reasons, stays ? [] : ["this node was stalled"]);
+    assertEquals(reasons, staysLeader ? [] : ["this node was stalled"]);
     assertEquals(leader.status().missingVoters, []);
   }
 });

@@ -1,3 +1,4 @@
+/** Tests the rules that decide which access tokens are revoked when a machine is removed. */
 import { assertEquals } from "@std/assert";
 import {
   isOrphaned,
@@ -8,7 +9,8 @@ import {
   tokensOnHost,
 } from "../../../../lib/cluster/security/rules/mod.ts";
 
-// As version 0.5.0 stored them.
+// Version 0.5.0 stored tokens without a `node`, so only the note ties them to a host. These are the
+// cluster's first token, the token on the machine grace, and the operator's own.
 const FIRST = admin("a0000000001", "created with the cluster");
 const MACHINE = admin("a0000000002", "admin.token of node grace");
 const OWN = admin("a0000000003", "muster machine");
