@@ -54,7 +54,10 @@ import {
 interface Parked {
   readonly channel: ParticipantChannel;
   readonly services: readonly string[];
-  /** Its report that the branch is lost. A stand-in would take the absent branch for finished. */
+  /**
+   * The participant's error, if it reported the branch as lost. It is kept because another worker
+   * that was asked instead would find no branch, and take it for finished.
+   */
   loss?: unknown;
 }
 
@@ -291,7 +294,8 @@ export class BranchHost implements TransactionHost {
     const isLocal = pool?.isLocal === true && pool.program === undefined;
     const participant = pool && { node, services: listed, nonce, isLocal };
     const request = { op: "enlist", ...token, service, participant } as const;
-    // If the entry is lost, the first branch must be there to vote against the transaction.
+    // A call may start before its enlistment is logged only if the transaction has an earlier open
+    // branch here, which votes to abort if that log entry is lost.
     const first = this.#firsts.get(token.id);
     const early = first?.isOpen ? this.#enlistEarly(request) : undefined;
     const enlistment = early && first?.vouchFor(service, checkStored(token.id, early));

@@ -1,3 +1,7 @@
+/**
+ * The two-phase commit coordinator runs on the cluster's master. This file routes requests to it
+ * from any node, and starts and stops it as this node gains and loses leadership.
+ */
 import {
   ClusterError,
   type Json,
@@ -21,7 +25,7 @@ import { embeddedBackend, type TransactionBackend } from "./store.ts";
 
 /** The pause before a request is sent again: an election takes tens of milliseconds. */
 const RETRY_MS = 20;
-/** The requests of every commit, which a master serves for itself without a call. */
+/** The requests that every transaction makes. On the master they bypass the RPC layer. */
 const FREQUENT_OPS: ReadonlySet<string> = new Set(["begin", "enlist", "commit"]);
 
 /** What `Coordination` shares with the rest of the part. */
@@ -32,6 +36,7 @@ interface Shared {
   readonly stopped: AbortSignal;
   /** The result of `load`, once it has one. */
   loaded(): { readonly code: typeof Roles } | undefined;
+  /** Imports the coordinator's code, which a node loads only on first use. */
   load(): Promise<{ readonly code: typeof Roles }>;
 }
 
@@ -55,10 +60,11 @@ export class Coordination {
     this.#master = new MasterRole(consensus, (over) => this.#lead(over));
     consensus.onLeading.subscribe(() => this.#resume());
     consensus.onChange.subscribe(({ leader = node.id }) => {
-      // Like calls, they go to the next master without waiting for this one's log writes.
+      // When another node becomes the master, local requests fail at once, as remote calls do. They
+      // are then retried there, instead of waiting for this node's log writes.
       if (leader !== node.id) this.#shared.local.abandon(MASTER_SERVICE, notMaster);
     });
-    // A new master may not have applied the cluster's first transaction yet.
+    // A new master may learn only from entries that it applies later that transactions are in use.
     if (state.log !== undefined) consensus.onApplied.subscribe(() => this.#resume());
   }
 
@@ -140,7 +146,11 @@ export class Coordination {
     const { consensus, state } = this.#below;
     if (!this.#master.isDue || this.#below.hold.isHeld) return;
     if (state.log !== undefined && !this.#backend.isUsed()) return;
-    const open = async () => (state.log ?? await this.#backend.isUsed()) && this.#master.begin();
+    const open = async () => {
+      // With a Raft log, this was checked above. The etcd backend has to be asked.
+      const isUsed = state.log !== undefined || await this.#backend.isUsed();
+      return isUsed && this.#master.begin();
+    };
     retry(this.#node.ports.clock, open, {
       pauseMs: RETRY_MS,
       longestPauseMs: RECOVERY_MS,
@@ -149,9 +159,11 @@ export class Coordination {
     }).catch(() => {});
   }
 
+  /** Starts the coordinator. It runs until `over` is aborted, as when leadership is lost. */
   async #lead(over: AbortSignal): Promise<Roles.Master> {
     const { hold, membership } = this.#below;
-    // A coordinator would finish the branches of the original cluster.
+    // A cluster is held after a restore from a backup. The original cluster may still be running,
+    // and a coordinator here would commit or roll back its work in the shared databases.
     if (hold.isHeld) throw heldError("Transactions are unavailable");
     const reopen = (): void => {
       if (over.aborted) return;

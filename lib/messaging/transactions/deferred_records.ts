@@ -1,14 +1,16 @@
 import { transition, type TxCommand, type TxRecord } from "./coordinator/mod.ts";
 
 /**
- * Active transactions that only this master knows, because their initiators asked for `deferLog`.
- * Each is logged as one `begin` with all its participants, so the next master either has all of
- * them or presumes abort.
+ * Active transactions that exist only in the master's memory. The option `deferLog` asks for this,
+ * to save Raft log writes before the decision.
+ *
+ * Each is later logged as one `begin` with all its participants. So the next master either knows
+ * every participant, or does not know the transaction and presumes that it aborted.
  */
 export class DeferredRecords {
-  /** By id, until the ledger has them. */
+  /** The transactions by id, until they appear in the ledger, the replicated table of records. */
   readonly records: Map<string, TxRecord> = new Map();
-  /** Those that may be on their way into the log, where all later changes must follow. */
+  /** The ids whose `begin` was proposed to the log. Their later changes must be logged too. */
   readonly #proposed = new Set<string>();
 
   /** Applies a command in memory; `undefined` if it has to be logged. */

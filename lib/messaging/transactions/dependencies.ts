@@ -1,3 +1,4 @@
+/** What a node passes to its distributed transactions component when it constructs it. */
 import type { Leadership } from "../../cluster/consensus/mod.ts";
 import type { MembershipService } from "../../cluster/membership/mod.ts";
 import type { Queues } from "../queues/mod.ts";
@@ -15,7 +16,7 @@ export interface TransactionDependencies {
   readonly consensus: Leadership;
   /** The shared state. A backend without a Raft log brings its own store. */
   readonly state: SharedState & { readonly transactions?: TransactionBackend };
-  /** Whether the cluster is held after a restore. */
+  /** Whether the cluster is paused after a restore from a backup, which blocks transactions. */
   readonly hold: Hold;
   /** Calls between members. */
   readonly rpc: Rpc;

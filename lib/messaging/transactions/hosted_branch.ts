@@ -66,7 +66,7 @@ export class HostedBranch {
   /** The job operations that it holds instead of a participant, and their size. */
   readonly staged: StagedEffects[] = [];
   stagedBytes = 0;
-  /** Set if it started before it was logged. It rejects if it never was. */
+  /** Set if the branch started before its enlistment was logged. Rejects if the logging fails. */
   enlistment: Promise<void> | undefined;
   readonly #clock: Clock;
   readonly #number: number;
@@ -111,7 +111,8 @@ export class HostedBranch {
         `Deadlock: "${context.service}" has a concurrency of 1, and is waiting for this call`,
       );
     }
-    // After a reply the initiator may commit, and any master must then ask for this vote.
+    // The reply waits until the enlistment is logged. The initiator may commit right after it, and
+    // any later master must then know to ask for this branch's vote.
     const run = () => this.#run(body, context, fate).finally(() => this.enlistment);
     const result = this.#calls.track(
       context.service,

@@ -168,7 +168,7 @@ export class Master {
   ): Promise<TxRecord> {
     await this.#group.join(delayMs);
     if (this.#isOver) throw notMaster();
-    // If that fails, so does the command, since its transaction is unknown.
+    // A deferred `begin` needs no await: if it fails, the command fails as an unknown transaction.
     this.#logDeferred(command.id);
     const isDecision = command.op === "commit" || command.op === "resolve";
     const now = Math.round(this.context.node.ports.clock.wallTime());

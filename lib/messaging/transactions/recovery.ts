@@ -1,3 +1,8 @@
+/**
+ * The master's side of two-phase commit recovery. A branch is one participant's share of a
+ * transaction. Members and workers periodically list the unfinished branches in their databases,
+ * and the master tells them which to commit, abort or leave alone.
+ */
 import type { ClusterError } from "../../base/core/mod.ts";
 import { decisionOf, type TxRecord, type Verdict } from "./coordinator/mod.ts";
 import type { Master } from "./master.ts";
@@ -11,7 +16,10 @@ import {
   TX_BATCH,
 } from "./protocol/mod.ts";
 
-/** What to do with a branch. The master must have been confirmed after the branch was listed. */
+/**
+ * Decides what to do with a branch that was found. The caller must have confirmed the master's
+ * leadership after the branch was listed, or a stale master could abort a newer transaction.
+ */
 export async function judge(
   master: Master,
   branch: PreparedBranch,
@@ -21,6 +29,8 @@ export async function judge(
   const verdict = verdictOf(master, id);
   const isListed = master.store.ledger.records.get(id)?.branches
     .some(({ gid }) => gid === branch.gid);
+  // The outcome is unknown, so the branch is recorded for an operator to resolve. If the ledger is
+  // full, new transactions are refused for a while to make room.
   if (verdict === "in-doubt" && isPrepared && !isListed) {
     const { clock } = master.context.node.ports;
     const now = Math.round(clock.wallTime());
@@ -29,22 +39,24 @@ export async function judge(
     });
   }
   if (isPrepared) master.input({ type: "found", id });
-  // A sweep would only race with the coordinator.
-  const isInHand = branch.resource !== null && master.coordinator.obstacle(id, branch.gid);
-  return isInHand ? "wait" : verdict;
+  // If the coordinator is still finishing this branch, the member would only race with it.
+  const isBeingFinished = branch.resource !== null && master.coordinator.obstacle(id, branch.gid);
+  return isBeingFinished ? "wait" : verdict;
 }
 
 function verdictOf(master: Master, id: string): Verdict {
   const { store, context: { cluster } } = master;
-  // The ledger would presume that a deferred transaction has aborted.
+  // A transaction with `deferLog` is not in the ledger yet, which would presume it aborted.
   if (master.recordOf(id)?.state === "active") return "wait";
   return store.ledger.verdict(id, { cluster, epoch: store.epoch });
 }
 
 /**
- * Takes a worker's confirmations, and returns the branches that it should finish in its store.
- * Those include the unconfirmed ones that are not prepared: a host can die just after its commit.
- * `keep` lists those of any program whose proof of commit the store must not delete yet.
+ * Handles a worker's report on its store, a database that workers on several members share.
+ *
+ * @returns the branches to `commit` and to `abort` there. These include unconfirmed branches that
+ *   are no longer prepared, since a worker can die between its commit and its confirmation. `keep`
+ *   lists the branches, of any program, whose proof of commit the store must not delete yet.
  */
 export async function recoverStore(
   master: Master,
@@ -61,7 +73,7 @@ export async function recoverStore(
   const unconfirmed = [...master.coordinator.unconfirmedIn(store)];
   for (const { record, gid } of unconfirmed) {
     if (!mayConfirm(program, record, gid)) continue;
-    // A branch that is still listed has come back in a failover of the store.
+    // A confirmation is ignored if the branch is still listed: a failover of the store undid it.
     if (confirmed.has(gid) && !verdicts.has(gid)) {
       master.input({ type: "tried", id: record.id, gid, result: CONFIRMED });
     } else if (verdicts.size < TX_BATCH) {
@@ -73,15 +85,20 @@ export async function recoverStore(
   return { commit: decided("commit"), abort: decided("abort"), keep: unfinishedIn(master, store) };
 }
 
-/** Includes the confirmed branches: the log has no confirmations, so the next master asks again. */
+/**
+ * A store's branches of all unfinished transactions. Confirmed branches count too, because
+ * confirmations are not logged, and the next master would ask for them again.
+ */
 function unfinishedIn({ store: { ledger } }: Master, store: string): string[] {
   const branches = [...ledger.open].flatMap((id) => ledger.records.get(id)?.branches ?? []);
-  return branches.filter((branch) => branch.store === store).slice(0, TX_BATCH).map(({ gid }) =>
-    gid
-  );
+  const inStore = branches.filter((branch) => branch.store === store);
+  return inStore.slice(0, TX_BATCH).map(({ gid }) => gid);
 }
 
-/** Another program's store may be a clone with the same name, which has never had the branch. */
+/**
+ * Only the program that ran a branch may confirm it. Another program's store may be a clone with
+ * the same name, which has never had the branch.
+ */
 function mayConfirm(program: string, { participants }: TxRecord, gid: string): boolean {
   const participant = participants[parseGid(gid)?.participant ?? 0];
   return participant === undefined || programIn(participant.nonce) === program;

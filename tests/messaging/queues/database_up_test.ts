@@ -1,3 +1,6 @@
+/**
+ * Tests the health flag of the PostgreSQL queue engine, with a fake database and a manual clock.
+ */
 import { assertEquals } from "@std/assert";
 import { setImmediate } from "node:timers/promises";
 import { Housekeeping } from "../../../lib/messaging/queues/postgres/housekeeping.ts";
@@ -12,7 +15,8 @@ Deno.test("the master notices when the queues' database fails and recovers", asy
   };
   const context = { node: { ports: { clock }, events: { emit() {} } }, announce() {} };
   const housekeeping = new Housekeeping({ call } as never, {} as never, context as never);
-  for (isReachable of [true, false, true]) {
+  for (const isUp of [true, false, true]) {
+    isReachable = isUp;
     clock.advance(clock.now() + 1_000);
     await setImmediate();
     assertEquals(housekeeping.isUp, isReachable);

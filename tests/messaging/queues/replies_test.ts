@@ -1,3 +1,8 @@
+/**
+ * Tests queues with the `replies` option. The queue "q" passes each message to the service "s", and
+ * puts the answer into the reply or failure queue that the message names. Messages have the format
+ * of XATMI, the API of Oracle Tuxedo.
+ */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import {
   ClusterError,
@@ -48,6 +53,10 @@ async function bodiesIn(node: Node, queue: string): Promise<unknown[]> {
   return (await node.queue(queue).peek({ limit: 1_000 })).jobs.map(({ body }) => body);
 }
 
+/**
+ * Starts a simulated cluster with the service and queues. `wait` advances virtual time until a
+ * promise settles. `run` enqueues messages, and counts the first member's calls in the next 10 s.
+ */
 async function simulated(members: number, options: Partial<QueueOptions>, seed = 1) {
   const cluster = await SimCluster.of(members, seed, { isDurable: true });
   const wait = <T>(promise: Promise<T>) => cluster.world.complete(promise, 300_000, "a step");
@@ -224,6 +233,7 @@ Deno.test("a reply reaches only a queue that its sender could use when it sent",
 
   await node.queue("q").pause();
   await using client = await connect({ clusterip: [member.address], token: program });
+  // `replyQueues` records the rights that a member has checked, so a client must not set it.
   const forged = { body: message("a", "secret"), replyQueues: ["secret"] };
   const put = client.call("muster.queue", { op: "put", queue: "q", jobs: [forged] });
   assertEquals((await failureOf(put)).code, "BAD_REQUEST");

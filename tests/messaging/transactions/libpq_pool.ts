@@ -1,4 +1,7 @@
-/** Checks the connections of `muster_postgres.h`, through the C program of `programs.ts`. */
+/**
+ * Test steps for the libpq connection pool in the C client's `muster_postgres.h`. They are run by
+ * `languages_test.ts`, against the C program of `programs.ts`, which executes the SQL it is sent.
+ */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import type { Node } from "../../../lib/mod.ts";
 import { DATABASE_PASSWORD, type DatabaseServer } from "../../support/database_server.ts";
@@ -6,7 +9,12 @@ import { failureOf } from "../../support/local_cluster.ts";
 import { DatabaseLink } from "./database_link.ts";
 import { until } from "./support.ts";
 
-/** It restarts `server`. `serve` starts the program with one thread and a URL for `orders`. */
+/**
+ * Runs the steps, one of which restarts `server`.
+ *
+ * @param serve starts the C program as service `name`, with one thread, and with `url` as its
+ *   database `orders`.
+ */
 export async function checkLibpqPool(
   t: Deno.TestContext,
   node: Node,
@@ -23,14 +31,16 @@ export async function checkLibpqPool(
         timeoutMs: 30_000,
       })
     );
+  /** Runs a transaction, and returns the process id of the PostgreSQL backend that served it. */
   async function backend() {
     await run([visit]);
+    // Taking the lock waits until that transaction has committed in the database.
     await server.query("set lock_timeout = '25s'; lock table visit");
     return (await server.query("select backend from visit order by id desc"))[0]?.["backend"];
   }
 
   await t.step("libpq reuses its connection, also after a rollback", async () => {
-    // A stall of the machine can make it reconnect.
+    // This is retried, because a stall of the test machine can make the pool reconnect.
     await until(async () => {
       const first = await backend();
       await failureOf(run(["select 1 / 0"]));

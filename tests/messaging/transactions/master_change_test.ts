@@ -1,3 +1,8 @@
+/**
+ * Tests that transactions stay atomic when the master changes, in a simulated cluster of three. It
+ * covers two shortcuts that run ahead of the Raft log: the option `deferLog`, and calls on the
+ * master that start before their participant is logged.
+ */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { DistributedTransaction } from "../../../lib/mod.ts";
 import { SimulatedBank, transfer } from "./simulated_bank.ts";
@@ -20,7 +25,8 @@ async function makeMaster(bank: SimulatedBank, number: number): Promise<void> {
   await bank.ask({ op: "list" });
 }
 
-// Node 2 hosts two participants. While it is the master, the second starts before it is logged.
+// Node 2 hosts the participants `first` and `a`. While it is the master, the call to `a` starts
+// before the log records that `a` takes part.
 const CASES = [
   { master: 1, fault: "dies", deferLog: false, work: inParallel, mayAbort: false },
   { master: 2, fault: "hands over", deferLog: false, work: inParallel, mayAbort: false },
@@ -44,15 +50,20 @@ for (const { master, fault, deferLog, work, mayAbort } of CASES) {
     world.onMessage = (_, { type, entries }) => {
       if (type === "call" || type === "reply" || (entries as unknown[])?.length > 0) steps++;
     };
+    // Each round injects the fault one message or database step later, until the transaction ends
+    // before the fault.
     for (let step = 1, isPastEnd = false; !isPastEnd; step++) {
       await makeMaster(bank, master);
       const row = `row ${step}`;
-      let told: string | undefined;
+      let reported: string | undefined;
       steps = 0;
       bank.node(3).transact((tx) => work(tx, row), { timeoutMs: 5_000, deferLog })
-        .then(() => told = "committed", ({ code, message }) => told = `${code}: ${message}`);
-      await bank.until(() => steps >= step || told !== undefined);
-      isPastEnd = told !== undefined;
+        .then(
+          () => reported = "committed",
+          ({ code, message }) => reported = `${code}: ${message}`,
+        );
+      await bank.until(() => steps >= step || reported !== undefined);
+      isPastEnd = reported !== undefined;
 
       if (fault === "dies") bank.kill(master);
       if (fault === "is cut off") world.cuts.partition([[2], [1, 3]]);
@@ -61,14 +72,14 @@ for (const { master, fault, deferLog, work, mayAbort } of CASES) {
       world.cuts.heal();
       if (fault === "dies") await bank.start(master);
       if (fault === "dies" && master === 2) serveFirst(bank);
-      await bank.until(() => told !== undefined);
+      await bank.until(() => reported !== undefined);
       await bank.settle();
 
       const key = Number(Boolean(await bank.run(bank.node(3).kv.get(row))));
-      assertEquals(bank.counts(row), [key, key], `${row}: ${told}`);
-      assertEquals(key === 1, told === "committed", `${row}: ${told}`);
-      assert(!told?.startsWith("TX_UNKNOWN"), row);
-      assert(key === 1 || mayAbort && !isPastEnd, `${row}: ${told}`);
+      assertEquals(bank.counts(row), [key, key], `${row}: ${reported}`);
+      assertEquals(key === 1, reported === "committed", `${row}: ${reported}`);
+      assert(!reported?.startsWith("TX_UNKNOWN"), row);
+      assert(key === 1 || mayAbort && !isPastEnd, `${row}: ${reported}`);
       outcomes.add(key);
     }
     assertEquals(outcomes, new Set(mayAbort ? [0, 1] : [1]));
@@ -91,15 +102,15 @@ Deno.test("a second call on the master runs while it is logged, and replies afte
     if (isSecond) await bank.run(bank.node(2).call("first", null, { tx }));
     bank.world.cuts.partition([[2], [1, 3]]);
     runs = 0;
-    let told: string | undefined;
+    let reported: string | undefined;
     bank.node(2).call("early", row, { tx, timeoutMs: 20_000 })
-      .then(() => told = "replied", ({ code }) => told = code);
+      .then(() => reported = "replied", ({ code }) => reported = code);
     await bank.world.run(2_000);
-    assertEquals([runs, told], [isSecond ? 1 : 0, undefined]);
+    assertEquals([runs, reported], [isSecond ? 1 : 0, undefined]);
     const heal = async () => {
       bank.world.cuts.heal();
-      await bank.until(() => told !== undefined);
-      return told;
+      await bank.until(() => reported !== undefined);
+      return reported;
     };
     return { id, tx, heal };
   }

@@ -1,3 +1,8 @@
+/**
+ * Tests the recovery of transaction branches in a store that workers manage with their own commit
+ * hooks. A stand-in is a worker that is asked to finish a branch in place of the original
+ * participant. A hazard is a transaction that was decided, but has lost a branch.
+ */
 import { assertEquals } from "@std/assert";
 import { ClusterError } from "../../../lib/mod.ts";
 import { HostedBranch } from "../../../lib/messaging/transactions/hosted_branch.ts";
@@ -24,7 +29,8 @@ Deno.test("a branch that a worker reports as open keeps its transaction's timeou
 });
 
 Deno.test("a store keeps the evidence of a confirmed branch until all are finished", async () => {
-  // Only workers can name a store, and these participants run in the node.
+  // Only worker processes can name a store in their vote. These participants run in the node, so
+  // the test patches the name in.
   const { prepare } = HostedBranch.prototype;
   using stack = new DisposableStack();
   stack.defer(() => void (HostedBranch.prototype.prepare = prepare));
@@ -57,7 +63,7 @@ Deno.test("no stand-in confirms a branch that its participant has reported lost"
     const { id, tx } = await bank.ask({ op: "begin" });
     await bank.run(bank.node(1).call("loser", null, { tx }));
     assertEquals((await bank.ask({ op: "commit", id })).hazard, true);
-    // The participant itself is asked again, and may have found it.
+    // The original participant is asked again. Its commit succeeds now, which ends the hazard.
     await bank.settle();
   }
 });

@@ -1,3 +1,8 @@
+/**
+ * Tests two-phase commit in a PostgreSQL with a synchronous standby. A commit whose wait for the
+ * standby is cancelled is visible on the primary, but a failover undoes it. So the coordinator must
+ * not rely on what it reads until the standby has it too.
+ */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { openSqlPool } from "../../../lib/base/io/databases/mod.ts";
 import { SystemClock } from "../../../lib/base/io/mod.ts";
@@ -11,7 +16,7 @@ const WAITING = "from pg_stat_activity where wait_event = 'SyncRep'";
 const COMMITTED = "muster_00000000-00000000-000000000001_0_0";
 const PREPARED = "muster_00000000-00000000-000000000002_0_0";
 
-/** Cancels waits for the standby until `isEnough`, which is given their number so far. */
+/** Keeps cancelling waits for the standby until `isEnough` accepts the number cancelled so far. */
 async function cancelWaits(server: DatabaseServer, isEnough: (count: number) => boolean) {
   let count = 0;
   await until(async () => {
@@ -106,6 +111,7 @@ Deno.test(needing(["postgres"], "no read vouches for what the standby may lack")
     assertEquals(await server.query("select gid from muster_branches"), [{ gid: COMMITTED }]);
   });
 
+  // No standby has this name, so every commit now waits until it is cancelled.
   await server.restart({ synchronous_standby_names: "absent" });
   for (const [name, read] of Object.entries(reads)) {
     await t.step(`${name} waits, and fails if that wait is cancelled`, async () => {

@@ -1,9 +1,9 @@
 /**
  * Human-readable descriptions of cluster events, shared by the CLI and the web console.
  *
- * | owns                          | file            |
- * |-------------------------------|-----------------|
- * | an event's sentence and color | `event_text.ts` |
+ * | owns                          | file              |
+ * |-------------------------------|-------------------|
+ * | an event's sentence and color | `event_text.ts`   |
  * | events across failovers       | `watch_events.ts` |
  *
  * @module

@@ -11,8 +11,9 @@ import type { MemberNames } from "./event_text.ts";
 const SEEN_LATE = "noticed after switching to another member";
 
 /**
- * Merges successive members' watches into one event stream. Events missed during a failover are
- * inferred from the next watch's initial member list.
+ * A client watches cluster events through one member, and switches to another if that one fails.
+ * This class merges those watches into one stream. Events missed during the switch are inferred
+ * from the member list with which each watch begins.
  */
 export class WatchEvents {
   readonly #names: MemberNames;
@@ -20,14 +21,14 @@ export class WatchEvents {
   #states: Map<NodeId, string> | undefined;
   #master: unknown = null;
 
-  /** `names` learns the members of each watch. */
+  /** @param names is updated with the member list of each new watch. */
   constructor(names: MemberNames) {
     this.#names = names;
   }
 
-  /** The events in a watch message. */
+  /** Consumes one message of a watch, and returns the events to show for it. */
   take({ type, id: _id, ...rest }: Message): JsonObject[] {
-    if (type === "event") return [this.#hear(rest)];
+    if (type === "event") return [this.#track(rest)];
     return type === "watch" ? this.#begin(rest) : [];
   }
 
@@ -43,12 +44,12 @@ export class WatchEvents {
     const changed = master === this.#master || master === null
       ? []
       : [{ event: "master", master, term, reason: SEEN_LATE }];
-    const events = [...missed, ...changed].map((event) => this.#hear(event));
+    const events = [...missed, ...changed].map((event) => this.#track(event));
     // The first member list is the baseline, not a set of changes.
     return known === undefined ? [] : events;
   }
 
-  #hear(event: JsonObject): JsonObject {
+  #track(event: JsonObject): JsonObject {
     const { member } = event;
     if (isJsonObject(member)) this.#states?.set(String(member["id"]), String(member["state"]));
     if (event["event"] === "master") this.#master = event["master"];

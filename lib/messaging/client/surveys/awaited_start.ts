@@ -1,3 +1,8 @@
+/**
+ * After a start, restart or reload, a member may report a program as `waiting`. Usually the program
+ * is in a singleton group, which runs only on the member that holds the group's lock. This file
+ * waits for such programs, and explains why one does not start.
+ */
 import {
   type Clock,
   ClusterError,
@@ -19,9 +24,10 @@ export function waitingIn(member: AskedMember, reply: JsonObject = {}): MemberPr
 }
 
 /**
- * Waits until these programs run: on any member if they have a group, and otherwise on their own.
+ * Waits until these programs run: on any member if they have a group, and otherwise on their own
+ * member.
  *
- * @returns by member ID, why one of them does not.
+ * @returns by member ID, an error for a program that is still waiting at the deadline.
  */
 export async function awaitStart(
   access: SurveyAccess,
@@ -45,7 +51,10 @@ export async function awaitStart(
   return new Map(await Promise.all(errors));
 }
 
-/** Whether a program runs, or stands by for a member that has other programs in its group. */
+/**
+ * Whether there is nothing more to wait for. Either the program runs, or its group runs on a member
+ * that does not have this program, so that it rightly stays on standby.
+ */
 export function isSettled(wanted: MemberProgram, programs: readonly MemberProgram[]): boolean {
   const started = programs.filter(({ state }) => state !== "waiting" && state !== "stopped");
   const copies = programs.filter(({ program }) => program === wanted.program);
@@ -56,6 +65,7 @@ export function isSettled(wanted: MemberProgram, programs: readonly MemberProgra
   });
 }
 
+/** Describes the state of the group's lock, as the reason why a program is waiting. */
 async function lockObstacle(access: SurveyAccess, { group }: MemberProgram): Promise<string> {
   const lock = `${GROUP_LOCK_PREFIX}${group}`;
   try {

@@ -1,4 +1,8 @@
-/** What planned work on programs with `tcp.primary` has to wait for. */
+/**
+ * Paces the rolling restart of a replicated program, such as a database. Such a program sets
+ * `tcp.primary`, and runs as one primary copy and its standbys. The next copy may be stopped only
+ * when the last one is back.
+ */
 import { type Clock, ClusterError, sleep } from "../../../base/core/mod.ts";
 import { stopObstacle } from "../../../base/wire/mod.ts";
 import type { SurveyAccess } from "./asked_members.ts";
@@ -19,8 +23,8 @@ function copyObstacles(programs: readonly MemberProgram[]): string[] {
 }
 
 /**
- * Waits until the copies that were ready `before` are so again. Without a primary, there was
- * nothing to protect.
+ * Waits until the copies that were ready `before` the restart are ready again. If there was no
+ * primary or no ready copy, there is no availability to protect, and it returns at once.
  *
  * @throws {ClusterError} `UNAVAILABLE` if that takes too long.
  */
@@ -31,16 +35,17 @@ export async function awaitCopies(
 ): Promise<void> {
   const primary = before.find(({ copy }) => copy?.isPrimary)?.copy;
   if (primary === undefined || !before.some(({ copy }) => copy?.isReady)) return;
-  // An unready primary may still serve its clients, and the cause may follow it to its successor.
-  const excused = (each: MemberProgram): MemberProgram =>
+  // If the primary was unready before, any primary counts as ready. It may still serve its clients,
+  // and the same cause may keep the next primary unready too.
+  const excusePrimary = (each: MemberProgram): MemberProgram =>
     each.copy?.isPrimary && !primary.isReady
       ? { ...each, copy: { ...each.copy, isReady: true } }
       : each;
-  const ready = before.map(excused).filter(({ copy }) => copy?.isReady);
+  const ready = before.map(excusePrimary).filter(({ copy }) => copy?.isReady);
   const giveUpAt = clock.now() + COPIES_RETURN_MS;
   while (true) {
     const { programs } = await clusterPrograms(access);
-    const copies = programs.map(excused).filter(({ program, copy }) =>
+    const copies = programs.map(excusePrimary).filter(({ program, copy }) =>
       before.some((each) => each.program === program) &&
       (copy?.isReady || ready.some((each) => each.copy?.id === copy?.id))
     );

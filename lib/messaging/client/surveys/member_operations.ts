@@ -125,7 +125,7 @@ export async function operateMembers(
       return result;
     })
   ));
-  // Only now, since a later member may be the one that holds the group's lock.
+  // The wait starts after all members were asked, since the last may hold the group's lock.
   const errors = await awaitStart(access, clock, results.flatMap(waitingOf));
   return results.map((result) => {
     if (waitingOf(result).length === 0) return result;

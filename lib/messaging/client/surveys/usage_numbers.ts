@@ -1,3 +1,4 @@
+/** Extracts the CPU, memory and disk usage of hosts and programs from a member's metrics. */
 import type { MetricSample } from "../../../base/wire/mod.ts";
 
 /** A member's host, within the limits of its cgroup. Unreported values are `null`. */
@@ -28,7 +29,7 @@ export interface ProgramNumbers {
   readonly memoryBytes: number;
 }
 
-/** The host in a member's metrics, unless they say nothing about it. */
+/** The host's usage, given a lookup of metrics; `undefined` if the member reports none of it. */
 export function hostNumbers(valueOf: (metric: string) => number | null): HostNumbers | undefined {
   const host: HostNumbers = {
     cores: valueOf("muster_host_cpu_cores"),
@@ -54,7 +55,7 @@ export function hostShares(
   };
 }
 
-/** The programs in a member's metrics. */
+/** The usage of each program that appears in a member's metrics. */
 export function programNumbers(member: string, samples: readonly MetricSample[]): ProgramNumbers[] {
   const valuesOf = (metric: string): [program: string, value: number][] =>
     samples.filter(({ name }) => name === metric)

@@ -167,7 +167,7 @@ export class EmbeddedQueues implements QueueEngine {
   /** On the master: adds `replyQueues` to a transaction's jobs for queues with `replies`. */
   withRights(jobs: readonly SentJob[], owner: string | undefined): Promise<SentJob[]> {
     const { table, mayEnqueue } = this.#context;
-    // A question may go to every member, and most jobs of a transaction have the same one.
+    // Checking a right may call every member, and most jobs of a transaction need the same right.
     const asked = new Map<string, Promise<boolean>>();
     const askOnce = (sender: string, name: string): Promise<boolean> => {
       const key = JSON.stringify([sender, name]);

@@ -206,7 +206,10 @@ async function executeWhileHeld(
   return reply;
 }
 
-/** Only a valid request passes the gate, which ends rollback. */
+/**
+ * Enables the feature gate for replies. The request is validated first, because the cluster cannot
+ * be rolled back to an older version afterwards.
+ */
 async function enableReplies(
   term: MasterTerm,
   { op, queue, options }: QueueRequest<"create" | "alter">,
@@ -238,7 +241,7 @@ export function describeQueue(term: MasterTerm, queue: StoredQueue): QueueInfo {
 /** The first queue command ends rollback to older versions: only a valid `create` may be that. */
 async function checkFirstUse(term: MasterTerm, request: QueueRequest): Promise<void> {
   await term.confirm();
-  // A replica that is down counts as older, which must not keep anyone from looking.
+  // Reads skip the version check, which fails as long as any replica is down.
   if (!isView(request)) term.context.log.checkKnown(QUEUE_TABLE);
   if (request.op === "create") {
     return void orThrow(checkOptions({ ...DEFAULT_QUEUE_OPTIONS, ...request.options }));

@@ -28,7 +28,7 @@ const HEALTH = "select current_setting('transaction_read_only') = 'off' as writa
 /** Of the backends `$1`, those that are gone or wait for their client. */
 const IDLE = `select pid from unnest($1::text::int[]) pid left join pg_stat_activity using (pid)
   where datid is null or wait_event = 'ClientRead'`;
-/** A row lock is a write, and this one blocks no update. */
+/** The barrier needs a write to the WAL. A row lock is one, and `key share` blocks no update. */
 const BARRIER = standbyBarrier("select from muster.meta for key share");
 
 /**

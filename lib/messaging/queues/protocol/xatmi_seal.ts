@@ -1,4 +1,10 @@
-/** The seal of an XATMI message, as `docs/reference/xatmi-mapping.md` specifies it. @module */
+/**
+ * Reads the metadata of messages from programs that use XATMI, the C API of Oracle Tuxedo. Such a
+ * message is "sealed": it is a JSON object with a reserved key, whose value (the descriptor) holds
+ * the buffer type, the reply queue and so on. See `docs/reference/xatmi-mapping.md`.
+ *
+ * @module
+ */
 import { isJsonObject, type Json } from "../../../base/core/mod.ts";
 
 /** The key of a sealed value's descriptor. */
@@ -18,7 +24,7 @@ export function queueNamedBy(
   return typeof name === "string" && name !== "" ? name : undefined;
 }
 
-/** Both, as far as it names them. */
+/** A message's reply queue and failure queue, omitting any that it does not name. */
 export function queuesNamedBy(message: Json): string[] {
   return [queueNamedBy(message, "replyqueue"), queueNamedBy(message, "failurequeue")]
     .filter((name) => name !== undefined);

@@ -1,3 +1,4 @@
+/** The backoff for jobs that cannot finish because the queue for their reply is full. */
 import type { Millis } from "../../../base/core/mod.ts";
 
 /** The first pause before a job tries a full queue again. */
@@ -5,11 +6,14 @@ const SHORTEST_PAUSE_MS = 1_000;
 /** The longest pause, and so the longest that a job stays delayed once there is room. */
 const LONGEST_PAUSE_MS = 30_000;
 /** A pause, as a fraction of the time that has been waited. */
-const PAUSE_PART = 1 / 4;
+const PAUSE_FRACTION = 1 / 4;
 
-/** The pause before the next try. It grows, because each try is written to the log. */
+/** The pause before the next try. It grows, because each try is written to the Raft log. */
 export function pauseAfter(waitedMs: Millis): Millis {
-  return Math.min(LONGEST_PAUSE_MS, Math.max(SHORTEST_PAUSE_MS, Math.ceil(waitedMs * PAUSE_PART)));
+  return Math.min(
+    LONGEST_PAUSE_MS,
+    Math.max(SHORTEST_PAUSE_MS, Math.ceil(waitedMs * PAUSE_FRACTION)),
+  );
 }
 
 /** Remembers since when each reply queue has been full. */
@@ -18,7 +22,8 @@ export class FullQueues {
 
   /** Records that a queue is full, and returns for how long it has been. */
   record(name: string, now: Millis): Millis {
-    // If no job has come back, other members have run them all, or the queue is deleted.
+    // A queue that no job has retried for this long is forgotten: other members have run the
+    // waiting jobs, or the queue was deleted.
     for (const [each, { seenAt }] of this.#queues) {
       if (now - seenAt > 2 * LONGEST_PAUSE_MS) this.forget(each);
     }

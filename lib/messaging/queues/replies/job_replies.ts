@@ -1,3 +1,7 @@
+/**
+ * Runs the jobs of queues with the `replies` option: it calls the queue's service, and puts the
+ * answer into the reply queue or failure queue that the job's message names.
+ */
 import {
   type Clock,
   ClusterError,
@@ -41,13 +45,16 @@ export type Transact = (
   work: (tx: string, puts?: TransactionPuts) => Promise<Json>,
 ) => Promise<unknown>;
 
-/** Whether a job's reply or failure is to be enqueued. A schedule has no sender to check. */
+/**
+ * Whether a job's reply or failure is to be enqueued. Scheduled jobs get no replies, because they
+ * have no sender whose right to the reply queue could be checked.
+ */
 export function wantsReplies({ replies, body, schedule }: HeldJob): boolean {
   if (replies === undefined || schedule !== undefined) return false;
   return replies === "all" || queuesNamedBy(body).length > 0;
 }
 
-/** Runs jobs whose replies are enqueued, in the log entry that ends the job. */
+/** Runs such jobs. One log entry both ends a job and enqueues its reply, so the two are atomic. */
 export class JobReplies {
   readonly #clock: Clock;
   readonly #client: QueueClient;
@@ -57,7 +64,7 @@ export class JobReplies {
   /** The lookups that are about to be sent, by queue. */
   readonly #lookups = new Map<string, Promise<QueueInfo>>();
 
-  /** Runs nothing yet. */
+  /** `client` looks up the reply queues, and `rights` checks that senders may use them. */
   constructor(
     node: NodeContext,
     client: QueueClient,
@@ -74,31 +81,30 @@ export class JobReplies {
     const replyQueue = queueNamedBy(job.body, "replyqueue");
     const failureQueue = job.replies === "all" ? queueNamedBy(job.body, "failurequeue") : undefined;
     for (const name of [replyQueue, failureQueue]) {
+      // `replyQueues` lists the queues whose rights were confirmed when the job was enqueued.
       if (name === undefined || job.replyQueues?.includes(name)) continue;
       if (job.principal) await this.#rights.check(job.principal, name);
     }
-    const target = await this.#find(job, replyQueue);
-    // In its own queue, a job makes room for its reply.
+    const target = await this.#findQueue(job, replyQueue);
+    // A reply to the job's own queue needs no free room, since it takes the job's place.
     if (target && target.name !== job.queue && isFull(target)) {
       return await this.#postpone(job, target);
     }
     try {
-      await this.#succeed(job, call, transact, target);
+      await this.#callAndReply(job, call, transact, target);
       if (target) this.#full.forget(target.name);
     } catch (error) {
-      const reason = error instanceof ClusterError && error.code === "TX_ABORTED" &&
-        error.details?.["reason"];
-      if (target && reason === "QUEUE_FULL") return await this.#postpone(job, target);
+      if (target && isAbortedByFullQueue(error)) return await this.#postpone(job, target);
       const failure = job.replies === "all" ? failureOf(job.body, error) : undefined;
       if (failure === undefined) throw error;
-      await this.#persist(job, async () => {
-        const jobs = addressed(failure, await this.#find(job, failureQueue));
+      await this.#settleWithRetries(job, async () => {
+        const jobs = jobsToEnqueue(failure, await this.#findQueue(job, failureQueue));
         await job.deadWith(error, { jobs });
       });
     }
   }
 
-  async #succeed(
+  async #callAndReply(
     job: HeldJob,
     call: CallService,
     transact: Transact,
@@ -110,11 +116,11 @@ export class JobReplies {
       checkSuccess(reply);
       const result = utf8Bytes(JSON.stringify(reply)) <= RESULT_BYTES ? reply : null;
       job.doneWith(result);
-      return { result, jobs: addressed(replyTo(job.body, reply), target) };
+      return { result, jobs: jobsToEnqueue(replyTo(job.body, reply), target) };
     };
     if (!job.transactional) {
       const { result, jobs } = await answer();
-      return await this.#persist(job, () => job.done(result, { then: { jobs } }));
+      return await this.#settleWithRetries(job, () => job.done(result, { then: { jobs } }));
     }
     await transact(async (tx, puts) => {
       invariant(puts !== undefined, "a queue with replies commits in two phases");
@@ -124,11 +130,14 @@ export class JobReplies {
     });
   }
 
-  /** Like TMQFORWARD, it drops what is meant for a queue that does not exist. */
-  async #find(job: HeldJob, name: string | undefined): Promise<QueueInfo | undefined> {
+  /**
+   * Looks up a reply or failure queue. If there is no such queue, it warns, and the reply is
+   * dropped, as Tuxedo's queue forwarder TMQFORWARD does.
+   */
+  async #findQueue(job: HeldJob, name: string | undefined): Promise<QueueInfo | undefined> {
     if (name === undefined) return undefined;
     try {
-      if (!isCronName(name)) return await this.#show(name);
+      if (!isCronName(name)) return await this.#lookUp(name);
     } catch (error) {
       const { code } = ClusterError.from(error);
       if (code !== "QUEUE_NOT_FOUND" && code !== "BAD_REQUEST") throw error;
@@ -142,10 +151,10 @@ export class JobReplies {
   }
 
   /**
-   * Jobs that arrive together share one request to the master. None joins a request in flight,
-   * which could miss a queue that has just been created.
+   * Jobs that arrive together share one request to the master. A job never joins a request in
+   * flight, which could miss a queue that has just been created.
    */
-  #show(name: string): Promise<QueueInfo> {
+  #lookUp(name: string): Promise<QueueInfo> {
     const lookup = this.#lookups.get(name) ?? Promise.resolve().then(() => {
       this.#lookups.delete(name);
       return this.#client.queue(name).show();
@@ -154,8 +163,11 @@ export class JobReplies {
     return lookup;
   }
 
-  /** Holds the job while a queue is full or the master changes, so that its answer is kept. */
-  async #persist(job: HeldJob, end: () => Promise<void>): Promise<void> {
+  /**
+   * Retries `end` while a queue is full or the master changes. Releasing the job instead would lose
+   * the service's answer.
+   */
+  async #settleWithRetries(job: HeldJob, end: () => Promise<void>): Promise<void> {
     const since = this.#clock.now();
     while (true) {
       job.signal.throwIfAborted();
@@ -170,7 +182,7 @@ export class JobReplies {
     }
   }
 
-  /** Frees the job's slot, which jobs with other reply queues can use. */
+  /** Returns the job to its queue with a delay, so that jobs with other reply queues can run. */
   #postpone(job: HeldJob, target: QueueInfo): Promise<void> {
     this.#warn("QUEUE_FULL", job, "waits for room for its reply");
     const fullMs = this.#full.record(target.name, this.#clock.now());
@@ -182,13 +194,18 @@ export class JobReplies {
   }
 }
 
+function isAbortedByFullQueue(error: unknown): boolean {
+  return error instanceof ClusterError && error.code === "TX_ABORTED" &&
+    error.details?.["reason"] === "QUEUE_FULL";
+}
+
 function isFull({ counts, bytes, options }: QueueInfo): boolean {
   const { ready, delayed, running, dead, waiting = 0 } = counts;
   return ready + delayed + running + dead + waiting >= options.maxJobs || bytes >= options.maxBytes;
 }
 
-/** The puts for a reply. Throws `Unstorable`. */
-function addressed(job: NewJob, target: QueueInfo | undefined): (NewJob & { queue: string })[] {
+/** The reply as a job for `target`, if there is one. Throws `Unstorable` for an invalid body. */
+function jobsToEnqueue(job: NewJob, target: QueueInfo | undefined): (NewJob & { queue: string })[] {
   if (target === undefined) return [];
   storable("reply", job.body, () => jobBody(job.body, "body"));
   return [{ ...job, queue: target.name }];

@@ -6,13 +6,16 @@ import type { Rpc, SystemServices } from "../../../base/rpc/mod.ts";
 
 /** The system service that tells whether a principal may enqueue, as far as that member knows. */
 const SENDER_SERVICE = "muster.queue-sender";
-/** How long a silent member is waited for, which may delay a commit. */
+/** Milliseconds to wait for a member's answer. A transaction's commit may be delayed that long. */
 const ANSWER_MS = 2_000;
 const QUESTION = object({ principal: string, queue: string });
 
 /**
- * Finds out whether a job's sender may enqueue. Only replicas know a client's rights, and only the
- * members that run a program know that program's.
+ * Checks that a job's sender may enqueue into the reply queue that it names. Otherwise a sender
+ * could use replies to write to any queue.
+ *
+ * Other members may have to be asked. Only those that replicate the state know a client's rights,
+ * and only those that run a program know that program's.
  */
 export class SenderRights {
   /** What other members call. */
@@ -29,9 +32,9 @@ export class SenderRights {
   readonly #membership: MembershipService;
   readonly #rpc: Rpc;
   /** The member that confirmed a right last, which is asked before all the others. */
-  #informant: NodeId | undefined;
+  #lastConfirmer: NodeId | undefined;
 
-  /** Sends nothing yet. */
+  /** Members are asked only when a right cannot be confirmed on this node. */
   constructor(membership: MembershipService, rpc: Rpc) {
     this.#membership = membership;
     this.#rpc = rpc;
@@ -50,14 +53,13 @@ export class SenderRights {
   /** Whether a member confirms the right. */
   async allows(principal: string, queue: string): Promise<boolean> {
     if (this.#allowsHere(principal, queue)) return true;
-    const live = this.#membership.members().filter(({ state }) => isLive(state)).map(({ id }) =>
-      id
-    );
+    const members = this.#membership.members();
+    const live = members.filter(({ state }) => isLive(state)).map(({ id }) => id);
     const question = { principal, queue };
-    const informant = await this.#ask(live.filter((id) => id === this.#informant), question) ??
+    const confirmer = await this.#ask(live.filter((id) => id === this.#lastConfirmer), question) ??
       await this.#ask(live, question);
-    this.#informant = informant ?? this.#informant;
-    return informant !== undefined;
+    this.#lastConfirmer = confirmer ?? this.#lastConfirmer;
+    return confirmer !== undefined;
   }
 
   #allowsHere(principal: string, queue: string): boolean {

@@ -1,22 +1,33 @@
-/** Sealed values, as `docs/reference/xatmi-mapping.md` specifies them. @module */
+/**
+ * Converts a queued XATMI message into a service call, and the service's answer into a reply job.
+ *
+ * XATMI is the C API of Oracle Tuxedo, whose programs exchange typed buffers. In JSON, a buffer's
+ * type and the queueing options are in a descriptor under the key `SEAL`.
+ * `docs/reference/xatmi-mapping.md` specifies the format.
+ *
+ * @module
+ */
 import { ClusterError, isInteger, isJsonObject, type Json } from "../../../base/core/mod.ts";
 import { descriptorOf, type NewJob, queuesNamedBy, SEAL } from "../protocol/mod.ts";
 
-/** The code with which a service reports `TPFAIL`. */
+/** The error code of a service that returns `TPFAIL`, XATMI's application-level failure. */
 const SERVICE_FAILED = "TPESVCFAIL";
 /** The keys of a descriptor that describe its buffer. */
 const BUFFER_KEYS = ["type", "as", "subtype", "ids", "data", "members"];
 
-type Members = Record<string, Json>;
+type Fields = Record<string, Json>;
 
-function pick(from: Members, keys: readonly string[]): Members {
+function pick(from: Fields, keys: readonly string[]): Fields {
   return Object.fromEntries(Object.entries(from).filter(([key]) => keys.includes(key)));
 }
 
-/** A message as `tpcall` would send it, if it names a queue: only then is its reply typed. */
-export function requestOf(message: Json): { body: Json; meta?: Members } {
+/**
+ * The call for a queued message. If the message names a reply or failure queue, it is sent as
+ * XATMI's `tpcall` would send it, so that the reply has a buffer type. Others are sent unchanged.
+ */
+export function requestOf(message: Json): { body: Json; meta?: Fields } {
   if (queuesNamedBy(message).length === 0) return { body: message };
-  const { [SEAL]: _, ...fields } = message as Members;
+  const { [SEAL]: _, ...fields } = message as Fields;
   const descriptor = descriptorOf(message) ?? {};
   const meta = { xatmi: pick(descriptor, BUFFER_KEYS), ...pick(descriptor, ["priority"]) };
   if ("body" in descriptor) return { body: descriptor["body"] ?? null, meta };
@@ -40,7 +51,8 @@ export function replyTo(message: Json, reply: Json, urcode?: Json): NewJob {
   const request = descriptorOf(message) ?? {};
   const buffer = descriptorOf(reply) ?? describe(reply, request);
   const { priority, replyqos } = request;
-  // It names no queues of its own: a member enqueues it, whose rights nobody may borrow.
+  // Any reply or failure queue that the reply itself names is left out. A member enqueues the
+  // reply, so those queues would be written with the member's rights instead of the sender's.
   const descriptor = {
     ...urcode !== undefined && { urcode: String(urcode) },
     ...pick(buffer, [...BUFFER_KEYS, "body", "urcode"]),
@@ -49,7 +61,7 @@ export function replyTo(message: Json, reply: Json, urcode?: Json): NewJob {
   };
   return {
     body: { ...isJsonObject(reply) && reply, [SEAL]: descriptor },
-    // As in `tpenqueue`.
+    // As in `tpenqueue`, XATMI's priorities 51 to 100 map to 1 to 9, and all others to 0.
     priority: isInteger(priority, 51, 100) ? 1 + Math.floor((priority - 51) * 9 / 50) : 0,
   };
 }
@@ -57,13 +69,13 @@ export function replyTo(message: Json, reply: Json, urcode?: Json): NewJob {
 /** The job that carries a failure, if the service returned `TPFAIL` with a buffer. */
 export function failureOf(message: Json, error: unknown): NewJob | undefined {
   if (!(error instanceof ClusterError) || error.code !== SERVICE_FAILED) return undefined;
-  const { body = null, urcode } = (error.details ?? {}) as Members;
+  const { body = null, urcode } = (error.details ?? {}) as Fields;
   const job = replyTo(message, body, urcode);
   return descriptorOf(job.body)?.["type"] === undefined ? undefined : job;
 }
 
 /** The descriptor for the reply of a service that knows nothing of XATMI. */
-function describe(reply: Json, request: Members): Members {
+function describe(reply: Json, request: Fields): Fields {
   if (reply === null) return {};
   if (!isJsonObject(reply)) {
     return { type: typeof reply === "string" ? "STRING" : "JSON", body: reply };

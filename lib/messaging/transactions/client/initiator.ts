@@ -130,7 +130,7 @@ export class Initiator implements TransactionAccess {
       this.#channel.ask(request, withinMs, traceparent) as Promise<TxReply<Request>>;
     const acknowledged = this.#acknowledged.splice(0, TX_BATCH);
     const begin = { op: "begin", timeoutMs, idempotencyId, acknowledged } as const;
-    // Older members refuse the field.
+    // Members of older versions refuse `deferLog`, so the request is repeated without it.
     const { id, tx: token, finished, deferred: isDeferred } = !deferLog
       ? await ask(begin)
       : await ask({ ...begin, deferLog })
@@ -174,7 +174,10 @@ export class Initiator implements TransactionAccess {
   }
 }
 
-/** Reads both clocks: one stops while the machine is suspended, and the other can be set back. */
+/**
+ * Measures elapsed time by whichever clock shows more: the monotonic clock stops while the machine
+ * is suspended, and the wall clock can be set back.
+ */
 function stopwatch(clock: Clock): () => Millis {
   const startedAt = clock.now();
   const wallTime = clock.wallTime();

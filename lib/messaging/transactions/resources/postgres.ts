@@ -49,7 +49,10 @@ const LOOKUP_SETTINGS = "set default_transaction_isolation = 'read committed'; "
 /** The subquery hides the number of ids, for which the server would plan each lookup again. */
 const IN_PARAMETER = "= any ((select string_to_array($1, ','))::text[])";
 
-/** A write that is rolled back needs no privilege beyond a handler's, and is never published. */
+/**
+ * The barrier's write is an insert that is rolled back. That needs no privilege beyond a handler's,
+ * and logical replication never publishes it.
+ */
 const BARRIER = standbyBarrier(`savepoint barrier;
   insert into muster_branches (gid) values (concat('barrier_', pg_backend_pid()));
   rollback to barrier; release barrier`);
@@ -199,7 +202,7 @@ export class PostgresResource extends SqlResource {
     // Several statements return an array of rows each.
     const rows = found.flat() as typeof found;
     if (!rows.some((row) => row.replicated && matters(row))) return rows;
-    // It reads again, because this transaction may reach another server.
+    // The query is repeated with the barrier, since this transaction may reach another server.
     const results = await super.query<Row[]>(
       `begin read write; ${SETTINGS}; ${BARRIER}; ${query}; commit`,
     );

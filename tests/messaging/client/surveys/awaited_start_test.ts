@@ -1,3 +1,7 @@
+/**
+ * Tests when a start stops waiting for a program in a singleton group. Such a group runs only on
+ * the member that holds its lock, here ada, while the others stand by.
+ */
 import { assertEquals } from "@std/assert";
 import { isSettled } from "../../../../lib/messaging/client/surveys/awaited_start.ts";
 import type { MemberProgram } from "../../../../lib/messaging/client/surveys/cluster_programs.ts";

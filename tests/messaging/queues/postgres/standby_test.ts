@@ -1,3 +1,4 @@
+/** Tests queues in a replicated PostgreSQL, where a failover can undo what the standby lacks. */
 import { assertEquals, assertRejects } from "@std/assert";
 import { once } from "node:events";
 import { createServer } from "node:net";
@@ -9,6 +10,7 @@ import { DatabaseServer, needing } from "../../../support/database_server.ts";
 import { LocalCluster } from "../../../support/local_cluster.ts";
 import { until } from "./checks.ts";
 
+/** Interrupts every commit that is waiting for the synchronous standby. */
 const CANCEL = "select pg_cancel_backend(pid) from pg_stat_activity where wait_event = 'SyncRep'";
 
 Deno.test(needing(["postgres"], "nothing is acknowledged that the standby may lack"), async (t) => {
@@ -25,12 +27,14 @@ Deno.test(needing(["postgres"], "nothing is acknowledged that the standby may la
     await node.schedule("daily").set({ queue: "mail", everyMs: 86_400_000 });
   }
   await server.revokeLogicalMessages();
+  // No standby has this name, so every commit now waits until it is cancelled.
   await server.restart({ synchronous_standby_names: "absent" });
   const database = new Database(parseDatabaseAddress(server.url), openSqlPool, new SystemClock());
   await using _close = { [Symbol.asyncDispose]: () => database.close() };
   const [schedule] = await database.call<object[]>("schedule-list");
 
-  // All but the first find their work done, as after an attempt whose reply was lost.
+  // Only `pause` changes anything. The others find their work already done, as a retry after a lost
+  // reply would, and must still wait for the standby.
   const requests = {
     "pause": { queue: "mail" },
     "cancel": { queue: "mail", id: "ended" },
@@ -59,7 +63,8 @@ Deno.test(needing(["postgres"], "members join whose private ports differ by host
   await using server = await DatabaseServer.start("postgres");
   await using cluster = new LocalCluster();
   const master = await cluster.found({ queues: server.url });
-  // Like a private port on another --tcp-host that has no primary.
+  // Each member reaches a hosted database through a proxy on its own `--tcp-host` address. This
+  // server acts like such a proxy while the database has no primary: it drops every connection.
   await using relay = createServer((socket) => socket.destroy());
   await once(relay.listen(server.port, "127.0.0.2"), "listening");
   const queues = server.url.replace("127.0.0.1", "127.0.0.2");
