@@ -8,8 +8,7 @@
  *
  * @module
  */
-import { createInterface } from "node:readline";
-import { Readable } from "node:stream";
+import { TextLineStream } from "@std/streams/text-line-stream";
 import { SLOW_TESTS } from "../../tests/slow_tests.ts";
 import { bundleProgram } from "../package/bundle.ts";
 import { installedMain } from "../package/installed.ts";
@@ -139,7 +138,7 @@ async function runTests(
   const run = new Deno.Command(program, { args, env, stdout: "piped" }).spawn();
   const deadline = AbortSignal.timeout(RUN_TIMEOUT_MS);
   const ended = enforceDeadline(run, deadline);
-  const lines = createInterface({ input: Readable.from(run.stdout) });
+  const lines = run.stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
   for await (const line of isVerbose ? lines : failuresAndSummary(lines)) print(line);
   await ended;
   if (deadline.aborted) console.error("A test run was interrupted at its time limit");
