@@ -214,8 +214,12 @@ export async function acceptDeploys(
 }
 
 /**
- * Once Raft has had a leader here, only voters say who the master is. Calls then need no direct
- * connection to check its certificate, and may take a detour around a cut link.
+ * Starts the etcd gateway for programs such as Patroni, which forwards their requests to the
+ * master.
+ *
+ * At first the calls use `direct`, which needs a direct connection to check the master's
+ * certificate. Once Raft has had a leader here, only voters say who the master is. The check is
+ * then unnecessary, and calls may be relayed around a broken connection.
  */
 async function startGateway(
   { consensus, state }: AppDependencies,

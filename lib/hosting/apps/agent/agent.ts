@@ -36,7 +36,7 @@ export type Sync = (request: SyncRequest, timeoutMs: number, signal: AbortSignal
 export type DeployReadiness = {
   /** The applications whose programs have not been started, or lack a volume. */
   readonly unstarted: string[];
-  /** Those that never ran here, and failed to start. They may be broken on every member. */
+  /** The applications that failed their first start here. They may be broken on every member. */
   readonly failed: string[];
   /** What else the member is waiting for. */
   readonly awaited: string[];
@@ -59,7 +59,7 @@ export class Agent {
   /** The releases that were kept by the last cleanup. */
   #kept = "";
   #hasHeard = false;
-  /** See `trustedCalls`. */
+  /** Whether the last report failed because the master is not trusted: see `trustedCalls`. */
   #ignoresMaster = false;
   #wasDrained = false;
 
@@ -164,13 +164,13 @@ export class Agent {
 
   /** What this member does not serve yet. */
   readiness(): DeployReadiness {
-    const where = (holds: (reconciler: Reconciler) => boolean) =>
+    const appsWhere = (holds: (reconciler: Reconciler) => boolean) =>
       [...this.#apps].flatMap(([app, { reconciler }]) => holds(reconciler) ? app : []);
     return {
-      unstarted: where(({ local, firstStart }) =>
+      unstarted: appsWhere(({ local, firstStart }) =>
         !local.isStarted || local.isBlocked || firstStart === "pending"
       ),
-      failed: where(({ firstStart }) => firstStart === "failed"),
+      failed: appsWhere(({ firstStart }) => firstStart === "failed"),
       awaited: this.#hasHeard || this.#ignoresMaster ? [] : ["the master's list of applications"],
     };
   }

@@ -1,3 +1,11 @@
+/**
+ * Runs an application's processes inside a container image: it chooses their user, mounts and
+ * network, and seeds new volumes with the image's files, as Docker does.
+ *
+ * `services.json` can name an image in two ways. With `image`, the image is the whole application.
+ * With `runtime`, it only replaces the host's system directories. `release.image` describes the
+ * image in both cases, while `application.image` is set only in the first.
+ */
 import { posix } from "node:path";
 import {
   type ImageRoot,
@@ -19,7 +27,7 @@ import type { AgentDependencies } from "./dependencies.ts";
 import { copyFromImage, inspectImage } from "./image_files.ts";
 import { chooseUser, type ImageAccounts } from "./image_user.ts";
 
-interface Inspected extends ImageAccounts {
+interface InspectedImage extends ImageAccounts {
   /** The paths of volumes at which the image has no files. */
   readonly empty: readonly string[];
 }
@@ -28,9 +36,9 @@ interface Inspected extends ImageAccounts {
 export class AppImages {
   readonly #dependencies: AgentDependencies;
   readonly #relays: AppRelays;
-  /** By `keyOf`, the least recently prepared first. */
-  readonly #inspected = new Map<string, Inspected>();
-  /** Workers that start together would each make a copy. */
+  /** An LRU cache of inspections, by `cacheKeyOf`. The least recently prepared comes first. */
+  readonly #inspected = new Map<string, InspectedImage>();
+  /** Serializes seeding. Otherwise, workers that start together would each copy the same files. */
   readonly #seeding = new Semaphore(1);
 
   constructor(dependencies: AgentDependencies, relays: AppRelays) {
@@ -38,19 +46,23 @@ export class AppImages {
     this.#relays = relays;
   }
 
-  /** Must precede `sandbox`. Throws if a release's unpacked image cannot run here. */
+  /**
+   * Inspects a release's unpacked image, and caches the result for `sandbox`, which is synchronous.
+   * Throws if the image cannot run on this member.
+   */
   async prepare(release: ReleaseContents, signal: AbortSignal): Promise<void> {
     const { image, application } = release;
     if (image === undefined) return;
     await this.#dependencies.processes.enableImages?.(application.image ? "image" : "runtime");
-    const key = keyOf(release);
+    const key = cacheKeyOf(release);
     const inspected = this.#inspected.get(key) ?? await this.#inspect(release, image, signal);
     this.#inspected.delete(key);
     this.#inspected.set(key, inspected);
     for (const old of [...this.#inspected.keys()].slice(0, -INSPECTED_IMAGES)) {
       this.#inspected.delete(old);
     }
-    // An unknown user fails the deploy before `migrate`.
+    // `chooseUser` throws for an unknown user, which fails the deploy before `migrate` changes
+    // data.
     for (const name of Object.keys(application.programs)) {
       chooseUser(inspected, entryOf(release, name).user);
     }
@@ -60,39 +72,41 @@ export class AppImages {
     release: ReleaseContents,
     image: ReleaseImage,
     signal: AbortSignal,
-  ): Promise<Inspected> {
+  ): Promise<InspectedImage> {
     const { processes, images } = this.#dependencies;
     const { user, volumes, workingDir } = image.config;
     const layers = images.layersOf(image);
     const mounted = mountPathsOf(release);
-    const kept = keptPathsOf(release);
-    const found = await inspectImage({ processes, layers, signal }, [...mounted, ...kept]);
+    const persistent = persistentPathsOf(release);
+    const found = await inspectImage({ processes, layers, signal }, [...mounted, ...persistent]);
     const resolved = found.resolved.slice(0, mounted.length);
-    // The master has compared only the names of these paths.
+    // Each `VOLUME` must lie inside a mounted volume, or its data would be lost. The master has
+    // checked the paths as written, but could not follow the image's symbolic links.
     for (const [at, target] of found.resolved.slice(mounted.length).entries()) {
       if (resolved.some((top) => isWithin(target, top))) continue;
-      throw new Error(`its VOLUME ${kept[at]} is a link to ${target}, which needs a volume`);
+      throw new Error(`its VOLUME ${persistent[at]} is a link to ${target}, which needs a volume`);
     }
-    const owner = [...volumes, workingDir || "/"].map((path) => images.ownerOf(image, path)).find((
-      uid,
-    ) => uid !== 0);
+    const owner = [...volumes, workingDir || "/"]
+      .map((path) => images.ownerOf(image, path))
+      .find((uid) => uid !== 0);
     return { ...found, resolved, user, owner };
   }
 
   /**
-   * Adds the release's image, if it has one, to the sandbox of a program or else of a hook.
+   * Adds the release's image, if it has one, to the `base` sandbox. Call `prepare` first.
    *
-   * @param isWorker whether it is the process that listens on the program's port.
+   * @param program absent for a hook or command that belongs to no program.
+   * @param isWorker whether the process is the one that listens on the program's port.
    */
   sandbox(
     release: ReleaseContents,
-    plain: Isolation,
+    base: Isolation,
     program?: string,
     isWorker = false,
   ): Isolation {
     const { image, application } = release;
-    if ((application.image ?? application.runtime) === undefined) return plain;
-    const inspected = this.#inspected.get(keyOf(release));
+    if ((application.image ?? application.runtime) === undefined) return base;
+    const inspected = this.#inspected.get(cacheKeyOf(release));
     if (image === undefined || inspected === undefined) throw new Error("its image is not here");
     const { config } = image;
     const entry = entryOf(release, program);
@@ -100,7 +114,7 @@ export class AppImages {
     const layers = this.#dependencies.images.layersOf(image);
     const owner = program === undefined ? application.name : `${application.name}/${program}`;
     const root: ImageRoot = { layers, user, owner, env: { HOME: home, ...config.env } };
-    if (application.image === undefined) return { ...plain, image: root };
+    if (application.image === undefined) return { ...base, image: root };
     const cwd = posix.resolve("/", config.workingDir, entry.cwd ?? ".");
     const listens = isWorker && (entry.http ?? entry.tcp) !== undefined;
     const listen = listens ? entry.listen ?? onlyPortOf(config) : undefined;
@@ -108,19 +122,23 @@ export class AppImages {
       ...this.#network(release, [...config.ports, listen]),
       ...listen !== undefined && { listen },
     };
-    const mounts = plain.volumes.map((from, at) => ({ from, to: String(inspected.resolved[at]) }));
-    // It is the same on every member, since some programs name their data after it.
+    const mounts = base.volumes.map((from, at) => ({ from, to: String(inspected.resolved[at]) }));
+    // The host name is the same on every member, since some programs name their data after it.
     const hostname = application.name.replaceAll("_", "-");
-    return { ...plain, mounts, image: { ...root, cwd, hostname, network } };
+    return { ...base, mounts, image: { ...root, cwd, hostname, network } };
   }
 
-  /** The node gives way to the ports that the image is known to want: clients are told its port. */
-  #network(release: ReleaseContents, wanted: readonly (number | undefined)[]): OwnNetwork {
+  /**
+   * The sandbox's network, which reaches the application's private ports and the Muster node. If
+   * the node's port is taken inside the sandbox, the node appears on a spare port instead. That is
+   * safe because programs are told the node's port, whereas the image's ports are fixed.
+   */
+  #network(release: ReleaseContents, imagePorts: readonly (number | undefined)[]): OwnNetwork {
     const reachable = () => {
       const node = this.#dependencies.nodeAddress();
       const relays = this.#relays.of(release);
       if (!isLoopback(node.host)) return relays;
-      const taken = new Set([...wanted, ...relays.map(({ port }) => port)]);
+      const taken = new Set([...imagePorts, ...relays.map(({ port }) => port)]);
       let inside = taken.has(node.port) ? SPARE_NODE_PORT : node.port;
       while (taken.has(inside)) inside++;
       return [...relays, { ...node, inside }];
@@ -129,9 +147,10 @@ export class AppImages {
   }
 
   /**
-   * Fills the new volumes of an `image` with what that has at their paths.
+   * Fills each new volume with the files that the `image` has at the volume's mount path.
    *
-   * @param running a release that keeps running. Seeding would replace directories that it uses.
+   * @param running a release that keeps running meanwhile. Seeding replaces a volume's directory,
+   * so it throws instead if that release uses the volume.
    */
   async seed(
     release: ReleaseContents,
@@ -143,7 +162,7 @@ export class AppImages {
     }
   }
 
-  /** Does that for one volume. */
+  /** Like `seed`, for the volume with this name. */
   async seedVolume(
     release: ReleaseContents,
     name: string,
@@ -165,37 +184,37 @@ export class AppImages {
       }
       return this.#copy(image, pathOf(options), directory, signal);
     };
-    const isEmpty = this.#inspected.get(keyOf(release))?.empty.includes(pathOf(options));
+    const isEmpty = this.#inspected.get(cacheKeyOf(release))?.empty.includes(pathOf(options));
     await this.#seeding.run(() =>
       this.#dependencies.volumes.seed(place, isEmpty ? undefined : fill)
     );
   }
 
-  /** Copies a directory of an image durably. It stops when the disk is down to its reserve. */
+  /** Copies a directory out of an image, and syncs it. Fails if only the disk's reserve is left. */
   async #copy(
     image: ReleaseImage,
     path: string,
     directory: string,
-    given: AbortSignal,
+    callerSignal: AbortSignal,
   ): Promise<void> {
     const { processes, images, volumes: { disk: { files } }, node } = this.#dependencies;
-    const over = new AbortController();
-    const signal = AbortSignal.any([given, over.signal]);
+    const stopCopy = new AbortController();
+    const signal = AbortSignal.any([callerSignal, stopCopy.signal]);
     const hasRoom = () =>
       (files.room(directory) ?? 0) >= 0 && (files.inodeRoom?.(directory) ?? 0) >= 0;
-    const watch = async () => {
+    const abortWhenDiskIsFull = async () => {
       while (!signal.aborted && hasRoom()) {
         await sleep(node.ports.clock, SEED_ROOM_MS, signal);
       }
-      over.abort(new Error(`the disk has no room for the image's files in ${path}`));
+      stopCopy.abort(new Error(`the disk has no room for the image's files in ${path}`));
     };
     const layers = images.layersOf(image);
     await Promise.all([
-      watch(),
-      copyFromImage({ processes, layers, signal }, path, directory).finally(() => over.abort()),
+      abortWhenDiskIsFull(),
+      copyFromImage({ processes, layers, signal }, path, directory).finally(() => stopCopy.abort()),
     ]);
     if ((await files.list(directory)).length === 0) return;
-    await syncFiles({ processes, isIsolated: true, directory, signal: given });
+    await syncFiles({ processes, isIsolated: true, directory, signal: callerSignal });
   }
 }
 
@@ -207,14 +226,17 @@ export function commandIn(
   return image && application.image ? throughEntrypoint(image.config, command) : command;
 }
 
-/** A program's plan with what the release's `image` sets. */
+/** Applies the `image`'s entrypoint, default command and stop signal to a program's plan. */
 export function withImageConfig(release: ReleaseContents, plan: ProgramPlan): ProgramPlan {
   if (!release.image || !release.application.image || plan.static) return plan;
   const stopSignal = plan.stopSignal ?? stopSignalOf(release.image.config);
   return { ...plan, command: commandIn(release, plan.command), ...stopSignal && { stopSignal } };
 }
 
-/** A hook or command that belongs to no program has the `user` that all programs have. */
+/**
+ * A program's entry in `services.json`. A hook or command without a program gets an entry with only
+ * `user`, provided that all programs agree on the user.
+ */
 function entryOf({ application }: ReleaseContents, program: string | undefined): ProgramEntry {
   if (program !== undefined) return application.programs[program] as ProgramEntry;
   const entries = Object.values(application.programs) as ProgramEntry[];
@@ -223,7 +245,7 @@ function entryOf({ application }: ReleaseContents, program: string | undefined):
 }
 
 /** The paths of an `image`'s `VOLUME` that are not `ephemeral`. */
-function keptPathsOf({ image, application }: ReleaseContents): string[] {
+function persistentPathsOf({ image, application }: ReleaseContents): string[] {
   if (image === undefined || application.image === undefined) return [];
   const ephemeral = application.ephemeral?.map((path) => posix.join(path, ".")) ?? [];
   return image.config.volumes.filter((path) => !ephemeral.some((top) => isWithin(path, top)));
@@ -234,6 +256,6 @@ function mountPathsOf({ application: { image, volumes = {} } }: ReleaseContents)
   return image === undefined ? [] : Object.values(volumes).map(pathOf);
 }
 
-function keyOf(release: ReleaseContents): string {
-  return JSON.stringify([release.image, mountPathsOf(release), keptPathsOf(release)]);
+function cacheKeyOf(release: ReleaseContents): string {
+  return JSON.stringify([release.image, mountPathsOf(release), persistentPathsOf(release)]);
 }

@@ -1,3 +1,7 @@
+/**
+ * Installs releases on a member: it fetches their files, unpacks their image, and runs their hooks,
+ * which are the `install`, `build` and `migrate` commands of `services.json`.
+ */
 import { ClusterError, diskMessageOf, type NodeId, retry } from "../../../base/core/mod.ts";
 import {
   type AppProgram,
@@ -25,7 +29,7 @@ import type { LocalState } from "./local_state.ts";
 export interface InstallOptions {
   /** The member to fetch the files from first. */
   readonly source?: NodeId | undefined;
-  /** Receives the last lines of each hook that succeeds, each after the hook's name. */
+  /** Receives the last output lines of each hook that succeeds, prefixed with the hook's name. */
   readonly output?: string[];
 }
 
@@ -36,10 +40,10 @@ export class AppInstaller {
   readonly #dependencies: AgentDependencies;
   readonly #plans: AppPlans;
   readonly #relays: AppRelays;
-  /** What the index of assets was last written for. */
-  #indexed = "";
-  /** The id of the last release that could not be installed here, and did not have to be. */
-  #skipped: string | undefined;
+  /** The inputs of the last asset index, as JSON, so that an unchanged index is not rewritten. */
+  #assetIndexKey = "";
+  /** The last release that `installIfAble` gave up on, and will not try again. */
+  #skippedReleaseId: string | undefined;
 
   constructor(
     name: string,
@@ -61,9 +65,11 @@ export class AppInstaller {
     if (await store.holds(this.#name, files)) return;
     await this.#retry(signal, () => {
       const all = this.#dependencies.sources();
-      // It stays a source even if it is down, so that the error names it.
-      const first = source === undefined || source === node.id ? [] : [source];
-      const sources = all.includes(source as NodeId) ? [...first, ...all] : [...all, ...first];
+      // If `source` is down, it is tried last rather than dropped, so that the error names it.
+      const preferred = source === undefined || source === node.id ? [] : [source];
+      const sources = all.includes(source as NodeId)
+        ? [...preferred, ...all]
+        : [...all, ...preferred];
       return store.fetch(this.#name, files, { sources: [...new Set(sources)], signal });
     });
   }
@@ -74,50 +80,64 @@ export class AppInstaller {
     signal: AbortSignal,
     options: InstallOptions = {},
   ): Promise<string> {
+    const { release } = deployment;
+    this.#checkIsolation(release);
+    checkPlatform(release);
+    return this.#isInstalled(release)
+      ? await this.#reuseInstalled(release, signal, options.source)
+      : await this.#installNew(deployment, signal, options);
+  }
+
+  async #installNew(
+    deployment: Deployment,
+    signal: AbortSignal,
+    options: InstallOptions,
+  ): Promise<string> {
     const { release, release: { number, files } } = deployment;
     const state = this.#state;
-    this.#checkIsolation(release);
-    const isInstalled = this.#isInstalled(release);
-    const platform = release.built?.platform ?? Deno.build.target;
-    if (platform !== Deno.build.target) {
-      const reason = `it was built for ${platform}, and this member is ${Deno.build.target}`;
-      throw new ClusterError("NOT_SUPPORTED", `${reason}: use a "build" without "outputs"`);
-    }
-    if (!isInstalled) {
-      const runsHere = this.#plans.placed(deployment).length > 0 &&
-        !this.#plans.isSpare(deployment);
-      if (runsHere) await this.#relays.check(release);
-      // Others do not wait for the hooks of a non-voter, or of a member that is catching up.
-      await this.copy(release, signal, options.source);
-      await this.#indexAssets(release).catch(() => {});
-    }
+    const runsHere = this.#plans.placed(deployment).length > 0 && !this.#plans.isSpare(deployment);
+    if (runsHere) await this.#relays.check(release);
+    await this.copy(release, signal, options.source);
+    // A rollout does not wait for the hooks of a non-voter, or of a member that is catching up.
+    // Browsers may therefore ask this member for the new assets while its hooks still run.
+    await this.#indexAssets(release).catch(() => {});
     await this.#unpack(release, signal, options.source);
-    // Not by `release.built`, which a master of 0.3.0 leaves out.
-    const builds = outputsOf(release.application).length === 0;
-    const directory = isInstalled
-      ? await this.#dependencies.store.materialize(this.#stored(release), { isFresh: false })
-      : await this.#prepare(deployment, this.#plans.eligible(release), signal, {
-        ...options,
-        builds,
-      });
-    if (!isInstalled) {
-      await this.#indexSites(release);
-      await this.#dependencies.volumes.link(release.application, directory, true);
-      state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
-      await this.#dependencies.save();
-    }
-    // Numbers repeat after a restore, and the same files may then have other sites.
-    if (isInstalled) await this.#indexSites(release).catch(() => {});
-    // A full disk must not keep what is installed from starting.
-    await this.#indexAssets(release).catch((error) => {
-      if (!isInstalled) throw error;
+    // A build with `outputs` has already run on one member. `release.built` says so too, but a
+    // master of version 0.3.0 omits that field.
+    const shouldBuild = outputsOf(release.application).length === 0;
+    const programs = this.#plans.eligible(release);
+    const directory = await this.#prepareDirectory(deployment, programs, signal, {
+      ...options,
+      shouldBuild,
     });
+    await this.#indexSites(release);
+    await this.#dependencies.volumes.link(release.application, directory, true);
+    state.installed = [...state.installed, { number, files }].slice(-KEPT_INSTALLS);
+    await this.#dependencies.save();
+    await this.#indexAssets(release);
+    return directory;
+  }
+
+  /** Ignores errors of indexing: a full disk must not keep an installed release from starting. */
+  async #reuseInstalled(
+    release: ReleaseContents,
+    signal: AbortSignal,
+    source?: NodeId,
+  ): Promise<string> {
+    const { store } = this.#dependencies;
+    await this.#unpack(release, signal, source);
+    const directory = await store.materialize(this.#stored(release), { isFresh: false });
+    // Release numbers are reused after the cluster is restored from a backup, so a release with the
+    // same number and files may now declare other static sites.
+    await this.#indexSites(release).catch(() => {});
+    await this.#indexAssets(release).catch(() => {});
     return directory;
   }
 
   /**
-   * Like `install`, but a member that can run none of the programs may well lack the tools of the
-   * hooks. It then goes without, and runs no commands in that release.
+   * Like `install`, but tolerates a failure on a member that can run none of the programs, since it
+   * may well lack the tools that the hooks need. Such a member keeps only the release's files, and
+   * refuses to run commands in that release.
    */
   async installIfAble(
     deployment: Deployment,
@@ -131,10 +151,12 @@ export class AppInstaller {
     this.#checkIsolation(release);
     await this.copy(release, signal, options.source);
     try {
-      if (this.#skipped !== release.id) return await this.install(deployment, signal, options);
+      if (this.#skippedReleaseId !== release.id) {
+        return await this.install(deployment, signal, options);
+      }
     } catch (error) {
       if (signal.aborted) throw error;
-      this.#skipped = release.id;
+      this.#skippedReleaseId = release.id;
       const text = `Not installed here, where none of its programs runs: ${diskMessageOf(error)}`;
       const line = { app: this.#name, release: release.number, source: "install", text };
       this.#dependencies.log({ ...line, level: "warning" });
@@ -154,7 +176,10 @@ export class AppInstaller {
     const { release, release: { application } } = deployment;
     this.#checkIsolation(release);
     await this.#unpack(release, signal, options.source);
-    await this.#prepare(deployment, programsOf(application), signal, { ...options, builds: true });
+    await this.#prepareDirectory(deployment, programsOf(application), signal, {
+      ...options,
+      shouldBuild: true,
+    });
     const files = await this.#dependencies.store.addOutputs(
       this.#stored(release),
       outputsOf(application),
@@ -162,7 +187,7 @@ export class AppInstaller {
     return { files, platform: Deno.build.target };
   }
 
-  /** Makes the layers of its image ready, if it has one. */
+  /** Unpacks the layers of the release's container image, if it has one. */
   async #unpack(release: ReleaseContents, signal: AbortSignal, source?: NodeId): Promise<void> {
     const { images } = this.#dependencies;
     await images.unpack(release, signal).catch(async (error) => {
@@ -174,11 +199,11 @@ export class AppInstaller {
   }
 
   /** Runs the hooks in a fresh directory, without what an interrupted attempt has left. */
-  async #prepare(
+  async #prepareDirectory(
     deployment: Deployment,
     programs: readonly AppProgram[],
     signal: AbortSignal,
-    { source, output = [], builds }: InstallOptions & { readonly builds: boolean },
+    { source, output = [], shouldBuild }: InstallOptions & { readonly shouldBuild: boolean },
   ): Promise<string> {
     const { release } = deployment;
     const materialize = () =>
@@ -191,13 +216,16 @@ export class AppInstaller {
       return await materialize();
     });
     if (release.image) await this.#plans.images.prepare(release, signal);
-    for (const hook of builds ? ["install", "build"] as const : ["install"] as const) {
-      output.push(...await this.#hook(hook, deployment, programs, directory, signal));
+    for (const hook of shouldBuild ? ["install", "build"] as const : ["install"] as const) {
+      output.push(...await this.#runHook(hook, deployment, programs, directory, signal));
     }
     return directory;
   }
 
-  /** Lets the proxy serve the files that pages from members on `next` will ask for. */
+  /**
+   * Lets the proxy serve the assets of `next` and of all installed releases. During a rollout, a
+   * browser may get a page from a member that runs `next`, and ask this member for its scripts.
+   */
   async #indexAssets(next: ReleaseContents): Promise<void> {
     const { running, installed } = this.#state;
     const directories = [running?.release ?? next, next]
@@ -207,9 +235,9 @@ export class AppInstaller {
     );
     const releases = [...others, next].map((each) => this.#stored(each));
     const key = JSON.stringify([directories, releases]);
-    if (directories.length === 0 || key === this.#indexed) return;
+    if (directories.length === 0 || key === this.#assetIndexKey) return;
     await this.#dependencies.store.indexAssets(this.#name, releases, directories);
-    this.#indexed = key;
+    this.#assetIndexKey = key;
   }
 
   async #indexSites(release: ReleaseContents): Promise<void> {
@@ -218,7 +246,7 @@ export class AppInstaller {
     await this.#dependencies.store.indexSites(this.#stored(release), application);
   }
 
-  /** Numbers repeat after a restore. */
+  /** Compares the files too, because release numbers are reused after a restore from a backup. */
   #isInstalled({ number, files }: ReleaseContents): boolean {
     return this.#state.installed.some((each) =>
       each.number === number && each.files.id === files.id
@@ -245,14 +273,18 @@ export class AppInstaller {
       await this.#plans.images.prepare(deployment.release, signal);
       await this.#plans.images.seed(deployment.release, signal, this.#state.running?.release);
     }
-    return await this.#hook("migrate", deployment, programsOf(application), directory, signal);
+    return await this.#runHook("migrate", deployment, programsOf(application), directory, signal);
   }
 
-  /** Throws unless commands can run in a release. `isStarted`: its programs have been started. */
+  /**
+   * Throws unless commands can run in a release.
+   *
+   * @param isStarted whether the release's programs have been started on this member.
+   */
   checkUsable(release: ReleaseContents, isStarted: boolean): void {
     const here = this.#dependencies.node.self.name;
     this.#checkIsolation(release);
-    if (this.#skipped === release.id && !this.#isInstalled(release)) {
+    if (this.#skippedReleaseId === release.id && !this.#isInstalled(release)) {
       const reason = `${here} could not install ${this.#name}, and runs none of its programs`;
       throw new ClusterError("UNAVAILABLE", reason);
     }
@@ -261,7 +293,7 @@ export class AppInstaller {
     }
   }
 
-  async #hook(
+  async #runHook(
     name: "install" | "build" | "migrate",
     { release, secrets: pinned }: Deployment,
     programs: readonly AppProgram[],
@@ -272,7 +304,8 @@ export class AppInstaller {
     const given = hookOf(release.application, name);
     if (given === undefined) return [];
     const isMigration = name === "migrate";
-    // An image may lack the shell that `durably` needs.
+    // `durably` syncs the hook's files through a shell, which an image may lack. With an image,
+    // `syncFiles` does that below.
     const command = isMigration || release.image ? commandIn(release, given) : durably(given);
     const versions = hookSecrets(release.application, programs, pinned);
     const secrets = await this.#retry(signal, () => this.#plans.secretValues(versions, signal));
@@ -297,9 +330,21 @@ export class AppInstaller {
       pauseMs: DEPLOY_RETRY_MS,
       longestPauseMs: 8 * DEPLOY_RETRY_MS,
       signals: [signal],
-      // Counted from the first failure, which may come late in a long transfer.
-      shouldRetry: (error) =>
-        isRetryable(error) && clock.now() < (giveUpAt ??= clock.now() + TRANSIENT_MS),
+      shouldRetry(error) {
+        if (!isRetryable(error)) return false;
+        const now = clock.now();
+        // The time limit starts at the first failure, which may come late in a long transfer.
+        giveUpAt ??= clock.now() + TRANSIENT_MS;
+        return now < giveUpAt;
+      },
     });
   }
+}
+
+/** Throws if the release has build outputs from another architecture or operating system. */
+function checkPlatform(release: ReleaseContents): void {
+  const platform = release.built?.platform ?? Deno.build.target;
+  if (platform === Deno.build.target) return;
+  const reason = `it was built for ${platform}, and this member is ${Deno.build.target}`;
+  throw new ClusterError("NOT_SUPPORTED", `${reason}: use a "build" without "outputs"`);
 }

@@ -78,7 +78,7 @@ export class AppPlans {
       .map((program) => this.#plan(program, deployment, directory));
   }
 
-  /** Whether only other members hold its default volumes, so that nothing is to run here. */
+  /** Whether the application's volumes tie it to other members, so that nothing is to run here. */
   isSpare(deployment: Deployment | null): boolean {
     const holders = holdersOf(this.#state, deployment?.release.application);
     return holders.length > 0 && holders.every(({ id }) => id !== this.#dependencies.node.id);
@@ -205,7 +205,7 @@ export class AppPlans {
       ...withImageConfig(release, plan),
       supervision: this.setup.supervisionOf(release, plan),
       ...plan.tcp && { onHealthy: () => this.setup.noteReady(release, plan.name) },
-      ...plan.tcp?.primary !== undefined && this.#copy(),
+      ...plan.tcp?.primary !== undefined && this.#localCopy(),
       ...override && { override },
       ...plan.static &&
         {
@@ -224,7 +224,8 @@ export class AppPlans {
     };
   }
 
-  #copy(): Pick<ProgramPlan, "copy"> {
+  /** Identifies this member's copy of the application's replicated volume, if it has one. */
+  #localCopy(): Pick<ProgramPlan, "copy"> {
     const [, volume] = copiedVolume(this.#state) ?? [];
     const own = copyOf(volume, this.#dependencies.node.id);
     if (volume === undefined || own === undefined) return {};
@@ -233,7 +234,7 @@ export class AppPlans {
   }
 
   #copyVariables(): Record<string, string> {
-    const { copy } = this.#copy();
+    const { copy } = this.#localCopy();
     if (copy === undefined) return {};
     return {
       MUSTER_COPY: String(copy.number),

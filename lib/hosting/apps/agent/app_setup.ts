@@ -1,12 +1,17 @@
+/**
+ * Tracks an application's first start on a new volume, during which a database typically creates
+ * its files. That start gets a longer timeout. Its outcome is recorded beside the volume, so that a
+ * later start can detect a half-finished setup: see `../volumes/first_start.ts`.
+ */
 import { ClusterError } from "../../../base/core/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import { maySetUp } from "../config/mod.ts";
 import { FIRST_START_MS } from "../limits.ts";
 import type { ReleaseContents } from "../records.ts";
 import {
-  awaitSetup,
   beginSetup,
   kindOf,
+  markSetupPending,
   named,
   needsWholeSetup,
   setupStateOf,
@@ -17,33 +22,43 @@ import {
 import type { AppImages } from "./app_images.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 
-/** Gives an application's first start on a volume more time, and records how it went. */
+/** Tracks the first starts of one application on this member. */
 export class AppSetup {
   readonly #dependencies: AgentDependencies;
   readonly #images: AppImages;
-  /** The release of the last first start. It keeps its timeout, as a change restarts workers. */
-  #releaseId: string | undefined;
-  /** Its programs with `tcp` that have yet to be ready. */
-  #unready = new Set<string>();
+  /**
+   * The last release that started on a new volume. This stays set after the setup, because taking
+   * the longer timeout away would change the programs' plans, and so restart their workers.
+   */
+  #setupReleaseId: string | undefined;
+  /** That release's programs with `tcp`, such as databases, that have not been ready yet. */
+  #unreadyPrograms = new Set<string>();
 
   constructor(dependencies: AgentDependencies, images: AppImages) {
     this.#dependencies = dependencies;
     this.#images = images;
   }
 
-  /** Must precede a release's trial. Throws if that must not start on what an earlier one left. */
+  /**
+   * Marks the setup of a release's new volumes as started. Call it before a rollout starts the
+   * release's programs. Volumes that the `running` release uses are skipped.
+   *
+   * @throws {ClusterError} if a database image would start on the files of an unfinished setup.
+   */
   async begin(
     release: ReleaseContents,
     running: ReleaseContents | undefined,
     signal: AbortSignal,
   ): Promise<void> {
     const { disk } = this.#dependencies.volumes;
-    for (const place of placesOf(release)) {
+    for (const place of trackedVolumesOf(release)) {
       if (named(running?.application.volumes, place.name) !== undefined) continue;
       if (await disk.readSetup(place) === undefined) continue;
       const { programs } = release.application;
-      this.#releaseId = release.id;
-      this.#unready = new Set(Object.keys(programs).filter((name) => programs[name]?.["tcp"]));
+      this.#setupReleaseId = release.id;
+      this.#unreadyPrograms = new Set(
+        Object.keys(programs).filter((name) => programs[name]?.["tcp"]),
+      );
       const state = await setupStateOf(disk, place);
       if (state === "new") {
         await this.#images.seedVolume(release, place.name, signal);
@@ -52,24 +67,34 @@ export class AppSetup {
     }
   }
 
-  /** Keeps what others write from being blamed on a start that changed nothing. */
+  /**
+   * Clears the "started" mark of each volume that a start has left unchanged. Otherwise, files that
+   * `migrate` or an operator adds later would look like an unfinished setup.
+   */
   async forgetIfUnchanged(release: ReleaseContents): Promise<void> {
     const { disk } = this.#dependencies.volumes;
-    for (const place of placesOf(release)) {
-      if (await setupStateOf(disk, place) === "new") await awaitSetup(disk, place);
+    for (const place of trackedVolumesOf(release)) {
+      if (await setupStateOf(disk, place) === "new") await markSetupPending(disk, place);
     }
   }
 
-  /** A database that is ready may get clients' data, even if its release then fails its trial. */
+  /**
+   * Ends the setup as soon as all programs with `tcp` are ready. From then on a database may hold
+   * clients' data, so its volume must count as set up even if the rollout fails later.
+   */
   noteReady(release: ReleaseContents, program: string): void {
-    if (release.id !== this.#releaseId || !this.#unready.delete(program)) return;
-    // The end of the trial tries again.
-    if (this.#unready.size === 0) this.finish(release).catch(() => {});
+    if (release.id !== this.#setupReleaseId) return;
+    if (!this.#unreadyPrograms.has(program)) return;
+    this.#unreadyPrograms.delete(program);
+    // An error can be ignored: `finish` is called again once the whole release has started.
+    if (this.#unreadyPrograms.size === 0) this.finish(release).catch(() => {});
   }
 
-  /** Records that a release's programs have started. */
+  /** Records that the setup of a release's volumes has succeeded. */
   async finish(release: ReleaseContents): Promise<void> {
-    for (const place of placesOf(release)) await this.#dependencies.volumes.disk.endSetup(place);
+    for (const place of trackedVolumesOf(release)) {
+      await this.#dependencies.volumes.disk.endSetup(place);
+    }
   }
 
   /** A program's supervision options, with time for a first setup if it may need that. */
@@ -77,11 +102,15 @@ export class AppSetup {
     { id, application }: ReleaseContents,
     { name, supervision }: ProgramPlan,
   ): ProgramPlan["supervision"] {
-    const isFirst = id === this.#releaseId && maySetUp(application, name);
+    const isFirst = id === this.#setupReleaseId && maySetUp(application, name);
     return isFirst ? { ...supervision, startTimeoutMs: FIRST_START_MS } : supervision;
   }
 
-  /** The master checks that too, but is not asked when a member catches up after a crash. */
+  /**
+   * Refuses to start a database image on a half-initialized volume, and only warns for other
+   * applications and `perMember` volumes. The master makes the same check before a rollout, but is
+   * not asked when a member catches up after a crash.
+   */
   #reportUnfinished({ application, number }: ReleaseContents, place: VolumePlace): void {
     const here = this.#dependencies.node.self.name;
     if (needsWholeSetup(application) && !named(application.volumes, place.name)?.perMember) {
@@ -93,8 +122,13 @@ export class AppSetup {
   }
 }
 
-/** A mount is the operator's, and a program with `copies` tracks its own setup. */
-function placesOf({ application: { name: app, volumes = {} } }: ReleaseContents): VolumePlace[] {
+/**
+ * The volumes whose setup Muster tracks. A `source` volume is a mount that the operator manages,
+ * and a program with a replicated volume (`copies`) tracks its own setup.
+ */
+function trackedVolumesOf(
+  { application: { name: app, volumes = {} } }: ReleaseContents,
+): VolumePlace[] {
   return Object.entries(volumes)
     .filter(([, options]) => ["single", "perMember"].includes(kindOf(options)))
     .map(([name]) => ({ app, name }));

@@ -1,82 +1,102 @@
-import type { HttpOptions, ReservedSite } from "../../workers/mod.ts";
-import { programsOf } from "../config/mod.ts";
+/**
+ * Reserves an application's sites (its host names and path prefixes) in this member's HTTP proxy
+ * until the application has started here. Its install may take minutes. Without a reservation,
+ * another application on the same port would get its requests during that time.
+ */
+import type { ReservedSite } from "../../workers/mod.ts";
+import { type AppProgram, programsOf } from "../config/mod.ts";
 import { isPlaced } from "../placement/mod.ts";
 import type { Assignment, Deployment } from "../rollout/mod.ts";
 import type { AgentDependencies } from "./dependencies.ts";
+import type { LocalState } from "./local_state.ts";
 
 /** What `AppSites` uses of a `LocalApp`. */
 export interface StartingApp {
   readonly name: string;
-  readonly state: {
-    readonly running: Deployment | null;
-    readonly isUntrusted?: boolean | undefined;
-    liveSites?: readonly HttpOptions[] | undefined;
-  };
+  readonly state: Pick<LocalState, "running" | "isUntrusted" | "liveSites">;
+  /** Whether the programs of `state.running` have been started since the node started. */
   readonly isStarted: boolean;
 }
 
-/**
- * Reserves an application's host names and path prefixes until this member has started it. Its
- * install may take minutes, in which another application on the same port would answer for them.
- */
+/** Keeps the proxy's reservations for one application up to date. */
 export class AppSites {
   readonly #app: StartingApp;
   readonly #dependencies: AgentDependencies;
-  #live: Deployment | null = null;
-  #hasFailed = false;
-  #reserved = "[]";
-  #turn: Promise<void> = Promise.resolve();
+  /** The live deployment, as the master last assigned it to this member. */
+  #liveDeployment: Deployment | null = null;
+  #hasStartFailed = false;
+  /** The reservations that the proxy has, as JSON, so that unchanged ones are not sent again. */
+  #reservedJson = "[]";
+  /** The end of a promise chain that runs the proxy's updates one at a time. */
+  #lastUpdate: Promise<void> = Promise.resolve();
 
   constructor(app: StartingApp, dependencies: AgentDependencies) {
     this.#app = app;
     this.#dependencies = dependencies;
   }
 
-  /** Notes the live release. One on trial takes no paths from others before it starts. */
+  /** Updates the reservations from the master's latest assignment. */
   record({ run, task, liveSites }: Assignment): void {
-    const { state } = this.#app;
     const isSwitch = task?.step === "switch";
-    if (!isSwitch || run === null) this.#live = run;
     const isUndeploy = isSwitch && run === null;
-    const kept = state.running === null && !isUndeploy ? liveSites : undefined;
-    if (JSON.stringify(kept) !== JSON.stringify(state.liveSites)) {
-      state.liveSites = kept;
-      this.#dependencies.save().catch(() => {});
-    }
-    this.follow();
+    // During a switch, `run` is the new release, which may still fail its health checks. Reserving
+    // its paths would take them from other applications before it has even started.
+    if (!isSwitch || isUndeploy) this.#liveDeployment = run;
+    const isAwaitingFirstStart = this.#app.state.running === null && !isUndeploy;
+    this.#saveLiveSites(isAwaitingFirstStart ? liveSites : undefined);
+    this.updateProxy();
   }
 
-  /** After a failed start, clients are refused at once instead of waiting for the next attempt. */
+  /** Records a failed start. Requests are then refused at once instead of waiting for a retry. */
   recordFailure(): void {
-    this.#hasFailed = true;
-    this.follow();
+    this.#hasStartFailed = true;
+    this.updateProxy();
   }
 
-  /** Updates the proxy. Whatever fails here also fails the start, which reports it. */
-  follow(): void {
-    this.#turn = this.#turn.then(() => this.#update()).catch(() => {});
+  /**
+   * Sends the current reservations to the proxy in the background. Errors are ignored here, because
+   * the same cause also fails the application's start, which reports it.
+   */
+  updateProxy(): void {
+    this.#lastUpdate = this.#lastUpdate.then(() => this.#sendIfChanged()).catch(() => {});
   }
 
-  async #update(): Promise<void> {
-    const sites = this.#sites();
-    const reserved = JSON.stringify(sites);
-    if (reserved === this.#reserved) return;
+  /** Saves the sites, so that a restarted member reserves them before it hears from the master. */
+  #saveLiveSites(liveSites: LocalState["liveSites"]): void {
+    const { state } = this.#app;
+    if (JSON.stringify(liveSites) === JSON.stringify(state.liveSites)) return;
+    state.liveSites = liveSites;
+    this.#dependencies.save().catch(() => {});
+  }
+
+  async #sendIfChanged(): Promise<void> {
+    const sites = this.#sitesToReserve();
+    const json = JSON.stringify(sites);
+    if (json === this.#reservedJson) return;
     await this.#dependencies.workers.reserveSites(this.#app.name, sites);
-    this.#reserved = reserved;
+    this.#reservedJson = json;
   }
 
-  #sites(): ReservedSite[] {
-    const { name: app, state: { running, isUntrusted, liveSites = [] }, isStarted } = this.#app;
+  /** The proxy holds the requests for a site that is marked `starting`, and refuses the others. */
+  #sitesToReserve(): ReservedSite[] {
+    const { name: app, state, isStarted } = this.#app;
+    const { running, liveSites = [] } = state;
+    // A started application has real routes, which replace the reservations.
     if (running !== null && isStarted) return [];
-    const awaited = running ?? this.#live;
-    if (awaited === null) return liveSites.map((http) => ({ http }));
-    const { node: { id }, tags } = this.#dependencies;
-    return programsOf(awaited.release.application).flatMap((program) => {
+    const toStart = running ?? this.#liveDeployment;
+    if (toStart === null) return liveSites.map((http) => ({ http }));
+    return programsOf(toStart.release.application).flatMap((program) => {
       const { name, http } = program.plan;
       if (http === undefined) return [];
-      const isServedHere = (http.forward && !isUntrusted) ||
-        isPlaced(program, { id, tags }, awaited.placement);
-      return isServedHere && !this.#hasFailed ? { http, starting: `${app}/${name}` } : { http };
+      const shouldHoldRequests = this.#willServe(program, toStart) && !this.#hasStartFailed;
+      return shouldHoldRequests ? { http, starting: `${app}/${name}` } : { http };
     });
+  }
+
+  /** Whether this member will run a web program, or forward its requests to a member that does. */
+  #willServe(program: AppProgram, { placement }: Deployment): boolean {
+    const { node: { id }, tags } = this.#dependencies;
+    const willForward = program.plan.http?.forward && !this.#app.state.isUntrusted;
+    return willForward || isPlaced(program, { id, tags }, placement);
   }
 }

@@ -1,14 +1,17 @@
-/** Reads an image's files. Images are untrusted, so that happens in a sandbox with that root. */
+/**
+ * Reads and copies the files of a container image. Images are untrusted, so a shell script does the
+ * work in a sandbox whose root is the image, where symbolic links cannot lead to the host's files.
+ */
 import { posix } from "node:path";
 import type { ImageRoot, Isolation, Processes } from "../../../base/core/mod.ts";
 import { ACCOUNT_FILE_BYTES, OUTPUT_LINE_CHARACTERS } from "../limits.ts";
 import { runTool } from "../volumes/mod.ts";
 
 /**
- * Prints where each argument leads and whether it has entries, and then both account files. Each
- * field is ended by NUL.
+ * Prints two fields for each directory in its arguments: the real path, and `yes` if the directory
+ * has entries. Then it prints `/etc/passwd` and `/etc/group`. Each field ends with NUL.
  */
-const INSPECT = `for path do
+const INSPECT_SCRIPT = `for path do
   [ -d "$path" ] || [ ! -e "$path" ] || { echo "$path is a file, but a volume is a directory" >&2; exit 1; }
   realpath -mz -- "$path" || exit
   for entry in "$path"/* "$path"/.[!.]* "$path"/..?*; do
@@ -20,10 +23,12 @@ for file in /etc/passwd /etc/group; do
   [ ! -f $file ] || head -c ${ACCOUNT_FILE_BYTES} $file
   printf '\\0'
 done`;
-const SEED = "/.muster-seed";
-const COPY = `[ ! -d "$1" ] || cp -RP --preserve=mode,timestamps,links -- "$1/." ${SEED}`;
+/** Where the host's directory that receives a copy is mounted in the sandbox. */
+const TARGET_MOUNT = "/.muster-seed";
+const COPY_SCRIPT =
+  `[ ! -d "$1" ] || cp -RP --preserve=mode,timestamps,links -- "$1/." ${TARGET_MOUNT}`;
 
-/** An unpacked image. */
+/** An unpacked image, and the means to run a script in it. */
 export interface ImageFiles {
   readonly processes: Processes;
   readonly layers: ImageRoot["layers"];
@@ -31,27 +36,28 @@ export interface ImageFiles {
 }
 
 /**
- * Returns its account files, these directories without links (as `/run` for `/var/run`), and those
- * of them that are empty or absent.
+ * Reads the image's `/etc/passwd` and `/etc/group`, and examines some of its directories.
+ * `resolved` has each directory's path after following symbolic links, like `/run` for `/var/run`.
+ * `empty` lists the directories that are empty or absent.
  */
 export async function inspectImage(
   image: ImageFiles,
   directories: readonly string[],
 ): Promise<{ passwd: string; group: string; resolved: string[]; empty: string[] }> {
-  const parts = (await runScript(image, [INSPECT, ...directories])).split("\0");
+  const parts = (await runScript(image, [INSPECT_SCRIPT, ...directories])).split("\0");
   const resolved = directories.map((given, at) => posix.resolve("/", parts[2 * at] ?? given));
   const empty = directories.filter((_, at) => parts[2 * at + 1] === "");
   const [passwd = "", group = ""] = parts.slice(2 * directories.length);
   return { passwd, group, resolved, empty };
 }
 
-/** Copies what it has in a directory, if anything, into one of the host. */
+/** Copies the contents of the image's directory `path`, if it exists, into `target` on the host. */
 export async function copyFromImage(
   image: ImageFiles,
   path: string,
   target: string,
 ): Promise<void> {
-  await runScript(image, [COPY, path], [{ from: target, to: SEED }]);
+  await runScript(image, [COPY_SCRIPT, path], [{ from: target, to: TARGET_MOUNT }]);
 }
 
 async function runScript(
@@ -61,7 +67,7 @@ async function runScript(
 ): Promise<string> {
   const tools = ["cp", "head", "realpath"] as const;
   const image = { layers, user: { uid: 1, gid: 1 }, env: {}, cwd: "/", tools };
-  // With a `cwd`, neither `release` nor `home` is mounted.
+  // `release` and `home` are placeholders: the sandbox mounts neither if the image has a `cwd`.
   const isolation = {
     release: layers.directory,
     home: layers.directory,
@@ -70,21 +76,21 @@ async function runScript(
     image,
   };
   const decoder = new TextDecoder();
-  let printed = "";
-  let said = "";
+  let stdout = "";
+  let stderr = "";
   const code = await runTool(processes, { command, isolation, stopTimeoutMs: 0 }, signal, {
     output(bytes) {
-      printed = (printed + decoder.decode(bytes, { stream: true })).slice(
+      stdout = (stdout + decoder.decode(bytes, { stream: true })).slice(
         0,
         3 * ACCOUNT_FILE_BYTES,
       );
     },
     errors(bytes) {
-      said = (said + new TextDecoder().decode(bytes)).slice(0, OUTPUT_LINE_CHARACTERS);
+      stderr = (stderr + new TextDecoder().decode(bytes)).slice(0, OUTPUT_LINE_CHARACTERS);
     },
   });
-  if (code === 0) return printed;
+  if (code === 0) return stdout;
   throw new Error(
-    `in its image: ${said.trim().toWellFormed() || `a tool exited with status ${code}`}`,
+    `in its image: ${stderr.trim().toWellFormed() || `a tool exited with status ${code}`}`,
   );
 }

@@ -1,9 +1,13 @@
+/** Chooses the user, group and home directory of a process that runs in a container image. */
 import { posix } from "node:path";
 import { type ImageUser, isWithin } from "../../../base/core/mod.ts";
 
-/** The id where an image names none. As root, entrypoints that drop privileges loop for ever. */
+/**
+ * The user id if the image suggests no user other than root. The sandbox has only one user, so as
+ * root, an entrypoint that restarts itself through `gosu` to drop privileges would loop for ever.
+ */
 const DEFAULT_ID = 1_000;
-/** The name of an id that the image lacks. */
+/** The name that we add to `/etc/passwd` or `/etc/group` for an id that the image lacks. */
 const ADDED_NAME = "muster";
 
 /** What an image says about its users. */
@@ -16,36 +20,40 @@ export interface ImageAccounts {
   readonly passwd: string;
   /** The contents of `/etc/group`. */
   readonly group: string;
-  /** Where its application's volumes are mounted, without links. */
+  /** The mount paths of the application's volumes, with symbolic links resolved. */
   readonly resolved: readonly string[];
 }
 
 /**
- * Chooses a process's one user, and its `HOME`.
+ * Chooses a process's user and `HOME`. The user is the first of: `wanted`, the image's `USER`
+ * unless that is root, `accounts.owner`, and `DEFAULT_ID`.
  *
- * @param wanted a program's `user`.
+ * @param wanted the program's `user` in `services.json`, as `USER` or `USER:GROUP`.
  * @throws {Error} for a name that the image lacks.
  */
 export function chooseUser(
   accounts: ImageAccounts,
   wanted?: string | number,
 ): { user: ImageUser; home: string } {
-  const isRoot = /^(?:root|0*)(?::|$)/.test(accounts.user);
-  const chosen = wanted ?? (isRoot ? accounts.owner : accounts.user);
+  const expectsRoot = /^(?:root|0*)(?::|$)/.test(accounts.user);
+  const chosen = wanted ?? (expectsRoot ? accounts.owner : accounts.user);
   const [name = "", groupName] = String(chosen ?? DEFAULT_ID).split(":");
   const account = lookUp(accounts.passwd, name, "user");
+  // A row of `/etc/passwd` is `name:password:uid:gid:comment:home:shell`.
   const [login = ADDED_NAME, , , ownGroup, , ownHome] = account.row ?? [];
   const group = lookUp(accounts.group, groupName || ownGroup || String(account.id), "group");
-  // An image that expects root keeps its files in root's home.
+  // An image that expects root keeps its files in `/root`. If a volume is mounted there, the user
+  // who replaces root needs the same home, or the files would miss the volume.
   const hasRootVolume = accounts.resolved.some((path) => isWithin(path, "/root"));
-  // Its entrypoint may switch to the account, whose home must then stay in its volume.
+  // The entrypoint may itself switch to the account with `DEFAULT_ID`. If that account's home
+  // overlaps a volume, the data belongs there, so the home must not change.
   const keepsOwnHome = chosen !== undefined || overlapsVolume(accounts, ownHome);
-  const standsForRoot = wanted === undefined && isRoot && (hasRootVolume || !keepsOwnHome);
-  const home = standsForRoot ? "/root" : ownHome || "/";
+  const usesRootHome = wanted === undefined && expectsRoot && (hasRootVolume || !keepsOwnHome);
+  const home = usesRootHome ? "/root" : ownHome || "/";
   const user = {
     uid: account.id,
     gid: group.id,
-    // Java and SSH take the home directory from there.
+    // Java and SSH read the home directory from `/etc/passwd`, and ignore `HOME`.
     ...home !== ownHome && { passwd: `${login}:x:${account.id}:${group.id}::${home}:/bin/sh` },
     ...!group.row && { group: `${ADDED_NAME}:x:${group.id}:` },
   };
@@ -57,7 +65,10 @@ function overlapsVolume({ resolved }: ImageAccounts, directory = "/"): boolean {
   return home !== "/" && resolved.some((path) => isWithin(path, home) || isWithin(home, path));
 }
 
-/** Both files have the name in their first field, and the id in their third. */
+/**
+ * Finds a name or numeric id in the contents of `/etc/passwd` or `/etc/group`. Both files have the
+ * name in their first field, and the id in their third. A numeric id or `root` needs no row.
+ */
 function lookUp(
   file: string,
   key: string,

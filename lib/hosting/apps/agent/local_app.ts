@@ -53,7 +53,7 @@ export class LocalApp {
     this.relays = new AppRelays(state, dependencies);
     this.maintenance = new AppMaintenance(name, state, dependencies);
     this.sites = new AppSites(this, dependencies);
-    this.sites.follow();
+    this.sites.updateProxy();
     this.#plans = new AppPlans(name, dependencies, this.relays, state);
     this.installer = new AppInstaller(name, state, dependencies, this.#plans, this.relays);
   }
@@ -169,7 +169,7 @@ export class LocalApp {
     this.state.running = deployment;
     delete this.state.liveSites;
     this.isStarted = true;
-    this.sites.follow();
+    this.sites.updateProxy();
     await Promise.all([this.#dependencies.save(), this.maintenance.follow(releasesOf(deployment))]);
     if (runsHere) await this.#plans.setup.finish(deployment.release);
   }
@@ -196,7 +196,7 @@ export class LocalApp {
     return running === null || this.#plans.isSpare(running) ? [] : this.#plans.placed(running);
   }
 
-  /** Whether it has a copy of a volume here that is not the primary. */
+  /** Whether this member runs a replicated program, such as a database, and is not its primary. */
   get isStandby(): boolean {
     return this.placed().some(({ plan }) =>
       plan.tcp?.primary &&
@@ -234,15 +234,15 @@ export class LocalApp {
   /**
    * Stops or starts the programs, as its volumes allow. A failure is retried as at boot.
    *
-   * @param unblocked called before they start, which can take long.
+   * @param onUnblocked called once the volumes are usable again, before the programs' slow start.
    */
-  async restart(signal: AbortSignal, unblocked: () => void): Promise<void> {
+  async restart(signal: AbortSignal, onUnblocked: () => void): Promise<void> {
     const obstacle = await this.#obstacleTo(this.state.running, this.#directory).catch(
       diskMessageOf,
     );
     if (this.obstacle !== undefined && obstacle === undefined) {
       this.obstacle = "its programs are starting";
-      unblocked();
+      onUnblocked();
     }
     await this.switchTo(this.state.running, false, signal).catch((error) => {
       this.isStarted = false;

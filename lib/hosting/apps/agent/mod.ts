@@ -1,24 +1,25 @@
 /**
  * A member's side of deploys. It loads only with `--deploys`.
  *
- * | owns                                            | file              |
- * |-------------------------------------------------|-------------------|
- * | the checks at startup; whom the member obeys    | `accept.ts`       |
- * | reports to the master, the saved state, cleanup | `agent.ts`        |
- * | what to do next for one application             | `reconciler.ts`   |
- * | its files and hooks                             | `app_installer.ts` |
- * | its programs and commands                       | `local_app.ts`    |
- * | what is saved about it                          | `local_state.ts`  |
- * | what its programs and commands start with       | `app_plans.ts`    |
- * | running them in an image                        | `app_images.ts`   |
- * | their first start on a volume                   | `app_setup.ts`    |
- * | reading an image's files; choosing its user     | `image_files.ts`, `image_user.ts` |
- * | the private ports that it has or uses           | `app_relays.ts`   |
+ * | owns                                            | file                 |
+ * |-------------------------------------------------|----------------------|
+ * | the checks at startup; whom the member obeys    | `accept.ts`          |
+ * | reports to the master, the saved state, cleanup | `agent.ts`           |
+ * | what to do next for one application             | `reconciler.ts`      |
+ * | its files and hooks                             | `app_installer.ts`   |
+ * | its programs and commands                       | `local_app.ts`       |
+ * | what is saved about it                          | `local_state.ts`     |
+ * | what its programs and commands start with       | `app_plans.ts`       |
+ * | running them in an image                        | `app_images.ts`      |
+ * | their first start on a volume                   | `app_setup.ts`       |
+ * | reading an image's files                        | `image_files.ts`     |
+ * | choosing the user in an image                   | `image_user.ts`      |
+ * | the private ports that it has or uses           | `app_relays.ts`      |
  * | its maintenance page                            | `app_maintenance.ts` |
- * | its host names and paths, until it has started  | `app_sites.ts`    |
- * | what all these need of the node                 | `dependencies.ts`       |
+ * | its host names and paths, until it has started  | `app_sites.ts`       |
+ * | what all these need of the node                 | `dependencies.ts`    |
  * | whether its programs are ready                  | `program_reports.ts` |
- * | running a hook                                  | `hook.ts`         |
+ * | running a hook                                  | `hook.ts`            |
  *
  * @module
  */

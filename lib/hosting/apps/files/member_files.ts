@@ -185,12 +185,12 @@ export class MemberFiles implements ReleaseStore {
     return this.#use(app, async ({ store }) => (await store.indexOf(files.id)).layers);
   }
 
-  /** Those of some layers that an application lacks here. Another's do not count. */
+  /** The layers that this application's store lacks, even if another application has them. */
   missingLayers(app: string, layers: readonly Layer[]): Promise<Layer[]> {
     return this.#use(app, ({ store }) => Promise.resolve(store.missingLayers(layers)));
   }
 
-  /** Reads a layer against its hash, and returns its path. */
+  /** Verifies a stored layer's hash, and returns its path. */
   async verifyLayer(app: string, layer: Layer, signal: AbortSignal): Promise<string> {
     await this.#use(app, async ({ store }) => {
       for await (const _ of store.read(layer, layerName(layer))) signal.throwIfAborted();
@@ -198,7 +198,7 @@ export class MemberFiles implements ReleaseStore {
     return `${this.#root}/${app}/objects/${layer[0]}`;
   }
 
-  /** Keeps layers for a release to come. The missing ones are in `directory`, by their hashes. */
+  /** Stores layers for an upcoming release. `directory` has the missing ones, named by hash. */
   importLayers(app: string, layers: readonly Layer[], directory: string): Promise<void> {
     const { files, objects } = withLayers(encodeManifest([]), layers);
     const source = this.#sourceIn(directory, "the download", objects);
@@ -208,17 +208,17 @@ export class MemberFiles implements ReleaseStore {
   /**
    * Reads all of these files against their hashes, and returns the directory with `objects`.
    *
-   * @param soundLayers the hashes of the layers that need no reading. It adds those that it reads.
+   * @param verifiedLayers the hashes of layers to skip. Each layer that passes is added to the set.
    */
   async verify(
     app: string,
     files: ReleaseFiles,
     signal: AbortSignal,
-    soundLayers: Set<string> = new Set(),
+    verifiedLayers: Set<string> = new Set(),
   ): Promise<string> {
     for (const layer of await this.layersOf(app, files)) {
-      if (!soundLayers.has(layer[0])) await this.verifyLayer(app, layer, signal);
-      soundLayers.add(layer[0]);
+      if (!verifiedLayers.has(layer[0])) await this.verifyLayer(app, layer, signal);
+      verifiedLayers.add(layer[0]);
     }
     await this.#use(app, async ({ store }) => {
       for await (const entry of store.entries(files.id)) {

@@ -3,8 +3,11 @@ import { type Application, assetDirectories, overlaps, programsOf } from "../con
 import { maintenancePages, staticDirectories } from "./site_files.ts";
 
 /**
- * Returns whether a path may be among a release's files. With `image`, only what `services.json`
- * names is. The archive of a `runtime` is not, since it travels as layers.
+ * Returns a predicate for the paths in a project's directory that a deploy may upload.
+ *
+ * With `image`, the code is in the container image, so only the files that `services.json` names
+ * are uploaded. Otherwise every path passes, except the archive of a `runtime` image, whose layers
+ * are sent separately.
  */
 export function uploadFilter(
   application: Application,
@@ -20,6 +23,7 @@ export function uploadFilter(
   return (path) => path !== archive;
 }
 
+/** The env files, TLS files, static sites, maintenance pages and assets in `services.json`. */
 function namedPaths(application: Application): string[] {
   const files = programsOf(application).flatMap(({ plan: { cwd = ".", envFile, http } }) => {
     const tls = typeof http?.tls === "object" && "key" in http.tls

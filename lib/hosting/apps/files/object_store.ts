@@ -121,7 +121,7 @@ export class ObjectStore {
     return parseIndex(await this.#readWhole([id, INDEX_BYTES]));
   }
 
-  /** Those of some layers that are not stored, each once. */
+  /** The given layers that are not stored, without duplicates. */
   missingLayers(layers: readonly Layer[]): Layer[] {
     return [...new Map(layers)].filter(([hash, bytes]) => this.#sizeOf(hash) !== bytes);
   }

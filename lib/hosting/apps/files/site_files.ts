@@ -65,7 +65,7 @@ export function checkSiteFiles(
   }
 }
 
-/** Names the sites that have no page for `/`, except in the `outputs` of a build to come. */
+/** Warns of static sites without an `index.html`, unless a build's `outputs` may still add it. */
 export function indexNotes(
   application: Application,
   entries: readonly Entry[],
@@ -74,10 +74,10 @@ export function indexNotes(
   return programsOf(application).flatMap(({ plan: { name, http, static: site } }) => {
     if (site === undefined || http === undefined || site.fallback) return [];
     const index = posix.join(site.directory, "index.html");
-    const pages = entries.filter(([path, kind]) =>
-      kind === "file" && /(^|\/)index\.html?$/i.test(path)
-    )
-      .map(([path]) => path).filter((path) => isBelow(path, site.directory));
+    const pages = entries
+      .filter(([path, kind]) => kind === "file" && /(^|\/)index\.html?$/i.test(path))
+      .map(([path]) => path)
+      .filter((path) => isBelow(path, site.directory));
     if (pages.includes(index) || outputs.some((output) => overlaps(output, index))) return [];
     const [nearest] = pages.sort((a, b) => a.length - b.length);
     const hint = nearest === undefined ? "" : `. The release has ${nearest}`;

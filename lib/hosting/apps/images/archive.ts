@@ -11,7 +11,7 @@ import {
   fieldsIn,
   findManifest,
   hashIn,
-  isFor,
+  matchesPlatform,
   parseDocument,
   severalImages,
   textOf,
@@ -22,24 +22,32 @@ import { type Extent, indexTar, notAnImage, type ReadExtent } from "./tar_index.
 
 /** An image in a file. */
 export interface ArchivedImage {
-  /** What a release records of it. */
+  /** The description of the image that a release stores. */
   readonly image: ReleaseImage;
-  /** A layer's bytes, if it has that layer. They throw before they end if they are wrong. */
+  /**
+   * Streams a layer, if the image has it. The stream throws before its end if the hash is wrong.
+   */
   read(hash: string): AsyncIterable<Uint8Array> | undefined;
+}
+
+/** A layer's hash, and its position in the archive. */
+interface LocatedLayer {
+  readonly hash: string;
+  readonly extent: Extent;
 }
 
 /** An image's configuration, and where each layer is. */
 interface Contents {
   readonly config: Uint8Array;
-  readonly layers: readonly (readonly [hash: string, extent: Extent])[];
+  readonly layers: readonly LocatedLayer[];
 }
 
 /** The first bytes of gzip and of zstd, in hex. */
 const COMPRESSED = /^(1f8b|28b52ffd)/;
 
 /**
- * Opens an uncompressed archive. The hashes that it states are checked only for the layers that are
- * read, so those that a member has cost nothing.
+ * Opens an uncompressed archive. A layer's hash is verified only when the layer is read, so a
+ * deploy spends no time on layers that the receiving member already has.
  */
 export async function openArchive(
   files: Pick<FileSystem, "readAt">,
@@ -57,12 +65,12 @@ export async function openArchive(
   };
   const archive = new Archive(read, await indexTar(read, size));
   const { config, layers: located } = await archive.contents(architecture);
-  const layers = located.map(([hash, { bytes }]): Layer => [hash, bytes]);
+  const layers = located.map(({ hash, extent }): Layer => [hash, extent.bytes]);
   const digest = `sha256:${hashOf(config)}`;
   return {
     image: describeImage({ source, digest, architecture, layers }, parseDocument(config)),
     read(hash) {
-      const extent = new Map(located).get(hash);
+      const extent = located.findLast((layer) => layer.hash === hash)?.extent;
       if (extent === undefined) return undefined;
       const layer: Layer = [hash, extent.bytes];
       const corrupt = () =>
@@ -81,22 +89,26 @@ class Archive {
     this.#index = index;
   }
 
-  /** Docker writes both formats since version 25, and further platforms only in OCI's. */
+  /**
+   * Finds the image through Docker's `manifest.json`, or else OCI's `index.json`. Docker 25 and
+   * later write both, but only `index.json` lists more than one platform.
+   */
   async contents(architecture: string): Promise<Contents> {
     const isOci = this.#index.has("index.json");
     if (this.#index.has("manifest.json")) {
       const [first, second] = [parseDocument(await this.#document("manifest.json"))].flat();
       if (second !== undefined) throw severalImages();
       const contents = await this.#dockerContents(fieldsIn(first));
-      if (!isOci || isFor(parseDocument(contents.config), architecture)) return contents;
+      if (!isOci || matchesPlatform(parseDocument(contents.config), architecture)) return contents;
     }
     if (!isOci) throw notAnImage();
+    // The top index has no digest, so the empty string stands for it.
     const read = (digest: string) =>
       digest === "" ? this.#document("index.json") : this.#blob(digest);
     const { config, layers } = await findManifest("", architecture, read);
     return {
       config: await this.#blob(config),
-      layers: layers.map(([hash]) => [hash, this.#find(`blobs/sha256/${hash}`)]),
+      layers: layers.map(([hash]) => ({ hash, extent: this.#find(`blobs/sha256/${hash}`) })),
     };
   }
 
@@ -104,16 +116,20 @@ class Archive {
     if (!Array.isArray(paths)) throw notAnImage();
     const config = await this.#document(textOf(configPath));
     const diffIds = [fieldsIn(fieldsIn(parseDocument(config))["rootfs"])["diff_ids"]].flat();
-    const layers: [string, Extent][] = [];
+    const layers: LocatedLayer[] = [];
     for (const [at, path] of paths.map(textOf).entries()) {
       const extent = this.#find(path);
-      const named = /^blobs\/sha256\/([0-9a-f]{64})$/.exec(path)?.[1];
-      layers.push([named ?? await this.#hashOf(extent, textOf(diffIds[at])), extent]);
+      const hashInPath = /^blobs\/sha256\/([0-9a-f]{64})$/.exec(path)?.[1];
+      const hash = hashInPath ?? await this.#hashOf(extent, textOf(diffIds[at]));
+      layers.push({ hash, extent });
     }
     return { config, layers };
   }
 
-  /** A diff ID is the digest of the uncompressed layer. */
+  /**
+   * A layer's SHA-256. Its diff ID, from the image's configuration, is the digest of the
+   * uncompressed layer, so an uncompressed layer need not be read.
+   */
   async #hashOf(extent: Extent, diffId: string): Promise<string> {
     const start = await this.#read({ ...extent, bytes: Math.min(4, extent.bytes) });
     if (DIGEST.test(diffId) && !COMPRESSED.test(start.toString("hex"))) return hashIn(diffId);

@@ -1,4 +1,8 @@
-/** Reads the JSON documents of an image, in OCI's format or Docker's. None of them is trusted. */
+/**
+ * Parses and validates the JSON documents of a container image, in OCI's format or Docker's. An
+ * index lists a manifest for each platform, a manifest lists the layers and a configuration, and
+ * the configuration says how to run the image. All of them are untrusted input.
+ */
 import { posix } from "node:path";
 import {
   ClusterError,
@@ -18,7 +22,7 @@ export interface ImageManifest {
   readonly digest: string;
   /** The digest of its configuration. */
   readonly config: string;
-  /** Lowest first. */
+  /** Its layers, the base layer first. */
   readonly layers: readonly Layer[];
 }
 
@@ -53,25 +57,26 @@ export function fieldsIn(value: unknown): JsonObject {
  * @param read returns the verified document with a digest.
  */
 export async function findManifest(
-  top: string,
+  topDigest: string,
   architecture: string,
   read: (digest: string) => Promise<Uint8Array>,
 ): Promise<ImageManifest> {
-  let digest = top;
+  let digest = topDigest;
   for (let depth = 0; depth <= INDEX_DEPTH; depth++) {
     const { manifests, config, layers } = fieldsIn(parseDocument(await read(digest)));
     if (Array.isArray(layers)) {
       return { digest, config: digestOf(config), layers: layers.map(layerOf) };
     }
     if (!Array.isArray(manifests)) break;
-    digest = choose(manifests.map(fieldsIn), architecture);
+    digest = chooseManifest(manifests.map(fieldsIn), architecture);
   }
   throw unusable("its manifest is neither OCI nor Docker schema 2: build it with a current tool");
 }
 
-function choose(entries: readonly JsonObject[], architecture: string): string {
-  const matching = entries.filter(({ platform }) => isFor(platform, architecture));
-  // The lowest variant runs on every processor.
+/** The digest of the index entry for an architecture, or else of the one without a platform. */
+function chooseManifest(entries: readonly JsonObject[], architecture: string): string {
+  const matching = entries.filter(({ platform }) => matchesPlatform(platform, architecture));
+  // Variants are CPU levels, like amd64's `v2` and `v3`. The lowest runs on the most processors.
   const variantOf = ({ platform }: JsonObject) => textOf(fieldsIn(platform)["variant"]);
   const lowest = matching.map(variantOf).sort()[0];
   const candidates = lowest === undefined
@@ -83,21 +88,21 @@ function choose(entries: readonly JsonObject[], architecture: string): string {
   throw wrongPlatform(entries.map(({ platform }) => platform), architecture);
 }
 
-/** The error for an archive that leaves a choice. */
+/** The error for an archive with more than one image that could be meant. */
 export function severalImages(): ClusterError {
   return unusable("it has several images: save only one, by its name and tag");
 }
 
 /** Whether a platform, or an image's configuration, is for Linux on an architecture. */
-export function isFor(platform: unknown, architecture: string): boolean {
+export function matchesPlatform(platform: unknown, architecture: string): boolean {
   return platformName(platform) === `linux/${architecture}`;
 }
 
 function platformName(platform: unknown): string {
   const { os, architecture } = fieldsIn(platform);
-  return [os, architecture].map((each) => /^\w{1,16}$/.test(textOf(each)) ? each : "unknown").join(
-    "/",
-  );
+  return [os, architecture]
+    .map((each) => /^\w{1,16}$/.test(textOf(each)) ? each : "unknown")
+    .join("/");
 }
 
 function wrongPlatform(platforms: readonly unknown[], architecture: string): ClusterError {
@@ -125,7 +130,8 @@ export function hashIn(digest: string): string {
 
 function layerOf(descriptor: unknown): Layer {
   const { mediaType, size } = fieldsIn(descriptor);
-  // Go, and so skopeo, ignores the case of a field's name.
+  // A foreign layer has `urls`, from which skopeo would download it instead of from the registry.
+  // Go's JSON parser, which skopeo uses, ignores the case of field names, so this check does too.
   const isForeign = Object.entries(fieldsIn(descriptor))
     .some(([name, urls]) => /^urls$/iu.test(name) && Array.isArray(urls) && urls.length > 0);
   if (isForeign) throw unusable("it has a foreign layer, which is outside the registry");
@@ -143,7 +149,7 @@ export function describeImage(
   document: unknown,
 ): ReleaseImage {
   const { architecture, layers } = known;
-  if (!isFor(document, architecture)) throw wrongPlatform([document], architecture);
+  if (!matchesPlatform(document, architecture)) throw wrongPlatform([document], architecture);
   if (layers.length === 0) throw unusable("it has no layers");
   const image = { ...known, config: configOf(fieldsIn(fieldsIn(document)["config"])) };
   checkLimit("layers", layers.length, IMAGE_LAYERS);
@@ -158,38 +164,41 @@ function checkLimit(what: string, actual: number, limit: number): void {
 }
 
 function configOf(given: JsonObject): ImageConfig {
-  const words = (field: string, value: unknown = given[field]): string[] => {
+  const strings = (field: string, value: unknown = given[field]): string[] => {
     const all = [value ?? []].flat();
     if (all.every((each) => typeof each === "string" && !each.includes("\0"))) {
       return all as string[];
     }
     throw unusable(`its configuration has an invalid ${field}`);
   };
-  const keys = (field: string) => words(field, Object.keys(fieldsIn(given[field])));
+  const keys = (field: string) => strings(field, Object.keys(fieldsIn(given[field])));
   const absolute = (path: string) => posix.resolve("/", path);
-  const variables = words("Env").flatMap((line) => {
+  const variables = strings("Env").flatMap((line) => {
     const at = line.indexOf("=");
     return at > 0 ? [[line.slice(0, at), line.slice(at + 1)]] : [];
   });
   const ports = keys("ExposedPorts").map((port) => Number(/^(\d+)(\/tcp)?$/i.exec(port)?.[1]));
-  const entrypoint = words("Entrypoint");
-  const [workingDir = ""] = words("WorkingDir");
-  const [healthcheck = "NONE"] = words("Healthcheck", fieldsIn(given["Healthcheck"])["Test"] ?? []);
+  const entrypoint = strings("Entrypoint");
+  const [workingDir = ""] = strings("WorkingDir");
+  const [healthcheck = "NONE"] = strings(
+    "Healthcheck",
+    fieldsIn(given["Healthcheck"])["Test"] ?? [],
+  );
   return {
     // `[""]` clears the entrypoint of a base image.
     entrypoint: entrypoint.join() === "" ? [] : entrypoint,
-    cmd: words("Cmd"),
+    cmd: strings("Cmd"),
     env: Object.fromEntries(variables),
     workingDir: workingDir && absolute(workingDir),
-    user: words("User")[0] ?? "",
-    stopSignal: words("StopSignal")[0] ?? "",
+    user: strings("User")[0] ?? "",
+    stopSignal: strings("StopSignal")[0] ?? "",
     ports: [...new Set(ports.filter((port) => isInteger(port, 1, 65_535)))],
     volumes: [...new Set(keys("Volumes").map(absolute))],
     hasHealthcheck: healthcheck !== "NONE",
   };
 }
 
-/** A string as it is, and anything else as an empty one. */
+/** Returns the value if it is a string, and otherwise the empty string. */
 export function textOf(value: unknown): string {
   return typeof value === "string" ? value : "";
 }

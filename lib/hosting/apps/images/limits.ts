@@ -8,19 +8,19 @@ export const INDEX_DEPTH = 3;
 export const NAMED_PLATFORMS = 8;
 /** Pulls that a member runs at once: each is a process of about 50 MB. */
 export const PULLS = 4;
-/** Milliseconds between two looks at a download, and two reports: a smooth progress bar. */
+/** Milliseconds between progress checks and reports of a download: a progress bar looks smooth. */
 export const PULL_POLL_MS = 250;
 /** Milliseconds without a byte after which a pull fails: skopeo retries a 429 for 30 s. */
 export const PULL_SILENCE_MS = 90_000;
-/** Milliseconds for a download: the largest image takes as long at 20 Mbit/s. */
+/** Milliseconds that a download may take: enough for the largest allowed image at 20 Mbit/s. */
 export const PULL_MS = 3_600_000;
 /** Characters of skopeo's own error that a message quotes: a registry may send a whole page. */
 export const SKOPEO_ERROR_CHARACTERS = 400;
 /** Entries of an archive: `docker save` writes up to four for each layer and platform. */
 export const ARCHIVE_ENTRIES = 8_192;
-/** Bytes of an extended header in an archive that is read: its paths are about 80 bytes. */
+/** Bytes of a pax header, above which it is ignored: an archive's paths have about 80 bytes. */
 export const ARCHIVE_HEADER_BYTES = 65_536;
-/** Bytes of an archive that are read at once: enough to hide the cost of opening it. */
+/** Bytes of an archive that are read at once: enough to amortize opening the file for each read. */
 export const ARCHIVE_READ_BYTES = 1_048_576;
-/** Bytes of an image once it is unpacked: layers compress to about a third. */
+/** Bytes of an unpacked image: three times `IMAGE_BYTES`, as layers compress to about a third. */
 export const UNPACKED_IMAGE_BYTES = 25_769_803_776;

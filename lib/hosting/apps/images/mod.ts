@@ -1,23 +1,23 @@
 /**
- * Where container images come from, and their layers on a member.
+ * Pulls container images from registries, reads them from archives, and unpacks their layers.
  *
  *     registry ─ pull ──┐
  *     archive ─ upload ─┴─► a member's objects ─ fetch ─► other members' objects ─ unpack ─► layers
  *
  * A release's manifest lists its layers, so `apps/files` transfers, keeps and backs them up.
  *
- * | owns                                         | file                 |
- * |----------------------------------------------|----------------------|
- * | manifests, indexes and configurations        | `documents.ts`       |
- * | authorizing a pull, and when a digest stays  | `relay.ts`           |
- * | the member's service                         | `pull_service.ts`    |
- * | one pull, its progress and its limits        | `pull.ts`            |
- * | running skopeo, the login, and its errors    | `skopeo.ts`          |
- * | `docker save` and OCI archives               | `archive.ts`         |
- * | finding a file in such an archive            | `tar_index.ts`       |
- * | the unpacked layers, and their deletion      | `unpacked_layers.ts` |
- * | unpacking one layer                          | `unpack`             |
- * | bounds                                       | `limits.ts`          |
+ * | owns                                       | file                 |
+ * |--------------------------------------------|----------------------|
+ * | manifests, indexes and configurations      | `documents.ts`       |
+ * | authorizing a pull, and pinning the digest | `relay.ts`           |
+ * | a member's RPC service for pulls           | `pull_service.ts`    |
+ * | one pull, its progress and its limits      | `pull.ts`            |
+ * | running skopeo, the login, and its errors  | `skopeo.ts`          |
+ * | `docker save` and OCI archives             | `archive.ts`         |
+ * | finding a file in such an archive          | `tar_index.ts`       |
+ * | the unpacked layers, and their deletion    | `unpacked_layers.ts` |
+ * | unpacking one layer                        | `unpack`             |
+ * | bounds                                     | `limits.ts`          |
  *
  * @module
  */

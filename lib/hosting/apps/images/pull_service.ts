@@ -1,3 +1,7 @@
+/**
+ * The RPC service with which a member pulls container images from registries, and streams the
+ * progress to the caller. `relay.ts` authorizes the requests, and `pull.ts` does the download.
+ */
 import {
   type Clock,
   ClusterError,
@@ -27,31 +31,32 @@ import type { PullSetting } from "./pull.ts";
 export interface PullOrder {
   /** The application that gets the layers. */
   readonly app: string;
-  /** As it is written. */
+  /** The image's reference as `services.json` has it, like `postgres:17`. */
   readonly reference: string;
-  /** The version of the secret with the login, if that is set. */
+  /** The version of the secret `REGISTRY_LOGIN`, if the application has one. */
   readonly loginVersion: number | undefined;
-  /** Whether to download no layer. */
+  /** Whether to describe the image without downloading its layers. */
   readonly isDryRun: boolean;
-  /** The live release, if its image is wanted whatever the tag names now. */
+  /** Set to keep the live release's image, even if the tag now names another. */
   readonly kept?: {
     readonly image: ReleaseImage;
     readonly files: ReleaseFiles;
+    /** The members to fetch the live release's files and layers from. */
     readonly holders: readonly NodeId[];
-    /** Whether the registry has to say again what its digest names. */
+    /** Whether the recorded layers are untrusted, so that the digest is resolved again. */
     readonly isDoubtful: boolean;
   };
 }
 
 /** What a member needs to pull and unpack images. */
 export interface ImageDependencies {
-  /** Its store. */
+  /** The member's store of release files and layers. */
   readonly files: MemberFiles;
-  /** Starts the tools. */
+  /** Starts skopeo and `tar`. */
   readonly processes: Processes;
-  /** Whether it has `--isolate`. */
+  /** Whether the member runs with `--isolate`, which images require. */
   readonly isolates: boolean;
-  /** Absent in an open cluster. */
+  /** Supplies registry logins. Absent in a cluster that is not secured. */
   readonly secrets: AppSecrets | undefined;
 }
 
@@ -76,13 +81,13 @@ export class PullService {
       throw new ClusterError("OVERLOADED", `${member} is pulling ${PULLS} images`);
     }
     const writer = new ChunkWriter(pipe, pipe.output);
-    const over = new AbortController();
+    const finished = new AbortController();
     let latest: PullProgress = { bytes: 0, totalBytes: 0 };
     const stopped = AbortSignal.any([signal, this.#stopping.signal]);
-    const pulled = this.#obtain(order, stopped, (progress) => latest = progress);
+    const pulled = this.#reuseOrPull(order, stopped, (progress) => latest = progress);
     this.#running.add(pulled);
     // The reports also keep the stream alive. If it breaks, `signal` ends the pull.
-    repeat(clock, () => writer.write(latest), over.signal).catch(() => {});
+    reportPeriodically(clock, () => writer.write(latest), finished.signal).catch(() => {});
     try {
       return await pulled as unknown as Json;
     } catch (cause) {
@@ -90,7 +95,7 @@ export class PullService {
       const what = `${member} cannot pull ${parseReference(order.reference).full}`;
       throw new ClusterError(code as "STORE_FAILED", `${what}: ${diskMessageOf(cause)}`, { cause });
     } finally {
-      over.abort();
+      finished.abort();
       this.#running.delete(pulled);
     }
   }
@@ -101,13 +106,14 @@ export class PullService {
     await Promise.allSettled(this.#running);
   }
 
-  async #obtain(
+  async #reuseOrPull(
     order: PullOrder,
     signal: AbortSignal,
     progress: PullSetting["progress"],
   ): Promise<PullResult> {
     const { files, processes } = this.#dependencies;
     const { app, kept, isDryRun } = order;
+    // A pinned image comes from other members if possible, and otherwise from the registry.
     if (kept?.isDoubtful === false) {
       const isHere = isDryRun ||
         await files.fetch(app, kept.files, { sources: kept.holders, signal }).then(
@@ -151,13 +157,13 @@ export class PullService {
   }
 }
 
-async function repeat(
+async function reportPeriodically(
   clock: Clock,
   report: () => Promise<void> | void,
-  over: AbortSignal,
+  finished: AbortSignal,
 ): Promise<void> {
-  while (!over.aborted) {
+  while (!finished.aborted) {
     await report();
-    await sleep(clock, PULL_POLL_MS, over);
+    await sleep(clock, PULL_POLL_MS, finished);
   }
 }

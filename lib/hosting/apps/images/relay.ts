@@ -1,3 +1,7 @@
+/**
+ * Handles a deploy's request to pull a container image. It has the master authorize the request,
+ * decides whether the live release's image stays pinned, and passes the work to a member.
+ */
 import { ClusterError, type Json, lacksAdmin, type NodeId } from "../../../base/core/mod.ts";
 import type { MemberCalls, ServedCall } from "../../../base/rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
@@ -9,20 +13,23 @@ import type { PullOrder } from "./pull_service.ts";
 /**
  * Checks an operator's request for an image, and connects its stream to the member that it names.
  *
- * @param ask sends a request to the master with the operator's rights, so that the grant applies.
+ * @param askMaster sends a request with the operator's rights, so that the master refuses an
+ * application that the operator may not deploy.
  */
 export async function relayImageRequest(
   members: MemberCalls,
-  ask: (request: Json) => Promise<Json>,
+  askMaster: (request: Json) => Promise<Json>,
   body: Json,
   { pipe, rights, signal }: ServedCall,
 ): Promise<Json> {
   const { op, member, plan: planned, refresh = false } = parseImageRequest(body);
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${IMAGES_SERVICE} is a stream`);
-  const plan = await ask({ ...planned, op: "plan" } as unknown as Json) as unknown as DeployPlan;
-  const holders = plan.members.filter(({ isTrusted, isAway }) => isTrusted && !isAway).map((
-    { id },
-  ) => id);
+  const plan = await askMaster(
+    { ...planned, op: "plan" } as unknown as Json,
+  ) as unknown as DeployPlan;
+  const holders = plan.members
+    .filter(({ isTrusted, isAway }) => isTrusted && !isAway)
+    .map(({ id }) => id);
   if (!holders.includes(member as NodeId)) {
     throw new ClusterError("UNAVAILABLE", "That member is away, or may not vote");
   }
@@ -41,7 +48,8 @@ export async function relayImageRequest(
     throw new ClusterError("BAD_REQUEST", `${plan.app} has no image from a registry`);
   }
   const { live: image, loginVersion, undeployedDigest } = plan.image ?? {};
-  // A newer image may migrate the data in a volume.
+  // A tag may name a newer image by now, which could migrate a volume's data on its first start. An
+  // application with volumes therefore keeps its image until `--pull` sets `refresh`.
   const hasDigest = parseReference(source).digest !== undefined;
   if (undeployedDigest && !hasDigest && !refresh) {
     const reason = `${plan.app} has volumes from before its undeploy, and ${source} may be a ` +
@@ -51,7 +59,8 @@ export async function relayImageRequest(
   }
   const isPinned = application.volumes !== undefined || hasDigest;
   const isKept = isPinned && !refresh && image?.source === imageSourceName(source);
-  // A deploy token can record any layers under a digest, and an admin must not take those over.
+  // `needsIsolation` means that a non-admin deployed the live release, and could have recorded any
+  // layers under its digest. An admin's deploy asks the registry again instead of trusting them.
   const isDoubtful = plan.live?.needsIsolation === true && !lacksAdmin(rights);
   return await send({
     app: plan.app,

@@ -1,4 +1,7 @@
-/** Talks to one registry through skopeo, in a sandbox. */
+/**
+ * Runs skopeo, a command-line client for container registries, in a sandbox, and turns its errors
+ * into advice for the operator.
+ */
 import { Buffer } from "node:buffer";
 import {
   ClusterError,
@@ -14,7 +17,7 @@ import { DOCUMENT_BYTES, SKOPEO_ERROR_CHARACTERS } from "./limits.ts";
 
 /** The value of the secret `REGISTRY_LOGIN`. */
 export interface RegistryLogin {
-  /** The only registry that gets it. */
+  /** The only registry to which the credentials are sent. */
   readonly registry: string;
   /** `USER:PASSWORD`. */
   readonly credentials: string;
@@ -34,7 +37,10 @@ export interface SkopeoSetting {
 /** The sandbox's `/tmp` is in memory, so the login reaches no disk and no command line. */
 const AUTH_FILE = "/tmp/auth.json";
 const COMMAND_NOT_FOUND = 127;
-/** The tag of the image in the directory, where nothing reads it. */
+/** Matches the ways in which registries say that a login is missing or wrong. */
+const ACCESS_DENIED =
+  /unauthorized|authentication required|(:|resource is) denied|invalid username|\s40[13]\b/i;
+/** An OCI layout in the working directory. Its tag is arbitrary, as we read only the blobs. */
 const DESTINATION = "oci:.:pulled";
 
 /** Parses `USER:PASSWORD@REGISTRY`. Its error shows no part of the value. */
@@ -60,12 +66,18 @@ export class Skopeo {
 
   /** The manifest or index with a digest, or else the one that the reference's tag names. */
   manifest(digest: string | undefined): Promise<Uint8Array> {
-    return this.#run(["inspect", "--raw", ...this.#access("--"), this.#source(digest)]);
+    return this.#run(["inspect", "--raw", ...this.#connectionFlags("--"), this.#source(digest)]);
   }
 
   /** The configuration of the manifest with a digest. */
   config(digest: string): Promise<Uint8Array> {
-    return this.#run(["inspect", "--raw", "--config", ...this.#access("--"), this.#source(digest)]);
+    return this.#run([
+      "inspect",
+      "--raw",
+      "--config",
+      ...this.#connectionFlags("--"),
+      this.#source(digest),
+    ]);
   }
 
   /** Downloads a manifest's layers into `blobs/sha256`, except those that have a file there. */
@@ -74,14 +86,15 @@ export class Skopeo {
       "--quiet",
       await this.#unchangedLayersFlag(),
       "--remove-signatures",
-      ...this.#access("--src-"),
+      ...this.#connectionFlags("--src-"),
     ];
     await this.#run(["--insecure-policy", "copy", ...flags, this.#source(digest), DESTINATION]);
   }
 
   /**
-   * Ubuntu 22.04's skopeo 1.4 lacks `--preserve-digests`. With the other flag it may convert the
-   * manifest, of which we read no copy, but it leaves the layers as they are.
+   * The flag that keeps skopeo from recompressing layers, which would change their digests. Ubuntu
+   * 22.04's skopeo 1.4 lacks `--preserve-digests`. The fallback may convert the downloaded
+   * manifest, which is harmless because we never read that file.
    */
   async #unchangedLayersFlag(): Promise<string> {
     const help = new TextDecoder().decode(await this.#run(["copy", "--help"]));
@@ -95,7 +108,10 @@ export class Skopeo {
     return `docker://${digest === undefined ? full : `${repository}@${digest}`}`;
   }
 
-  #access(prefix: string): string[] {
+  /**
+   * The flags for TLS and the login. They start with `--` for `inspect`, and `--src-` for `copy`.
+   */
+  #connectionFlags(prefix: string): string[] {
     const host = this.#setting.reference.registry.replace(/:\d+$|[[\]]/g, "");
     return [
       `${prefix}tls-verify=${!isLoopback(host)}`,
@@ -137,17 +153,18 @@ export class Skopeo {
   }
 
   #failure(errors: string, auth: string): ClusterError {
-    const last = errors.slice(errors.lastIndexOf("\n") + 1);
-    let said = (/ msg="(.*)"$/.exec(last)?.[1] ?? last).replaceAll('\\"', '"');
-    // A registry may repeat what it was sent.
+    const lastLine = errors.slice(errors.lastIndexOf("\n") + 1);
+    let message = (/ msg="(.*)"$/.exec(lastLine)?.[1] ?? lastLine).replaceAll('\\"', '"');
+    // A registry may echo the credentials in its error, so they are masked.
     for (const secret of this.#credentials ? [auth, this.#credentials.replace(/^.*?:/, "")] : []) {
-      said = said.replaceAll(secret, "***");
+      message = message.replaceAll(secret, "***");
     }
-    said = said.replace(/^(Error parsing image name|initializing source) \S+: /, "")
+    message = message.replace(/^(Error parsing image name|initializing source) \S+: /, "")
       .replace(/(sha256:[0-9a-f]{12})[0-9a-f]{52}/g, "$1");
-    const detail = `skopeo: ${legibleLine(said.slice(0, SKOPEO_ERROR_CHARACTERS).toWellFormed())}`;
-    // A name or tag may look like a status.
-    const reason = this.#explain(last.replace(/docker:\/\/\S+|manifest \S+ in \S+/g, ""));
+    const excerpt = message.slice(0, SKOPEO_ERROR_CHARACTERS).toWellFormed();
+    const detail = `skopeo: ${legibleLine(excerpt)}`;
+    // Image names are removed first, or a tag like `429` would be mistaken for an HTTP status.
+    const reason = this.#explain(lastLine.replace(/docker:\/\/\S+|manifest \S+ in \S+/g, ""));
     return new ClusterError(
       "HANDLER_FAILED",
       reason === undefined ? detail : `${reason} (${detail})`,
@@ -155,7 +172,7 @@ export class Skopeo {
   }
 
   /** skopeo has one exit code for nearly everything, so only its words tell the causes apart. */
-  #explain(said: string): string | undefined {
+  #explain(message: string): string | undefined {
     const { app, login, reference: { registry } } = this.#setting;
     const setLogin =
       `run muster secret set ${app} ${REGISTRY_LOGIN} and enter USER:PASSWORD@${registry}`;
@@ -163,32 +180,36 @@ export class Skopeo {
     const denied = this.#credentials === undefined
       ? `the repository does not exist or needs a login${unused}: ${setLogin}`
       : `${registry} refused the login for this repository: ${setLogin}`;
-    const causes: readonly (readonly [RegExp, string])[] = [
-      [/no space left/, "the disk is full"],
-      [/too ?many ?requests|\s429\b/i, `${registry} limits the rate of pulls: try again later`],
-      [
-        /unauthorized|authentication required|(:|resource is) denied|invalid username|\s40[13]\b/i,
-        denied,
-      ],
-      [/(manifest|name) unknown/i, `${registry} has no such image or tag`],
-      [
-        /digest did not match|size mismatch/i,
-        `${registry} sent a corrupt layer: push the image again`,
-      ],
-      [
-        /x509:/,
-        `its certificate is not trusted: a private CA goes in /etc/containers/certs.d/${registry}/ca.crt`,
-      ],
-      [
-        /HTTP response to HTTPS/,
-        `${registry} has no TLS, which only a registry on loopback may lack`,
-      ],
-      [
-        /\bEOF\b|connection reset|stream error/,
-        `the connection to ${registry} was cut: deploy again`,
-      ],
-      [/dial tcp|timeout/, `${registry} cannot be reached`],
+    const causes: readonly { pattern: RegExp; reason: string }[] = [
+      { pattern: /no space left/, reason: "the disk is full" },
+      {
+        pattern: /too ?many ?requests|\s429\b/i,
+        reason: `${registry} limits the rate of pulls: try again later`,
+      },
+      {
+        pattern: ACCESS_DENIED,
+        reason: denied,
+      },
+      { pattern: /(manifest|name) unknown/i, reason: `${registry} has no such image or tag` },
+      {
+        pattern: /digest did not match|size mismatch/i,
+        reason: `${registry} sent a corrupt layer: push the image again`,
+      },
+      {
+        pattern: /x509:/,
+        reason:
+          `its certificate is not trusted: a private CA goes in /etc/containers/certs.d/${registry}/ca.crt`,
+      },
+      {
+        pattern: /HTTP response to HTTPS/,
+        reason: `${registry} has no TLS, which only a registry on loopback may lack`,
+      },
+      {
+        pattern: /\bEOF\b|connection reset|stream error/,
+        reason: `the connection to ${registry} was cut: deploy again`,
+      },
+      { pattern: /dial tcp|timeout/, reason: `${registry} cannot be reached` },
     ];
-    return causes.find(([pattern]) => pattern.test(said))?.[1];
+    return causes.find(({ pattern }) => pattern.test(message))?.reason;
   }
 }

@@ -1,3 +1,4 @@
+/** A member's cache of unpacked container image layers, and its garbage collection. */
 import { Buffer } from "node:buffer";
 import { ClusterError, diskMessageOf, Semaphore } from "../../../base/core/mod.ts";
 import {
@@ -15,11 +16,11 @@ import { DOCUMENT_BYTES, UNPACKED_IMAGE_BYTES } from "./limits.ts";
 import type { ImageDependencies } from "./pull_service.ts";
 import type { ownerOf, UnpackedLayer } from "./unpack/mod.ts";
 
-/** The lower directories of an image's root. */
+/** The directories that overlayfs stacks to form an image's root file system. */
 export interface ImageLayers {
-  /** Their parent. The names are short enough for one mount if they are relative to it. */
+  /** The layers' parent directory. Only paths relative to it fit in the options of one mount. */
   readonly directory: string;
-  /** Lowest first, and each only once, as overlayfs demands. */
+  /** The layers' directory names, the base layer first. overlayfs allows no duplicates. */
   readonly names: readonly string[];
 }
 
@@ -28,28 +29,31 @@ export interface ImageLayers {
  *
  *     NAME/                 a layer, named after the hash of its object
  *     NAME.json             its size and owners
- *     users/APP.RELEASE.ID  the names that a release uses
+ *     users/APP.RELEASE.ID  a claim: the layers that a release uses, which must not be deleted
  *
- * A release uses only layers that are among its own files, so knowing a digest gives no access.
+ * A release can claim only layers that are among its own files. An application therefore cannot
+ * read another's private image just by naming its digest.
  */
 export class UnpackedLayers {
   readonly #dependencies: ImageDependencies;
   readonly #directory: string;
-  readonly #users: string;
+  readonly #claimsDirectory: string;
   /** The layers that have been asked for since the node started, by name. */
   readonly #known = new Map<string, UnpackedLayer>();
-  /** Orders claims and collections. */
+  /** Serializes claims and garbage collection, so that no layer is deleted as it is claimed. */
   readonly #changes = new Semaphore(1);
-  /** One layer at a time bounds the memory, and none is unpacked twice. */
+  /**
+   * Unpacking one layer at a time bounds memory use, and keeps a layer from being unpacked twice.
+   */
   readonly #unpacking = new Semaphore(1);
-  /** Loaded with the first image. */
+  /** Imported by the first `unpack`, so that members without images never load that module. */
   #ownerOf: typeof ownerOf | undefined;
 
   /** Creates nothing until a release has an image. */
   constructor(dependencies: ImageDependencies) {
     this.#dependencies = dependencies;
     this.#directory = `${dependencies.files.data}/apps/.layers`;
-    this.#users = `${this.#directory}/users`;
+    this.#claimsDirectory = `${this.#directory}/users`;
   }
 
   /**
@@ -68,20 +72,20 @@ export class UnpackedLayers {
     }
     await this.#changes.run(() => this.#claim(release, image));
     this.#ownerOf ??= (await import("./unpack/mod.ts")).ownerOf;
-    let leftBytes = UNPACKED_IMAGE_BYTES;
+    let remainingBytes = UNPACKED_IMAGE_BYTES;
     for (const layer of new Map(image.layers)) {
       const unpacked = await this.#find(layer) ??
         await this.#unpacking.run(async () =>
-          await this.#find(layer) ?? await this.#add(app, layer, leftBytes, signal)
+          await this.#find(layer) ?? await this.#add(app, layer, remainingBytes, signal)
         );
       this.#known.set(nameOf(layer), unpacked);
-      leftBytes -= unpacked.bytes;
+      remainingBytes -= unpacked.bytes;
     }
   }
 
   /** The layers of an image, which exist after `unpack`. */
   layersOf(image: ReleaseImage): ImageLayers {
-    // A repeated layer covers all that its earlier occurrence has added.
+    // Only a layer's last occurrence matters, since it overwrites all that an earlier one added.
     const names = image.layers.map(nameOf).filter((name, at, all) => all.lastIndexOf(name) === at);
     return { directory: this.#directory, names };
   }
@@ -98,34 +102,37 @@ export class UnpackedLayers {
 
   /** Deletes the layers that none of these releases uses. */
   async keepOnly(releases: readonly StoredRelease[]): Promise<void> {
-    const doomed = await this.#changes.run(() => this.#moveAwayUnused(releases));
-    // That takes seconds, for which no deploy need wait.
-    for (const path of doomed) await (await this.#dependencies.files.disk()).discard(path);
+    const toDelete = await this.#changes.run(() => this.#moveAwayUnused(releases));
+    // Deleting takes seconds, so it happens outside the lock, where it delays no deploy.
+    for (const path of toDelete) await (await this.#dependencies.files.disk()).discard(path);
   }
 
+  /** Drops other releases' claims, and moves unclaimed layers to the temporary paths it returns. */
   async #moveAwayUnused(releases: readonly StoredRelease[]): Promise<string[]> {
     const { files, temporary } = await this.#dependencies.files.disk();
     const used = new Set(["users"]);
-    for (const user of await files.list(this.#users)) {
-      const path = `${this.#users}/${user}`;
-      if (releases.some(({ app, release }) => user.startsWith(`${app}.${release}.`))) {
-        // A damaged claim may be for any layer. The release's next start writes it again.
+    for (const claim of await files.list(this.#claimsDirectory)) {
+      const path = `${this.#claimsDirectory}/${claim}`;
+      if (releases.some(({ app, release }) => claim.startsWith(`${app}.${release}.`))) {
+        // A damaged claim could name any layer, so all are kept until the release's next start
+        // rewrites the claim.
         const names = await this.#read<string[]>(path) ?? await files.list(this.#directory);
         for (const name of names) used.add(name).add(`${name}.json`);
       } else await files.remove(path);
     }
-    const doomed: string[] = [];
+    const toDelete: string[] = [];
     for (const name of new Set(await files.list(this.#directory)).difference(used)) {
       const path = temporary();
       this.#known.delete(name);
       await files.rename(`${this.#directory}/${name}`, path);
-      doomed.push(path);
+      toDelete.push(path);
     }
-    // No layer may come back after a power loss with some of its files gone.
-    if (doomed.length > 0) await files.syncDirectory(this.#directory);
-    return doomed;
+    // The renames must be durable first, or a power loss could bring back a half-deleted layer.
+    if (toDelete.length > 0) await files.syncDirectory(this.#directory);
+    return toDelete;
   }
 
+  /** Records durably which layers a release uses, after checking that they are among its files. */
   async #claim(
     { application: { name: app }, number, files }: ReleaseContents,
     { layers }: ReleaseImage,
@@ -133,8 +140,8 @@ export class UnpackedLayers {
     const store = this.#dependencies.files;
     const disk = await store.disk();
     const names = Buffer.from(JSON.stringify(layers.map(nameOf)));
-    // Numbers repeat after a restore.
-    const path = `${this.#users}/${app}.${number}.${hashOf(names)}`;
+    // The name includes a hash, because release numbers are reused after a restore from a backup.
+    const path = `${this.#claimsDirectory}/${app}.${number}.${hashOf(names)}`;
     if (await this.#read(path) !== undefined) return;
     if (!await store.holds(app, files)) {
       throw new ClusterError("STORE_FAILED", `${disk.member} lacks files of release ${number}`, {
@@ -144,13 +151,13 @@ export class UnpackedLayers {
     if (String(await store.layersOf(app, files)) !== String(layers)) {
       throw new ClusterError("BAD_REQUEST", "the layers of its image are not among its files");
     }
-    for (const directory of [this.#directory, this.#users]) {
+    for (const directory of [this.#directory, this.#claimsDirectory]) {
       if (disk.files.info(directory) === undefined) {
         await disk.files.createDirectory(directory, 0o700);
       }
     }
     await replaceFile(disk, path, [names]);
-    await disk.files.syncDirectory(this.#users);
+    await disk.files.syncDirectory(this.#claimsDirectory);
   }
 
   async #find(layer: Layer): Promise<UnpackedLayer | undefined> {
@@ -176,7 +183,7 @@ export class UnpackedLayers {
     try {
       const unpacked = await unpackLayer({ processes, files, blob, directory, maxBytes, signal });
       await replaceFile(disk, `${path}.json`, [Buffer.from(JSON.stringify(unpacked))]);
-      // A crash may have left the layer without that file.
+      // The layer's directory may exist already, if a crash left it without its `.json` file.
       if (files.info(path) === undefined) await files.rename(directory, path);
       await files.syncDirectory(this.#directory);
       return unpacked;
@@ -189,7 +196,7 @@ export class UnpackedLayers {
     }
   }
 
-  /** `undefined` if the file is missing or damaged. */
+  /** Parses a JSON file. Returns `undefined` if it is missing or damaged. */
   async #read<Value>(path: string): Promise<Value | undefined> {
     if (this.#dependencies.files.system.info(path) === undefined) return undefined;
     const bytes = await concatenated(this.#dependencies.files.system.read(path, DOCUMENT_BYTES));
@@ -201,7 +208,10 @@ export class UnpackedLayers {
   }
 }
 
-/** 128 bits of the hash in 25 characters: the options of a mount have at most 4,096. */
+/**
+ * A layer's directory name: 128 bits of its hash, in base 36. The name is short because all layers
+ * of an image must fit in the 4,096 bytes of a mount's options.
+ */
 function nameOf([hash]: Layer): string {
   return BigInt(`0x${hash.slice(0, 32)}`).toString(36).padStart(25, "0");
 }

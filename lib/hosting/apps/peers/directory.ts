@@ -9,7 +9,7 @@ import type { PeerDirectory } from "../sync.ts";
 
 /** A member that accepts deploys. */
 export interface DirectoryHost extends PeerMember {
-  /** They decide which programs it may run. */
+  /** The member's tags, which decide which programs it may run. */
   readonly tags?: Tags;
 }
 
@@ -76,8 +76,8 @@ function hostsOf(
       return holders.length > 0 ? holders : admitted.filter(({ tags }) => isEligible(entry, tags));
     },
   );
-  const coming = Object.values(record.volumes ?? {}).flatMap(({ movingTo }) => movingTo ?? []);
-  return [...new Set([...placed, ...coming].map(({ id }) => id))];
+  const moveTargets = Object.values(record.volumes ?? {}).flatMap(({ movingTo }) => movingTo ?? []);
+  return [...new Set([...placed, ...moveTargets].map(({ id }) => id))];
 }
 
 function takesPart({ id, mayVote }: PeerMember, { servers, users }: SharedProgram): boolean {

@@ -1,12 +1,16 @@
+/**
+ * Finds the programs whose hosts are all down, so that the proxy can fail their requests instead of
+ * holding them for a worker that will not come.
+ */
 import { isLive, type Millis, type NodeId } from "../../../base/core/mod.ts";
 import type { SharedProgram } from "../../web/mod.ts";
 import { MEMBER_RETURN_MS } from "./limits.ts";
 
 /** A member's state, and for how long it has had it. */
 export interface HostState {
-  /** Absent if gossip has not named the member since this node started. */
+  /** The membership state, like `alive`. Absent if this node has not heard of the member yet. */
   readonly state: string | undefined;
-  /** For how long that has been so. */
+  /** The time since the state last changed or, without a state, since this node started. */
   readonly forMs: Millis;
 }
 
@@ -17,11 +21,14 @@ export function withOutages(
 ): SharedProgram[] {
   return programs.map((program) => {
     const { hosts = [] } = program;
-    const isDown = hosts.length > 0 && !hosts.map(stateOf).some(isExpected);
+    const isDown = hosts.length > 0 && !hosts.map(stateOf).some(isUpOrExpectedBack);
     return isDown ? { ...program, isDown } : program;
   });
 }
 
-function isExpected({ state = "", forMs }: HostState): boolean {
+/**
+ * A member that left gracefully or is still unknown may be restarting, so it gets a grace period.
+ */
+function isUpOrExpectedBack({ state = "", forMs }: HostState): boolean {
   return isLive(state) || (state !== "dead" && forMs < MEMBER_RETURN_MS);
 }

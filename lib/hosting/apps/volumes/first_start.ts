@@ -1,6 +1,10 @@
 /**
- * Notices that the first start on a volume did not succeed. A database's entrypoint skips its setup
- * if it finds any files, so the next start would pass every check on half of a database.
+ * Detects that the first start on a volume did not succeed. A database's entrypoint skips its setup
+ * if it finds any files, so the next start would look healthy on a half-initialized database.
+ *
+ * A new volume has a setup file beside it. Before the first start, that file gets a fingerprint of
+ * the volume's contents, and a successful start deletes it. If it is still there and the contents
+ * have changed, the setup was interrupted.
  */
 import { createHash } from "node:crypto";
 import type { Application } from "../config/mod.ts";
@@ -11,32 +15,39 @@ import type { VolumeDisk } from "./volume_disk.ts";
 /** A volume is `new` until a first start changes its files, and `done` once a start succeeds. */
 export type SetupState = "new" | "unfinished" | "done";
 
-/** Precedes the recorded fingerprint while any change must be the work of a first start. */
+/** Prefixes the fingerprint once a first start has begun. Later changes are attributed to it. */
 const STARTED = "started ";
 
-/** A volume is also `done` if its files came from elsewhere, or if version 0.6.0 created it. */
+/**
+ * Reads a volume's setup state. The volume also counts as `done` if something other than a start
+ * wrote its files, or if it was created by version 0.6.0, which wrote no setup file.
+ */
 export async function setupStateOf(disk: VolumeDisk, place: VolumePlace): Promise<SetupState> {
-  const before = await disk.readSetup(place);
-  if (before === undefined) return "done";
+  const recorded = await disk.readSetup(place);
+  if (recorded === undefined) return "done";
   const isEmpty = await disk.isEmpty(place).catch(() => false);
-  if (isEmpty || before.endsWith(await fingerprintOf(disk, place))) return "new";
-  return before.startsWith(STARTED) ? "unfinished" : "done";
+  if (isEmpty || recorded.endsWith(await fingerprintOf(disk, place))) return "new";
+  return recorded.startsWith(STARTED) ? "unfinished" : "done";
 }
 
-/** Records what a new volume holds, so that no start is blamed for the files that others add. */
-export async function awaitSetup(disk: VolumeDisk, place: VolumePlace): Promise<void> {
+/**
+ * Records a new volume's fingerprint without the `STARTED` prefix. Files that a hook or an operator
+ * adds afterwards then make the volume `done`, not `unfinished`.
+ */
+export async function markSetupPending(disk: VolumeDisk, place: VolumePlace): Promise<void> {
   if (await disk.readSetup(place) === undefined) return;
   await disk.writeSetup(place, await fingerprintOf(disk, place));
 }
 
-/** Records durably what a new volume holds, so that even a power failure leaves it `unfinished`. */
+/** Records durably that a first start begins, so that even a power failure in it is detected. */
 export async function beginSetup(disk: VolumeDisk, place: VolumePlace): Promise<void> {
   await disk.writeSetup(place, STARTED + await fingerprintOf(disk, place));
 }
 
 /**
  * Whether an application must not start on an unfinished volume, because it looks like a database
- * image. Others get a warning: their start scripts are the user's, and many repeat their setup.
+ * image. Other applications only get a warning: the user wrote their start scripts, and many such
+ * scripts repeat their setup on every start.
  */
 export function needsWholeSetup({ image, programs }: Application): boolean {
   return image !== undefined && Object.values(programs).some(({ tcp }) => tcp !== undefined);
@@ -49,7 +60,7 @@ export function unfinishedRefusal({ app, name }: VolumePlace, member: string): s
     `${app}/${name}`;
 }
 
-/** The message for programs that start on one. */
+/** The warning for programs that start on an unfinished volume anyway. */
 export function unfinishedWarning({ app, name }: VolumePlace, member: string): string {
   return `The volume ${name} on ${member} has the files of a first start that did not succeed, ` +
     `so its setup may be incomplete. If you need none of them, run muster undeploy ${app} and ` +
@@ -61,6 +72,7 @@ async function fingerprintOf(disk: VolumeDisk, place: VolumePlace): Promise<stri
   const root = disk.directoryOf(place);
   const hash = createHash("sha256");
   const paths = [""];
+  // The walk is breadth-first: the loop also visits the paths that it appends.
   for (const path of paths) {
     hash.update(`${path}\0`);
     try {

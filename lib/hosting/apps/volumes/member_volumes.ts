@@ -2,7 +2,7 @@ import { ClusterError, type NodeId, Semaphore } from "../../../base/core/mod.ts"
 import { copyOf } from "../copies/mod.ts";
 import type { Application } from "../config/mod.ts";
 import type { VolumeRecord, VolumeRecords } from "../records.ts";
-import { awaitSetup } from "./first_start.ts";
+import { markSetupPending } from "./first_start.ts";
 import { linkVolume } from "./links.ts";
 import type { VolumePlace } from "./messages.ts";
 import { isCopyOf, isCopyOn, kindOf, named, pathOf } from "./rules.ts";
@@ -38,7 +38,7 @@ export class MemberVolumes {
     directory: string,
     isFresh: boolean,
   ): Promise<void> {
-    // Its sandbox mounts them instead.
+    // With `image`, the sandbox mounts the volumes, so no links are needed.
     if (image !== undefined) return;
     for (const [name, options] of Object.entries(volumes)) {
       const target = this.disk.directoryOf({ app, name, source: options.source });
@@ -78,9 +78,10 @@ export class MemberVolumes {
   }
 
   /**
-   * Gives a volume its first files, unless it has been seen with any or came from elsewhere.
+   * Fills a new volume with an image's files. A volume that has ever been seen with files, or that
+   * was adopted, restored or moved, is left alone.
    *
-   * @param fill writes them durably into an empty directory. Absent if there are none.
+   * @param fill writes the files durably into an empty directory. Absent if the image has none.
    */
   async seed(place: VolumePlace, fill?: (directory: string) => Promise<void>): Promise<void> {
     const { disk, changes } = this;
@@ -96,7 +97,7 @@ export class MemberVolumes {
       const hasFiles = seed !== undefined && (await disk.files.list(seed.path)).length > 0;
       if (hasFiles && await isNew()) {
         await disk.replaceIfEmpty(place, seed.path);
-        await awaitSetup(disk, place);
+        await markSetupPending(disk, place);
       }
       if (!await isNew()) await disk.markSeeded(place);
     });

@@ -29,7 +29,7 @@ export interface Copy extends VolumePlace {
   readonly directory: string;
   /** Where the files of its newest previous copy are. */
   readonly previous?: string;
-  /** How far it has got, if its program has written that down. */
+  /** The copy's replication position, if its program has recorded one. */
   readonly position?: string;
   /** The disk space that it took when it was last counted. */
   readonly bytes: number | null;
@@ -46,17 +46,19 @@ export interface PreviousPlace extends VolumePlace {
 /** A copy that a restore or move has set aside. */
 export interface PreviousCopy extends PreviousPlace, Pick<Copy, "directory" | "bytes"> {}
 
-/** All that a member has of volumes. */
+/** All the volume directories that a member has. */
 export interface Inventory {
-  /** At most one for each volume. */
+  /** The copies under the volumes' own names: at most one for each volume. */
   readonly copies: readonly Copy[];
-  /** Each volume's newest comes first. */
+  /** The copies that have been set aside. Each volume's newest comes first. */
   readonly previous: readonly PreviousCopy[];
 }
 
 /** Asks for the copies in the data directory, and for those of `sources` that exist. */
 export interface ListRequest {
-  /** The reply to `list`, which is all that version 0.5.0 knows, is only `Inventory.copies`. */
+  /**
+   * `inventory` returns an `Inventory`. Version 0.5.0 knows only `list`, which returns `copies`.
+   */
   readonly op: "inventory" | "list";
   /** The mounts to look at. */
   readonly sources: readonly VolumePlace[];
@@ -136,7 +138,7 @@ export function parseCopies(reply: unknown): Copy[] {
   return reply as Copy[];
 }
 
-/** Likewise for `inventory`. */
+/** Validates a member's reply to `inventory`. */
 export function parseInventory(reply: unknown): Inventory {
   inventory(reply, "inventory");
   return reply as Inventory;

@@ -11,24 +11,24 @@
  * A restore is a move whose copy is on the target already. Since that may be the holder, the record
  * says `isDecided` before the copies change places, and from then on the move can only go forward.
  *
- * | owns                                         | file                |
- * |----------------------------------------------|---------------------|
- * | when a directory is the volume               | `rules.ts`          |
- * | the master's requests; the marker's format   | `messages.ts`       |
- * | a member's directories                       | `volume_disk.ts`    |
- * | swapping a restored copy in                  | `replacement.ts`    |
- * | the names of the copies that are set aside   | `previous.ts`       |
- * | the links in a release                       | `links.ts`          |
- * | the sources that isolated programs may get   | `source_guard.ts`   |
- * | the check before every start                 | `member_volumes.ts` |
- * | a first start that did not succeed           | `first_start.ts`    |
- * | a member's answers to the master             | `service.ts`        |
- * | `tar` and `du`                               | `tools.ts`          |
- * | asking the members what they have            | `survey.ts`         |
- * | the checks before a rollout, and new volumes | `placement.ts`, `home.ts`      |
- * | the master's part in a move                  | `moves.ts`          |
- * | what operators see                           | `views.ts`          |
- * | bounds                                       | `limits.ts`         |
+ * | owns                                         | file                      |
+ * |----------------------------------------------|---------------------------|
+ * | when a directory is the volume               | `rules.ts`                |
+ * | the master's requests; the marker's format   | `messages.ts`             |
+ * | a member's directories                       | `volume_disk.ts`          |
+ * | swapping a restored copy in                  | `replacement.ts`          |
+ * | the names of the copies that are set aside   | `previous.ts`             |
+ * | the links in a release                       | `links.ts`                |
+ * | the sources that isolated programs may get   | `source_guard.ts`         |
+ * | the check before every start                 | `member_volumes.ts`       |
+ * | a first start that did not succeed           | `first_start.ts`          |
+ * | a member's answers to the master             | `service.ts`              |
+ * | `tar` and `du`                               | `tools.ts`                |
+ * | asking the members what they have            | `survey.ts`               |
+ * | the checks before a rollout, and new volumes | `placement.ts`, `home.ts` |
+ * | the master's part in a move                  | `moves.ts`                |
+ * | what operators see                           | `views.ts`                |
+ * | bounds                                       | `limits.ts`               |
  *
  * @module
  */

@@ -102,9 +102,11 @@ function planVolume(planning: Planning, name: string, options: VolumeOptions): V
   const place = { app: record.name, name, source: options.source };
   const [kind, path] = [kindOf(options), pathOf(options)];
   const volume = named(record.volumes, name);
-  // An adoption or a restore before the first deploy cannot know the kind.
+  // A volume that was adopted or restored before the first deploy has no declared kind yet.
   const isUndeclared = volume?.path === "" && hosts.some((host) => copyOn(host, place));
-  if (volume !== undefined && !isUndeclared && (volume.kind === "copies") !== (kind === "copies")) {
+  const changesReplication = volume !== undefined &&
+    (volume.kind === "copies") !== (kind === "copies");
+  if (changesReplication && !isUndeclared) {
     throw refusal(
       `The volume ${name} cannot gain or lose "copies": deploy another application, and load a ` +
         "dump into it",
@@ -112,7 +114,7 @@ function planVolume(planning: Planning, name: string, options: VolumeOptions): V
   }
   if (options.copies !== undefined) {
     if (volume?.copies === undefined) return newCopies(planning, place, path, options.copies);
-    return { ...volume, path, copies: grown(planning, name, volume.copies, options.copies) };
+    return { ...volume, path, copies: growCopies(planning, name, volume.copies, options.copies) };
   }
   if (volume !== undefined && volume.kind !== kind) {
     throw refusal(
@@ -201,7 +203,10 @@ function newVolume(
   return { kind, path, ...marker, holder: { id: host.id, name: host.name } };
 }
 
-/** Files that an earlier cluster has left are not taken over, since any copy may be outdated. */
+/**
+ * Plans a new replicated volume. If members still have its files from an earlier cluster, any of
+ * those copies may be outdated, so an operator must choose one with `muster volume adopt`.
+ */
 function newCopies(
   planning: Planning,
   place: VolumePlace,
@@ -219,7 +224,8 @@ function newCopies(
   const holder = { id: placed[0].id, name: placed[0].name };
   const copies = newGeneration(wanted, holder, 0);
   const found = hosts.filter((host) => copyOn(host, place));
-  // An earlier attempt of this deploy may have made it. The member refuses unless it is empty.
+  // A single unused directory may be from an earlier attempt of this deploy. Reusing it is safe,
+  // because the member refuses `create` unless it is empty.
   const { marker, position } = copyOn(placed[0], place) ?? {};
   if (found.length === 1 && marker?.epoch === 0 && position === undefined) {
     planning.requests.push([holder.id, { op: "create", app: place.app, name: place.name, marker }]);
@@ -237,16 +243,18 @@ function newCopies(
   return { kind: "copies", path, id, epoch: 0, holder, copies: waiting };
 }
 
-/** Copies that are down hold up no rollout, which may be what fixes them. */
-function grown(
+/**
+ * Checks a rollout against a replicated volume, and raises its number of copies to `wanted`. Copies
+ * that are down do not block the rollout, since it may be what fixes them.
+ */
+function growCopies(
   { kind, application, hosts }: Planning,
   name: string,
   copies: CopySet,
   wanted: number,
 ): CopySet {
-  for (
-    const host of hosts.filter(({ id }) => copies.placed.some(({ member }) => member.id === id))
-  ) {
+  const holders = hosts.filter(({ id }) => copies.placed.some(({ member }) => member.id === id));
+  for (const host of holders) {
     const program = host.isPresent && strandedProgram(application, host);
     if (!program) continue;
     throw refusal(

@@ -1,11 +1,14 @@
-/** The copies that restores and moves have set aside. Only an operator deletes them. */
+/**
+ * Names the previous copies of a volume. When a restore or move replaces a volume's directory, the
+ * old one is renamed to `NAME.previous-ID`, and stays until an operator deletes it.
+ */
 import { isoTime } from "../../../base/core/mod.ts";
 import type { PreviousPlace, VolumePlace } from "./messages.ts";
 
 /** The id of the one copy that version 0.5.0 kept. Any other id is a time in UTC. */
 export const UNDATED = "undated";
 
-/** The directory of a previous copy. No volume has a dot in its name. */
+/** The directory of a previous copy. It cannot clash with a volume, whose name never has a dot. */
 export function previousOf({ app, name, id }: PreviousPlace): VolumePlace {
   return { app, name: id === UNDATED ? `${name}.previous` : `${name}.previous-${id}` };
 }
@@ -18,8 +21,13 @@ export function previousAmong(app: string, directories: readonly string[]): Prev
   });
 }
 
-/** An id that sorts after `newest`, even within a second or after the clock was set back. */
+/**
+ * A timestamp id, like `20260102T030405Z`. It sorts after `newest`, even if that is from the same
+ * second or the clock has been set back.
+ */
 export function nextPreviousId(wallTime: number, newest: string = UNDATED): string {
-  const newestAt = Date.parse(newest.replace(/^(\d{4})(..)(..T..)(..)/, "$1-$2-$3:$4:")) || 0;
-  return isoTime(Math.floor(Math.max(wallTime, newestAt + 1_000))).replace(/[-:]|\.\d+/g, "");
+  const newestIso = newest.replace(/^(\d{4})(..)(..T..)(..)/, "$1-$2-$3:$4:");
+  const newestAt = Date.parse(newestIso) || 0;
+  const nextAt = Math.floor(Math.max(wallTime, newestAt + 1_000));
+  return isoTime(nextAt).replace(/[-:]|\.\d+/g, "");
 }

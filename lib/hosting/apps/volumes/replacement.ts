@@ -22,7 +22,8 @@ export async function stageRestored(
   id: string,
   directory: string,
 ): Promise<void> {
-  // Version 0.5.0 swaps a previous copy in through this name, and may have been interrupted.
+  // Version 0.5.0 renames a previous copy to `NAME.restored` while swapping it in. If that was
+  // interrupted, the directory has an epoch above 0 and holds real data, which must be kept.
   const isMarked = (await disk.find(restoredOf(place)))?.marker?.epoch;
   await (isMarked ? disk.setAside(place, restoredOf(place)) : disk.delete(restoredOf(place)));
   await disk.create(restoredOf(place), { id, epoch: 0 }, (to) => disk.files.rename(directory, to));
@@ -70,7 +71,7 @@ async function findSource(
   const staged = restoredOf(place);
   const previous = (await disk.previous(place))
     .filter(({ id }) => copy === "previous" || copy === `previous-${id}`).map(previousOf);
-  // An interrupted attempt has marked its choice, which may no longer be the newest.
+  // A retry must pick the copy that an interrupted attempt marked, even if another is now newer.
   for (const candidate of [staged, ...previous]) {
     const found = (await disk.find(candidate))?.marker;
     const isChosen = found?.id === marker.id && found.epoch === marker.epoch;

@@ -128,7 +128,7 @@ export class VolumeService {
     await this.#send(request, new ChunkWriter(pipe, pipe.output), signal);
   }
 
-  /** It may be repeated for as long as the directory is empty. */
+  /** Creates an empty copy. A repeated request succeeds as long as the directory is still empty. */
   async #create(request: Marked): Promise<void> {
     const { disk } = this.#volumes;
     const found = await disk.find(request);
@@ -170,7 +170,7 @@ export class VolumeService {
     const sizes = own.map((place) => this.#sizeOf(disk.directoryOf(place), counts));
     const aside = (await disk.listPrevious()).map((place) => {
       const directory = disk.directoryOf(previousOf(place));
-      // Its files do not change, so only a request for sizes counts them.
+      // A previous copy never changes, so it is measured only when a request asks for sizes.
       const size = counts ? this.#sizeOf(directory, false) : this.#sizes.get(directory);
       return { ...place, directory, size };
     });
@@ -220,7 +220,10 @@ export class VolumeService {
     return size;
   }
 
-  /** A request that arrives late must not displace a later copy. */
+  /**
+   * Gives a replicated volume an empty copy here, and sets any old files aside. The epoch check
+   * keeps a delayed request from displacing a newer copy.
+   */
   async #renew(request: Marked): Promise<void> {
     const { disk } = this.#volumes;
     const { id, epoch } = request.marker;
@@ -251,7 +254,7 @@ export class VolumeService {
     this.#sizes.delete(disk.directoryOf(place));
   }
 
-  /** A master of version 0.5.0 gives no id, and knows only of the newest. */
+  /** Deletes a previous copy. A master of version 0.5.0 sends no id, and means the newest. */
   async #deletePrevious(place: VolumePlace, id: string | undefined): Promise<void> {
     const { disk } = this.#volumes;
     const found = (await disk.previous(place)).find((each) => id === undefined || each.id === id);

@@ -24,7 +24,7 @@ export interface VolumeHost extends NamedMember, CopyHost {
   readonly isTrusted: boolean;
   /** Its directories; absent unless it has answered a survey. */
   readonly copies?: readonly Copy[];
-  /** The copies that it has set aside, likewise. */
+  /** The copies that it has set aside; absent unless it has answered a survey. */
   readonly previous?: readonly PreviousCopy[];
   /** Set for version 0.5.0, which deletes a previous copy as it replaces or deletes its own. */
   readonly keepsOnePrevious?: true;
@@ -57,7 +57,7 @@ export function surveyVolumes(
     try {
       return { ...host, ...parseInventory(await ask("inventory")) };
     } catch (error) {
-      // Older versions have no code for an unknown operation.
+      // Version 0.5.0 rejects `inventory` with a plain `BAD_REQUEST`, and is then asked for `list`.
       if (ClusterError.from(error).code !== "BAD_REQUEST") throw error;
     }
     const copies = parseCopies(await ask("list"));

@@ -65,6 +65,7 @@ function strandedText(subject: string, member: string): string {
   return `${subject} placed on ${member}: deploy with an "on" that matches it`;
 }
 
+/** The status of a replicated volume. `isUsed` says whether the live release declares it. */
 function replicationOf(
   record: AppRecord,
   name: string,
@@ -85,11 +86,11 @@ function replicationOf(
   const warnings = copies.flatMap((copy) => copyText(copy) ?? []);
   const replication = { wanted, copies, warnings, ...failover && { failover } };
   if (primaryOf(copies) === undefined) {
-    const only = copies.length === 1 && hosts.find(({ id }) => id === copies[0]?.member.id);
+    const soleHost = copies.length === 1 && hosts.find(({ id }) => id === copies[0]?.member.id);
     const live = releaseOf(record, record.live)?.application;
-    const program = only && only.isPresent && live && strandedProgram(live, only);
+    const program = soleHost && soleHost.isPresent && live && strandedProgram(live, soleHost);
     if (program) {
-      const problem = strandedText(`${program} is not`, only.name);
+      const problem = strandedText(`${program} is not`, soleHost.name);
       return { replication: { wanted, copies: stopped, warnings: [], phase: "stranded" }, problem };
     }
     if (hasBegun || copies.length === 0) {
@@ -116,8 +117,9 @@ export function copiesOf(
   placed: readonly VolumeHost[],
 ): VolumeCopyView[] {
   const { kind, holder } = volume ?? {};
-  const expected = volume?.copies?.placed.map(({ member }) => member) ??
-    (holder ? [holder] : kind === "source" ? placed : []);
+  const replicaHolders = volume?.copies?.placed.map(({ member }) => member);
+  const mountHosts = kind === "source" ? placed : [];
+  const expected = replicaHolders ?? (holder ? [holder] : mountHosts);
   const markers = hosts.flatMap((host) => copyOn(host, place)?.marker ?? []);
   // A moved copy is one epoch behind its record until a program has used it.
   if (volume) markers.push({ id: volume.id, epoch: volume.epoch - Number(!volume.moveFailure) });

@@ -141,7 +141,7 @@ export class VolumeDisk {
     return parseMarker(new TextDecoder().decode(buffer.subarray(0, bytes)));
   }
 
-  /** The line in which a program with `tcp.primary` says how far its copy has got. */
+  /** Reads the replication position that a program with `tcp.primary` writes into its copy. */
   async positionOf(place: VolumePlace): Promise<string | undefined> {
     const directory = this.directoryOf(place);
     const path = `${directory}/${POSITION}`;
@@ -242,16 +242,19 @@ export class VolumeDisk {
     return this.files.info(`${this.#homeOf(place)}/${SEEDED}`) !== undefined;
   }
 
-  /** Records that durably. */
+  /** Records durably that no image may fill this copy any more. */
   async markSeeded(place: VolumePlace): Promise<void> {
     if (this.isSeeded(place)) return;
-    // The files come first, or a power failure could leave the mark alone.
+    // The seeded files are synced first, or a power failure could keep the mark and lose the files.
     await this.files.syncDirectory(this.#homeOf(place));
     await this.files.create(`${this.#homeOf(place)}/${SEEDED}`, 0o644, []);
     await this.files.syncDirectory(this.#homeOf(place));
   }
 
-  /** A copy's fingerprint from before its first start; empty until then, and absent afterwards. */
+  /**
+   * Reads a copy's setup file: see `first_start.ts`. The result is empty until a fingerprint is
+   * recorded, and `undefined` once the setup has succeeded.
+   */
   async readSetup(place: VolumePlace): Promise<string | undefined> {
     const path = `${this.#homeOf(place)}/${SETUP}`;
     if (this.files.info(path) === undefined) return undefined;
@@ -259,7 +262,7 @@ export class VolumeDisk {
     return new TextDecoder().decode(buffer.subarray(0, await this.files.readAt(path, 0, buffer)));
   }
 
-  /** Replaces that fingerprint durably. */
+  /** Replaces the fingerprint in a copy's setup file durably. */
   writeSetup(place: VolumePlace, fingerprint: string): Promise<void> {
     return this.#replaceFile(this.files, `${this.#homeOf(place)}/${SETUP}`, fingerprint);
   }

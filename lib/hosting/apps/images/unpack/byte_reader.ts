@@ -1,6 +1,9 @@
 import { Buffer } from "node:buffer";
 
-/** Reads counted bytes from a stream whose pieces are each valid only until the next. */
+/**
+ * Reads exact numbers of bytes from a stream of chunks, for parsers of binary formats. The source
+ * may reuse its buffer, so a chunk is valid only until the next one is requested.
+ */
 export class ByteReader {
   /** The bytes read so far. */
   position = 0;
@@ -26,7 +29,7 @@ export class ByteReader {
     }
   }
 
-  /** A copy of the next bytes. They are fewer only at the end of the stream. */
+  /** Returns a copy of the next `count` bytes, or of fewer if the stream ends first. */
   async read(count: number): Promise<Buffer> {
     const bytes = Buffer.alloc(count);
     let filled = 0;

@@ -1,3 +1,10 @@
+/**
+ * Checks the tar entries of an untrusted image layer, and translates them for overlayfs.
+ *
+ * A layer deletes files of the layers below it with whiteouts. In OCI's format, the file `.wh.NAME`
+ * hides `NAME`, and `.wh..wh..opq` makes its directory opaque, which hides all lower contents.
+ * overlayfs expects a 0:0 character device for the first, and an extended attribute for the second.
+ */
 import { Buffer } from "node:buffer";
 import { posix } from "node:path";
 import {
@@ -38,8 +45,8 @@ interface Directory {
 }
 
 /**
- * Turns the entries of an OCI layer into those of an overlayfs directory. It follows the layer's
- * own links as if the layer were the root, so no path that it returns has a link or `..` in it.
+ * The directory tree of one layer, in memory. It resolves the layer's symbolic links as if the
+ * layer were the root, so no path that it returns passes through a link or `..`.
  */
 export class LayerTree {
   readonly #root: Directory = { header: IMPLICIT, children: new Map() };
@@ -50,17 +57,22 @@ export class LayerTree {
   #nameBytes = 0;
 
   /**
-   * The headers to write for an entry. If the last has a size, the entry's contents follow it.
+   * Returns the headers to write for an entry: any missing parent directories, and then the entry
+   * itself unless it is a whiteout or device. If the last header has a size, the contents follow
+   * it.
    *
    * @throws {Error} if the entry cannot be placed, or the layer exceeds a limit.
    */
   add(entry: TarHeader): TarHeader[] {
-    this.#count(entry);
+    this.#countTowardLimits(entry);
     const placed = this.#place(entry);
     return [...this.#implied.splice(0), ...placed ? [placed] : []];
   }
 
-  /** The last headers. Whiteouts wait until now, since they hide nothing of their own layer. */
+  /**
+   * Yields the headers that end the archive: the root, whiteouts and opaque directories. A whiteout
+   * must not hide a file of its own layer, so it can be written only once all entries are known.
+   */
   *finish(): Generator<WrittenHeader> {
     for (const { header, parent, children, whiteouts, isOpaque } of this.#directories) {
       for (const name of whiteouts ?? []) {
@@ -74,7 +86,10 @@ export class LayerTree {
     }
   }
 
-  /** Who owns its directories. Those with their parent's owner are the first to be omitted. */
+  /**
+   * The owners of up to `LAYER_OWNERS` directories. Directories with the same owner as their parent
+   * are dropped first, since a lookup falls back to the parent, and deeper ones before shallower.
+   */
   owners(): LayerOwners {
     return this.#directories
       .filter(({ header, parent }) => parent && header.path.length <= OWNED_PATH_BYTES)
@@ -88,6 +103,9 @@ export class LayerTree {
       .map(({ header }) => ({ path: decoded(header.path.slice(1)), uid: header.uid }));
   }
 
+  /**
+   * Adds an entry to the tree, and returns its sanitized header unless nothing is to be written.
+   */
   #place(entry: TarHeader): TarHeader | undefined {
     const { parent, name } = this.#locate(entry.path);
     if (name === "") return undefined;
@@ -101,8 +119,7 @@ export class LayerTree {
     const { kind, size, uid, modifiedAt } = entry;
     if (kind === "character" || kind === "block") return undefined;
 
-    // The one user stands in for root, which may read and write everything.
-    const mode = entry.mode & 0o1777 | (kind === "directory" || entry.mode & 0o111 ? 0o700 : 0o600);
+    const mode = unpackedModeOf(entry);
     const header = { path: pathIn(parent, name), kind, link: "", size, mode, uid, modifiedAt };
     const existing = parent.children.get(name);
     if (isDirectory(existing)) {
@@ -129,44 +146,44 @@ export class LayerTree {
 
   /** Finds or creates the directory that a path is in. The root has an empty name. */
   #locate(path: string): { parent: Directory; name: string } {
-    const left = namesOf(posix.normalize(path));
-    if (left[0] === "..") throw refusal(path, "is outside the image");
-    const name = left.pop() ?? "";
+    const remaining = namesOf(posix.normalize(path));
+    if (remaining[0] === "..") throw refusal(path, "is outside the image");
+    const name = remaining.pop() ?? "";
     let parent = this.#root;
-    for (let steps = 0; left.length > 0; steps++) {
-      if (steps + left.length > LAYER_PATH_STEPS) {
+    for (let steps = 0; remaining.length > 0; steps++) {
+      if (steps + remaining.length > LAYER_PATH_STEPS) {
         throw refusal(path, "is too deep, or in a loop of links");
       }
-      const step = left.shift() as string;
+      const step = remaining.shift() as string;
       const child = step === ".." ? parent.parent ?? parent : parent.children.get(step);
       if (child === null) throw refusal(path, "is inside a file");
       if (typeof child === "string") {
         if (child.startsWith("/")) parent = this.#root;
-        left.unshift(...child.split("/"));
+        remaining.unshift(...child.split("/"));
       } else if (step !== "" && step !== ".") {
-        parent = child ?? this.#imply(parent, step);
+        parent = child ?? this.#addImplicitDirectory(parent, step);
       }
     }
     return { parent, name };
   }
 
-  #imply(parent: Directory, name: string): Directory {
+  #addImplicitDirectory(parent: Directory, name: string): Directory {
     const header = { ...IMPLICIT, path: pathIn(parent, name) };
-    this.#count(header);
+    this.#countTowardLimits(header);
     this.#implied.push(header);
     return this.#addDirectory(parent, name, header);
   }
 
   #addDirectory(parent: Directory, name: string, header: TarHeader): Directory {
     const directory: Directory = { header, parent, children: new Map() };
-    // Links can make the path that is kept much longer than the one that was counted.
+    // The resolved path counts too: symbolic links can make it far longer than the entry's own.
     this.#nameBytes += header.path.length;
     parent.children.set(name, directory);
     this.#directories.push(directory);
     return directory;
   }
 
-  #count({ path, link }: TarHeader): void {
+  #countTowardLimits({ path, link }: TarHeader): void {
     if (Math.max(path.length, link.length) > LAYER_PATH_BYTES) throw refusal(path, "is too long");
     this.#entries++;
     this.#nameBytes += path.length + link.length;
@@ -175,6 +192,15 @@ export class LayerTree {
       throw new Error(`its paths take over ${LAYER_NAME_BYTES / 2 ** 20} MiB`);
     }
   }
+}
+
+/**
+ * Drops the set-id bits, and gives the owner full access. The sandbox's only user owns every file
+ * and stands in for root, which could read and write them whatever their mode.
+ */
+function unpackedModeOf({ kind, mode }: TarHeader): number {
+  const isExecutable = kind === "directory" || (mode & 0o111) !== 0;
+  return (mode & 0o1777) | (isExecutable ? 0o700 : 0o600);
 }
 
 function isDirectory(child: Directory | string | null | undefined): child is Directory {
@@ -191,6 +217,7 @@ function pathIn(parent: Directory, name: string): string {
   return path;
 }
 
+/** Decodes a tar path, which has one character for each byte, as UTF-8. */
 function decoded(path: string): string {
   return Buffer.from(path, "latin1").toString();
 }

@@ -6,8 +6,8 @@
  * `tar` sees only headers that we wrote, so each entry is checked and counted before it reaches the
  * disk. `unpack_layer.ts` joins the stages, and `owners.ts` finds who owned a directory.
  *
- * The result differs from Podman's in that one user owns, reads and writes every file, and that it
- * has no devices, set-id bits or extended attributes of the layer's.
+ * Unlike with Podman, a single user owns every unpacked file and can read and write it. The layer's
+ * devices, set-id bits and extended attributes are dropped.
  *
  * @module
  */

@@ -1,3 +1,7 @@
+/**
+ * Looks up who owns a directory in a container image, which helps to choose the user that the image
+ * runs as. Unpacking gives all files to one user, so the original owners are recorded separately.
+ */
 import { posix } from "node:path";
 
 /** The owners of a layer's directories, by absolute path. A large layer omits the deeper ones. */

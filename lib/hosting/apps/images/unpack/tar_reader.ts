@@ -1,10 +1,14 @@
+/**
+ * A streaming parser for untrusted tar archives, such as image layers. The numeric offsets and
+ * lengths in this file are those of the fields of a POSIX ustar header.
+ */
 import type { Buffer } from "node:buffer";
 import { ByteReader } from "./byte_reader.ts";
 import { TAR_ALL_EXTENSION_BYTES, TAR_EXTENSION_BYTES, TAR_EXTENSIONS } from "./limits.ts";
 
-/** Bytes of a header, and the unit of all contents. */
+/** Bytes of a header. Contents are padded to a multiple of this. */
 export const BLOCK = 512;
-/** The kinds of entries, at the index that is their type flag. */
+/** The kinds of entries, indexed by a header's numeric type flag. */
 export const KINDS: readonly TarKind[] = [
   "file",
   "hardlink",
@@ -14,6 +18,9 @@ export const KINDS: readonly TarKind[] = [
   "directory",
   "fifo",
 ];
+/** The type flags of extended headers, which describe other entries and are not files. */
+const EXTENSION = { pax: "x", paxGlobal: "g", gnuLongPath: "L", gnuLongLink: "K" };
+const EXTENSION_FLAGS: readonly string[] = Object.values(EXTENSION);
 /** The pax records that matter to us. */
 const RECORDS: readonly string[] = ["path", "linkpath", "size", "uid", "mtime"];
 
@@ -27,7 +34,9 @@ export type TarKind =
   | "directory"
   | "fifo";
 
-/** Describes an entry. Names need not be UTF-8, so they have one character for each byte. */
+/**
+ * Describes an entry. Names need not be UTF-8, so they are read as Latin-1, which keeps every byte.
+ */
 export interface TarHeader {
   /** Its name, unchecked. */
   readonly path: string;
@@ -47,7 +56,10 @@ export interface TarHeader {
 
 /** An entry of an archive. */
 export interface TarEntry extends TarHeader {
-  /** Its contents, until the next entry is asked for. That throws if they were cut short. */
+  /**
+   * The contents, which can be read only until the next entry is requested. If they are truncated,
+   * this stream just ends, and the request for the next entry throws.
+   */
   readonly body: AsyncIterable<Uint8Array>;
 }
 
@@ -97,9 +109,10 @@ async function readHeader(
     if (block.length < BLOCK) throw damaged("it is cut short");
     if (numberAt(block, 148, 8) !== checksumOf(block)) throw damaged("a checksum is wrong");
     const flag = textAt(block, 156, 1);
-    if (!["x", "g", "L", "K"].includes(flag)) return parseHeader(block, flag, records);
+    if (!EXTENSION_FLAGS.includes(flag)) return parseHeader(block, flag, records);
 
     const size = numberAt(block, 124, 12);
+    // The negated comparison also rejects `NaN`.
     if (!(size <= TAR_EXTENSION_BYTES)) throw damaged("an extended header is too large");
     budget.extensionBytes -= size;
     if (count > TAR_EXTENSIONS || budget.extensionBytes < 0) {
@@ -107,9 +120,9 @@ async function readHeader(
     }
     const extension = (await reader.read(padded(size))).subarray(0, size);
     if (extension.length < size) throw damaged("it is cut short");
-    if (flag === "L") records.set("path", textAt(extension, 0, size));
-    if (flag === "K") records.set("linkpath", textAt(extension, 0, size));
-    if (flag === "x") addRecords(extension, records);
+    if (flag === EXTENSION.gnuLongPath) records.set("path", textAt(extension, 0, size));
+    if (flag === EXTENSION.gnuLongLink) records.set("linkpath", textAt(extension, 0, size));
+    if (flag === EXTENSION.pax) addRecords(extension, records);
   }
 }
 
@@ -132,7 +145,7 @@ function parseHeader(block: Buffer, flag: string, records: Map<string, string>):
   };
 }
 
-/** Each record is `LENGTH KEY=VALUE\n`, where the length counts itself. */
+/** Parses pax records. Each is `LENGTH KEY=VALUE\n`, where the length includes its own digits. */
 function addRecords(extension: Buffer, records: Map<string, string>): void {
   for (let rest = extension; rest.length > 0;) {
     const length = parseInt(textAt(rest, 0, 8));

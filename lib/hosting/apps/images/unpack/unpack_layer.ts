@@ -1,3 +1,7 @@
+/**
+ * Unpacks one untrusted layer of a container image into a directory. The layer is decompressed,
+ * checked and rewritten entry by entry, and piped into `tar` in a sandbox.
+ */
 import { Buffer } from "node:buffer";
 import { posix } from "node:path";
 import type { FileSystem, Processes } from "../../../../base/core/mod.ts";
@@ -14,10 +18,20 @@ import type { LayerOwners } from "./owners.ts";
 import { readTar } from "./tar_reader.ts";
 import { encodeHeader, endMarker, padding } from "./tar_writer.ts";
 
-/** Without `--absolute-names`, `tar` would postpone some links, and so depart from `LayerTree`. */
-const EXTRACT: readonly string[] = [
-  ...["tar", "-xpf", "-", "--no-same-owner", "--delay-directory-restore", "--absolute-names"],
-  ...["--xattrs", "--xattrs-include=user.overlay.opaque", "--warning=no-timestamp"],
+/**
+ * Without `--absolute-names`, `tar` would create links with absolute or `..` targets only at the
+ * end, and the disk would differ from the tree that `LayerTree` has checked.
+ */
+const EXTRACT_COMMAND: readonly string[] = [
+  "tar",
+  "-xpf",
+  "-",
+  "--no-same-owner",
+  "--delay-directory-restore",
+  "--absolute-names",
+  "--xattrs",
+  "--xattrs-include=user.overlay.opaque",
+  "--warning=no-timestamp",
 ];
 
 /** A layer to unpack. */
@@ -28,26 +42,28 @@ export interface LayerUnpacking {
   readonly files: FileSystem;
   /** A tar archive: plain, gzip or zstd. */
   readonly blob: AsyncIterable<Uint8Array>;
-  /** A new directory in a private one. A crash may leave it behind with the suffix `.partial`. */
+  /**
+   * The directory to create, whose parent must be private. A crash may leave `DIRECTORY.partial`.
+   */
   readonly directory: string;
-  /** The most that it may take, as a plain archive and on disk. */
+  /** The limit on both the decompressed archive and the layer's size on disk. */
   readonly maxBytes: number;
-  /** Stops it. */
+  /** Aborts the unpacking. */
   readonly signal: AbortSignal;
 }
 
-/** What unpacking has found. */
+/** The metadata of an unpacked layer. */
 export interface UnpackedLayer {
   /** An estimate of its size on disk. */
   readonly bytes: number;
-  /** Who owned its directories. */
+  /** The owners that the archive gave to its directories. */
   readonly owners: LayerOwners;
 }
 
 /**
  * Unpacks a layer atomically and durably.
  *
- * @throws {Error} with the reason alone. Nothing is left on the disk then.
+ * @throws {Error} whose message does not name the layer. A failed extraction leaves no files.
  */
 export async function unpackLayer(layer: LayerUnpacking): Promise<UnpackedLayer> {
   const { processes, files, directory, signal } = layer;
@@ -68,7 +84,7 @@ export async function unpackLayer(layer: LayerUnpacking): Promise<UnpackedLayer>
   }
 }
 
-/** Counts disk space before it is used. */
+/** Counts bytes before they are written, and throws if they exceed the limit or the free space. */
 class DiskBudget {
   spent = 0;
   readonly #layer: LayerUnpacking;
@@ -103,6 +119,7 @@ async function* plainArchive(layer: LayerUnpacking): AsyncGenerator<Uint8Array> 
   }
 }
 
+/** Yields a new tar archive with the entries as `tree` has sanitized them. */
 async function* rewritten(
   archive: AsyncIterable<Uint8Array>,
   tree: LayerTree,
@@ -149,15 +166,18 @@ async function extract(
   // In another locale, `tar` would convert the names.
   const env = { PATH: "/usr/bin:/bin", LC_ALL: "C" };
   const isolation = { release: cwd, home: cwd, volumes: [], hidesRoot: true };
-  let said = "";
-  const code = await runTool(processes, { command: EXTRACT, cwd, env, isolation }, signal, {
+  let stderr = "";
+  const code = await runTool(processes, { command: EXTRACT_COMMAND, cwd, env, isolation }, signal, {
     input,
     errors(bytes) {
-      said = (said + new TextDecoder().decode(bytes)).slice(0, LAYER_ERROR_CHARACTERS);
+      stderr = (stderr + new TextDecoder().decode(bytes)).slice(0, LAYER_ERROR_CHARACTERS);
     },
   });
-  // It only warns if it cannot mark a directory as opaque.
-  if (code !== 0 || said !== "") throw new Error(said.trim() || `tar exited with status ${code}`);
+  // Warnings count as failures: `tar` exits with 0 even if it cannot mark a directory as opaque,
+  // which would bring back files that the layer deletes.
+  if (code !== 0 || stderr !== "") {
+    throw new Error(stderr.trim() || `tar exited with status ${code}`);
+  }
 }
 
 function tooLarge(maxBytes: number): Error {
