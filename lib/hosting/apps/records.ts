@@ -77,9 +77,15 @@ export interface Rollout
   readonly migration?: { readonly node: NodeId; readonly boot: string };
   /** The members that have the volumes which `migrate` needs; absent if it needs none. */
   readonly migrateOn?: readonly NodeId[] | undefined;
-  /** The members whose copy of a volume was unready before it switched. It may stay so. */
+  /**
+   * The members whose copy of a volume was unready before it switched. The rollout does not fail if
+   * those copies stay unready.
+   */
   readonly unready?: readonly NodeId[];
-  /** Set if the primary was one of them. A cause such as too many clients follows that role. */
+  /**
+   * Set if the primary was unready before it switched. Its successor may then be unready too,
+   * because a cause such as too many clients moves to whichever copy is the primary.
+   */
   readonly hadUnreadyPrimary?: true;
   /** Set by a restore or a forced cluster, which may have lost `migration`. */
   readonly isInterrupted?: true;
@@ -123,7 +129,7 @@ export interface VolumeRecord {
   readonly id: string;
   /** Grows with each move and adoption. */
   readonly epoch: number;
-  /** The member that has a `single` volume. With `copies`, that of the last primary. */
+  /** The member that has a `single` volume. With `copies`, the member of the last known primary. */
   readonly holder?: NamedMember;
   /** Set for the kind `copies`. */
   readonly copies?: CopySet;
@@ -143,11 +149,13 @@ export interface VolumeRecord {
 export interface CopySet {
   /** How many there should be. It only grows. */
   readonly wanted: number;
-  /** The epoch of the copy that began this history. */
+  /**
+   * Identifies the generation: the epoch of its first copy, from which the others get their data.
+   */
   readonly generation: number;
-  /** Whether that copy has been the primary. Until then, there is no other. */
+  /** Whether the first copy has become the primary. Until then, no other copy is added. */
   readonly hasBegun: boolean;
-  /** By number, on different members. */
+  /** The copies in the order of their numbers, each on a different member. */
   readonly placed: readonly CopyRecord[];
   /** The member that an operator wants the next copy on. */
   readonly next?: NodeId;
@@ -157,11 +165,13 @@ export interface CopySet {
   readonly failover?: Failover;
 }
 
-/** One of those directories. */
+/** One member's directory of a volume with `copies`. */
 export interface CopyRecord {
-  /** From 1. A replacement gets the same. */
+  /** Counts from 1. A copy that replaces another takes over its number. */
   readonly number: number;
-  /** What its marker had when it was recorded. No other copy has the same. */
+  /**
+   * The epoch in the directory's marker file when the copy was recorded. It is unique to the copy.
+   */
   readonly epoch: number;
   /** Where it is. */
   readonly member: NamedMember;

@@ -1,3 +1,7 @@
+/**
+ * Reads and updates the stored list of a replicated volume's copies: which members have a directory
+ * of it. `mod.ts` explains generations and epochs.
+ */
 import type { NodeId } from "../../../base/core/mod.ts";
 import type { AppRecord, CopyRecord, CopySet, NamedMember, VolumeRecord } from "../records.ts";
 
@@ -26,7 +30,7 @@ export function copyId(volume: VolumeRecord, { number, epoch }: CopyRecord): str
   return `copy${number}_${volume.id.replace(/[^a-z0-9]/g, "").slice(-4)}${epoch.toString(36)}`;
 }
 
-/** A generation that begins with the directory which `member` has marked with `epoch`. */
+/** Starts a generation whose only copy is the directory that `member` has marked with `epoch`. */
 export function newGeneration(wanted: number, member: NamedMember, epoch: number): CopySet {
   return { wanted, generation: epoch, hasBegun: false, placed: [{ number: 1, epoch, member }] };
 }
@@ -40,13 +44,16 @@ export function withCopy(volume: CopiedVolume, member: NamedMember, epoch: numbe
   return { ...volume, epoch, copies: { ...copies, placed } };
 }
 
-/** Drops a member's copy. Its files stay. */
+/** Removes a member's copy from the record. Its files stay on the member's disk. */
 export function withoutCopy(volume: CopiedVolume, node: NodeId): CopiedVolume {
   const placed = volume.copies.placed.filter(({ member }) => member.id !== node);
   return { ...volume, copies: { ...volume.copies, placed } };
 }
 
-/** The name of an application's store. Each generation has its own. */
+/**
+ * The name of an application's Patroni store. Each generation has its own, so that Patroni never
+ * sees keys that describe the data from before a restore.
+ */
 export function storeName(record: AppRecord): string {
   const [, volume] = copiedVolume(record) ?? [];
   return volume ? `${record.name}/${volume.id}/${volume.copies.generation}` : record.name;

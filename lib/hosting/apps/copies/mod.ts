@@ -1,11 +1,14 @@
 /**
- * Volumes with `copies`, as pure functions. The program replicates the files and elects a primary.
- * The cluster places the copies, and keeps an empty or outdated one from beginning a history:
+ * The rules of replicated volumes, as pure functions. A volume with `copies` has a directory, or
+ * *copy*, on each of several members. The application's program, such as PostgreSQL with Patroni,
+ * replicates the files and elects a primary. The cluster places the copies. So that an empty or
+ * outdated copy never becomes the source of the others, it adds them in this order:
  *
  *     one copy, the first ─► it is recorded as the primary ─► the others are added, empty
  *
- * A restore, an adoption or a move of the only copy begins that again, as a new *generation* with
- * an empty store. Each copy has an epoch of its own, which its marker must have reached.
+ * A restore, `muster volume adopt` or a move of the only copy repeats this sequence, as a new
+ * *generation* with an empty Patroni store. Each copy is recorded with an *epoch*, a number that is
+ * also in the directory's marker file. A directory with a lower epoch is stale, and is not used.
  *
  * | owns                                       | file                  |
  * |--------------------------------------------|-----------------------|

@@ -1,9 +1,13 @@
-/** Compares the integers in two `.muster-position` files, from left to right. None is lowest. */
+/**
+ * Whether one copy of a volume has later writes than another. Each argument is the content of a
+ * copy's `.muster-position` file, where its program records how far replication has got. The
+ * integers in them are compared from left to right, and a missing one counts as the lowest.
+ */
 export function isAhead(one: string | undefined, other: string | undefined): boolean {
-  const ones = integersIn(one);
-  const others = integersIn(other);
-  const at = ones.findIndex((each, at) => each !== others[at]);
-  return at >= 0 && (ones[at] as bigint) > (others[at] ?? -1n);
+  const left = integersIn(one);
+  const right = integersIn(other);
+  const differsAt = left.findIndex((each, at) => each !== right[at]);
+  return differsAt >= 0 && (left[differsAt] as bigint) > (right[differsAt] ?? -1n);
 }
 
 function integersIn(position = ""): bigint[] {

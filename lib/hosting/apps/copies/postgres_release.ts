@@ -1,4 +1,8 @@
-/** Recognizes the releases of `muster postgres` by their message. */
+/**
+ * Detects databases that run outdated scripts. `muster postgres` deploys a database as an ordinary
+ * application, whose files are the scripts that run Patroni. It records their revision in the
+ * release's deploy message.
+ */
 import { VERSION } from "../../../base/core/mod.ts";
 
 const PREFIX = "muster postgres";
@@ -15,7 +19,7 @@ export function isPostgresRelease(message: string): boolean {
 
 /** The advice for a database whose live release has older scripts than this version. */
 export function postgresUpdateNote(app: string, message: string): string | undefined {
-  // The messages of 0.6.0 have no revision.
+  // Muster 0.6.0 wrote no revision in the message. Its scripts are revision 1.
   const revision = Number(/, scripts (\d+)/.exec(message)?.[1] ?? 1);
   if (!isPostgresRelease(message) || revision >= SCRIPTS_REVISION) return undefined;
   return `Its scripts lack the fixes of Muster ${VERSION}: run muster postgres update ${app}`;

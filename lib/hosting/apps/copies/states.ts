@@ -1,3 +1,4 @@
+/** Derives the role and health of each copy of a replicated volume from the members' reports. */
 import type { NodeId } from "../../../base/core/mod.ts";
 import type { CopyStatus } from "../../../base/wire/mod.ts";
 import type { ProgramReport } from "../placement/mod.ts";
@@ -19,44 +20,55 @@ export interface CopyHost {
   }[];
 }
 
-/** The states of an application's copies, by number. Reports about an earlier copy are ignored. */
+/**
+ * The states of an application's copies, in the order of their numbers. Reports are matched by the
+ * copy's id, so a report about a copy that has since been replaced is ignored.
+ */
 export function copyViews(
   record: AppRecord,
   hostOf: (id: NodeId) => CopyHost | undefined,
 ): CopyView[] {
   const [, volume] = copiedVolume(record) ?? [];
-  return volume?.copies.placed.map((copy): CopyView => {
-    const known = { number: copy.number, id: copyId(volume, copy), member: copy.member };
-    const host = hostOf(copy.member.id);
-    const unready = { ...known, isReady: false, canTakeOver: false };
-    if (!host?.isPresent) return { ...unready, role: "away" };
-    if (host.boot === undefined) {
-      const note = "its member has not reported to the master yet";
-      return { ...unready, role: "standby", isUnreported: true, note };
-    }
-    const { programs = [], problem } = host.reports?.find(({ app }) => app === record.name) ?? {};
-    const report = programs.find((each) => each.copy?.id === known.id);
-    if (report?.override?.isStopped) return { ...unready, role: "stopped" };
-    if (report?.copy === undefined) {
-      return {
-        ...unready,
-        role: problem ? "stopped" : "standby",
-        note: problem ?? "it is starting",
-      };
-    }
-    const { isPrimary, ...status } = report.copy;
-    const crashes = report.isFailing && !status.isReady &&
-      { isFailing: true, note: "its program is crash-looping" };
-    return { ...known, ...status, ...crashes, role: isPrimary ? "primary" : "standby" };
-  }) ?? [];
+  if (volume === undefined) return [];
+  return volume.copies.placed.map((copy) => {
+    const identity = { number: copy.number, id: copyId(volume, copy), member: copy.member };
+    return copyView(record.name, identity, hostOf(copy.member.id));
+  });
 }
 
-/** A view with its role as a program reports it. */
+function copyView(
+  app: string,
+  identity: Pick<CopyView, "number" | "id" | "member">,
+  host: CopyHost | undefined,
+): CopyView {
+  const unready = { ...identity, isReady: false, canTakeOver: false };
+  if (!host?.isPresent) return { ...unready, role: "away" };
+  if (host.boot === undefined) {
+    const note = "its member has not reported to the master yet";
+    return { ...unready, role: "standby", isUnreported: true, note };
+  }
+  const { programs = [], problem } = host.reports?.find((each) => each.app === app) ?? {};
+  const report = programs.find((each) => each.copy?.id === identity.id);
+  if (report?.override?.isStopped) return { ...unready, role: "stopped" };
+  if (report?.copy === undefined) {
+    return { ...unready, role: problem ? "stopped" : "standby", note: problem ?? "it is starting" };
+  }
+  const { isPrimary, ...status } = report.copy;
+  const isCrashLooping = report.isFailing && !status.isReady;
+  return {
+    ...identity,
+    ...status,
+    ...isCrashLooping && { isFailing: true, note: "its program is crash-looping" },
+    role: isPrimary ? "primary" : "standby",
+  };
+}
+
+/** Adds `isPrimary` to a view, for the functions that take a program's `CopyStatus`. */
 export function copyStatus(copy: CopyView): CopyView & CopyStatus {
   return { ...copy, isPrimary: copy.role === "primary" };
 }
 
-/** The primary, if exactly one copy says so. */
+/** The primary; `undefined` if no copy, or more than one, claims that role. */
 export function primaryOf(copies: readonly CopyView[]): CopyView | undefined {
   const primaries = copies.filter(({ role }) => role === "primary");
   return primaries.length === 1 ? primaries[0] : undefined;
@@ -70,7 +82,7 @@ export function copyText({ number, member, role, isReady, note }: CopyView): str
   return `${title} is ${role === "stopped" ? role : "not ready"}${note ? `: ${note}` : ""}`;
 }
 
-/** Why the copy on a member should not be given up, if it should not. */
+/** Why dropping the copy on `node` could lose data or stop writes; `undefined` if it is safe. */
 export function lossObstacle(copies: readonly CopyView[], node: NodeId): string | undefined {
   const own = copies.find(({ member }) => member.id === node);
   if (own === undefined) return undefined;

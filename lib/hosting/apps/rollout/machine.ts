@@ -179,7 +179,8 @@ function withStrayMigration(record: AppRecord, rollout: Rollout, observed: Obser
 
 /** Names what a rollout is waiting for. Its time limits start again whenever that changes. */
 export function waitOf({ number, step, members, unready }: Rollout): string {
-  // Only a rollout with copies has `unready`, and goes back in turns.
+  // The copies of a volume revert one at a time, so each gets its own time limit. Only a rollout
+  // with copies has the field `unready`.
   const working = members.find(({ state }) =>
     state === "switching" || state === "building" || (state === "reverting" && unready)
   );
@@ -385,7 +386,10 @@ function switchNext(record: AppRecord, rollout: Rollout, observed: Observed): Ap
   return replace(record, { ...rollout, members: withState(members, next.id, "switching") });
 }
 
-/** Starts to go back. The previous release has proven itself, so only copies take turns. */
+/**
+ * Starts the revert. The previous release has proven itself, so all members revert at once, except
+ * those that `sparingCopies` then holds back.
+ */
 function fail(
   rollout: Rollout,
   message: string,
