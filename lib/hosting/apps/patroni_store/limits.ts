@@ -1,3 +1,5 @@
+/** The bounds of the etcd-compatible store for Patroni, each with its unit and rationale. */
+
 /** Bytes of JSON in one application's keys: with its history, they fit in one frame. */
 export const APP_STORE_BYTES = 262_144;
 /** Bytes of JSON in the changes that watches can replay: about a minute of Patroni's writes. */
@@ -10,9 +12,12 @@ export const APP_LEASE_MIN_SECONDS = 2;
 export const APP_LEASE_MAX_SECONDS = 3_600;
 /** Comparisons in one transaction: Patroni sends one. */
 export const APP_STORE_COMPARISONS = 16;
-/** Milliseconds after which a request is unavailable: an election fits in. */
+/** Milliseconds until a request fails as `Unavailable`: long enough to elect a new master. */
 export const APP_STORE_CALL_MS = 5_000;
-/** Milliseconds after which an idle watch checks the quorum: Patroni's cache may be stale. */
+/**
+ * Milliseconds after which an idle watch checks that the master still has a quorum. Patroni trusts
+ * its cache while the watch is open, so a watch that is cut off must fail soon.
+ */
 export const APP_STORE_POLL_MS = 2_000;
 /** Writes of one application that may wait on the master: each takes a commit. */
 export const APP_STORE_QUEUED_WRITES = 64;

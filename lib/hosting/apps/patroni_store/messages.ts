@@ -1,3 +1,7 @@
+/**
+ * The messages between a member's gateway, which accepts Patroni's etcd requests, and the master,
+ * which has the store and answers them.
+ */
 import type { Json, JsonObject } from "../../../base/core/mod.ts";
 
 /** The master's service for gateways: it takes a {@linkcode StoreCall}. */
@@ -41,7 +45,10 @@ export type GrpcStatus =
   | "Unavailable"
   | "Unauthenticated";
 
-/** A refused request. Patroni matches etcd's messages, so those must stay as they are. */
+/**
+ * A refused request. Patroni recognizes errors by their text, so messages that begin with
+ * `etcdserver:` must stay exactly as etcd has them.
+ */
 export class StoreError extends Error {
   /** Its gRPC status. */
   readonly status: GrpcStatus;

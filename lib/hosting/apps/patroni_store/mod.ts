@@ -1,10 +1,12 @@
 /**
- * Patroni's store, behind `"etcd": true`: the part of etcd's v3 JSON API that Patroni uses.
+ * The key-value store in which Patroni, the failover manager of PostgreSQL, elects a primary. For a
+ * program with `"etcd": true`, Muster emulates the part of etcd's v3 JSON API that Patroni uses.
  *
  *     program ─ HTTP on loopback ─► gateway/ ─ muster.apps-etcd ─► master/ ─► the store table
  *
  * Each application has its own keys, revisions and leases, apart from the cluster's key space, so
- * key permissions do not apply. Every node loads the table; the two directories load lazily.
+ * key permissions do not apply. Every node loads the replicated table (`store_table.ts`) and
+ * `messages.ts`; the two directories load lazily. The bounds are in `limits.ts`.
  *
  * @module
  */

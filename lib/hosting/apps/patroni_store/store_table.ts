@@ -1,3 +1,7 @@
+/**
+ * The Raft-replicated table behind the etcd emulation for Patroni. It has one store per
+ * application, with keys, leases, and the recent changes that watches replay.
+ */
 import { isInteger, isJsonObject } from "../../../base/core/mod.ts";
 import {
   bad,
@@ -21,11 +25,11 @@ export interface StoredKey {
   readonly version?: number;
   /** In base64. */
   readonly value?: string;
-  /** The lease that it ends with; 0 for none. */
+  /** The id of the lease whose expiry deletes the key; 0 for none. */
   readonly lease?: number;
 }
 
-/** A lease. Only the master knows how much of it is left. */
+/** A lease. Its remaining time is not replicated: only the master tracks that. */
 export interface StoredLease {
   /** A random positive integer. */
   readonly id: number;
@@ -39,7 +43,7 @@ export interface AppStore {
   readonly version: number;
   /** Counts the changes of its keys, from 1. */
   readonly revision: number;
-  /** In no particular order. */
+  /** The current version of each key, in no particular order. */
   readonly keys: readonly StoredKey[];
   /** Its leases. */
   readonly leases: readonly StoredLease[];
@@ -59,7 +63,7 @@ export interface StoreChange extends Partial<Pick<AppStore, "leases" | "compacte
 export interface StoreCommand {
   /** The command's type. */
   readonly type: "appstores-write";
-  /** The application, followed by a slash and a generation if it has `copies`. */
+  /** The store's name: `APP`, or `APP/VOLUME_ID/GENERATION` if it has a volume with `copies`. */
   readonly app: string;
   /** The store's current version. */
   readonly version: number;
@@ -77,7 +81,10 @@ const EMPTY: AppStore = {
   compacted: 1,
 };
 
-/** Like the release table, it only compares and swaps: the master has the rules and the limits. */
+/**
+ * The table's definition. Its only command is a compare-and-swap: the master applies etcd's rules
+ * and the limits before it proposes a change.
+ */
 export const APP_STORE_TABLE: TableKind = {
   name: NAME,
   isSecret: true,
@@ -115,7 +122,7 @@ export class AppStoreTable implements ReplicatedTable {
       return new CommandError("COMPARE_FAILED", `The store of ${app} has changed meanwhile`);
     }
     if (change === null) this.stores.delete(app);
-    else this.stores.set(app, changed(store, change));
+    else this.stores.set(app, withChange(store, change));
     return { type: "done", changed: true };
   }
 
@@ -141,7 +148,7 @@ export function appOfStore(name: string): string {
 }
 
 /** The store after a change. */
-export function changed(store: AppStore, change: StoreChange): AppStore {
+export function withChange(store: AppStore, change: StoreChange): AppStore {
   const { keys, leases = store.leases, compacted = store.compacted } = change;
   const replaced = new Set(keys.map(({ key }) => key));
   return {

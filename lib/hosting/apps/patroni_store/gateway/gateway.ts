@@ -1,3 +1,7 @@
+/**
+ * An HTTP server that looks like etcd's v3 JSON API to the Patroni processes on this member. It
+ * authenticates each request as an application, and relays it to the master, which has the data.
+ */
 import { Buffer } from "node:buffer";
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
@@ -14,7 +18,7 @@ import { type GrpcStatus, STORE_METHODS, type StoreCall, StoreError } from "../m
 import { type CallMaster, relay, watch } from "./relay.ts";
 
 const HOST = "127.0.0.1";
-/** Patroni chooses its paths by the version. */
+/** The etcd version that the gateway reports. From 3.4 on, Patroni uses the URL prefix `/v3`. */
 const VERSION = { etcdserver: "3.4.0", etcdcluster: "3.4.0" };
 
 const CODES: Record<GrpcStatus, { readonly grpc: number; readonly http: number }> = {
@@ -31,7 +35,9 @@ const CODES: Record<GrpcStatus, { readonly grpc: number; readonly http: number }
 export class EtcdGateway {
   readonly #master: CallMaster;
   readonly #server: Server;
-  /** Passwords are derived from it, so they end with the node's process. */
+  /**
+   * The HMAC key for passwords. It is not stored, so they are valid only until the node restarts.
+   */
   readonly #key = randomBytes(32);
   readonly #inFlight = new Set<StoreCall>();
 
@@ -55,12 +61,12 @@ export class EtcdGateway {
     return gateway;
   }
 
-  /** As `HOST:PORT`. */
+  /** The address that the gateway listens on, as `HOST:PORT`. */
   get address(): string {
     return `${HOST}:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** The password of the user that has an application's name. */
+  /** An application's etcd password. Its user name is the application's name. */
   passwordOf(app: string): string {
     return createHmac("sha256", this.#key).update(app).digest("hex");
   }
@@ -73,8 +79,8 @@ export class EtcdGateway {
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const gone = new AbortController();
-    response.on("close", () => gone.abort());
+    const disconnected = new AbortController();
+    response.on("close", () => disconnected.abort());
     const route = `${request.method} ${request.url}`;
     switch (route) {
       case "GET /version":
@@ -91,7 +97,7 @@ export class EtcdGateway {
     const app = this.#appOf(request.headers.authorization);
     const call = { app, method, request: await bodyOf(request) as Json };
     using _ = this.#admit(call);
-    const { signal } = gone;
+    const { signal } = disconnected;
     if (method !== "watch") return send(response, 200, await relay(this.#master, call, signal));
     response.setHeader("content-type", "application/json");
     for await (const result of watch(this.#master, call, signal)) {
@@ -101,6 +107,10 @@ export class EtcdGateway {
     response.end();
   }
 
+  /**
+   * Counts a request toward its application's limit until the result is disposed. Throws at the
+   * limit.
+   */
   #admit(call: StoreCall): Disposable {
     const count = [...this.#inFlight].filter(({ app }) => app === call.app).length;
     if (count >= GATEWAY_APP_REQUESTS) {
@@ -143,9 +153,8 @@ async function bodyOf(request: IncomingMessage): Promise<JsonObject> {
   if (bytes > GATEWAY_BODY_BYTES) {
     throw new StoreError("InvalidArgument", "etcdserver: request is too large");
   }
-  const body = await Promise.try(() => JSON.parse(Buffer.concat(chunks).toString())).catch(
-    () => {},
-  );
+  const json = Buffer.concat(chunks).toString();
+  const body = await Promise.try(() => JSON.parse(json)).catch(() => undefined);
   if (isJsonObject(body)) return body;
   throw new StoreError("InvalidArgument", "The body must be a JSON object");
 }
@@ -154,7 +163,10 @@ function send(response: ServerResponse, status: number, body: JsonObject): void 
   response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
 }
 
-/** Any failure of the cluster is `Unavailable`, the only status that starts `failsafe_mode`. */
+/**
+ * Sends an error in etcd's format. Any failure of the cluster becomes `Unavailable`, because only
+ * that status starts Patroni's `failsafe_mode`, which keeps the primary up while the store is down.
+ */
 function refuse(response: ServerResponse, error: unknown): void {
   const { grpc, http } = CODES[error instanceof StoreError ? error.status : "Unavailable"];
   const message = messageOf(error);

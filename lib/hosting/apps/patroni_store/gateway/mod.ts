@@ -1,6 +1,6 @@
 /**
- * A member's HTTP server for the programs with `etcd`. `gateway.ts` authenticates their requests,
- * and `relay.ts` passes them to the master.
+ * A member's HTTP server that looks like etcd to Patroni, for programs with `"etcd": true`.
+ * `gateway.ts` authenticates their requests, and `relay.ts` passes them to the master.
  *
  * @module
  */

@@ -1,3 +1,4 @@
+/** Passes Patroni's etcd requests from a member's gateway to the master, which has the store. */
 import type { JsonObject, Millis } from "../../../../base/core/mod.ts";
 import { APP_STORE_CALL_MS, APP_STORE_POLL_MS } from "../limits.ts";
 import { type StoreCall, StoreError, type StoreReply } from "../mod.ts";
@@ -10,7 +11,10 @@ export type CallMaster = (
   isRepeatable: boolean,
 ) => Promise<unknown>;
 
-/** A write is never repeated: if it had been applied, its comparison would now fail. */
+/**
+ * The methods that are safe to retry. A write is not: if the first attempt had been applied, the
+ * retry's comparison would fail, and report a successful write as failed.
+ */
 const REPEATABLE: readonly StoreCall["method"][] = ["kv/range", "lease/keepalive", "watch"];
 
 /** Returns the master's response to one request. */
@@ -28,8 +32,8 @@ export async function relay(
 }
 
 /**
- * Yields a watch's results, from long polls. It throws when a poll fails: Patroni reads from a
- * cache for as long as its watch is open.
+ * Emulates etcd's watch stream by long-polling the master. A failed poll throws and so ends the
+ * stream, because Patroni trusts its cache for as long as its watch is open.
  */
 export async function* watch(
   master: CallMaster,
@@ -38,7 +42,7 @@ export async function* watch(
 ): AsyncGenerator<JsonObject> {
   let result = await relay(master, call, signal);
   yield { header: result["header"] as JsonObject, created: true };
-  // The master has validated it by now.
+  // The cast is safe, because the master has validated the request in the first call.
   const { create_request: wanted } = call.request as { create_request: JsonObject };
   while (!result["canceled"]) {
     if (result["events"]) yield result;

@@ -1,3 +1,7 @@
+/**
+ * The master's entry point for Patroni's etcd requests. It checks that the calling member may use
+ * an application's store, passes the request to that store, and deletes obsolete stores.
+ */
 import {
   ClusterError,
   type Json,
@@ -25,22 +29,22 @@ export class AppStores {
   readonly #ports: Pick<Ports, "clock" | "random">;
   readonly #table: StoreTable;
   readonly #recordOf: (app: string) => AppRecord | undefined;
-  readonly #over: AbortSignal;
+  readonly #termEnded: AbortSignal;
   readonly #open = new Map<string, OpenStore>();
-  #isCurrent = false;
+  #hasCaughtUp = false;
 
-  /** Works until `over` aborts. */
+  /** Serves requests until `termEnded` aborts, when this node stops being the master. */
   constructor(
     ports: Pick<Ports, "clock" | "random">,
     table: StoreTable,
     recordOf: (app: string) => AppRecord | undefined,
-    over: AbortSignal,
+    termEnded: AbortSignal,
   ) {
     this.#ports = ports;
     this.#table = table;
     this.#recordOf = recordOf;
-    this.#over = over;
-    onAbort(over, () => this.#open.forEach((store) => store.close()));
+    this.#termEnded = termEnded;
+    onAbort(termEnded, () => this.#open.forEach((store) => store.close()));
   }
 
   /** Serves a call of a member's gateway. It throws if the store is unavailable. */
@@ -51,20 +55,12 @@ export class AppStores {
   ): Promise<StoreReply> {
     const call: StoreCall = parse(CALL, body);
     const { app } = call;
-    // A new master's copy of the records may lack the latest generation.
-    if (!this.#isCurrent) await this.#table.read();
-    this.#isCurrent = true;
-    if (this.#over.aborted) throw new ClusterError("NOT_MASTER", "The master has changed");
-    const record = this.#recordOf(app);
-    if (record === undefined || !isAdmitted(record, member) || !isInUse(record)) {
-      throw new ClusterError("FORBIDDEN", `This member runs no program of ${app} with "etcd"`);
-    }
-    const [, volume] = copiedVolume(record) ?? [];
-    // A member gets a new copy only after the programs on its old one have ended.
-    if (volume !== undefined && (volume.copies.needsAdoption || !copyOf(volume, member.id))) {
-      throw new ClusterError("FORBIDDEN", `This member has no current copy of ${app}`);
-    }
-    const name = storeName(record);
+    // A new master first catches up with the log. An outdated record could name the store of an
+    // earlier generation of the volume, such as the one from before a restore.
+    if (!this.#hasCaughtUp) await this.#table.read();
+    this.#hasCaughtUp = true;
+    if (this.#termEnded.aborted) throw new ClusterError("NOT_MASTER", "The master has changed");
+    const name = storeName(this.#authorizedRecord(app, member));
     const store = this.#open.get(name) ?? new OpenStore(name, this.#ports, this.#table);
     this.#open.set(name, store);
     try {
@@ -76,27 +72,55 @@ export class AppStores {
     }
   }
 
-  /** Deletes the stores whose keys describe deleted volumes, or an earlier generation. */
+  /**
+   * Deletes the stores that belong to a deleted volume, or to an earlier generation of a volume.
+   */
   async prune(): Promise<void> {
-    for (const app of new Set([...this.#table.copy.stores.keys(), ...this.#open.keys()])) {
-      const record = this.#recordOf(appOfStore(app));
-      const isKept = record && hasVolumes(record) && [record.name, storeName(record)].includes(app);
-      if (this.#over.aborted || isKept) continue;
-      this.#open.get(app)?.close();
-      this.#open.delete(app);
-      const { version } = this.#table.copy.of(app);
+    for (const name of new Set([...this.#table.copy.stores.keys(), ...this.#open.keys()])) {
+      if (!this.#isObsolete(name) || this.#termEnded.aborted) continue;
+      this.#open.get(name)?.close();
+      this.#open.delete(name);
+      const { version } = this.#table.copy.of(name);
+      // A store that was never written is not in the table.
       if (version === 0) continue;
-      await this.#table.propose({ type: "appstores-write", app, version, change: null })
+      await this.#table.propose({ type: "appstores-write", app: name, version, change: null })
         .catch((error) => {
-          // A concurrent call may have deleted it.
-          if (this.#table.copy.stores.has(app)) throw error;
+          // A concurrent `prune` may have deleted the store, which is no failure.
+          if (this.#table.copy.stores.has(name)) throw error;
         });
     }
   }
+
+  #isObsolete(name: string): boolean {
+    const record = this.#recordOf(appOfStore(name));
+    if (record === undefined || !hasVolumes(record)) return true;
+    return name !== record.name && name !== storeName(record);
+  }
+
+  /** Returns an application's record, or throws `FORBIDDEN` if the member may not use its store. */
+  #authorizedRecord(
+    app: string,
+    member: { readonly id: NodeId; readonly isTrusted: boolean },
+  ): AppRecord {
+    const record = this.#recordOf(app);
+    if (record === undefined || !isAdmitted(record, member) || !usesStore(record)) {
+      throw new ClusterError("FORBIDDEN", `This member runs no program of ${app} with "etcd"`);
+    }
+    const [, volume] = copiedVolume(record) ?? [];
+    // A dropped copy must not take part in Patroni's elections. Checking its member is enough,
+    // because a member gets a new copy only after the programs on its old one have ended.
+    if (volume !== undefined && (volume.copies.needsAdoption || !copyOf(volume, member.id))) {
+      throw new ClusterError("FORBIDDEN", `This member has no current copy of ${app}`);
+    }
+    return record;
+  }
 }
 
-/** Any release counts, because a member that was away may still run an older one. */
-function isInUse(record: AppRecord): boolean {
+/**
+ * Whether an application uses a store. Any of its releases counts, because a member that was down
+ * may still run an older one.
+ */
+function usesStore(record: AppRecord): boolean {
   const releases = [rolloutOf(record)?.pending, ...record.releases];
   return hasVolumes(record) && releases.some((each) => each && usesEtcd(each.application));
 }

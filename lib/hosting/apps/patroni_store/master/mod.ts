@@ -1,5 +1,6 @@
 /**
- * The master's side of the stores.
+ * The master's side of the etcd emulation for Patroni. It answers the requests that the members'
+ * gateways relay, from one store per application.
  *
  * | owns                                    | file            |
  * |-----------------------------------------|-----------------|

@@ -1,3 +1,7 @@
+/**
+ * Serves Patroni's etcd requests from one application's store, on the master. It commits writes one
+ * at a time, expires leases, and answers the long polls of watches.
+ */
 import {
   ClusterError,
   type JsonObject,
@@ -23,8 +27,9 @@ export type StoreTable = Pick<
 /**
  * One application's store, for one term of the master.
  *
- * As in etcd, a keep-alive is not committed, so a slow disk does not delay it. A lease still never
- * ends early: a quorum confirms this master first, and any later master starts every TTL again.
+ * As in etcd, a keep-alive is not written to the log, so a slow disk does not delay it. A lease
+ * still never ends early: a quorum confirms this master before each renewal, and any later master
+ * restarts every lease with its full TTL.
  */
 export class OpenStore {
   readonly #app: string;
@@ -32,10 +37,14 @@ export class OpenStore {
   readonly #table: StoreTable;
   readonly #closed = new AbortController();
   readonly #onWrite = new Signal();
-  /** By id. An overdue lease is never renewed, since even a failed expiry may yet be committed. */
+  /**
+   * The timer of each lease, by id. An overdue lease is never renewed, because the write that
+   * expires it may still be committed even after it has reported a failure.
+   */
   readonly #leases = new Map<number, { readonly timer: Timer; readonly isOverdue: boolean }>();
-  #turn: Promise<unknown> = Promise.resolve();
-  #queued = 0;
+  /** Settles when the last queued write has ended. The next write waits for it. */
+  #lastWrite: Promise<unknown> = Promise.resolve();
+  #queuedWrites = 0;
 
   constructor(app: string, ports: Pick<Ports, "clock" | "random">, table: StoreTable) {
     this.#app = app;
@@ -43,7 +52,7 @@ export class OpenStore {
     this.#table = table;
   }
 
-  /** Returns etcd's response. A write that has not been proposed when `signal` aborts never is. */
+  /** Returns etcd's response. If `signal` aborts, a write that is still queued is dropped. */
   async serve(
     { method, request, waitMs = 0 }: StoreCall,
     signal: AbortSignal,
@@ -83,9 +92,10 @@ export class OpenStore {
   /** Returns the store once a quorum has confirmed that it is current. */
   async #read(): Promise<AppStore> {
     await this.#table.read();
-    // A follower can read too, but losing leadership has closed the store by then.
+    // The read also succeeds on a follower. If this node has become one, the store is closed by
+    // now.
     this.#closed.signal.throwIfAborted();
-    this.#timeLeases();
+    this.#syncLeaseTimers();
     return this.#table.copy.of(this.#app);
   }
 
@@ -93,25 +103,32 @@ export class OpenStore {
     decide: (store: AppStore) => operations.Decision,
     signal: AbortSignal,
   ): Promise<JsonObject> {
-    if (this.#queued >= APP_STORE_QUEUED_WRITES) {
-      throw new ClusterError("OVERLOADED", `${this.#queued} writes of ${this.#app} are waiting`);
+    if (this.#queuedWrites >= APP_STORE_QUEUED_WRITES) {
+      throw new ClusterError(
+        "OVERLOADED",
+        `${this.#queuedWrites} writes of ${this.#app} are waiting`,
+      );
     }
-    this.#queued++;
-    const done = this.#turn.then(async () => {
+    this.#queuedWrites++;
+    const done = this.#lastWrite.then(async () => {
       const store = await this.#read();
       signal.throwIfAborted();
       const { response, change } = decide(store);
       if (change === undefined) return response;
       const { version } = store;
       await this.#table.propose({ type: "appstores-write", app: this.#app, version, change });
-      this.#timeLeases();
+      this.#syncLeaseTimers();
       this.#onWrite.emit();
       return response;
-    }).finally(() => this.#queued--);
-    this.#turn = done.catch(() => {});
+    }).finally(() => this.#queuedWrites--);
+    this.#lastWrite = done.catch(() => {});
     return await done;
   }
 
+  /**
+   * Returns a watch's events. If the store has no new revision, it first waits up to `waitMs` for
+   * one.
+   */
   async #poll(watch: requests.Watch, waitMs: number, signal: AbortSignal): Promise<JsonObject> {
     if (waitMs > 0 && this.#table.copy.of(this.#app).revision < Number(watch.start_revision)) {
       await nextEvent(this.#ports.clock, this.#onWrite, waitMs, signal, this.#closed.signal);
@@ -122,6 +139,7 @@ export class OpenStore {
   async #keepAlive(id: number): Promise<JsonObject> {
     const { leases, revision } = await this.#read();
     const lease = leases.find((each) => each.id === id);
+    // etcd reports an expired lease by a response without a TTL.
     if (lease === undefined) return operations.responseAt(revision, { ID: id });
     if (this.#leases.get(id)?.isOverdue !== false) {
       throw new ClusterError("UNAVAILABLE", `Lease ${id} is expiring`);
@@ -131,7 +149,7 @@ export class OpenStore {
   }
 
   /** Starts the timers of new leases, and stops those of ended ones. */
-  #timeLeases(): void {
+  #syncLeaseTimers(): void {
     const { leases } = this.#table.copy.of(this.#app);
     for (const [id, { timer }] of this.#leases) {
       if (leases.some((lease) => lease.id === id)) continue;
@@ -151,6 +169,7 @@ export class OpenStore {
     this.#leases.set(id, { timer, isOverdue: false });
   }
 
+  /** Deletes a lease and its keys, and retries until that is committed or the store closes. */
   #expire(id: number): void {
     const { signal } = this.#closed;
     this.#write((store) => operations.expire(store, id), signal).catch(() => {

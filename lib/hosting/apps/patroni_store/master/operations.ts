@@ -1,4 +1,7 @@
-/** What etcd answers to a request, and what the request changes. */
+/**
+ * The etcd operations that Patroni uses, as pure functions. Each takes an application's store and a
+ * request, and returns etcd's response. A write also returns the change for the caller to commit.
+ */
 import type { JsonObject } from "../../../../base/core/mod.ts";
 import {
   APP_LEASE_MAX_SECONDS,
@@ -7,7 +10,7 @@ import {
   APP_STORE_HISTORY_BYTES,
   APP_STORE_LEASES,
 } from "../limits.ts";
-import { type AppStore, changed, type StoreChange, type StoredKey, StoreError } from "../mod.ts";
+import { type AppStore, type StoreChange, type StoredKey, StoreError, withChange } from "../mod.ts";
 import type { Comparison, KeyRange, Put, Txn, Watch } from "./requests.ts";
 
 /** A response, which may be sent only once its change is committed. */
@@ -22,7 +25,7 @@ export function range(store: AppStore, request: KeyRange): JsonObject {
   return responseAt(store.revision, { kvs, count: kvs.length });
 }
 
-/** Throws if the lease has ended, or the store is full. */
+/** Sets a key. Throws if its lease has ended, or the store is full. */
 export function put(store: AppStore, { key, value = "", lease: given = 0 }: Put): Decision {
   const lease = Number(given);
   if (lease !== 0 && !store.leases.some(({ id }) => id === lease)) {
@@ -32,14 +35,14 @@ export function put(store: AppStore, { key, value = "", lease: given = 0 }: Put)
   const { createRevision = modRevision, version = 0 } = within(store.keys, { key })[0] ?? {};
   const stored = { key, modRevision, createRevision, version: version + 1, value, lease };
   const change = changeOf(store, [stored]);
-  if (JSON.stringify(changed(store, change).keys).length > APP_STORE_BYTES) {
+  if (JSON.stringify(withChange(store, change).keys).length > APP_STORE_BYTES) {
     const reason = `The store is full (${APP_STORE_BYTES} bytes): delete keys`;
     throw new StoreError("ResourceExhausted", reason);
   }
   return { response: responseAt(modRevision), change };
 }
 
-/** Deleting no keys adds no revision. */
+/** Deletes the keys in a range. If there are none, the revision stays the same. */
 export function deleteRange(store: AppStore, request: KeyRange): Decision {
   const keys = within(store.keys, request);
   if (keys.length === 0) return { response: responseAt(store.revision) };
@@ -47,7 +50,10 @@ export function deleteRange(store: AppStore, request: KeyRange): Decision {
   return { response, change: deletionOf(store, keys) };
 }
 
-/** Runs the operation of one branch. As in etcd, a nested transaction has an empty header. */
+/**
+ * Runs the `success` operation if all comparisons hold, and otherwise the `failure` one. As in
+ * etcd, the response of a nested transaction has an empty header.
+ */
 export function txn(store: AppStore, { compare = [], success, failure }: Txn): Decision {
   const succeeded = compare.every((comparison) => holds(store, comparison));
   const [operation = {}] = (succeeded ? success : failure) ?? [];
@@ -133,7 +139,10 @@ function deletionOf(store: AppStore, keys: readonly StoredKey[]): StoreChange {
   return changeOf(store, sorted(keys).map(({ key }) => ({ key, modRevision: store.revision + 1 })));
 }
 
-/** Trims the history. The latest revision always stays, because Patroni watches from it. */
+/**
+ * The change that writes `keys`, and compacts the history to its size limit. The latest revision
+ * always stays in the history, because Patroni watches from it.
+ */
 function changeOf(store: AppStore, keys: readonly StoredKey[]): StoreChange {
   if (keys.length === 0) return { keys };
   let bytes = JSON.stringify(keys).length;

@@ -1,4 +1,7 @@
-/** etcd's requests, as far as they are supported. Any other field is refused, never ignored. */
+/**
+ * Types and validators for the etcd v3 requests that Patroni sends. An unsupported field is
+ * refused, never ignored.
+ */
 import { ClusterError, isInteger } from "../../../../base/core/mod.ts";
 import {
   array,
@@ -15,13 +18,16 @@ import { APP_STORE_COMPARISONS } from "../limits.ts";
 /** etcd's JSON has 64-bit integers as numbers or as strings. */
 type Int64 = number | string;
 
-/** One key, or all up to `range_end`, which is excluded. A zero byte there means no end. */
+/**
+ * One key, or the keys from `key` up to but excluding `range_end`. A `range_end` of one zero byte
+ * means that the range has no end.
+ */
 export interface KeyRange {
   readonly key: string;
   readonly range_end?: string;
 }
 
-/** A put without a lease detaches the key from its previous one. */
+/** Sets a key. Without `lease`, it detaches the key from its previous lease. */
 export interface Put {
   readonly key: string;
   readonly value?: string;
@@ -37,26 +43,29 @@ export interface Comparison {
   readonly value?: string;
 }
 
-/** Has exactly one of its fields. */
+/** An operation in a transaction. Exactly one of its fields is set. */
 export interface Operation {
   readonly request_put?: Put;
   readonly request_delete_range?: KeyRange;
   readonly request_txn?: Txn;
 }
 
-/** Each branch has at most one operation. */
+/**
+ * A transaction: `success` runs if all comparisons hold, and otherwise `failure`. Each of those
+ * branches has at most one operation.
+ */
 export interface Txn {
   readonly compare?: readonly Comparison[];
   readonly success?: readonly Operation[];
   readonly failure?: readonly Operation[];
 }
 
-/** Without `start_revision`, it starts after the current revision. */
+/** Watches a range of keys. Without `start_revision`, it starts after the current revision. */
 export interface Watch extends KeyRange {
   readonly start_revision?: Int64;
 }
 
-/** Only the canonical encoding, so that equal bytes are equal strings. */
+/** Accepts only canonical base64, so that keys and values can be compared without decoding them. */
 const bytes = matching(
   "base64 with padding",
   /^(?:[A-Za-z\d+/]{4})*(?:[A-Za-z\d+/][AQgw]==|[A-Za-z\d+/]{2}[AEIMQUYcgkosw048]=)?$/,
@@ -84,7 +93,7 @@ export const PUT: Shape<Put> = object({ key }, { value: bytes, lease: int64 });
 export const DELETE: Shape<KeyRange> = object({ key }, { range_end: bytes });
 /** `kv/txn`, nested at most once. */
 export const TXN: Shape<Txn> = txn({ request_txn: txn({}) });
-/** `lease/grant`, in seconds. */
+/** `lease/grant`. The TTL is in seconds. */
 export const GRANT: Shape<{ TTL: Int64 }> = object({ TTL: int64 });
 /** `lease/keepalive`. */
 export const KEEP_ALIVE: Shape<{ ID: Int64 }> = object({ ID: int64 });
@@ -103,6 +112,7 @@ export function parse<Request>(check: Shape<Request>, request: unknown): Request
   return request as Request;
 }
 
+/** Builds the validator of a transaction whose operations may also be those in `nested`. */
 function txn(nested: Record<string, Shape<Txn>>): Shape<Txn> {
   const fields = object({}, { request_put: PUT, request_delete_range: DELETE, ...nested });
   const operation = shape<Operation>({}, (value, field) => {
