@@ -275,17 +275,17 @@ export class Apps implements Part {
     return this.#table.copy.apps;
   }
 
-  /** Throws `BAD_REQUEST` if a volume with `copies` needs the one on this member. */
+  /** Throws `BAD_REQUEST` if a replicated volume cannot safely lose its copy on the member `id`. */
   async checkRemoval(id: NodeId): Promise<void> {
     const { membership, state: { leaderCalls } } = this.#below;
     const { name, tags = {} } = membership.member(id) ?? {};
-    const isKnown = this.records.values().some((each) => copyOf(copiedVolume(each)?.[1], id));
-    // A member without a replica of the state has no records.
-    const mayHave = this.records.size === 0 && DEPLOYS_TAG in tags;
-    if (!isKnown && !mayHave) return;
+    const hasCopy = this.records.values().some((each) => copyOf(copiedVolume(each)?.[1], id));
+    // If this node has no replica of the state, it has no records, and only the master can tell.
+    const mayHaveCopy = this.records.size === 0 && DEPLOYS_TAG in tags;
+    if (!hasCopy && !mayHaveCopy) return;
     const relayed = { request: { op: "volumes" }, principal: null, seesOutput: false, waitMs: 0 };
     const list = await leaderCalls.call(MASTER_SERVICE, relayed, REMOVAL_CHECK_MS, undefined, true)
-      .catch((error) => isKnown ? Promise.reject(error) : { volumes: [] });
+      .catch((error) => hasCopy ? Promise.reject(error) : { volumes: [] });
     for (const volume of (list as unknown as VolumeList).volumes) {
       const obstacle = lossObstacle(volume.replication?.copies ?? [], id);
       if (obstacle === undefined) continue;
@@ -384,7 +384,10 @@ export class Apps implements Part {
     return this.#accepted().files.serve(body, call);
   }
 
-  /** Returns false on a member that is not meant to run images. */
+  /**
+   * Throws if this member cannot run images. Returns false if it is not meant to: it lacks
+   * isolation.
+   */
   async #checkImages(): Promise<boolean> {
     if (!this.#accepting?.isolates) return false;
     const processes = await this.#below.workers.processes();

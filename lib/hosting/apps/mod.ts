@@ -9,31 +9,31 @@
  * The design is level-triggered: the table says what each member should run, and agents ask for it
  * and reconcile. Catching up after downtime is therefore the ordinary path.
  *
- * | owns                                       | file                         |
- * |--------------------------------------------|------------------------------|
- * | the node's part: services and lazy loading | `apps_part.ts`, `dependencies.ts`  |
- * | the replicated table and its records       | `app_table.ts`, `records.ts` |
- * | the records that a held cluster begins with | `restored_apps.ts`          |
- * | operators' requests and views              | `protocol/`                  |
- * | messages between members and the master    | `sync.ts`                    |
- * | the pure rollout machine                   | `rollout/`                   |
- * | which members run which program            | `placement/`                 |
- * | the master's side                          | `master/`                    |
- * | a member's side                            | `agent/`                     |
- * | the environment of a one-off process       | `live_command.ts`            |
- * | `muster exec`                              | `exec/`                      |
- * | programs with `cron`                       | `cron/`                      |
- * | whose proxies a member's proxy trusts      | `peers/`                     |
- * | Patroni's store, for programs with `etcd`  | `patroni_store/`             |
- * | volumes                                    | `volumes/`                   |
- * | the rules of volumes with `copies`         | `copies/`                    |
- * | reading and validating `services.json`     | `config/`                    |
- * | the files of releases                      | `files/`                     |
- * | container images and their layers          | `images/`                    |
- * | which program or hook gets which secret    | `secret_scope.ts`            |
- * | which names need a certificate, and where  | `certificate_users.ts`       |
- * | which member may have which secret         | `secret_users.ts`            |
- * | bounds                                     | `limits.ts`                  |
+ * | owns                                        | file                              |
+ * |---------------------------------------------|-----------------------------------|
+ * | the node's part: services and lazy loading  | `apps_part.ts`, `dependencies.ts` |
+ * | the replicated table and its records        | `app_table.ts`, `records.ts`      |
+ * | the records that a held cluster begins with | `restored_apps.ts`                |
+ * | operators' requests and views               | `protocol/`                       |
+ * | messages between members and the master     | `sync.ts`                         |
+ * | the pure rollout machine                    | `rollout/`                        |
+ * | which members run which program             | `placement/`                      |
+ * | the master's side                           | `master/`                         |
+ * | a member's side                             | `agent/`                          |
+ * | the environment of a one-off process        | `live_command.ts`                 |
+ * | `muster exec`                               | `exec/`                           |
+ * | programs with `cron`                        | `cron/`                           |
+ * | whose proxies a member's proxy trusts       | `peers/`                          |
+ * | Patroni's store, for programs with `etcd`   | `patroni_store/`                  |
+ * | volumes                                     | `volumes/`                        |
+ * | the rules of volumes with `copies`          | `copies/`                         |
+ * | reading and validating `services.json`      | `config/`                         |
+ * | the files of releases                       | `files/`                          |
+ * | container images and their layers           | `images/`                         |
+ * | which program or hook gets which secret     | `secret_scope.ts`                 |
+ * | which names need a certificate, and where   | `certificate_users.ts`            |
+ * | which member may have which secret          | `secret_users.ts`                 |
+ * | bounds                                      | `limits.ts`                       |
  *
  * @module
  */

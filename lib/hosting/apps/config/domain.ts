@@ -1,4 +1,8 @@
-/** `http.domain` is expanded as the file is read, so no member or stored release ever has it. */
+/**
+ * Expands `http.domain` in `services.json`, the shorthand for a public HTTPS site, into `port`,
+ * `bind`, `hosts`, `tls` and `forward`. That happens as the file is read, so members and stored
+ * releases see only the expanded fields.
+ */
 import { isCertifiable, type ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { HttpOptions } from "../../workers/mod.ts";
 
@@ -23,14 +27,15 @@ function expanded(hosts: string[], given: Partial<HttpOptions>, place: string): 
   const wrong = (why: string) => new TypeError(`${place}.domain ${why}`);
   if (given.hosts !== undefined) throw wrong('takes the place of "hosts": remove one of them');
   if (port === 80) throw wrong('serves HTTPS: remove "port": 80, or for plain HTTP use "hosts"');
-  const other = hosts.find((host) => !isCertifiable(host));
-  if (tls === "auto" && other !== undefined) {
+  const uncertifiable = hosts.find((host) => !isCertifiable(host));
+  if (tls === "auto" && uncertifiable !== undefined) {
     throw wrong(
-      `has ${other}, but automatic certificates need a name like shop.example.com: give your ` +
-        'own in "tls", or for plain HTTP use "hosts" and "port"',
+      `has ${uncertifiable}, but automatic certificates need a name like shop.example.com: give ` +
+        'your own in "tls", or for plain HTTP use "hosts" and "port"',
     );
   }
-  // A member that only forwards would lack a certificate's files.
+  // With `forward`, members that do not run the program accept its requests too. They can get an
+  // automatic certificate or one from a secret, but would lack one that is given as files.
   const forward = tls === "auto" || "certSecret" in tls;
   return { port, bind: "0.0.0.0", hosts, tls, forward, ...given };
 }

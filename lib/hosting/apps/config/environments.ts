@@ -1,4 +1,7 @@
-/** An environment is a JSON Merge Patch (RFC 7396) of the file, deployed as `APP-ENVIRONMENT`. */
+/**
+ * Builds an environment, such as staging, from the `environments` of a `services.json`. Each is a
+ * JSON Merge Patch (RFC 7396) of the file, and is deployed as the application `APP-ENVIRONMENT`.
+ */
 import {
   isJsonObject,
   type JsonObject,
@@ -14,17 +17,20 @@ import { sharedNames } from "./shared_names.ts";
 export interface Environment {
   /** The merged file. */
   readonly file: JsonObject;
-  /** The same, validated. */
+  /** The merged file after validation. */
   readonly application: Application;
-  /** What the patch leaves as it is, but may need to change, as `PATH: VALUE`. */
+  /** The inherited settings that the operator may have forgotten to override, as `PATH: VALUE`. */
   readonly inherited: readonly string[];
   /** Describes the host names, queues and other names that the file also has without the patch. */
   readonly shared: readonly string[];
 }
 
-const NOTED_PATH =
+/**
+ * The fields that often differ between environments: variables, and the times of scheduled work.
+ */
+const OFTEN_OVERRIDDEN =
   /^(?:(?:programs\..+\.)?env\..+|(?:programs|schedules)\..+\.(?:envFile|cron|everyMs))$/;
-/** The fields that win over `domain`. */
+/** The `http` fields that override the defaults of `domain`, even of one that the patch sets. */
 const DOMAIN_OVERRIDE = /^(programs\..+\.http)\.(?:port|bind|tls\.cert|tls\.certSecret)$/;
 /** A variable whose value should stay out of the logs of CI. */
 const CREDENTIAL = /env\.\w*(?:KEY|TOKEN|SECRET|PASS)\w*$/i;
@@ -40,29 +46,30 @@ export async function readEnvironment(given: ApplicationFile, name: string): Pro
   const patch = patchOf(given, name);
   const fields = merged(base, patch, place) as JsonObject;
   const file = { name: `${app}-${name}`, environmentOf: app, ...fields };
-  const written = new Map(valuesIn(patch));
+  const patched = new Map(valuesIn(patch));
   try {
     const application = readApplication(file);
     await checkSchedules(application);
     const inherited = valuesIn(file)
-      .filter(([path, value]) => !isJsonObject(value) && isNoted(path, written))
-      .filter(([path]) => !written.has(path))
-      .map(([path, value]) => `${path}: ${shown(path, value)}`);
+      .filter(([path, value]) => !isJsonObject(value) && needsReview(path, patched))
+      .filter(([path]) => !patched.has(path))
+      .map(([path, value]) => `${path}: ${redacted(path, value)}`);
     const shared = sharedNames(application, readApplication(given));
     return { file, application, inherited, shared };
   } catch (cause) {
     const message = messageOf(cause);
-    const isInPatch = written.keys().some((path) => isAbout(message, path));
+    const isInPatch = patched.keys().some((path) => isAbout(message, path));
     throw new TypeError(isInPatch ? `${place}.${message}` : `With ${place}, ${message}`, { cause });
   }
 }
 
-function isNoted(path: string, written: ReadonlyMap<string, unknown>): boolean {
+/** Whether to tell the operator that an environment inherits the field at `path`. */
+function needsReview(path: string, patched: ReadonlyMap<string, unknown>): boolean {
   const http = DOMAIN_OVERRIDE.exec(path)?.[1];
-  return http === undefined ? NOTED_PATH.test(path) : written.has(`${http}.domain`);
+  return http === undefined ? OFTEN_OVERRIDDEN.test(path) : patched.has(`${http}.domain`);
 }
 
-function shown(path: string, value: unknown): string {
+function redacted(path: string, value: unknown): string {
   return CREDENTIAL.test(path) ? "***" : withoutSecrets(JSON.stringify(value));
 }
 
@@ -90,7 +97,10 @@ function patchOf(file: ApplicationFile, name: string): JsonObject {
   return patch;
 }
 
-/** Unlike the RFC, it refuses to remove what is absent: a misspelled program would keep running. */
+/**
+ * Applies a merge patch. Unlike RFC 7396, it refuses a `null` for a field that does not exist: with
+ * a misspelled name, the program that was to be removed would silently keep running.
+ */
 function merged(target: unknown, patch: unknown, place: string): unknown {
   if (!isJsonObject(patch)) return patch;
   const fields = new Map(Object.entries(isJsonObject(target) ? target : {}));
@@ -113,7 +123,10 @@ function valuesIn(object: JsonObject, prefix = ""): [path: string, value: unknow
   ]);
 }
 
-/** Whether an error is about that field, or about one that it lacks. Errors begin with a path. */
+/**
+ * Whether a validation error is about the field at `path`, or about a missing child of it. Such
+ * messages begin with the field's path.
+ */
 function isAbout(message: string, path: string): boolean {
   return message.startsWith(path) && /^(?:[ :[]|\.\w+ is missing)/.test(message.slice(path.length));
 }

@@ -1,6 +1,7 @@
 /**
- * Finds the syntax of shells, Compose and nginx in values that Muster takes literally. Such a value
- * is valid, since a stored release may have it.
+ * Finds the syntax of shells, Docker Compose and nginx in values of `services.json` that Muster
+ * takes literally, such as `$HOME` in a path. This is separate from validation, because stored
+ * releases may have such values and must stay readable.
  */
 import { adviceFor, type Mistake } from "../../../base/core/mod.ts";
 import type { ProgramEntry } from "../../workers/configuration/mod.ts";
@@ -26,7 +27,7 @@ const REFERENCE = /\$\{(?:\{|[A-Z_][A-Z\d_]*[-:?}])|(?<=^|[\s:/@=])\$[A-Z_][A-Z\
 /** Names that mean "any host" in nginx, or in an address to listen on. */
 const CATCH_ALL_HOSTS: readonly string[] = ["_", "0.0.0.0"];
 
-/** The warnings name fields. They quote no value, which could be a secret. */
+/** Returns a warning for each such field. None quotes the value, which could be a secret. */
 export function foreignSyntaxWarnings(application: Application): string[] {
   const { build, env, volumes = {} } = application;
   const programs = application.programs as unknown as Record<string, ProgramEntry>;
@@ -47,7 +48,10 @@ export function foreignSyntaxWarnings(application: Application): string[] {
   ];
 }
 
-/** The warnings about values that cannot do what was meant. No deploy may add one. */
+/**
+ * The subset of the warnings whose values can never work. The master refuses a deploy that adds
+ * one.
+ */
 export function foreignSyntaxFaults({ volumes = {}, programs }: Application): string[] {
   return [
     ...Object.entries(volumes).flatMap(([name, { path }]) =>
@@ -59,7 +63,10 @@ export function foreignSyntaxFaults({ volumes = {}, programs }: Application): st
   ];
 }
 
-/** Some shells exit with 0 for the command `.`, which is Compose's usual `build`. */
+/**
+ * Warns of Compose's usual `"build": "."`. Muster runs that as a command, and some shells exit with
+ * 0 for it, so the mistake would go unnoticed.
+ */
 function buildWarnings(build: Application["build"]): string[] {
   if (!Array.isArray(build) || !/^sh -c \.\/?$/.test(build.join(" "))) return [];
   return ['build is a command, not a directory: for Docker, write "image": {"dockerfile": PATH}'];
@@ -88,6 +95,9 @@ function pathWarnings(
   return advice === undefined ? [] : [`${place} ${advice}`];
 }
 
+/**
+ * Warns of references to variables in `env`, except the `expanded` ones, which Muster substitutes.
+ */
 function variableWarnings(
   place: string,
   env: ProgramEntry["env"],

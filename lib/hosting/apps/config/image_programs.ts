@@ -1,13 +1,19 @@
-/** How `image` changes the programs of a file. The rules that need the image are the master's. */
+/**
+ * Reads and validates the programs of a `services.json` that has a container `image`. The checks
+ * that need the image's own configuration run later, in `master/checks/image_use.ts`.
+ */
 import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
 import type { FieldReader, ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { ImageFields } from "./image_source.ts";
 
 /** Stands in for the image's `CMD` during validation, which demands a command. */
 const IMAGE_COMMAND: readonly string[] = ["CMD"];
-/** Part of a word: in single quotes, in double quotes, escaped or plain. Else, one character. */
+/**
+ * Matches the next piece of a command. Its groups capture single-quoted, double-quoted, escaped and
+ * plain text. A match without a group is whitespace, or an unfinished quote or escape.
+ */
 const PIECE = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)|./gs;
-/** What a shell would expand, except the port, which Muster does. */
+/** A variable or command substitution, which needs a shell. Muster expands only `$PORT` itself. */
 const EXPANSION = /`|\$(?!PORT\b|\{PORT\})[\w({]/;
 
 /**
@@ -23,21 +29,39 @@ export function splitCommand(command: string, place: string): string[] {
     if (text === undefined && piece.trim() !== "") {
       throw new TypeError(`${place} has an unfinished ${piece}`);
     }
-    const isScript = /^-\w*c$/.test(words.at(isInWord ? -2 : -1) ?? "");
-    const expanded = plain ?? (isScript ? "" : double?.replaceAll(/\\./gs, "")) ?? "";
-    if (/[|&;<>]/.test(plain ?? "") || EXPANSION.test(expanded)) {
+    const previousWord = words.at(isInWord ? -2 : -1) ?? "";
+    if (needsShell({ plain, double }, previousWord)) {
       throw new TypeError(
         `${place} has ${piece}, but with "image" no shell runs it: write ["sh", "-c", "…"]`,
       );
     }
-    if (text !== undefined) words.push(isInWord ? words.pop() + text : text);
+    if (text !== undefined) {
+      const wordSoFar = isInWord ? words.pop() : "";
+      words.push(wordSoFar + text);
+    }
     isInWord = text !== undefined;
   }
   if (words.length === 0) throw new TypeError(`${place} is empty`);
   return words;
 }
 
-/** The programs of an `image` with a `command` each, as words. What is invalid is left as it is. */
+/** Whether a plain or double-quoted piece of a command has syntax that only a shell interprets. */
+function needsShell(
+  { plain, double }: Record<"plain" | "double", string | undefined>,
+  previousWord: string,
+): boolean {
+  if (plain !== undefined) return /[|&;<>]/.test(plain) || EXPANSION.test(plain);
+  // In `sh -c "…"`, the command starts its own shell, which expands the quoted script.
+  const isScript = /^-\w*c$/.test(previousWord);
+  if (double === undefined || isScript) return false;
+  const withoutEscapes = double.replaceAll(/\\./gs, "");
+  return EXPANSION.test(withoutEscapes);
+}
+
+/**
+ * Gives each program of an `image` its `command` as an array of words. Invalid entries are left as
+ * they are, for validation to report.
+ */
 export function withImageCommands(programs: JsonObject): JsonObject {
   const entries = Object.entries(programs).map(([name, entry]) => {
     if (!isJsonObject(entry) || "static" in entry) return [name, entry];

@@ -1,4 +1,7 @@
-/** References to images in registries, with Docker's short names. */
+/**
+ * Parses references to container images. As in Docker, a short name like `node:24` stands for
+ * `docker.io/library/node:24`.
+ */
 
 /** A parsed reference. It has a tag, a digest or both. */
 export interface ImageReference {

@@ -1,4 +1,7 @@
-/** The fields `image` and `runtime`, which say where an application's image comes from. */
+/**
+ * Validates `image` and `runtime`, the fields of `services.json` that name a container image: in a
+ * registry, in an archive, or built from a Dockerfile.
+ */
 import { adviceFor, messageOf, type Mistake, REGISTRY_LOGIN } from "../../../base/core/mod.ts";
 import { type Field, string } from "../../workers/configuration/mod.ts";
 import { parseReference } from "./image_reference.ts";
@@ -9,15 +12,15 @@ export type ImageSource = string | { readonly archive?: string; readonly dockerf
 
 /** An application has at most one of these. */
 export interface ImageFields {
-  /** The whole application. */
+  /** An image that contains the whole application. */
   readonly image?: ImageSource;
-  /** Replaces the host's system directories. */
+  /** An image on which the uploaded files run. It replaces the host's system directories. */
   readonly runtime?: ImageSource;
 }
 
 const PATH = string("the path of a file", { maxLength: IMAGE_SOURCE_CHARACTERS });
 
-/** What the two fields' entries in the table share. */
+/** The definition that `image` and `runtime` share in the table of fields (`fields.ts`). */
 export const IMAGE_SOURCE_FIELD: Omit<Field<ImageSource>, "description"> = {
   schema: { ...PATH.schema, type: ["string", "object"], minProperties: 1, maxProperties: 1 },
   expected: 'a reference like "node:24", or an object with either "archive" or "dockerfile"',
@@ -33,7 +36,10 @@ export const IMAGE_SOURCE_FIELD: Omit<Field<ImageSource>, "description"> = {
   fault: (source) => typeof source === "string" ? referenceFault(source) : undefined,
 };
 
-/** Some of these have the form of a reference, but no registry could serve them. */
+/**
+ * Common mistakes in a reference. They are tested before parsing, because some, like `app.tar`, are
+ * well-formed references that no registry could serve.
+ */
 const MISTAKES: readonly Mistake[] = [
   {
     pattern: /^[^:]*\.(tar|tar\.gz|tgz)$|^(docker|oci)-archive:(?!\d+\/)/,
@@ -71,7 +77,7 @@ export function referenceFault(given: string): string | undefined {
   }
 }
 
-/** The value of whichever field an application has. */
+/** An application's `image` or `runtime`, whichever it has. */
 export function imageSourceOf({ image, runtime }: ImageFields): ImageSource | undefined {
   return image ?? runtime;
 }

@@ -6,7 +6,7 @@ export const APPLICATION_BYTES = 65_536;
 export const DECLARATIONS = 256;
 /** Milliseconds of the longest `hookTimeoutMs`, a day: no other deploy can begin meanwhile. */
 export const HOOK_MAX_MS = 86_400_000;
-/** Variables that a note names: about two lines. */
+/** Environment variables that one note to the operator lists: they fill about two lines. */
 export const NOTED_VARIABLES = 10;
 /** Paths in a build's `outputs`. Each uploaded file is compared with them all. */
 export const OUTPUTS = 64;
@@ -16,7 +16,7 @@ export const VOLUMES = 16;
 export const USES = 32;
 /** Milliseconds for a volume's `backup` command, by default: until the next run is due. */
 export const BACKUP_COMMAND_MS = 3_600_000;
-/** Milliseconds for it at most: no other backup starts meanwhile. */
+/** Milliseconds for a `backup` command at most, 12 hours: no other backup starts meanwhile. */
 export const BACKUP_COMMAND_MAX_MS = 43_200_000;
 /** Characters of an image's reference or path: a name of 255, a tag of 128 and a digest fit. */
 export const IMAGE_SOURCE_CHARACTERS = 512;

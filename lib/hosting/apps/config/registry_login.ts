@@ -1,4 +1,7 @@
-/** Checks the secret `REGISTRY_LOGIN` as it is set, before it replaces one that works. */
+/**
+ * Validates the login for a container registry, `USER:PASSWORD@REGISTRY`, when an operator sets the
+ * secret `MUSTER_REGISTRY_LOGIN`. A malformed value thus never replaces a working one.
+ */
 import { adviceFor, type Mistake } from "../../../base/core/mod.ts";
 import { isRegistryPrefix, registryNamed } from "./image_reference.ts";
 
@@ -15,7 +18,7 @@ const MISTAKES: readonly Mistake[] = [
   { pattern: /@[\w.:-]+\/[^@]*$/, advice: "leave out the path after the registry's host" },
 ];
 
-/** Why no pull could log in with this value, if none could. It shows no part of the value. */
+/** Says what is wrong with a login, without quoting it; `undefined` if it is well-formed. */
 export function registryLoginFault(value: string): string | undefined {
   const login = value.trim();
   const advice = adviceFor(login, MISTAKES);

@@ -1,19 +1,28 @@
-/** Finds the cluster-wide names that two applications both use, also through patterns. */
+/**
+ * Finds the cluster-wide names that two applications both use, such as services, queues, topics and
+ * host names, including overlaps through wildcards. It keeps an environment like staging from
+ * taking the work of production.
+ */
 import { posix } from "node:path";
 import { siteHosts } from "../../../base/core/mod.ts";
 import { isSystemService } from "../../../base/rpc/mod.ts";
 import { type Application, type AppProgram, programsOf } from "./application.ts";
 
-/** A name, or a pattern of names. */
+/** An application's use of a name, or of a pattern of names. */
 interface Use {
-  /** Its namespace, as messages call it. */
+  /** The namespace, like `queue` or `host`. Only uses of the same kind can overlap. */
   readonly kind: string;
-  /** Describes and identifies it. */
+  /**
+   * The description for messages, like `the queue "mail"`. Equal descriptions mean the same use.
+   */
   readonly text: string;
-  /** The segments of a topic or path, or else the whole name. A final `*` makes one a prefix. */
+  /**
+   * The segments of a topic or path, or else the whole name. A segment that ends in `*` is a
+   * prefix.
+   */
   readonly segments: readonly string[];
-  /** Whether any further segments may follow. */
-  readonly isOpen: boolean;
+  /** Whether it also matches names with more segments, as the topic pattern `orders.>` does. */
+  readonly matchesDeeper: boolean;
 }
 
 /** The namespace of each action that takes a name in `allow`. */
@@ -45,7 +54,10 @@ function distinctUses(application: Application): Use[] {
   return [...byText.values()].filter((use) => !isBuiltIn(use));
 }
 
-/** The cluster's own events and services cannot be renamed. */
+/**
+ * Whether this is one of the cluster's own topics or services. Nobody can rename those to avoid
+ * sharing.
+ */
 function isBuiltIn({ kind, segments: [name = ""] }: Use): boolean {
   return (kind === "topic" && name.startsWith("$")) ||
     (kind === "service" && isSystemService(name));
@@ -66,7 +78,7 @@ function* usesOf(application: Application): Generator<Use> {
   for (const { source } of Object.values(application.volumes ?? {})) {
     if (source === undefined) continue;
     const segments = posix.normalize(source).split("/").filter(Boolean);
-    yield { ...named("volume source", source), segments, isOpen: true };
+    yield { ...named("volume source", source), segments, matchesDeeper: true };
   }
 }
 
@@ -82,35 +94,42 @@ function* programUses({ plan, on }: AppProgram): Generator<Use> {
   // The proxy prefers an exact name to a wildcard, so those two do not compete.
   yield* siteHosts(http).map((host) => named("host", host));
   if (http.hosts !== undefined || http.port === 0) return;
-  // With other tags or another address, only the members can tell whether two ports collide.
+  // A program without `hosts` takes its whole port. That is a certain collision only with the same
+  // address and the same member tags (`on`). The members detect the other cases at run time.
   const place = JSON.stringify([http.port, http.bind, on]);
   yield { ...named("port", place), text: `every host name at port ${http.port}` };
 }
 
+/** The names that a permission in `allow`, like `publish:orders.*`, refers to. */
 function ruleUse(rule: string): Use | undefined {
   const [action = "", pattern = ""] = rule.split(/:(.*)/s);
   const kind = ACTION_KINDS[action];
   if (kind === undefined) return undefined;
   const use = kind === "topic" ? topic(pattern) : named(kind, pattern);
-  // In a rule, only `.*` stands for a single segment.
-  const isOpen = use.isOpen || /(?<!\.)\*$/.test(pattern);
-  return { ...use, isOpen, text: `the rule ${JSON.stringify(rule)}` };
+  // In a rule, a final `.*` matches one segment, but any other final `*` matches all the rest.
+  const matchesDeeper = use.matchesDeeper || /(?<!\.)\*$/.test(pattern);
+  return { ...use, matchesDeeper, text: `the rule ${JSON.stringify(rule)}` };
 }
 
 function named(kind: string, name: string): Use {
-  return { kind, text: `the ${kind} ${JSON.stringify(name)}`, segments: [name], isOpen: false };
+  return {
+    kind,
+    text: `the ${kind} ${JSON.stringify(name)}`,
+    segments: [name],
+    matchesDeeper: false,
+  };
 }
 
 function topic(pattern: string): Use {
   const segments = pattern.split(".");
-  const isOpen = segments.at(-1) === ">";
+  const matchesDeeper = segments.at(-1) === ">";
   const use = named("topic", pattern);
-  return { ...use, segments: isOpen ? segments.with(-1, "*") : segments, isOpen };
+  return { ...use, segments: matchesDeeper ? segments.with(-1, "*") : segments, matchesDeeper };
 }
 
 function overlap(one: Use, other: Use): boolean {
   if (one.segments.length > other.segments.length) return overlap(other, one);
-  if (one.segments.length < other.segments.length && !one.isOpen) return false;
+  if (one.segments.length < other.segments.length && !one.matchesDeeper) return false;
   return one.segments.every((segment, at) => {
     const rival = other.segments[at] as string;
     return covers(segment, rival) || covers(rival, segment);

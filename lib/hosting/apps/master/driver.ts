@@ -65,7 +65,7 @@ export class Driver {
   readonly roster: Roster;
   /** Decides where programs run. */
   readonly placer: Placer;
-  /** Keeps the copies of volumes. */
+  /** Adds and drops the copies of replicated volumes, and records their primaries. */
   readonly copies: CopyKeeper;
   /** The runs of programs with `cron`. */
   readonly cron: CronSurvey;
@@ -184,7 +184,10 @@ export class Driver {
     return await this.read();
   }
 
-  /** Waits for the members' first reports, before a check that would pass for lack of one. */
+  /**
+   * Waits for the members' first reports to this master. Until then a running primary is unknown to
+   * it, so a safety check could pass by mistake.
+   */
   async awaitReports(signal: AbortSignal): Promise<void> {
     while (!this.roster.hasAllReports()) {
       await this.until(() => this.roster.hasAllReports(), DEPLOY_TICK_MS, signal);

@@ -17,7 +17,7 @@ import {
 /** Programs that are tied by `after`, and so have the same `replicas` and members. */
 interface Unit {
   readonly programs: readonly Placeable[];
-  /** Stands for all of them in what they share. */
+  /** The first program, from which the settings that they all share are read. */
   readonly first: Placeable;
   /** How many replicas each should have. */
   readonly count: number;
@@ -109,7 +109,10 @@ function membersToAdd(
   return bestFirst.slice(0, unit.count - kept.length);
 }
 
-/** A replica stays while it has no replacement, and one that runs stays until that is ready. */
+/**
+ * Chooses the replicas to remove. An outgoing replica stays until it has a replacement. If it is
+ * still running, it stays until that replacement is ready.
+ */
 function membersToDrop(
   { isRolling }: PlacementInput,
   { programs, count }: Unit,
@@ -129,7 +132,10 @@ function membersToDrop(
   });
 }
 
-/** Moves the members that were dropped while lost to the end, and forgets those that are gone. */
+/**
+ * Updates `lostOn`, the members that have lost a replica by failing, with the most recent last.
+ * Members that the cluster no longer has are removed from it.
+ */
 function nextLostOn(
   { members, previous }: PlacementInput,
   { first }: Unit,

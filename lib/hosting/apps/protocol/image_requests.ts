@@ -1,4 +1,6 @@
-/** The stream on which a deploy has a member pull its image. */
+/**
+ * The messages with which `muster deploy` asks a member to pull a container image from a registry.
+ */
 import type { Need } from "../../../base/core/mod.ts";
 import { boolean, object, oneOf, string } from "../../../base/core/shapes/mod.ts";
 import type { ReleaseImage } from "./images.ts";
@@ -9,27 +11,34 @@ export const IMAGES_SERVICE = "muster.images";
 
 /** A request about the image of a deploy. */
 export interface ImageRequest {
-  /** `pull` returns a {@linkcode PullResult}, as does `resolve`, which downloads no layer. */
+  /**
+   * `pull` downloads the image, and `resolve` looks it up without downloading a layer. Both return
+   * a {@linkcode PullResult}. `architecture` returns the member's CPU architecture.
+   */
   readonly op: "pull" | "resolve" | "architecture";
   /** The id of the member that is to get the release's files. */
   readonly member: string;
-  /** The arguments of the deploy's `plan`, which must succeed. */
+  /**
+   * The deploy's `plan` request. An image is pulled only for a deploy that the master would accept.
+   */
   readonly plan: AppOperations["plan"][0];
-  /** Whether to resolve the tag even if the application has volumes. */
+  /**
+   * Whether to look up the tag again. An application with volumes otherwise keeps its live image.
+   */
   readonly refresh?: boolean;
 }
 
 /** How far a pull is. */
 export interface PullProgress {
-  /** What has arrived. */
+  /** The bytes downloaded so far. */
   readonly bytes: number;
   /** The size of the missing layers; 0 until that is known. */
   readonly totalBytes: number;
 }
 
-/** The end of a pull. */
+/** The result of a pull. */
 export interface PullResult {
-  /** For the deploy, whose manifest must list its layers. */
+  /** The image, for the `deploy` request. The release's file manifest must list its layers. */
   readonly image: ReleaseImage;
   /** The size of the layers that came from the registry. */
   readonly pulledBytes: number;

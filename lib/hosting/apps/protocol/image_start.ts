@@ -1,4 +1,6 @@
-/** How an image's configuration and a program's fields combine. */
+/**
+ * Derives a program's command line, port and stop signal from its container image's configuration.
+ */
 import { STOP_SIGNALS, type StopSignal } from "../../../base/core/mod.ts";
 import type { ImageConfig } from "./images.ts";
 
@@ -13,7 +15,9 @@ const SIGNAL_NUMBERS: Readonly<Record<StopSignal, number>> = {
   SIGWINCH: 28,
 };
 
-/** The entrypoint, followed by a command or else by `CMD`. */
+/**
+ * The command line, as in Docker: `ENTRYPOINT`, followed by `command` or, if that is empty, `CMD`.
+ */
 export function throughEntrypoint(
   { entrypoint, cmd }: ImageConfig,
   command: readonly string[],
@@ -21,12 +25,12 @@ export function throughEntrypoint(
   return [...entrypoint, ...command.length > 0 ? command : cmd];
 }
 
-/** The port that a program listens on if it has no `listen`. */
+/** The image's exposed port, if it has exactly one. It is the default of a program's `listen`. */
 export function onlyPortOf({ ports }: ImageConfig): number | undefined {
   return ports.length === 1 ? ports[0] : undefined;
 }
 
-/** Its `STOPSIGNAL`, if it has one that is supported. */
+/** The image's `STOPSIGNAL`, if it has one that is supported. */
 export function stopSignalOf({ stopSignal }: ImageConfig): StopSignal | undefined {
   const given = stopSignal.toUpperCase();
   return STOP_SIGNALS.find((name) =>

@@ -1,6 +1,6 @@
 /** What a release records of its container image. */
 
-/** How an image wants to be started. What it does not set is empty. */
+/** An image's settings, by their Dockerfile instructions. A setting that it lacks is empty. */
 export interface ImageConfig {
   /** `ENTRYPOINT`. */
   readonly entrypoint: readonly string[];
@@ -28,10 +28,10 @@ export interface ReleaseImage {
   readonly source: string;
   /** `sha256:…` of what the tag named in the registry; for an archive, the image ID. */
   readonly digest: string;
-  /** In OCI's terms, like `amd64`. */
+  /** The CPU architecture by its OCI name, like `amd64`. */
   readonly architecture: string;
   /** How to start it. */
   readonly config: ImageConfig;
-  /** Each layer's SHA-256 in hex and its size, as stored. The lowest is first. */
+  /** Each layer's SHA-256 in hex and its size, as stored. The base layer is first. */
   readonly layers: readonly (readonly [hash: string, bytes: number])[];
 }

@@ -9,7 +9,7 @@ export type VolumeKind = "single" | "perMember" | "source" | "copies";
 
 /** One of the copies of a volume with `copies`. */
 export interface CopyView extends Omit<CopyStatus, "isPrimary"> {
-  /** From 1. */
+  /** The copy's number, from 1. */
   readonly number: number;
   /** Where it is. */
   readonly member: { readonly id: NodeId; readonly name: string };
@@ -23,7 +23,7 @@ export interface CopyView extends Omit<CopyStatus, "isPrimary"> {
 export interface ReplicationView {
   /** How many copies there should be. */
   readonly wanted: number;
-  /** Those that are placed, by number. */
+  /** The copies that have a member, in the order of their numbers. */
   readonly copies: readonly CopyView[];
   /**
    * Why there is no primary. `beginning`: a generation's first copy is starting. `stranded`: the
@@ -42,7 +42,7 @@ export interface Failover {
   readonly at: number;
   /** The name of the old primary's member. */
   readonly from: string;
-  /** That of the new one's. */
+  /** The name of the new primary's member. */
   readonly to: string;
 }
 
@@ -104,7 +104,7 @@ export interface VolumeList {
   readonly silent: readonly string[];
   /** After an adoption, what may keep programs from using the files. */
   readonly warnings?: readonly string[];
-  /** After the adoption of one of several copies, how far each had got. */
+  /** After the adoption of one of several copies, the replication position of each. */
   readonly positions?: readonly string[];
 }
 

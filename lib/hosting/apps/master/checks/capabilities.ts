@@ -29,7 +29,10 @@ const VERSIONS: Record<FieldVersion, { capability: Capability; gate: TableKind }
   "0.6.0": { capability: "apps-0.6", gate: APP_FIELDS_0_6_GATE },
 };
 
-/** The capabilities that approved and absent members need too, and also for a rollback. */
+/**
+ * The capabilities that are required even of approved non-voters and of members that are down, and
+ * that a rollback checks as well as a deploy.
+ */
 const STRICT: readonly Capability[] = ["apps-0.5", "apps-0.6"];
 
 /** The operations that store nothing. */
@@ -109,13 +112,16 @@ export class MemberVersions {
   }
 
   /**
-   * Refuses while a member that could become the master has an older version. The Raft log has its
-   * own gate, but etcd has none. Once there are applications, they can always be looked at.
+   * Refuses a request while a member that could become the master is too old for deploys. The Raft
+   * log checks versions itself, but the etcd backend does not. Once applications exist, requests
+   * that only read them always pass.
    */
   checkRequest({ op }: AppRequest, hasApps: boolean, { log }: AppDependencies["state"]): void {
-    // A replica that is down counts as older, and its removal must be able to list the volumes.
+    // Reads skip this check. A replica that is down counts as too old, and `muster remove` has to
+    // list the volumes before it can remove that replica.
     if (!READS.includes(op)) log?.checkKnown(APP_TABLE);
-    // After the first deploy an older member gets no Raft log, and gossip could only mislead.
+    // After the first deploy, an older member gets no Raft log, and so cannot become the master.
+    // The versions in gossip could then only cause a needless refusal.
     if (hasApps && (log !== undefined || (op !== "plan" && op !== "deploy"))) return;
     this.check("deploys", "Deploys need");
   }

@@ -1,4 +1,7 @@
-/** Checks an application with `image` against that image's configuration. */
+/**
+ * Checks a deploy's `services.json` against the configuration of its container image, such as
+ * `VOLUME`, `EXPOSE` and `ENTRYPOINT`.
+ */
 import { posix } from "node:path";
 import { ClusterError, isWithin } from "../../../../base/core/mod.ts";
 import type { ProgramPlan } from "../../../workers/mod.ts";
@@ -16,11 +19,11 @@ const INIT_SYSTEM = /^(?:\/init|(?:\/usr)?\/sbin\/init|.*\/systemd)$/;
 /**
  * Returns notes on what may not work as it does in Docker.
  *
- * @throws {ClusterError} `BAD_REQUEST` if it cannot work, or would lose data.
+ * @throws {ClusterError} `BAD_REQUEST` if the application cannot work, or would lose data.
  */
 export function checkImageUse(application: Application, config: ImageConfig): string[] {
   if (application.image === undefined) return [];
-  checkCovered(application, config);
+  checkImageVolumes(application, config);
   const plans = programsOf(application).map(({ plan }) => plan).filter((plan) => !plan.static);
   for (const plan of plans) {
     if (throughEntrypoint(config, plan.command).length === 0) {
@@ -31,7 +34,11 @@ export function checkImageUse(application: Application, config: ImageConfig): st
   return plans.flatMap((plan) => notesOn(plan, config));
 }
 
-function checkCovered({ volumes = {}, ephemeral = [] }: Application, config: ImageConfig): void {
+/** Requires each `VOLUME` of the image to be in a volume, or to be declared `ephemeral`. */
+function checkImageVolumes(
+  { volumes = {}, ephemeral = [] }: Application,
+  config: ImageConfig,
+): void {
   const covered = [...Object.values(volumes).map(({ path }) => path), ...ephemeral]
     .map((path) => posix.join(path, "."));
   const lost = config.volumes.filter((path) => !covered.some((top) => isWithin(path, top)));
@@ -43,6 +50,7 @@ function checkCovered({ volumes = {}, ephemeral = [] }: Application, config: Ima
   );
 }
 
+/** Requires a known port to listen on, which is not also the private port of another program. */
 function checkPort(application: Application, name: string, config: ImageConfig): void {
   const listen = application.programs[name]?.["listen"] ?? onlyPortOf(config);
   if (listen === undefined) {
@@ -51,11 +59,12 @@ function checkPort(application: Application, name: string, config: ImageConfig):
       `programs.${name} needs "listen", the port that it listens on: the image exposes ${exposed}`,
     );
   }
-  const hidden = privatePortsOf(application)
+  const shadowed = privatePortsOf(application)
     .find(({ program, port }) => port === listen && program !== `${application.name}/${name}`);
-  if (hidden === undefined) return;
+  if (shadowed === undefined) return;
   throw refusal(
-    `programs.${name} listens on ${listen}, so it could not reach ${hidden.program}: give that another "tcp" port`,
+    `programs.${name} listens on ${listen}, so it could not reach ${shadowed.program}: give that ` +
+      'another "tcp" port',
   );
 }
 
@@ -72,12 +81,10 @@ function notesOn(plan: ProgramPlan, config: ImageConfig): string[] {
   if (config.stopSignal !== "" && !stopSignal && !stopSignalOf(config)) {
     notes.push(`${name} is stopped with SIGTERM: STOPSIGNAL ${config.stopSignal} is not supported`);
   }
-  if (config.hasHealthcheck && (http ? !http.health : tcp && !check)) {
-    notes.push(
-      `The image's HEALTHCHECK is ignored: give ${name} ${
-        http ? '"health" in "http"' : 'a "check"'
-      }`,
-    );
+  const lacksHealthCheck = http ? !http.health : tcp && !check;
+  if (config.hasHealthcheck && lacksHealthCheck) {
+    const field = http ? '"health" in "http"' : 'a "check"';
+    notes.push(`The image's HEALTHCHECK is ignored: give ${name} ${field}`);
   }
   if (protocol === "messages" && command.length === 0 && config.ports.length > 0) {
     notes.push(`${name} must speak the worker protocol: if it is a server, add "http" or "tcp"`);

@@ -68,9 +68,8 @@ export function bindWarnings(application: Application, all: Iterable<AppRecord>)
     const shared = sharedSite({ ...one.http, bind: "0.0.0.0" }, other.http);
     if (!shared) return [];
     return `${one.name} serves ${sitePrefix(one.http)} of ${shared} only on ${addressOf(one)}, ` +
-      `but ${other.name} listens on ${
-        addressOf(other)
-      }: unless that is intended, give them the same "bind"`;
+      `but ${other.name} listens on ${addressOf(other)}: unless that is intended, give them the ` +
+      'same "bind"';
   };
   const warnings = own.flatMap((one) =>
     others.flatMap((other) => [warningOf(one, other), warningOf(other, one)].flat())

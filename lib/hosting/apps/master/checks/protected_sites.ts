@@ -1,4 +1,7 @@
-/** Keeps a site with `basicAuth` from being public unnoticed. */
+/**
+ * Keeps a deploy or a rollback from making a password-protected site public unnoticed. A web
+ * program is *protected* if it has `basicAuth`, which names the secret with its logins.
+ */
 import { ClusterError, siteHosts, sitePrefix } from "../../../../base/core/mod.ts";
 import type { Application } from "../../config/mod.ts";
 import { type AppRecord, type Release, releaseOf } from "../../records.ts";
@@ -6,8 +9,9 @@ import { isSharedSecret, loginSecrets } from "../../secret_scope.ts";
 import { type WebProgram, webPrograms } from "./forwarders.ts";
 
 /**
- * Names the public programs under the path of a protected one. An environment is usually protected
- * as a whole, so there it names all.
+ * Warns of each public program that serves a path under a protected one. An environment, such as
+ * staging, is usually protected as a whole, so there one protected program is enough to warn of all
+ * public ones.
  */
 export function publicPathWarnings(application: Application): string[] {
   const programs = webPrograms(application);
@@ -25,9 +29,9 @@ export function publicPathWarnings(application: Application): string[] {
 /** What the operator must know if `next` adds or removes a password. */
 export function passwordNotes(live: Application | undefined, next: Application): string[] {
   if (live === undefined) return [];
-  const opened = unprotected(live, next)
+  const opened = losingProtection(live, next)
     .map((name) => `A URL of ${name} no longer asks for a password in this release`);
-  const closed = unprotected(next, live).map((name) =>
+  const closed = losingProtection(next, live).map((name) =>
     `A URL of ${name} stays public on each member until that has this release, even if it is away`
   );
   const exposed = [...secretsOf(next)].filter((name) => isSharedSecret(live, name)).map((name) =>
@@ -39,7 +43,7 @@ export function passwordNotes(live: Application | undefined, next: Application):
 /** Refuses to remove a password by a rollback to a release that the operator has not named. */
 export function checkStaysProtected(record: AppRecord, { number, application }: Release): void {
   const live = releaseOf(record, record.live)?.application;
-  const [name] = live === undefined ? [] : unprotected(live, application);
+  const [name] = live === undefined ? [] : losingProtection(live, application);
   if (name === undefined) return;
   throw new ClusterError(
     "BAD_REQUEST",
@@ -49,8 +53,9 @@ export function checkStaysProtected(record: AppRecord, { number, application }: 
 }
 
 /**
- * What a deploy token would drop from its grant. The secret would become an ordinary one, which a
- * program could read.
+ * Describes each `basicAuth` secret that an admin's release has (`granted`) and a deploy token's
+ * release lacks. The token may not remove one: it would become an ordinary secret, which the
+ * token's programs could read.
  */
 export function droppedPasswords(granted: Application, wanted: Application): string[] {
   return [...secretsOf(granted).difference(secretsOf(wanted))]
@@ -61,8 +66,11 @@ function secretsOf(application: Application): Set<string> {
   return new Set(loginSecrets(application));
 }
 
-/** The protected programs of one release whose names or URLs are public in another. */
-function unprotected(one: Application, other: Application): string[] {
+/**
+ * Names the protected programs of release `one` that are public in `other`, or whose URLs a public
+ * program serves there.
+ */
+function losingProtection(one: Application, other: Application): string[] {
   const candidates = webPrograms(other).sort(byPrecedence);
   return webPrograms(one).filter(isProtected).filter((program) => {
     const namesake = candidates.find(({ name }) => name === program.name);
@@ -73,14 +81,17 @@ function unprotected(one: Application, other: Application): string[] {
   }).map(({ name }) => name);
 }
 
-/** As in the proxy, a host name wins and then the longer prefix. Equals differ in their port. */
+/**
+ * Sorts routes as the proxy chooses them: those with host names first, then the longer path prefix.
+ * Routes that still tie for a URL are on different ports, and the protected one goes first.
+ */
 function byPrecedence(a: WebProgram, b: WebProgram): number {
   return Number(a.http.hosts === undefined) - Number(b.http.hosts === undefined) ||
     sitePrefix(b.http).length - sitePrefix(a.http).length ||
     Number(isProtected(b)) - Number(isProtected(a));
 }
 
-/** A program once for each of its host names, since each may pass to another program. */
+/** Splits a program into one entry per host name, since a different program may take over each. */
 function sitesOf({ name, http }: WebProgram): WebProgram[] {
   if (http.hosts === undefined) return [{ name, http }];
   return http.hosts.map((host) => ({ name, http: { ...http, hosts: [host], redirectFrom: [] } }));

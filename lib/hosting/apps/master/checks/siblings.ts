@@ -1,4 +1,8 @@
-/** An application and its environments are siblings. None may do the work of another. */
+/**
+ * Keeps an application and its environments, such as `shop` and `shop-staging`, apart. These
+ * *siblings* come from one file, but must not share host names, queues or other cluster-wide names:
+ * staging would otherwise take the requests and jobs of production.
+ */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { type Application, sharedNames } from "../../config/mod.ts";
 import type { AppView } from "../../protocol/mod.ts";
@@ -7,8 +11,9 @@ import { abridged } from "./claims.ts";
 import { declaredByOthers } from "./neighbors.ts";
 
 /**
- * Refuses to change what a live application is an environment of. Only an admin makes a first
- * deploy, so a deploy token can neither escape its siblings nor pose as another's.
+ * Refuses to change the `environmentOf` of a live application. The first deploy sets it, and needs
+ * an admin. A deploy token therefore cannot change it to evade `checkSiblings`, or to pose as an
+ * environment of another application.
  *
  * @throws {ClusterError} `BAD_REQUEST`.
  */
@@ -26,7 +31,8 @@ export function checkSameEnvironment(record: AppRecord, application: Application
 }
 
 /**
- * Checks an application against its siblings, however their rollouts end.
+ * Refuses an application that shares a name with a sibling. A sibling's rollout may succeed or
+ * fail, so both its live release and its new one count.
  *
  * @throws {ClusterError} `BAD_REQUEST`, naming the sibling and what they would share.
  */
@@ -78,6 +84,7 @@ function portsUsed({ uses = [] }: Application, owner: Application): string[] {
     .map((program) => `the private port of ${JSON.stringify(program)}`);
 }
 
+/** The application file of the live release, or else of the one being rolled out, or the newest. */
 function applicationIn(record: AppRecord): Application | undefined {
   const target = record.live ?? rolloutOf(record)?.to ?? null;
   return (releaseOf(record, target) ?? record.releases[0])?.application;

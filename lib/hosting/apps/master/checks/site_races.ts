@@ -1,4 +1,8 @@
-/** Two rollouts that open one site at once could each win it on some members, and both fail. */
+/**
+ * Keeps two applications from rolling out the same site (host name, port and path) at once. Each
+ * member gives a site to the first application that opens it, so each rollout could win on some
+ * members, and both would fail.
+ */
 import { ClusterError, sitePrefix } from "../../../../base/core/mod.ts";
 import { type Application, programsOf } from "../../config/mod.ts";
 import { isEligible } from "../../placement/mod.ts";
@@ -7,8 +11,8 @@ import { sharedSite } from "./forwarders.ts";
 import type { Host } from "../members/mod.ts";
 
 /**
- * Refuses a site that another application's rollout is opening on the same members. Once either has
- * it live, the members decide, and they all decide alike.
+ * Refuses a site that another application's rollout is opening on the same members. There is no
+ * race if either application already serves it: all members then refuse the same newcomer.
  *
  * @throws {ClusterError} `ROLLOUT_CONFLICT`.
  */
@@ -19,11 +23,11 @@ export function checkSiteRaces(
   hosts: readonly Host[],
 ): void {
   for (const other of all) {
-    const coming = releaseOf(other, rolloutOf(other)?.to ?? null)?.application;
-    const site = contestedSite(application, coming, hosts);
-    if (site === undefined || contestedSite(live, coming, hosts) === site) continue;
-    const theirs = releaseOf(other, other.live)?.application;
-    if (contestedSite(application, theirs, hosts) === site) continue;
+    const otherNext = releaseOf(other, rolloutOf(other)?.to ?? null)?.application;
+    const site = contestedSite(application, otherNext, hosts);
+    if (site === undefined || contestedSite(live, otherNext, hosts) === site) continue;
+    const otherLive = releaseOf(other, other.live)?.application;
+    if (contestedSite(application, otherLive, hosts) === site) continue;
     throw new ClusterError(
       "ROLLOUT_CONFLICT",
       `${application.name} and ${other.name} would both serve ${site}, and ${other.name} is ` +
@@ -32,6 +36,7 @@ export function checkSiteRaces(
   }
 }
 
+/** Describes the first site that both applications could serve on the same member, if any. */
 function contestedSite(
   one: Application | undefined,
   other: Application | undefined,
@@ -44,10 +49,10 @@ function contestedSite(
       const { http } = program.plan;
       const { http: rivalHttp } = rival.plan;
       if (!http || !rivalHttp || sitePrefix(http) !== sitePrefix(rivalHttp)) return [];
-      const mayMeet = hosts.some(({ tags }) =>
+      const mayShareMember = hosts.some(({ tags }) =>
         isEligible(program, tags) && isEligible(rival, tags)
       );
-      return mayMeet ? sharedSite(http, rivalHttp) ?? [] : [];
+      return mayShareMember ? sharedSite(http, rivalHttp) ?? [] : [];
     })
   )[0];
 }

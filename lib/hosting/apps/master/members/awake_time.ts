@@ -1,12 +1,21 @@
 import type { Clock, Millis } from "../../../../base/core/mod.ts";
 import { DEPLOY_TICK_MS, RESTART_GRACE_MS } from "../../limits.ts";
 
-/** Milliseconds between two readings beyond which the master was stalled: it reads at each tick. */
+/**
+ * Milliseconds between two readings of the clock beyond which the master counts as stalled. A
+ * running master reads the clock at every tick.
+ */
 const GAP_MS: Millis = 2 * DEPLOY_TICK_MS;
-/** Stalls that are remembered. The time between this many exceeds any limit on silence. */
-const STALLS = RESTART_GRACE_MS / GAP_MS + 1;
+/**
+ * How many stalls are remembered. At least `GAP_MS` of awake time precedes each, so these cover
+ * `RESTART_GRACE_MS`, the longest timeout for a silent member.
+ */
+const REMEMBERED_STALLS = RESTART_GRACE_MS / GAP_MS + 1;
 
-/** Measures time without the master's own stalls, during which it could hear no member. */
+/**
+ * Measures elapsed time, minus the periods in which the master itself was stalled, as by SIGSTOP or
+ * a paused VM. It receives no reports then, so ordinary timeouts would declare all members silent.
+ */
 export class AwakeTime {
   readonly #clock: Clock;
   readonly #stalls: { readonly from: Millis; readonly to: Millis }[] = [];
@@ -18,16 +27,17 @@ export class AwakeTime {
     this.#readAt = clock.now();
   }
 
-  /** Reads the clock, and records that the master runs. */
+  /** Reads the clock, and records a stall if the previous reading was too long ago. */
   now(): Millis {
     const now = this.#clock.now();
     const from = this.#readAt + GAP_MS;
     if (now > from) this.#stalls.push({ from, to: now });
-    if (this.#stalls.length > STALLS) this.#stalls.shift();
-    return this.#readAt = now;
+    if (this.#stalls.length > REMEMBERED_STALLS) this.#stalls.shift();
+    this.#readAt = now;
+    return now;
   }
 
-  /** How long the master has run since that time. */
+  /** The time since `start`, without the stalls. */
   since(start: Millis): Millis {
     let awakeMs = this.now() - start;
     for (const { from, to } of this.#stalls) awakeMs -= Math.max(0, to - Math.max(from, start));

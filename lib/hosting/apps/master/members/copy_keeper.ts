@@ -1,3 +1,8 @@
+/**
+ * The master's reconciler for replicated volumes (those with `copies`). It drops the copies of
+ * members that are gone for good, records which copy is the primary, moves that role off drained
+ * members, and adds copies until there are enough.
+ */
 import { messageOf, type Metric, type Millis, type NodeId } from "../../../../base/core/mod.ts";
 import type { NodeContext } from "../../../../base/part/mod.ts";
 import {
@@ -29,32 +34,36 @@ export interface KeeperDependencies
 
 /** This master's attempts to add a copy, while the volume stays at one epoch. */
 interface Addition {
+  /** The volume's id and epoch. When either changes, the attempts start again. */
   readonly key: string;
   failures: number;
+  /** `Infinity` while a request is in flight. */
   retryAt: Millis;
+  /** Why the last attempt failed. */
   problem?: string;
+  /** Set once a member has created the directory, which the next `step` then records. */
   created?: { readonly member: NamedMember; readonly epoch: number };
 }
 
-/** Records the primary of each volume with `copies`, and keeps their number. */
+/** Reconciles the copies of all applications, for one term of the master. */
 export class CopyKeeper {
   readonly #dependencies: KeeperDependencies;
   readonly #roster: Roster;
   readonly #placer: Placer;
   readonly #wake: () => void;
-  readonly #since: Millis;
+  readonly #masterSince: Millis;
   /** By application. */
   readonly #additions = new Map<string, Addition>();
-  /** By application, when its primary may be restarted again. */
-  readonly #handOverAt = new Map<string, Millis>();
+  /** By application, the earliest time at which a drain may restart one of its copies again. */
+  readonly #nextSwitchoverAt = new Map<string, Millis>();
 
-  /** `wake` asks for another `step`. */
+  /** The keeper calls `wake` when it has a result for the next `step` to record. */
   constructor(dependencies: KeeperDependencies, roster: Roster, placer: Placer, wake: () => void) {
     this.#dependencies = dependencies;
     this.#roster = roster;
     this.#placer = placer;
     this.#wake = wake;
-    this.#since = dependencies.node.ports.clock.now();
+    this.#masterSince = dependencies.node.ports.clock.now();
   }
 
   /** The states of an application's copies. */
@@ -87,12 +96,14 @@ export class CopyKeeper {
     }
   }
 
-  /** Returns the same record if nothing changes. */
+  /**
+   * Makes at most one change to an application's copies. Returns the same record if none is due.
+   */
   step(record: AppRecord): AppRecord {
     const [name, volume] = copiedVolume(record) ?? [];
     if (name === undefined || volume === undefined) {
       this.#additions.delete(record.name);
-      this.#handOverAt.delete(record.name);
+      this.#nextSwitchoverAt.delete(record.name);
       return record;
     }
     if (volume.movingTo || volume.copies.needsAdoption) return record;
@@ -100,45 +111,53 @@ export class CopyKeeper {
     return next === undefined ? record : withVolume(record, name, next);
   }
 
+  /** Returns the changed volume, or `undefined` if there is nothing to record. */
   #decide(record: AppRecord, name: string, volume: CopiedVolume): CopiedVolume | undefined {
     const copies = this.views(record);
     const primary = primaryOf(copies);
-    if (primary === undefined) {
-      const removed = copies.find(({ member }) => this.#isRemoved(member.id));
-      return removed && withoutCopy(volume, removed.member.id);
-    }
-    const gone = copies.find(({ member }) =>
-      this.#isRemoved(member.id) || this.#isWiped(member) ||
-      this.#isForgotten(member.id)
-    );
+    const gone = copies.find(({ member }) => this.#isGone(member, primary !== undefined));
     if (gone !== undefined) return withoutCopy(volume, gone.member.id);
-    if (!volume.copies.hasBegun || volume.holder?.id !== primary.member.id) {
-      const former = copies.find((copy) =>
-        copy !== primary && copy.member.id === volume.holder?.id
-      );
-      if (former !== undefined && this.#awaitsReport(former)) return undefined;
-      const failover = former && this.#failover(record, former, primary);
-      const begun = { ...volume.copies, hasBegun: true, ...failover && { failover } };
-      return { ...volume, holder: primary.member, copies: begun };
-    }
+    if (primary === undefined) return undefined;
+
+    const isPrimaryRecorded = volume.copies.hasBegun && volume.holder?.id === primary.member.id;
+    if (!isPrimaryRecorded) return this.#withPrimary(record, volume, primary, copies);
+
     const live = releaseOf(record, record.live)?.application;
     if (rolloutOf(record) || live === undefined || !named(live.volumes, name)) return undefined;
-    this.#handOver(live, primary, copies);
+    this.#switchOverIfDrained(live, primary, copies);
     if (copies.length < volume.copies.wanted) return this.#add(record, name, volume);
     this.#additions.delete(record.name);
     return undefined;
   }
 
+  /** Records a new primary. Returns `undefined` until it is known whether that was a failover. */
+  #withPrimary(
+    record: AppRecord,
+    volume: CopiedVolume,
+    primary: CopyView,
+    copies: readonly CopyView[],
+  ): CopiedVolume | undefined {
+    const former = copies.find((copy) => copy !== primary && copy.member.id === volume.holder?.id);
+    if (former !== undefined && this.#awaitsReport(former)) return undefined;
+    const failover = former && this.#failoverBetween(record, former, primary);
+    const begun = { ...volume.copies, hasBegun: true, ...failover && { failover } };
+    return { ...volume, holder: primary.member, copies: begun };
+  }
+
   /**
-   * A new master may know nothing yet of the former primary's member, and so cannot tell a failover
-   * from a switchover. That ends with its first report, a suspicion, or `MEMBER_SILENT_MS`.
+   * Whether to wait for the former primary's member, without whose report a new master cannot tell
+   * a failover from a planned switchover. The wait ends when that member reports, is suspected by
+   * the failure detector, or has been silent for `MEMBER_SILENT_MS`.
    */
   #awaitsReport({ member, isUnreported = false }: CopyView): boolean {
     return isUnreported && this.#dependencies.membership.member(member.id)?.state === "alive";
   }
 
-  /** Returns `undefined` for a switchover, as in a deploy, a drain or a clean stop. */
-  #failover(record: AppRecord, former: CopyView, primary: CopyView): Failover | undefined {
+  /**
+   * Describes an unplanned change of primary, for alerts. Returns `undefined` for a planned
+   * switchover, as in a deploy, a drain or a clean stop.
+   */
+  #failoverBetween(record: AppRecord, former: CopyView, primary: CopyView): Failover | undefined {
     const { membership, table, node: { ports: { clock } } } = this.#dependencies;
     const { id, name } = former.member;
     const state = membership.member(id)?.state;
@@ -149,43 +168,67 @@ export class CopyKeeper {
     return { at: Math.floor(clock.wallTime()), from: name, to: primary.member.name };
   }
 
-  #isRemoved(id: NodeId): boolean {
-    return this.#dependencies.membership.member(id)?.removed === true;
+  /** Whether a member is gone for good, so that its copy should be replaced. */
+  #isGone(member: NamedMember, hasPrimary: boolean): boolean {
+    if (this.#dependencies.membership.member(member.id)?.removed === true) return true;
+    // Without a primary, the copy may have the latest data, so only `muster remove` drops it.
+    return hasPrimary && (this.#isReinstalled(member) || this.#isForgotten(member.id));
   }
 
-  /** A member that has been dead for a day can no longer be named in `muster remove`. */
+  /**
+   * The cluster forgets a member that has been dead for a day, and `muster remove` can then no
+   * longer name it. A new master waits first, because an unknown member may still be booting.
+   */
   #isForgotten(id: NodeId): boolean {
     return this.#dependencies.membership.member(id) === undefined &&
-      this.#roster.awake.since(this.#since) >= UNKNOWN_MEMBER_MS;
+      this.#roster.awake.since(this.#masterSince) >= UNKNOWN_MEMBER_MS;
   }
 
   /** A machine that was set up again has the same name and a new id. */
-  #isWiped({ id, name }: NamedMember): boolean {
+  #isReinstalled({ id, name }: NamedMember): boolean {
     const hosts = this.#roster.hosts();
     return !hosts.some((host) => host.id === id) &&
       hosts.some((host) => host.name === name && host.isTrusted && host.isPresent);
   }
 
-  /** A directory is made before its record, so one that is missing later has been lost. */
+  /**
+   * Adds a copy in two steps: one call asks a member to create the directory, and a later call
+   * records it. Because of that order, a recorded copy without a directory must have been lost.
+   */
   #add(record: AppRecord, name: string, volume: CopiedVolume): CopiedVolume | undefined {
-    const { rpc, node: { ports: { clock } } } = this.#dependencies;
+    const { clock } = this.#dependencies.node.ports;
     const key = `${volume.id} ${volume.epoch}`;
     const known = this.#additions.get(record.name);
     const addition: Addition = known?.key === key ? known : { key, failures: 0, retryAt: 0 };
     this.#additions.set(record.name, addition);
     if (addition.created) return withCopy(volume, addition.created.member, addition.created.epoch);
     if (clock.now() < addition.retryAt) return undefined;
-    // The target of a move is no candidate until it has reported.
+    // The target of a move is not a candidate until it has reported, so another would be chosen.
     if (volume.copies.next !== undefined && !this.#roster.hasAllReports()) return undefined;
     const candidates = this.candidates(record).filter(({ id }) => !copyOf(volume, id));
     const member = candidates.find(({ id }) => id === volume.copies.next) ??
       candidates[addition.failures % candidates.length];
-    if (member === undefined) return undefined;
-    // After a restore of the cluster's state, a disk may have a later epoch than the record.
+    if (member !== undefined) this.#createDirectory(record.name, name, volume, member, addition);
+    return undefined;
+  }
+
+  /**
+   * Asks a member for an empty directory in the background, and notes the outcome in `addition`.
+   */
+  #createDirectory(
+    app: string,
+    name: string,
+    volume: CopiedVolume,
+    member: NamedMember,
+    addition: Addition,
+  ): void {
+    const { rpc, node: { ports: { clock } } } = this.#dependencies;
+    // After a restore of the cluster's state, a disk may have a later epoch than the record. The
+    // current time exceeds that epoch too.
     const epoch = Math.max(volume.epoch + 1, Math.floor(clock.wallTime()));
     const marker = { id: volume.id, epoch };
     addition.retryAt = Infinity;
-    askMember(rpc.client, member.id, { op: "renew", app: record.name, name, marker }).then(() => {
+    askMember(rpc.client, member.id, { op: "renew", app, name, marker }).then(() => {
       addition.created = { member, epoch };
       this.#wake();
     }, (error) => {
@@ -193,7 +236,6 @@ export class CopyKeeper {
       addition.retryAt = clock.now() + DEPLOY_TICK_MS;
       addition.problem = `Cannot add a copy of ${name}: ${messageOf(error)}`;
     });
-    return undefined;
   }
 
   /** The members that can run a copy now, the best first. */
@@ -207,21 +249,23 @@ export class CopyKeeper {
   }
 
   /** A primary that stops cleanly gives up its role, so a restart moves it off a drained member. */
-  #handOver(live: Application, primary: CopyView, copies: readonly CopyView[]): void {
+  #switchOverIfDrained(live: Application, primary: CopyView, copies: readonly CopyView[]): void {
     const { rpc, table: { copy: { drains } }, node: { ports: { clock } } } = this.#dependencies;
     if (!drains.has(primary.member.id)) return;
-    const others = copies.filter(({ isReady, member }) => isReady && !drains.has(member.id));
-    // The right to take over may have to leave another drained member first.
-    const leaving = others.some(({ canTakeOver }) => canTakeOver)
+    const successors = copies.filter(({ isReady, member }) => isReady && !drains.has(member.id));
+    if (successors.length === 0) return;
+    // If only a standby on another drained member can take over, that standby is restarted first,
+    // so that the program chooses another one to succeed the primary.
+    const toRestart = successors.some(({ canTakeOver }) => canTakeOver)
       ? primary
-      : others[0] && copies.find(({ canTakeOver }) => canTakeOver);
-    if (leaving === undefined) return;
-    if (clock.now() < (this.#handOverAt.get(live.name) ?? 0)) return;
-    this.#handOverAt.set(live.name, clock.now() + COPY_FAILOVER_MS);
+      : copies.find(({ canTakeOver }) => canTakeOver);
+    if (toRestart === undefined) return;
+    if (clock.now() < (this.#nextSwitchoverAt.get(live.name) ?? 0)) return;
+    this.#nextSwitchoverAt.set(live.name, clock.now() + COPY_FAILOVER_MS);
     const program = programsOf(live).find(({ plan }) => plan.tcp?.primary)?.plan.name;
     const body = { op: "restart", program: `${live.name}/${program}` };
     const call = { service: "muster.serving", body, timeoutMs: COPY_FAILOVER_MS };
-    // The reports show whether it has worked.
-    rpc.client.call(leaving.member.id, call).catch(() => {});
+    // An error is ignored: if the reports still show this primary, a later step tries again.
+    rpc.client.call(toRestart.member.id, call).catch(() => {});
   }
 }

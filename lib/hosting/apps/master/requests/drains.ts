@@ -154,7 +154,8 @@ function primaryHandover(
 ): Progress | undefined {
   const own = copies.find(({ member }) => member.id === id);
   const primary = primaryOf(copies);
-  if (own?.role !== "primary" && (own?.role !== "standby" || primary)) return undefined;
+  const mayBecomePrimary = own?.role === "standby" && primary === undefined;
+  if (own?.role !== "primary" && !mayBecomePrimary) return undefined;
   const others = copies.filter(({ member, role }) =>
     !drained.includes(member.id) && (role === "standby" || role === "primary")
   );

@@ -36,17 +36,19 @@ import { VolumeRequests } from "../volumes/mod.ts";
 
 type Records = ReadonlyMap<string, AppRecord>;
 
-/** A switch that an operator asks for. */
+/** A deploy or rollback that an operator asks for. */
 export interface Proposal {
   readonly kind: "deploy" | "rollback";
-  /** The application's record. */
+  /** The application's record before the rollout. */
   readonly before: AppRecord;
   /** The number of the release. */
   readonly number: number;
   readonly application: Application;
-  /** Absent from the plan that precedes a pull. */
+  /**
+   * The container image. It is absent while a deploy is planned before the image has been pulled.
+   */
   readonly image?: ReleaseImage | undefined;
-  /** The members that a deploy approves. */
+  /** The members that may not vote, but that the deploy approves to run the application. */
   readonly approve?: readonly string[] | undefined;
   /** The member that a deploy wants its new volumes on. */
   readonly volumeOn?: string | undefined;
@@ -61,6 +63,7 @@ export interface Checked extends Room {
 
 /** A checked proposal, with what its rollout needs. */
 export interface Planned extends Checked {
+  /** The schedules that the release takes over from an operator. */
   readonly adopted: string[];
   readonly secrets: PinnedSecrets;
   readonly volumes: VolumePlan | undefined;
@@ -73,7 +76,7 @@ export class ReleaseChecks {
   readonly #versions: MemberVersions;
   readonly #isRestricted: boolean;
 
-  /** An operator who `isRestricted` has `deploy` but not `admin`. */
+  /** `isRestricted` says that the operator's token has the right `deploy`, but not `admin`. */
   constructor(
     dependencies: MasterDependencies,
     driver: Driver,
@@ -87,36 +90,20 @@ export class ReleaseChecks {
   }
 
   /**
-   * Checks a proposal against all applications and members. The result holds only under the lock,
-   * `Driver.inTurn`. It waits for nothing, so that a hung member delays no other application.
+   * Checks a proposal against all applications and members. The result stays valid only while the
+   * caller holds the lock of `Driver.inTurn`. All applications share that lock, so this method is
+   * synchronous: waiting for a hung member here would delay them all.
    */
   check(apps: Records, proposal: Proposal): Checked {
-    const { kind, before, number, application, approve = [] } = proposal;
+    const { kind, before, application, approve = [] } = proposal;
     const isDeploy = kind === "deploy";
     this.checkReady(before);
     checkSameEnvironment(before, application);
-    if (this.#isRestricted) {
-      checkGrant(before, application, apps.values());
-      this.#versions.check("operations", "A token without admin needs");
-      this.#checkIsolated("A token without admin");
-    }
+    if (this.#isRestricted) this.#checkDeployToken(apps, proposal);
     const stray = isDeploy && application.migrate !== undefined && strayNote(before);
     if (stray) throw new ClusterError("ROLLOUT_CONFLICT", stray);
     const approved = this.#withApproved(before, approve);
-    if (isDeploy) this.#versions.checkDeployable(application, approved);
-    else this.#versions.checkReadable(application, approved);
-    if (needsIsolation(application)) {
-      this.#checkIsolated(`Release ${number}, which no admin deployed,`);
-    }
-    for (const field of ["image", "runtime"] as const) {
-      if (application[field] !== undefined) this.#checkIsolated(`"${field}"`);
-    }
-    if (usesEtcd(application)) this.#checkStore();
-    const hasCopies = Object.values(application.volumes ?? {}).some(({ copies }) => copies);
-    // Nothing would tell the copies that etcd has been restored to an earlier state.
-    if (hasCopies && this.#dependencies.state.log === undefined) {
-      throw new ClusterError("NOT_SUPPORTED", '"copies" does not work with the etcd backend');
-    }
+    this.#checkClusterSupport(proposal, approved);
     checkSiblings(application, apps.values());
     checkPorts(before.name, application, apps);
     const room: Room = isDeploy
@@ -158,7 +145,9 @@ export class ReleaseChecks {
     return { ...checked, notes, adopted, secrets, volumes };
   }
 
-  /** Throws while an application is held or busy. */
+  /**
+   * Throws while an application is on hold after a restore, or is busy, as with another rollout.
+   */
   checkReady(record: AppRecord): void {
     if (this.#dependencies.hold.holds(`app:${record.name}`)) {
       throw heldError("No release is rolled out", isDeployed(record) ? record.name : undefined);
@@ -176,22 +165,49 @@ export class ReleaseChecks {
     return next;
   }
 
-  /** An application as this operator's deploy stores it. */
+  /** The application as it is stored: without `admin`, it is marked to run only in isolation. */
   stored(application: Application): Application {
     return this.#isRestricted ? withIsolationMark(application) : application;
   }
 
+  /** A token without `admin` may claim only what an admin has granted, and needs isolation. */
+  #checkDeployToken(apps: Records, { before, application }: Proposal): void {
+    checkGrant(before, application, apps.values());
+    this.#versions.check("operations", "A token without admin needs");
+    this.#checkIsolated("A token without admin");
+  }
+
+  /** Checks that the members' versions, their isolation and the state backend suit the release. */
+  #checkClusterSupport({ kind, number, application }: Proposal, record: AppRecord): void {
+    if (kind === "deploy") this.#versions.checkDeployable(application, record);
+    else this.#versions.checkReadable(application, record);
+    if (needsIsolation(application)) {
+      this.#checkIsolated(`Release ${number}, which no admin deployed,`);
+    }
+    for (const field of ["image", "runtime"] as const) {
+      if (application[field] !== undefined) this.#checkIsolated(`"${field}"`);
+    }
+    if (usesEtcd(application)) this.#checkPatroniStore();
+    const hasCopies = Object.values(application.volumes ?? {}).some(({ copies }) => copies);
+    // Muster would not notice a restore of an external etcd, and would trust its outdated record of
+    // which copies are current.
+    if (hasCopies && this.#dependencies.state.log === undefined) {
+      throw new ClusterError("NOT_SUPPORTED", '"copies" does not work with the etcd backend');
+    }
+  }
+
+  /** Chooses the old releases to delete, so that the new one fits in the release table. */
   #roomFor(apps: Records, { application, image }: Proposal): Room {
     checkCount(apps, application);
     const room = makeRoom(apps, this.stored(application), image);
-    const isOthersLoss = ({ name, releases }: AppRecord) =>
+    const trimsOtherApp = ({ name, releases }: AppRecord) =>
       name !== application.name && releases.length !== apps.get(name)?.releases.length;
-    if (!this.#isRestricted || !room.trimmed.values().some(isOthersLoss)) return room;
+    if (!this.#isRestricted || !room.trimmed.values().some(trimsOtherApp)) return room;
     const reason = "only an admin's deploy may delete those of other applications";
     throw new ClusterError("NO_SPACE", `The table of releases is full, and ${reason}`);
   }
 
-  #checkStore(): void {
+  #checkPatroniStore(): void {
     const { log } = this.#dependencies.state;
     if (this.#driver.stores !== undefined) return log?.checkKnown(APP_STORE_TABLE);
     const reason = log === undefined
@@ -221,12 +237,15 @@ export function isDeployed({ rollouts: [latest] }: AppRecord): boolean {
   return latest !== undefined && (latest.kind !== "undeploy" || latest.step !== "done");
 }
 
-/** Whether a record takes one of the table's places. */
-export function isKept(record: AppRecord): boolean {
+/** Whether a record counts toward the limit of `APPS` applications. */
+export function countsTowardLimit(record: AppRecord): boolean {
   return isDeployed(record) || hasVolumes(record);
 }
 
-/** An application that already runs with a fault can still be deployed, with a warning. */
+/**
+ * Refuses Docker syntax that cannot work here. A mistake that the live release already has is
+ * tolerated, so that a running application can still be deployed.
+ */
 function checkForeignSyntax(application: Application, live: Application | undefined): void {
   const tolerated = live === undefined ? [] : foreignSyntaxFaults(live);
   const added = foreignSyntaxFaults(application).find((fault) => !tolerated.includes(fault));
@@ -235,7 +254,7 @@ function checkForeignSyntax(application: Application, live: Application | undefi
 
 function checkCount(apps: Records, application: Application): void {
   const others = [...apps.values()].filter((record) => record.name !== application.name);
-  if (others.filter(isKept).length < APPS) return;
+  if (others.filter(countsTowardLimit).length < APPS) return;
   const advice = others.some(hasVolumes) ? "undeploy one, and delete its volumes" : "undeploy one";
   throw new ClusterError("NO_SPACE", `A cluster has at most ${APPS} applications: ${advice}`);
 }

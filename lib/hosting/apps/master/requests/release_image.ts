@@ -1,4 +1,7 @@
-/** The master's part in resolving the image of a deploy. */
+/**
+ * The master's handling of a deploy's container image: it tells the deploy what a pull needs, and
+ * validates the description of the image that the client then sends for the release.
+ */
 import {
   ClusterError,
   isJsonObject,
@@ -25,43 +28,46 @@ import { areLayers } from "../../files/mod.ts";
 import { type AppRequest, type DeployPlan, IMAGE_RECORD_BYTES } from "../../protocol/mod.ts";
 import { type AppRecord, hasVolumes, releaseOf } from "../../records.ts";
 
-const isText = (value: unknown) => typeof value === "string" && !value.includes("\0");
-const text = expect("a string without NUL", isText);
-const words = array(text, IMAGE_RECORD_BYTES);
+const isCString = (value: unknown) => typeof value === "string" && !value.includes("\0");
+const cString = expect("a string without NUL", isCString);
+const argv = array(cString, IMAGE_RECORD_BYTES);
 const path = matching("a normalized absolute path", /^(\/?|(\/(?!\.\.?(\/|$))[^/\0]+)+)$/);
 
 const releaseImage = object({
-  source: text,
+  source: cString,
   digest: matching("a SHA-256 digest", DIGEST),
   architecture: matching("an architecture", /^\w{1,16}$/),
   layers: expect("an array of hashes with sizes", (value) => areLayers(value) && value.length > 0),
   config: object({
-    entrypoint: words,
-    cmd: words,
+    entrypoint: argv,
+    cmd: argv,
     env: expect(
       "an object of strings",
-      (value) => isJsonObject(value) && Object.entries(value).flat().every(isText),
+      (value) => isJsonObject(value) && Object.entries(value).flat().every(isCString),
     ),
     workingDir: path,
-    user: text,
-    stopSignal: text,
+    user: cString,
+    stopSignal: cString,
     ports: array(integer(1, 65_535), IMAGE_RECORD_BYTES),
     volumes: array(path, IMAGE_RECORD_BYTES),
     hasHealthcheck: boolean,
   }),
 });
 
-/** Throws `BAD_REQUEST` unless a request's image is that of its file. A plan may come without. */
+/**
+ * Throws `BAD_REQUEST` unless a request's `image` is well-formed, and is the image that the
+ * application file names. A `plan` may omit it, because the first plan precedes the pull.
+ */
 export function checkRequestedImage(
   { op, image }: AppRequest<"plan" | "deploy">,
   application: Application,
 ): void {
   if (image === undefined && op === "plan") return;
   const source = imageSourceOf(application);
-  const digest = typeof source === "string" ? parseReference(source).digest : undefined;
-  if (
-    image?.source !== (source && imageSourceName(source)) || (digest && digest !== image?.digest)
-  ) {
+  const pinnedDigest = typeof source === "string" ? parseReference(source).digest : undefined;
+  const hasSameSource = image?.source === (source && imageSourceName(source));
+  const hasSameDigest = !pinnedDigest || pinnedDigest === image?.digest;
+  if (!hasSameSource || !hasSameDigest) {
     throw new ClusterError(
       "BAD_REQUEST",
       '"image" must describe the image that the application names',
@@ -73,7 +79,10 @@ export function checkRequestedImage(
   throw new ClusterError("BAD_REQUEST", `"image" has over ${IMAGE_RECORD_BYTES} bytes`);
 }
 
-/** What a pull needs. The login is no part of a release, so changing it restarts nothing. */
+/**
+ * The part of a deploy's plan that a pull needs: the image in use, and the version of the secret
+ * with the registry's login. No release pins that secret, so changing it restarts nothing.
+ */
 export async function imagePlan(
   secrets: AppSecrets | undefined,
   record: AppRecord,
@@ -83,6 +92,7 @@ export async function imagePlan(
   await secrets?.refresh();
   const live = releaseOf(record, record.live)?.image;
   const loginVersion = secrets?.latest(record.name)[REGISTRY_LOGIN];
+  // Volumes outlast an undeploy, and a newer image may not suit the data that the old one wrote.
   const hasEarlierData = record.live === null &&
     hasVolumes(record) && application.volumes !== undefined;
   const { undeployedDigest } = record;

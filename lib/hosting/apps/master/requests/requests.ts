@@ -29,7 +29,7 @@ import {
 import { allExist, redirections } from "../declarations.ts";
 import { serveDrain } from "./drains.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
-import { isDeployed, isKept, type Proposal, ReleaseChecks } from "./release_checks.ts";
+import { countsTowardLimit, isDeployed, type Proposal, ReleaseChecks } from "./release_checks.ts";
 import { Resumption } from "./resume.ts";
 import { lostSecretNotes } from "../secret_versions.ts";
 import { checkIdle, newRecord, rollbackTarget, type Start, started } from "../starts.ts";
@@ -229,11 +229,11 @@ export class OperatorRequest {
       placement,
     });
     const live = releaseOf(before, before.live)?.application;
-    const clearsMark = live !== undefined && needsIsolation(live) &&
+    const clearsIsolationMark = live !== undefined && needsIsolation(live) &&
       !this.#operator.isRestricted;
     // A new approval takes a deploy, even of a member that is away.
     const isCurrent = plan.isCurrent && record.approved.length === before.approved.length &&
-      !clearsMark && await allExist(this.#dependencies.queues, application);
+      !clearsIsolationMark && await allExist(this.#dependencies.queues, application);
     const notes = plan.notes.concat(
       await redirections(this.#dependencies.queues, application, live),
     );
@@ -304,7 +304,7 @@ export class OperatorRequest {
     return await this.#start(before, async (current) => {
       const checked = this.#checks.check(current, proposal);
       if (kind === "deploy") await this.#freeRoom(current, before.name, checked);
-      // New volumes must not get the keys of deleted ones.
+      // A new volume must not inherit the keys that a deleted one has left in the Patroni store.
       await this.#driver.stores?.prune();
       const next = { ...checked.record, ...volumes && { volumes: volumes.volumes } };
       return started(next, start, this.#driver.roster.hosts());
@@ -313,9 +313,9 @@ export class OperatorRequest {
 
   /** Deletes what other applications give up for a deploy of `app`. */
   async #freeRoom(apps: Records, app: string, { trimmed, deleted }: Room): Promise<void> {
-    const isOver = (other: AppRecord) => other.name !== app && !isKept(other);
+    const isEvictable = (other: AppRecord) => other.name !== app && !countsTowardLimit(other);
     // The record of an undeployed application is kept only for those who follow its last rollout.
-    const evicted = apps.size < APPS ? undefined : [...apps.values()].find(isOver);
+    const evicted = apps.size < APPS ? undefined : [...apps.values()].find(isEvictable);
     // The table may have filled up since the plan, whose notes are all that the operator has seen.
     for (const release of deleted) {
       const reason = `The table of releases is full: the deploy of ${app} deletes ${release}`;
@@ -399,7 +399,10 @@ export class OperatorRequest {
     return record && rollout && rolloutView(record, rollout, this.#operator.seesOutput);
   }
 
-  /** Starts the rollout that `decide` returns. No other can start after it has seen the records. */
+  /**
+   * Starts the rollout that `decide` returns. It runs under the driver's lock, so no other rollout
+   * can start between its checks and the write.
+   */
   async #start(
     before: AppRecord,
     decide: (apps: Records) => AppRecord | Promise<AppRecord>,
@@ -408,7 +411,8 @@ export class OperatorRequest {
       if ((apps.get(before.name)?.version ?? 0) !== before.version) {
         throw new ClusterError("COMPARE_FAILED", `${before.name} has changed meanwhile`);
       }
-      // The table's own map follows later writes, which a compare-and-swap would then miss.
+      // `decide` gets a snapshot. The table's own map changes with later writes, so a
+      // compare-and-swap against its records would not detect them.
       const decided = await decide(new Map(apps));
       await this.#driver.write(before, decided);
       return decided;

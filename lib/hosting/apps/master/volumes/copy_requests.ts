@@ -1,4 +1,7 @@
-/** The master's checks for operators' requests about a volume with `copies`. */
+/**
+ * The master's rules for `muster volume move` and `muster volume adopt` on a replicated volume (one
+ * with `copies`). They keep an operator from discarding the latest data by accident.
+ */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import {
   type CopiedVolume,
@@ -9,12 +12,14 @@ import {
   withoutCopy,
 } from "../../copies/mod.ts";
 import type { AppRequest, CopyView } from "../../protocol/mod.ts";
-import type { AppRecord, NamedMember } from "../../records.ts";
+import type { AppRecord, NamedMember, VolumeRecord } from "../../records.ts";
 import { copyOn, namesOf, type VolumeHost } from "../../volumes/mod.ts";
 
 /**
- * Whether it moves like any volume, as an only copy does. `canRun` says whether the target can run
- * a copy now: the keeper may then be adding one there.
+ * Whether a move transfers the files, as for an ordinary volume. That applies only to a volume's
+ * sole copy. Any other is replaced by replication: see `movedCopy`.
+ *
+ * @param canRun whether the target can run a copy now.
  */
 export function movesWithFiles(
   { from }: AppRequest<"move-volume">,
@@ -23,15 +28,20 @@ export function movesWithFiles(
   canRun: boolean,
 ): boolean {
   const [only, other] = copies;
-  // The move begins a generation, for which a standby that was left over needs an adoption.
-  if (only === undefined || other !== undefined || only.member.id !== volume.holder?.id) {
-    return false;
-  }
+  if (only === undefined || other !== undefined) return false;
+  // The moved files become the source of all later copies. A leftover standby may lack writes, so
+  // the operator has to choose it explicitly, with `muster volume adopt`.
+  if (only.member.id !== volume.holder?.id) return false;
   if (from !== undefined && from !== only.member.name && from !== only.member.id) return false;
-  return volume.copies.wanted === 1 || only.role !== "primary" || !canRun;
+  // The `CopyKeeper` may be adding a standby on the target, which the move would race with.
+  const mayGetStandby = volume.copies.wanted !== 1 && only.role === "primary" && canRun;
+  return !mayGetStandby;
 }
 
-/** Drops the copy on `from`, so that its number starts empty on `target`. */
+/**
+ * Moves a standby: returns the volume without the copy on `from`, and with `target` as the place
+ * for the next. The `CopyKeeper` then adds an empty copy there, which replicates from the primary.
+ */
 export function movedCopy(
   { app, volume: name, from, force }: AppRequest<"move-volume">,
   volume: CopiedVolume,
@@ -62,7 +72,12 @@ export function movedCopy(
   return { ...without, copies: { ...without.copies, next: target.id } };
 }
 
-/** Throws unless the files on `target` may begin a generation. Returns how far each copy got. */
+/**
+ * Checks that the files on `target` may become the source of all other copies. Unless `force` is
+ * set, it refuses if another copy may have later writes.
+ *
+ * @returns each copy's replication position, as lines for the operator.
+ */
 export function checkAdoption(
   { app, volume: name, force }: AppRequest<"adopt-volume">,
   copies: readonly CopyView[],
@@ -78,27 +93,36 @@ export function checkAdoption(
   const seen = hosts.filter((host) => copyOn(host, { app, name }));
   if (!seen.includes(target)) throw refuse(`${target.name} has no files of it`);
   const positionOn = (host: VolumeHost) => copyOn(host, { app, name })?.position;
-  const volume = record.volumes?.[name];
-  // After a restore, the members have new ids, and the record may lack a later copy.
-  const unseen = new Set(
-    copies.map(({ member }) => member)
-      .concat(volume?.copies?.hasBegun && volume.holder || [])
-      .concat(hosts.filter((host) => host.copies === undefined))
-      .map((member) => member.name).filter((each) => !seen.some((host) => host.name === each)),
-  );
+  const unseen = unseenMembers(record.volumes?.[name], copies, hosts, seen);
   const positions = [
     ...seen.map((host) => `${host.name}: ${positionOn(host) ?? "unknown position"}`),
-    ...Array.from(unseen, (each) => `${each}: not seen`),
+    ...unseen.map((each) => `${each}: not seen`),
   ];
   const mayBeAhead = (host: VolumeHost) =>
     positionOn(host) === undefined || isAhead(positionOn(host), positionOn(target));
-  const rivals = seen.filter((host) => host !== target && mayBeAhead(host)).map(({ name }) => name)
-    .concat(...unseen);
+  const ahead = seen.filter((host) => host !== target && mayBeAhead(host));
+  const rivals = [...ahead.map((host) => host.name), ...unseen];
   if (force || rivals.length === 0) return positions;
   throw refuse(
     `${rivals.join(", ")} may have later writes (${positions.join("; ")}). Adopt the copy that ` +
       "got furthest, or give up those writes with --force",
   );
+}
+
+/** The names of the members that may have a copy, but whose files the master has not `seen`. */
+function unseenMembers(
+  volume: VolumeRecord | undefined,
+  copies: readonly CopyView[],
+  hosts: readonly VolumeHost[],
+  seen: readonly VolumeHost[],
+): string[] {
+  const recorded = copies.map(({ member }) => member);
+  const lastPrimary = volume?.copies?.hasBegun && volume.holder ? [volume.holder] : [];
+  // A record that was restored from a backup lacks later copies, so any silent member may have one.
+  const silent = hosts.filter((host) => host.copies === undefined);
+  // Members are compared by name, because they have new ids after a restore of the cluster.
+  const names = new Set([...recorded, ...lastPrimary, ...silent].map(({ name }) => name));
+  return [...names].filter((name) => !seen.some((host) => host.name === name));
 }
 
 function refusal(reason: string): ClusterError {

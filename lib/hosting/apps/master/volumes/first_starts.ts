@@ -1,4 +1,8 @@
-/** The master's part in `volumes/first_start.ts`. */
+/**
+ * Keeps a deploy from going live on a half-initialized volume. A database image sets up its files
+ * on its first start, and skips that setup later even if it was interrupted. Each member tracks the
+ * setup of its volumes (`apps/volumes/first_start.ts`), and here the master asks about it.
+ */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import type { MemberCalls } from "../../../../base/rpc/mod.ts";
 import { type Application, maySetUp } from "../../config/mod.ts";
@@ -16,21 +20,21 @@ import {
   type VolumePlace,
 } from "../../volumes/mod.ts";
 
-/** Asks a member about its copy of a volume. */
+/** Asks a member whether the setup of its copy of a volume has begun, and has finished. */
 export async function setupStateOn(
   calls: MemberCalls,
   member: Pick<VolumeHost, "id">,
   { app, name }: VolumePlace,
 ): Promise<SetupState> {
   const state = await askMember(calls, member.id, { op: "setup", app, name }).catch((error) => {
-    // Version 0.6.0 does not know the operation.
+    // A member with version 0.6.0 does not know the operation. Its volumes count as set up.
     if (ClusterError.from(error).code !== "BAD_REQUEST") throw error;
   });
   return state === "new" || state === "unfinished" ? state : "done";
 }
 
 /**
- * What a deploy should say about the volumes that the live release lacks.
+ * Checks the volumes that a deploy adds to the live release, and returns notes for the operator.
  *
  * @throws {ClusterError} if the application must not start on one of them.
  */
@@ -42,16 +46,17 @@ export async function firstStartNotes(
 ): Promise<string[]> {
   const live = releaseOf(record, record.live)?.application;
   const notes: string[] = [];
-  let isFirst = false;
+  let needsSetup = false;
   for (const [name, { source, copies, perMember }] of Object.entries(application.volumes ?? {})) {
     if (source || copies || named(live?.volumes, name)) continue;
     const place = { app: record.name, name };
     const holder = named(record.volumes, name)?.holder;
-    const users = hosts.filter((host) => copyOn(host, place) && host.id === (holder ?? host).id);
-    isFirst ||= users.length === 0;
-    for (const host of users) {
+    // A volume without a holder, such as one with `perMember`, is used wherever it has a directory.
+    const holders = hosts.filter((host) => copyOn(host, place) && host.id === (holder ?? host).id);
+    needsSetup ||= holders.length === 0;
+    for (const host of holders) {
       const state = await setupStateOn(calls, host, place);
-      isFirst ||= state !== "done";
+      needsSetup ||= state !== "done";
       if (state !== "unfinished") continue;
       if (needsWholeSetup(application) && !perMember) {
         throw new ClusterError("BAD_REQUEST", unfinishedRefusal(place, host.name));
@@ -59,7 +64,7 @@ export async function firstStartNotes(
       notes.push(unfinishedWarning(place, host.name));
     }
   }
-  if (isFirst && Object.keys(application.programs).some((name) => maySetUp(application, name))) {
+  if (needsSetup && Object.keys(application.programs).some((name) => maySetUp(application, name))) {
     notes.push(
       `A first start has ${FIRST_START_MS / 60_000} minutes to set up its volume: muster logs ` +
         `${record.name} shows what it waits for`,

@@ -5,7 +5,13 @@ import { type Application, programsOf } from "../../config/mod.ts";
 import { APPS } from "../../limits.ts";
 import { holderCandidates, isEligible } from "../../placement/mod.ts";
 import type { AppRequest, VolumeList, VolumeView } from "../../protocol/mod.ts";
-import { type AppRecord, hasVolumes, isAdmitted, releaseOf } from "../../records.ts";
+import {
+  type AppRecord,
+  hasVolumes,
+  isAdmitted,
+  releaseOf,
+  type VolumeRecord,
+} from "../../records.ts";
 import {
   afterMove,
   askMember,
@@ -148,31 +154,21 @@ export class VolumeRequests {
     }
     if (copy?.hasCommands) throw refuse(`a command or cron run is using it on ${holder.name}`);
     // The new member would not know that the files are incomplete.
-    const isGuarded = record.releases.some(({ application }) => needsWholeSetup(application));
-    if (isGuarded && await this.#isUnfinished(holder, { app, name })) {
+    const needsSetup = record.releases.some(({ application }) => needsWholeSetup(application));
+    if (needsSetup && await this.#isUnfinished(holder, { app, name })) {
       throw refusal(unfinishedRefusal({ app, name }, holder.name));
     }
-    const other = copyOn(target, { app, name });
-    if (other !== undefined) {
-      const command = `muster volume delete ${app}/${name} --node ${target.name}`;
-      if (!isCopyOf(volume, other.marker)) {
-        throw refuse(`${target.name} has another copy, which ${command} deletes`);
-      }
-      if (target.keepsOnePrevious) {
-        throw refuse(
-          `${target.name} has an old copy, which its version cannot set aside: upgrade it, or ` +
-            `return to that copy with muster volume adopt ${app}/${name} ${target.name} --previous`,
-        );
-      }
-      checkCanSetAside(target, { app, name });
-    }
+    checkExistingCopy(target, { app, name }, volume, refuse);
     const moving = { holder, movingTo: { id: target.id, name: target.name } };
     const next = { ...kept, ...moving, epoch: volume.epoch + 1 };
     await this.#driver.write(record, withVolume(record, name, next));
     return target.id;
   }
 
-  /** Makes a member's directory the volume, in place of one that is lost or although unfinished. */
+  /**
+   * Makes a member's directory the volume. That replaces a lost directory, or accepts the files of
+   * a first start that did not finish.
+   */
   async adopt(
     { app, volume: name, node }: AppRequest<"adopt-volume">,
   ): Promise<Pick<VolumeList, "warnings">> {
@@ -242,7 +238,9 @@ export class VolumeRequests {
     const all = await this.survey([]);
     const only = node === undefined ? undefined : this.hostIn(all, node);
     const hosts = (only ? [only] : all).filter((host) => copyOn(host, { app, name }));
-    const keepers = only ? [] : all.filter((host) => previousOn(host, { app, name }).length > 0);
+    const withPrevious = only
+      ? []
+      : all.filter((host) => previousOn(host, { app, name }).length > 0);
     if (only !== undefined) {
       if (copyOf(volume, only.id)) {
         throw refuse(
@@ -260,7 +258,9 @@ export class VolumeRequests {
         throw refuse("the current copy is missing or away, so this one may be the last");
       }
     } else {
-      if (volume === undefined && hosts.length + keepers.length === 0) throw notFound(record, name);
+      if (volume === undefined && hosts.length + withPrevious.length === 0) {
+        throw notFound(record, name);
+      }
       if (named(liveOf(record)[0]?.volumes, name) !== undefined) {
         throw refuse(`it is in use. Deploy without it, or undeploy ${app}; --node deletes a copy`);
       }
@@ -277,10 +277,12 @@ export class VolumeRequests {
       const marker = copyOn(host, { app, name })?.marker;
       await askMember(this.#dependencies.rpc.client, host.id, { op: "delete", app, name, marker });
     }
-    for (const host of keepers) await this.deletePrevious(host, previousOn(host, { app, name }));
+    for (const host of withPrevious) {
+      await this.deletePrevious(host, previousOn(host, { app, name }));
+    }
   }
 
-  /** Names each copy, so that a request that arrives late deletes none that is newer. */
+  /** Deletes previous copies by their ids, so that a delayed request cannot delete a newer one. */
   async deletePrevious(host: VolumeHost, copies: readonly PreviousCopy[]): Promise<void> {
     for (const { app, name, id } of copies) {
       const request = {
@@ -390,6 +392,28 @@ export function checkCanSetAside(host: VolumeHost, place: VolumePlace): void {
     `${host.name} has ${length} previous copies of ${title}, and keeps no more: see muster ` +
       `volume list ${place.app}, then run muster volume delete ${title} --copy ID`,
   );
+}
+
+/** Throws if the target of a move already has a directory of that name, and cannot set it aside. */
+function checkExistingCopy(
+  target: VolumeHost,
+  { app, name }: VolumePlace,
+  volume: VolumeRecord,
+  refuse: (why: string) => ClusterError,
+): void {
+  const existing = copyOn(target, { app, name });
+  if (existing === undefined) return;
+  if (!isCopyOf(volume, existing.marker)) {
+    const command = `muster volume delete ${app}/${name} --node ${target.name}`;
+    throw refuse(`${target.name} has another copy, which ${command} deletes`);
+  }
+  if (target.keepsOnePrevious) {
+    throw refuse(
+      `${target.name} has an old copy, which its version cannot set aside: upgrade it, or ` +
+        `return to that copy with muster volume adopt ${app}/${name} ${target.name} --previous`,
+    );
+  }
+  checkCanSetAside(target, { app, name });
 }
 
 function checkKeepsPrevious(host: VolumeHost, { app, name }: VolumePlace): void {

@@ -66,7 +66,8 @@ export class VolumeRestores {
     if (!volume && requests.isFull(record)) throw refuse("there are too many volumes: delete one");
     checkQuiet(record);
     const hosts = await requests.survey([]);
-    // The store and the relays refuse the copies of an earlier generation.
+    // With `copies`, the holder need not answer. If its program keeps running, the Patroni store
+    // and the relays of private ports refuse it, because it belongs to an earlier generation.
     if (!volume?.copies) requests.checkHolderAnswers(hosts, volume?.holder?.id);
     const target = node ? requests.hostIn(hosts, node) : this.#choose(record, volume, hosts);
     if (target === undefined) throw refuse("no member that may vote can run it: use --to NODE");
@@ -176,7 +177,8 @@ export class VolumeRestores {
           "last: to delete one anyway, name it with --copy",
       );
     }
-    // The write fails if a return to one of them has started during the survey.
+    // This write changes nothing, but its compare-and-swap fails if an operator has started to
+    // adopt one of these copies during the survey.
     if (record.version > 0) await this.#driver.write(record, record);
     for (const host of hosts) await requests.deletePrevious(host, selectedOn(host, request));
   }
@@ -193,13 +195,14 @@ export class VolumeRestores {
     const { moveFailure: _failure, ...volume }: VolumeRecord = named(record.volumes, place.name) ??
       { kind: "single", path: "", id, epoch: 0, holder: { id, name: target.name } };
     const epochs = hosts.map((host) => copyOn(host, place)?.marker?.epoch ?? 0);
-    const isHeld = volume.copies !== undefined || hosts.some(({ id }) => id === volume.holder?.id);
+    const mayBeInUse = volume.copies !== undefined ||
+      hosts.some(({ id }) => id === volume.holder?.id);
     const moving = {
       ...volume,
       epoch: Math.max(volume.epoch, ...epochs) + 1,
       movingTo: { id: target.id, name: target.name },
       replacedBy,
-      replacement: { copy, isDecided: !isHeld },
+      replacement: { copy, isDecided: !mayBeInUse },
     };
     await this.#driver.write(record, withVolume(record, place.name, moving));
     return moving.epoch;
