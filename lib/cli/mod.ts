@@ -5,31 +5,32 @@
  *                (compose)  (program)   └─► COMMANDS[name] ──► withClient ──► Client
  *                                             (loaded when used)
  *
- * | owns                                            | file                         |
- * |-------------------------------------------------|------------------------------|
- * | access to the machine                           | `compose.ts`, `context.ts`   |
- * | command dispatch                                | `program.ts`, `command.ts`   |
- * | exit codes and usage errors                     | `exit_code.ts`               |
- * | limits                                          | `limits.ts`                  |
- * | what a backup leaves out                        | `backup_omissions.ts`        |
- * | parsing flags, variables and input              | `arguments/`                 |
- * | the commands                                    | `commands/`                  |
- * | connecting to a cluster: clients, tokens, logins | `access/`                   |
- * | starting, logging and stopping a node           | `startup/`                   |
- * | supervising and operating child programs        | `programs/`                  |
- * | the isolated node for development and tests     | `sandbox/`                   |
- * | `muster dev`: watching files, and reloading     | `dev/`                       |
- * | `muster backups` and `restore --from`           | `backups/`                   |
- * | `muster console`                                | `console/`                   |
- * | `muster init`                                   | `init/`                      |
- * | `muster machine`: servers over SSH              | `machine/`                   |
- * | reaching machines and clusters through SSH      | `ssh/`                       |
- * | the package for servers                         | `package/`                   |
- * | signals                                         | `process/`                   |
- * | help, error reports and tables                  | `output/`                    |
- * | terminal I/O and text formatting                | `terminal/`                  |
- * | the `top` screen                                | `top/`                       |
- * | shell completion                                | `completion/`                |
+ * | owns                                             | file                       |
+ * |--------------------------------------------------|----------------------------|
+ * | access to the machine                            | `compose.ts`, `context.ts` |
+ * | command dispatch                                 | `program.ts`, `command.ts` |
+ * | exit codes and usage errors                      | `exit_code.ts`             |
+ * | limits                                           | `limits.ts`                |
+ * | what a backup leaves out                         | `backup_omissions.ts`      |
+ * | parsing flags, variables and input               | `arguments/`               |
+ * | the commands                                     | `commands/`                |
+ * | connecting to a cluster: clients, tokens, logins | `access/`                  |
+ * | starting, logging and stopping a node            | `startup/`                 |
+ * | supervising and operating child programs         | `programs/`                |
+ * | the isolated node for development and tests      | `sandbox/`                 |
+ * | `muster dev`: watching files, and reloading      | `dev/`                     |
+ * | `muster backups` and `restore --from`            | `backups/`                 |
+ * | `muster console`                                 | `console/`                 |
+ * | `muster init`                                    | `init/`                    |
+ * | `muster machine`: servers over SSH               | `machine/`                 |
+ * | `muster postgres`                                | `postgres/`                |
+ * | reaching machines and clusters through SSH       | `ssh/`                     |
+ * | the package for servers                          | `package/`                 |
+ * | signals                                          | `process/`                 |
+ * | help, error reports and tables                   | `output/`                  |
+ * | terminal I/O and text formatting                 | `terminal/`                |
+ * | the `top` screen                                 | `top/`                     |
+ * | shell completion                                 | `completion/`              |
  *
  * Exit codes: 0 success, 1 failure, 2 usage error, 3 no cluster reachable, 4 refused.
  *

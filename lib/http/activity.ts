@@ -17,15 +17,17 @@ export class Activity {
     this.#feeds = feeds;
   }
 
-  /** Lists an event, without what not every reader may see. */
+  /** Adds an event to the list, after redacting the details that not every viewer may see. */
   emit(event: NodeEvent): void {
     // Program output is unbounded, and available through `muster logs`.
     if (event.event === "line") return;
-    // Anyone with `see` reads these events.
+    // An application's error may contain private data, and this list needs only the `see`
+    // permission.
     if (quotesApplication(event)) {
       event = { ...event, message: "A handler failed: see this node's log" } as NodeEvent;
     }
-    // Purging a million jobs would push all other events out of the buffer.
+    // List a bulk action once: purging a million jobs would push all other events out of the
+    // buffer.
     if (this.#bulkActions.continues(event, this.#clock.now())) return;
     event = withoutProducerIds(event);
     const { event: name, ...rest } = event as unknown as JsonObject;

@@ -1,7 +1,7 @@
 import { type ClusterError, type ErrorCode, isInDoubt } from "../base/core/mod.ts";
 
 /** Statuses that invite a retry. */
-const PASSING: ReadonlySet<number> = new Set([429, 503]);
+const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([429, 503]);
 
 /** Security headers for every response: no foreign resources, framing, sniffing or caching. */
 const SAFETY: Readonly<Record<string, string>> = {
@@ -41,10 +41,10 @@ export function jsonAnswer(
  */
 export function errorAnswer(error: ClusterError, more?: object): Response {
   const usual = statusOf(error);
-  const status = PASSING.has(usual) && isInDoubt(error) ? 504 : usual;
+  const status = RETRYABLE_STATUSES.has(usual) && isInDoubt(error) ? 504 : usual;
   return jsonAnswer({ ...error.toJSON(), ...more }, status, {
     ...status === 401 ? { "WWW-Authenticate": 'Bearer realm="muster"' } : {},
-    ...PASSING.has(status) ? { "Retry-After": "1" } : {},
+    ...RETRYABLE_STATUSES.has(status) ? { "Retry-After": "1" } : {},
   });
 }
 

@@ -53,7 +53,10 @@ export class History {
     if (this.#timer === undefined) this.#schedule(0);
   }
 
-  /** Also samples CPU and memory for a while. That costs every member, so it needs a reader. */
+  /**
+   * Also samples CPU and memory for `durationMs`. Measuring them is work for every member, so it is
+   * done only while somebody is viewing the results.
+   */
   sampleUsageFor(durationMs: Millis): void {
     this.#usageUntil = Math.max(this.#usageUntil, this.#clock.now() + durationMs);
   }
@@ -137,8 +140,9 @@ function startsIn({ members }: NumbersView, takenAt: Millis): Map<string, Millis
 }
 
 /**
- * The members whose counts since the previous sample are incomplete. A member's start moves when it
- * restarts, and when the computer that takes the samples has slept.
+ * Counts the members whose figures since the previous sample are incomplete: they did not answer,
+ * or their computed start time has shifted. It shifts when a member restarts, and when the computer
+ * that takes the samples was suspended.
  */
 function countUnseen(
   { members }: NumbersView,

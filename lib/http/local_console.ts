@@ -25,7 +25,11 @@ import { pageAnswer, pageFile } from "./page_files.ts";
 import { RequestGuard } from "./request_guard.ts";
 import { SignIn } from "./sign_in.ts";
 
-/** The gateway on a client's loopback, with that client's rights, for browsers with a link. */
+/**
+ * The HTTP server of `muster console`. It serves the web console and its API on the loopback
+ * address of the user's machine, and forwards requests to the cluster with the user's token. A
+ * browser must first sign in with a single-use link.
+ */
 export class LocalConsole implements AsyncDisposable {
   readonly #ports: Ports;
   readonly #cluster: FailoverClient;
@@ -60,12 +64,12 @@ export class LocalConsole implements AsyncDisposable {
     this.#gateway = new Gateway({
       clock,
       guard: this.#guard,
-      // An action may not be safe to repeat, so a request stays with one member.
+      // A request may not be idempotent, so it is never retried on another member.
       clients: {
         use: async (_, work) => await work(await this.#member()),
         linked: () => undefined,
       },
-      // `#handle` authenticates every request.
+      // The gateway need not check tokens, because `#handle` has authenticated the request.
       isSecured: false,
       log,
       feeds: this.#feeds,
@@ -94,13 +98,12 @@ export class LocalConsole implements AsyncDisposable {
     const events = new WatchEvents(this.#activity.names);
     while (!signal.aborted) {
       try {
-        for await (
-          const message of this.#cluster.watch({ timeoutMs: CONSOLE_RECONNECT_MS, signal })
-        ) {
+        const messages = this.#cluster.watch({ timeoutMs: CONSOLE_RECONNECT_MS, signal });
+        for await (const message of messages) {
           for (const event of events.take(message)) this.#activity.emit(event as NodeEvent);
         }
       } catch (error) {
-        if (!(error instanceof ClusterError) || isFinal(error)) throw error;
+        if (!(error instanceof ClusterError) || isFatal(error)) throw error;
       }
       await sleep(this.#ports.clock, CONSOLE_RECONNECT_MS, signal);
     }
@@ -118,7 +121,7 @@ export class LocalConsole implements AsyncDisposable {
     return `http://${formatAddress(this.#listener.address)}/`;
   }
 
-  /** Only the page's own files, which say nothing about the cluster, need no credential. */
+  /** Authenticates and routes a request. The static files are public: they hold no cluster data. */
   #handle(request: Request): Response | Promise<Response> {
     const { method, headers } = request;
     const url = URL.parse(request.url);
@@ -129,16 +132,16 @@ export class LocalConsole implements AsyncDisposable {
     if (method === "GET" && url.pathname.startsWith("/assets/")) return pageFile(url.pathname);
     const fault = this.#guard.siteFault(request);
     if (fault !== undefined) return errorAnswer(fault);
-    const shown = tokenIn(headers) ?? "";
-    if (this.#signIn.accepts(shown)) return this.#gateway.handle(request);
+    const presented = tokenIn(headers) ?? "";
+    if (this.#signIn.accepts(presented)) return this.#gateway.handle(request);
     const isSigningIn = method === "POST" && url.pathname === "/api/v1/sign-in";
-    const credential = isSigningIn ? this.#signIn.redeem(shown) : undefined;
+    const credential = isSigningIn ? this.#signIn.redeem(presented) : undefined;
     if (credential !== undefined) return jsonAnswer({ credential });
     const advice = "Open the newest link that muster console has printed";
     return errorAnswer(new ClusterError("UNAUTHENTICATED", advice));
   }
 
-  /** The member in use, or else the next that answers. */
+  /** The connection to the current member or, if that is lost, to the next one that answers. */
   #member(): Promise<Client> {
     return this.#cluster.askTogether(
       { timeoutMs: CONSOLE_RECONNECT_MS },
@@ -146,6 +149,7 @@ export class LocalConsole implements AsyncDisposable {
     );
   }
 
+  /** The identity and permissions of the user's token. An unsecured cluster allows everything. */
   async #grant(): Promise<SessionGrant> {
     const tokenId = this.#ports.network.token?.split("-")[0];
     if (tokenId === undefined) return { principal: null, rules: ["admin"] };
@@ -158,6 +162,6 @@ export class LocalConsole implements AsyncDisposable {
   }
 }
 
-function isFinal({ code }: ClusterError): boolean {
+function isFatal({ code }: ClusterError): boolean {
   return ACCESS_CODES.has(code) || code === "OTHER_CLUSTER";
 }

@@ -4,10 +4,13 @@ import { readMembersView } from "../base/wire/mod.ts";
 import { CONSOLE_MASTER_CHECK_MS, CONSOLE_SWITCHES } from "./limits.ts";
 
 /**
- * Leaves a member that has no live master at two checks in a row, until `signal` aborts. The notice
- * of `admin/isolation.ts` is not enough: through SSH a client looks local, and gets none.
+ * Keeps `muster console` on the majority side of a network partition, until `signal` aborts. If its
+ * member has no live master at two checks in a row, it disconnects, so that the client fails over.
  *
- * @param member returns the connection in use, or else one to the next member.
+ * An isolated member normally tells its remote clients to move (`lib/cluster/admin/isolation.ts`).
+ * A client that comes through an SSH tunnel looks local, and gets no such notice.
+ *
+ * @param member returns the current connection, or else connects to the next member.
  */
 export async function seekMajority(
   clock: Clock,

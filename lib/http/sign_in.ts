@@ -2,8 +2,9 @@ import { onAbort } from "../base/core/mod.ts";
 import { SIGN_IN_SECRET_BYTES } from "./limits.ts";
 
 /**
- * Admits browsers to a local console. Links end up in histories and scrollback, so a link carries
- * only a one-use code. The credential that the code buys means nothing to the cluster.
+ * Signs browsers in to `muster console`. Links end up in browser history and terminal scrollback,
+ * so a link carries only a single-use code, which the browser exchanges for a credential. That
+ * credential is valid only for this process, and is not a cluster token.
  */
 export class SignIn {
   readonly #credential: string = newSecret();
@@ -19,9 +20,9 @@ export class SignIn {
   }
 
   /** Exchanges a code for the credential; `undefined` if it is wrong, used or revoked. */
-  redeem(shown: string): string | undefined {
+  redeem(presented: string): string | undefined {
     for (const [code, onUsed] of this.#codes) {
-      if (!isSame(shown, code)) continue;
+      if (!timingSafeEqual(presented, code)) continue;
       this.#codes.delete(code);
       onUsed();
       return this.#credential;
@@ -30,8 +31,8 @@ export class SignIn {
   }
 
   /** Whether this is the credential. */
-  accepts(shown: string): boolean {
-    return isSame(shown, this.#credential);
+  accepts(presented: string): boolean {
+    return timingSafeEqual(presented, this.#credential);
   }
 }
 
@@ -40,11 +41,14 @@ function newSecret(): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-/** Compares in constant time. `node:crypto` would cost every node with `--http` megabytes. */
-function isSame(shown: string, secret: string): boolean {
-  let difference = shown.length ^ secret.length;
+/**
+ * Compares in constant time. Importing `node:crypto` for this would add megabytes of memory to
+ * every node that runs with `--http`.
+ */
+function timingSafeEqual(presented: string, secret: string): boolean {
+  let difference = presented.length ^ secret.length;
   for (let at = 0; at < secret.length; at++) {
-    difference |= shown.charCodeAt(at) ^ secret.charCodeAt(at);
+    difference |= presented.charCodeAt(at) ^ secret.charCodeAt(at);
   }
   return difference === 0;
 }

@@ -1,9 +1,11 @@
 /**
- * Keeps clients from blocking singletons and singleton groups.
+ * Keeps clients from blocking singletons: programs, or groups of them, that run only on the member
+ * that holds the lock `group/NAME`. A client that took that lock would keep them from starting.
  *
- * Their locks are named `group/NAME`, on which members of all versions must agree. Programs may use
- * such names for their own locks, so the prefix cannot be reserved. Instead, a member refuses the
- * locks of the groups that it knows, and a group revokes the claims that clients made anyway.
+ * The locks cannot be renamed, because members of all versions must agree on the name. Nor can the
+ * prefix be reserved, because users' programs may use it for their own locks. Instead, a member
+ * denies clients the locks of the groups that it knows, and a group revokes the leases of clients
+ * that got through anyway.
  *
  * @module
  */
@@ -13,10 +15,16 @@ import type { MemberCalls } from "../base/rpc/mod.ts";
 import { type EvictClaims, LOCKS_SERVICE, type SharedState } from "../cluster/state/mod.ts";
 import { type LeaseView, readLocks } from "../base/wire/mod.ts";
 
-/** Starts the principal of a token of the kind `admin`, the only kind that can have `operate`. */
+/**
+ * The principal (identity) of every admin token starts with this. Only admin tokens can have the
+ * `operate` permission, which allows taking a group's lock.
+ */
 const PRIVILEGED_PRINCIPAL = "client:a";
 
-/** Whether a live release has the singleton or group `APP/NAME`. It needs a replica. */
+/**
+ * Whether a live release has the singleton or group `APP/NAME`. It reads this member's replica of
+ * the applications table, so the member must have one.
+ */
 export function isDeployedGroup(state: Pick<SharedState, "table">, group: string): boolean {
   const [app = "", name = ""] = group.split(/\/(.*)/s);
   const record = state.table<AppTable, never>(APP_TABLE).copy.apps.get(app);
@@ -43,6 +51,7 @@ export function clientEviction(
   };
 }
 
+/** The holder and the waiters of a lock, from the paginated list of locks. */
 async function claimsTo(lock: string, list: (body: Json) => Promise<Json>): Promise<LeaseView[]> {
   let after: Json | undefined;
   do {

@@ -1,3 +1,4 @@
+/** Tests how `muster console` opens its sign-in link, with shell scripts as fake browsers. */
 import { assert, assertEquals } from "@std/assert";
 import { existsSync } from "node:fs";
 import { BrowserLaunch } from "../../lib/cli/console/browser.ts";
@@ -18,7 +19,7 @@ Deno.test("BROWSER may list commands, and an unused link expires with its file",
       const signIn = new SignIn();
       using browser = new BrowserLaunch({ environment: (name) => variables[name] }, clock);
       const code = signIn.issue(() => {}, browser.expired);
-      // The browser does not keep the event loop alive.
+      // The browser's process is unref'd, so a timer must keep the event loop alive until it exits.
       const keepAlive = setInterval(() => {}, 1_000);
       await browser.open(code).finally(() => clearInterval(keepAlive));
       const file = Deno.readTextFileSync(`${folder}/opened`);

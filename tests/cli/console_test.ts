@@ -1,3 +1,4 @@
+/** Tests the authentication and failover of `muster console`, run as a process, over HTTP. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { get } from "node:http";
 import { type Link, type Network, parseAddress, retry } from "../../lib/base/core/mod.ts";
@@ -12,7 +13,9 @@ import { found, NOBODY, run } from "./harness.ts";
 
 const MUSTER = [Deno.execPath(), "run", "-A", MAIN];
 
-/** Requests to the console of a command, before and after using its first link. */
+/**
+ * Waits for the command's first sign-in link. Returns its parts, and functions to send requests.
+ */
 async function consoleOf(command: Child) {
   const [, base = "", port = "", code = ""] = await command.printed(
     /(http:\S+:(\d+)\/)#sign-in\/(\w+)/,
@@ -40,16 +43,15 @@ Deno.test("the console's port gives nothing without the credential, or to anothe
   const args = ["console", "--clusterip", node.address];
   const command = stack.adopt(new Child([...PROGRAM, ...args]), (child) => child.kill());
   const { base, port, code, ask, signIn } = await consoleOf(command);
-  for (
-    const path of [
-      "metrics",
-      "readyz",
-      "livez",
-      "api/v1/members",
-      "api/v1/stream",
-      "%61pi/v1/status",
-    ]
-  ) {
+  const protectedPaths = [
+    "metrics",
+    "readyz",
+    "livez",
+    "api/v1/members",
+    "api/v1/stream",
+    "%61pi/v1/status",
+  ];
+  for (const path of protectedPaths) {
     for (const secret of ["", code]) {
       assertEquals((await ask(`GET /${path}`, secret)).status, 401, path);
     }
@@ -65,6 +67,7 @@ Deno.test("the console's port gives nothing without the credential, or to anothe
   assertEquals((await ask("GET /metrics", "")).status, 401);
   assertEquals((await ask("GET /metrics", credential, foreign)).status, 403);
   assertEquals((await ask("GET /api/v1/usage", credential)).status, 400);
+  // After DNS rebinding, a request arrives with another site's Host header.
   const headers = { host: `rebound.example:${port}`, authorization: `Bearer ${credential}` };
   const rebound = await new Promise((resolve) =>
     get(
@@ -93,7 +96,11 @@ Deno.test(
         stack.adopt(new Child(["env", `XDG_CONFIG_HOME=${folder}`, ...MUSTER, ...args]), (child) =>
           child.kill());
       const node = start(
-        ...["--secure", "--makeMasterOnError", "--myport=0", "--name=ada", `--data=${folder}/data`],
+        "--secure",
+        "--makeMasterOnError",
+        "--myport=0",
+        "--name=ada",
+        `--data=${folder}/data`,
         "--clusterip=127.0.0.1:1",
         `--state=etcd://${etcd.addresses[0]}`,
       );
@@ -124,6 +131,7 @@ Deno.test("the console leaves a member that is cut off from the majority", async
   await using stack = new AsyncDisposableStack();
   const adasLinks: Link[] = [];
   let isCut = false;
+  // Starts a node whose connections to or from ada are recorded, and fail once `isCut` is set.
   const start = (name: string, ada = NOBODY) => {
     const ports = stack.adopt(new KillablePorts(), (each) => each.die());
     const dial: Network["dial"] = (address, timeoutMs, handler) =>

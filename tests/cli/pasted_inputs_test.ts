@@ -1,4 +1,8 @@
-/** Each table maps an input in the syntax of another tool to the cause that must be named. */
+/**
+ * Tests the errors and warnings for input pasted in the syntax of another tool, such as Docker
+ * Compose. Each table maps an input to a phrase that its message must contain. `hunter2` stands for
+ * a password, which no message may reveal.
+ */
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import {
@@ -18,21 +22,21 @@ import { assertRun, DAEMON, DeployWorld } from "../hosting/apps/deploy_world.ts"
 import { runWith } from "./played_member.ts";
 import { DESK } from "./simulated_machines.ts";
 
-/** An empty cause stands for an input about which nothing may be said. */
-function assertSaid(
-  say: (input: string) => string | undefined,
+/** Checks the message for each input. An empty cause means that there must be no message. */
+function assertMessages(
+  messageFor: (input: string) => string | undefined,
   causes: Record<string, string>,
 ): void {
   for (const [input, cause] of Object.entries(causes)) {
-    const said = say(input) ?? "";
-    if (cause === "") assertEquals(said, "", input);
-    assertStringIncludes(said, cause, input);
-    assert(!said.includes("hunter2"), said);
+    const message = messageFor(input) ?? "";
+    if (cause === "") assertEquals(message, "", input);
+    assertStringIncludes(message, cause, input);
+    assert(!message.includes("hunter2"), message);
   }
 }
 
 function assertRefused(read: (input: string) => unknown, causes: Record<string, string>): void {
-  assertSaid((input) => assertThrows(() => read(input), Error, "", input).message, causes);
+  assertMessages((input) => assertThrows(() => read(input), Error, "", input).message, causes);
 }
 
 function withFields(fields: string) {
@@ -80,7 +84,7 @@ Deno.test("services.json names the cause of a refusal, and shows no secret", () 
 });
 
 Deno.test("a value that is taken literally stays valid, with a warning", () => {
-  assertSaid((fields) => foreignSyntaxWarnings(withFields(fields)).join(), {
+  assertMessages((fields) => foreignSyntaxWarnings(withFields(fields)).join(), {
     '"volumes": {"data": {"path": "./data:/data"}}': "SOURCE:TARGET",
     '"image": "a", "volumes": {"data": {"path": "/data:ro"}}': ":MODE",
     '"volumes": {"data": {"path": "$HOME/data"}}': "not expanded",
@@ -89,7 +93,7 @@ Deno.test("a value that is taken literally stays valid, with a warning", () => {
     '"build": "."': '"dockerfile"',
     '"build": "./build.sh", "env": null': "",
   });
-  assertSaid((fields) => foreignSyntaxWarnings(withProgram(fields)).join(), {
+  assertMessages((fields) => foreignSyntaxWarnings(withProgram(fields)).join(), {
     '"envFile": "~/.env"': "not expanded",
     '"cwd": "apps\\\\web"': "Windows",
     '"http": {"port": 80, "hosts": ["_"]}': 'leave out "hosts"',
@@ -98,7 +102,7 @@ Deno.test("a value that is taken literally stays valid, with a warning", () => {
 });
 
 Deno.test("a doubtful secret gets a warning, and an ordinary one none", () => {
-  assertSaid((KEY) => secretWarnings({ KEY }).join(), {
+  assertMessages((KEY) => secretWarnings({ KEY }).join(), {
     '"ann:hunter2" ': "quotes",
     "hunter2\r": "Windows",
     "hunter2 ": "white space",
@@ -112,7 +116,7 @@ Deno.test("a doubtful secret gets a warning, and an ordinary one none", () => {
     '{"a": "b"}': "",
     "-----BEGIN A-----\nb\n-----END A-----\n": "",
   });
-  assertSaid((value) => loginWarnings("TESTERS", value).join(), {
+  assertMessages((value) => loginWarnings("TESTERS", value).join(), {
     '{"ann":"hunter2"}': "JSON",
     'bob:other\nann:"hunter2"': "quotes",
     "https://ann:hunter2@shop.test": "URL",
@@ -137,7 +141,7 @@ Deno.test("a doubtful secret gets a warning, and an ordinary one none", () => {
 });
 
 Deno.test("a registry login that can be set is one that a pull can read", () => {
-  assertSaid(registryLoginFault, {
+  assertMessages(registryLoginFault, {
     '{"auths": {}}': "config.json",
     "ghp_hunter2": "its user",
     "ann:p@hunter2": "registry's host",
@@ -169,7 +173,7 @@ Deno.test("the address of a repository, database or host is refused with its cau
     "rest:https://bk:hunter2/a@nas/": "percent-encode",
     "D:\\backups": "on the members",
   });
-  assertSaid((address) => adviceFor(address, DOUBTFUL_ADDRESSES), {
+  assertMessages((address) => adviceFor(address, DOUBTFUL_ADDRESSES), {
     "s3:bucket/path": "taken as a host",
     "s3:https://bucket.s3.eu-west-1.amazonaws.com/path": "include the bucket",
     "sftp:bk@nas:2222/srv": "for a port",

@@ -1,3 +1,4 @@
+/** Tests a simulated cluster in which one member's disk stalls and another's process is paused. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { DeployWorld } from "../hosting/apps/deploy_world.ts";
 
@@ -13,6 +14,7 @@ Deno.test("a stalled disk or CPU is named, and a revoked token stays out meanwhi
   machines.disks.get("/data2")!.stalledUntil = machines.world.now + 20_000;
   await world.succeed("token", "revoke", token.split("-")[3]!);
   await machines.pass(1_000);
+  // node2 refuses the token (exit code 4), although it cannot write the revocation to disk yet.
   assertEquals((await ask()).code, 4);
   world.process(3).pause();
   await machines.pass(3_000);

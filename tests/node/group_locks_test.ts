@@ -1,3 +1,4 @@
+/** Tests that a client cannot block a singleton program by taking its lock, `group/NAME`. */
 import { assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import { connect } from "../../lib/mod.ts";
 import { EtcdServer, WHY_NO_ETCD } from "../support/etcd_server.ts";
@@ -11,7 +12,7 @@ const SERVICES = {
 };
 const LOCK = "group/beat";
 
-/** The master does not know the singleton, which is in the services file of other members. */
+/** Runs the scenario. The singleton is in bob's services file, so the master does not know it. */
 async function checkSingleton(folder: string, ...flags: string[]): Promise<void> {
   const services = ["--services", `${folder}/services.json`];
   Deno.writeTextFileSync(`${folder}/services.json`, JSON.stringify(SERVICES));
@@ -21,18 +22,20 @@ async function checkSingleton(folder: string, ...flags: string[]): Promise<void>
   await site.until("ps", /beat#1 +bob/);
   await site.ok("stop beat");
   const token = await site.ok("token create --role client");
-  await using near = await connect({ clusterip: site.nodes.get("bob")!.address, token });
-  await assertRejects(() => near.lock(LOCK), Error, "does not let you operate group/beat");
-  await using _own = await near.lock(`${LOCK}/own`);
+  await using viaBob = await connect({ clusterip: site.nodes.get("bob")!.address, token });
+  await assertRejects(() => viaBob.lock(LOCK), Error, "does not let you operate group/beat");
+  await using _own = await viaBob.lock(`${LOCK}/own`);
 
-  await using far = await connect({ clusterip: site.first.address, token });
-  const taken = await far.lock(LOCK, { ttlMs: 3_000 });
+  // The master grants the lock, but starting the singleton revokes the client's lease.
+  await using viaMaster = await connect({ clusterip: site.first.address, token });
+  const taken = await viaMaster.lock(LOCK, { ttlMs: 3_000 });
   await site.ok("start beat");
   assertMatch(await site.ok("ps"), /beat#1 +bob/);
   assertEquals((await taken.lost).code, "LEASE_NOT_FOUND");
   assertMatch(await site.ok("locks"), /group\/beat\/own/);
   if (!HAS_RELEASES || flags.length > 0) return;
 
+  // A member of release 0.5.0 must use the same lock, so that the singleton never runs twice.
   await using released = new ProcessCluster(await mainOf("e6320a33"));
   await released.start(
     "old",

@@ -1,3 +1,4 @@
+/** Checks a node's health from a client, for `muster health` and `muster machine`. */
 import {
   CALL_TIMEOUT_MS,
   ClusterError,
@@ -14,7 +15,7 @@ import {
   quorumReadMs,
   timeOfView,
 } from "../../messaging/client/surveys/mod.ts";
-import { readMembersView, readPrograms } from "../../base/wire/mod.ts";
+import { type ProgramView, readMembersView, readPrograms } from "../../base/wire/mod.ts";
 import { HEALTH_POLL_MS, HEALTH_STABLE_MS, HEALTH_WAIT_MS } from "../limits.ts";
 import { KEY_VALUE_SERVICE } from "../../cluster/state/access/mod.ts";
 import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
@@ -38,7 +39,7 @@ export interface Health extends JsonObject {
 
 /** What a health check requires, besides membership, a master and a quorum. */
 export interface HealthCheck {
-  /** Whether to repeat it until the node is healthy, and also require ready programs. */
+  /** Whether to poll until the node is healthy. Its programs must then be ready too. */
   readonly isWaiting?: boolean;
   /** How many voter failures the cluster must tolerate. Default: 0. */
   readonly mayFail?: number;
@@ -57,8 +58,8 @@ export async function checkHealth(target: ClusterTarget, check: HealthCheck): Pr
   let health: Health | ClusterError | undefined;
   while (true) {
     const leftMs = Math.max(1, Math.round(giveUpAt - clock.now()));
-    const latest = await examine(target, check, isWaiting ? tryMs(leftMs) : leftMs);
-    // An attempt that the deadline has cut short must not hide what the one before it found.
+    const latest = await checkOnce(target, check, isWaiting ? attemptTimeoutMs(leftMs) : leftMs);
+    // The last attempt may fail only for lack of time. The previous result is more useful then.
     const isOutOfTime = leftMs < CALL_TIMEOUT_MS && Math.round(giveUpAt - clock.now()) <= 1;
     const wasCutShort = latest instanceof ClusterError
       ? isOutOfTime || leftMs < 2 * HEALTH_POLL_MS
@@ -75,30 +76,35 @@ export async function checkHealth(target: ClusterTarget, check: HealthCheck): Pr
 }
 
 /** Caps one attempt's timeout, because a node that hangs now may answer the next attempt. */
-function tryMs(leftMs: Millis): Millis {
+function attemptTimeoutMs(leftMs: Millis): Millis {
   return Math.min(leftMs, CALL_TIMEOUT_MS);
 }
 
 /** Checks once. A retryable error, such as no answer, is returned instead of thrown. */
-async function examine(
+async function checkOnce(
   target: ClusterTarget,
   check: HealthCheck,
   timeoutMs: Millis,
 ): Promise<Health | ClusterError> {
   try {
     const time = { wholeMs: timeoutMs };
-    return await withConnection(target, (access) => ask(access, check, target.ports), time);
+    return await withConnection(target, (access) => queryHealth(access, check, target.ports), time);
   } catch (error) {
     if (error instanceof ClusterError && error.retryable) return error;
     if (!(error instanceof ClusterError) || error.code !== "SECURED") throw error;
     if (target.ports.network.token !== undefined) throw error;
     const ports = await check.logIn?.();
     if (ports === undefined) throw error;
-    return await examine({ ...target, ports }, check, timeoutMs);
+    return await checkOnce({ ...target, ports }, check, timeoutMs);
   }
 }
 
-async function ask(access: ClusterAccess, check: HealthCheck, { clock }: Ports): Promise<Health> {
+/** Reads the node's status, tests the quorum, and collects the reasons why it is unhealthy. */
+async function queryHealth(
+  access: ClusterAccess,
+  check: HealthCheck,
+  { clock }: Ports,
+): Promise<Health> {
   const { client, ask, timeoutMs } = access;
   const giveUpAt = clock.now() + timeoutMs;
   const { phase, master, term, notes, profile, engine, deploys, consensus } = await ask({
@@ -119,8 +125,8 @@ async function ask(access: ClusterAccess, check: HealthCheck, { clock }: Ports):
       .then(() => undefined, (thrown) => ClusterError.from(thrown));
     quorum = error === undefined;
     if (error !== undefined) reasons.push(error.message);
-    else reasons.push(...await stillMissing(access, check, clock.wallTime()));
-    // Reads need no disk.
+    else reasons.push(...await unmetRequirements(access, check, clock.wallTime()));
+    // The read succeeds even if stalled disks block all writes, so check for those separately.
     reasons.push(...listOf(consensus, "blockedBy").map((name) => `the disk of ${name} is stalled`));
     if (check.isWaiting) reasons.push(...unservedApplications(deploys));
   } else if (isMember) {
@@ -145,10 +151,10 @@ async function ask(access: ClusterAccess, check: HealthCheck, { clock }: Ports):
 }
 
 /**
- * What a restarted node still lacks: its vote, which returns after a second or two, and ready
- * programs.
+ * The reasons why the optional requirements of `check` are not met. They catch a node that has just
+ * restarted: it regains its vote only after a second or two, and its programs must start.
  */
-async function stillMissing(
+async function unmetRequirements(
   access: ClusterAccess,
   check: HealthCheck,
   wallTime: Millis,
@@ -166,33 +172,42 @@ async function stillMissing(
     missing.push(...await failoverObstacles(access));
   }
   if (!check.isWaiting) return missing;
-  // The last attempt has almost no time left, and must still find the reason.
+  // This request has its own timeout, because the last attempt has almost no time left and must
+  // still report which program is not ready.
   const programs = await askServing(access, node, { op: "ps" }, CALL_TIMEOUT_MS).then(readPrograms)
     .catch((error: ClusterError) => {
       // The token may lack the right to ask, and an older node may not support the request.
       if (error.code === "TIMEOUT" || error.code === "UNREACHABLE") missing.push(error.message);
       return [];
     });
-  for (const { program, state, workers, reason, http } of programs) {
-    const isMeantToServe = state !== "stopped" && state !== "waiting" && workers.length > 0;
-    const doesServe = workers.some(({ state }) => state === "ready" || state === "draining");
-    // A program that dies soon after every start is ready most of the time.
-    const hasJustCrashed = workers.some(({ state, restarts, sinceMs }) =>
-      restarts > 0 &&
-      (state === "ready" ? sinceMs < HEALTH_STABLE_MS : state === "starting" || state === "waiting")
-    );
-    if (isMeantToServe && !doesServe) missing.push(`its program ${program} is not ready`);
-    else if (reason !== undefined) missing.push(`its program ${program} is ${reason}`);
-    else if (state === "crash-looping") missing.push(`its program ${program} is crash-looping`);
-    else if (hasJustCrashed) missing.push(`its program ${program} has just crashed`);
-    else if (http?.traffic?.proxy.state === "down") {
-      missing.push(`the proxy does not listen on the port of its program ${program}`);
-    }
-  }
-  return missing;
+  return [...missing, ...programs.flatMap((program) => programProblem(program) ?? [])];
 }
 
-/** An application that has not started has no programs in `ps` that could count as not ready. */
+/** Why a program makes its node unhealthy, if it does. */
+function programProblem(
+  { program, state, workers, reason, http }: ProgramView,
+): string | undefined {
+  const isMeantToServe = state !== "stopped" && state !== "waiting" && workers.length > 0;
+  const isServing = workers.some(({ state }) => state === "ready" || state === "draining");
+  // Readiness is not enough: a program that dies soon after every start is ready most of the time.
+  const hasJustCrashed = workers.some(({ state, restarts, sinceMs }) =>
+    restarts > 0 &&
+    (state === "ready" ? sinceMs < HEALTH_STABLE_MS : state === "starting" || state === "waiting")
+  );
+  if (isMeantToServe && !isServing) return `its program ${program} is not ready`;
+  if (reason !== undefined) return `its program ${program} is ${reason}`;
+  if (state === "crash-looping") return `its program ${program} is crash-looping`;
+  if (hasJustCrashed) return `its program ${program} has just crashed`;
+  if (http?.traffic?.proxy.state === "down") {
+    return `the proxy does not listen on the port of its program ${program}`;
+  }
+  return undefined;
+}
+
+/**
+ * Describes the applications that the node has yet to start. The check of programs misses them,
+ * because their programs are not in `ps` yet.
+ */
 function unservedApplications(deploys: unknown): string[] {
   return [
     ...listOf(deploys, "unstarted")

@@ -1,3 +1,4 @@
+/** Typed requests that create, list and revoke a secured cluster's join and access tokens. */
 import {
   ClusterError,
   isInteger,
@@ -29,7 +30,9 @@ export interface TokenView {
   readonly usesLeft: number | null;
   readonly expiresAt: Millis | null;
   readonly note: string;
-  /** Whether it was written on a host that has been removed. A master of 0.5.0 never says so. */
+  /**
+   * Whether it was stored on a host that has since been removed. Always false with a 0.5.0 master.
+   */
   readonly isOrphaned: boolean;
 }
 
@@ -61,7 +64,7 @@ export function revokeToken(target: ClusterTarget, id: string): Promise<JsonObje
   return askSecurity(target, { op: "token-revoke", id });
 }
 
-/** The pins of the CAs that the cluster trusts now. Each token contains the pin of its CA. */
+/** The pins (fingerprints) of the CAs that the cluster trusts. A token contains its CA's pin. */
 export async function trustedPins(target: ClusterTarget): Promise<string[]> {
   const { authorities } = await askSecurity(target, { op: "ca-status" });
   return objectsIn(authorities).map(({ pin }) => String(pin));

@@ -16,7 +16,7 @@ import type { ParsedArguments } from "../arguments/flags.ts";
 
 /** Where requests go, and with which credentials. */
 export interface ClusterTarget {
-  /** Their network presents the token, and takes any route through SSH. */
+  /** The I/O interfaces. `ports.network` presents the token, and tunnels through SSH if needed. */
   readonly ports: Ports;
   /** The members to try. */
   readonly addresses: readonly Address[];

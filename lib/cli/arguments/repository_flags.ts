@@ -26,7 +26,7 @@ export const REPOSITORY_FLAGS: Command["flags"] = [
   },
 ];
 
-/** The flags that choose a run. */
+/** The flags that select one backup run, by time or by ID. */
 export const RUN_FLAGS: Command["flags"] = [{
   name: "at",
   value: "TIME",
@@ -59,7 +59,8 @@ export function runChoice(args: ParsedArguments, context: CommandContext): RunCh
 function timeOf(text: string, context: CommandContext): number {
   const now = context.ports().clock.wallTime();
   try {
-    // As Unix milliseconds, it would be centuries ahead and select the latest run.
+    // Digits such as 20260131090000 would be read as Unix milliseconds. That is centuries ahead,
+    // and would select the latest backup.
     if (/^\d{14,}$/.test(text)) throw new TypeError("expected a time like 2026-01-31T09:00:00Z");
     const at = parseLogTime(text, now);
     if (at > now) context.output.err(`Warning: --at means ${isoTime(at)}, which is in the future`);

@@ -1,4 +1,7 @@
-/** What a secret was probably not meant to contain. Any text can be right, so these only warn. */
+/**
+ * Detects likely copy-and-paste mistakes in the values of secrets. Any string can be a valid
+ * secret, so these are warnings and never errors.
+ */
 import { adviceFor, type Mistake } from "../../base/core/mod.ts";
 
 const MISTAKES: readonly Mistake[] = [
@@ -19,7 +22,7 @@ const MISTAKES: readonly Mistake[] = [
   },
 ];
 
-/** A line for each doubtful value. None shows any part of a value. */
+/** Returns a warning for each suspicious value. No warning reveals any part of a value. */
 export function secretWarnings(values: Readonly<Record<string, string | undefined>>): string[] {
   return Object.entries(values).flatMap(([name, value = ""]) => {
     const isAssignment = value.replace(/^export /, "").startsWith(`${name}=`);

@@ -134,6 +134,7 @@ const forgetCommand: Command = {
   },
 };
 
+/** The parts that a backup lacks, not counting the state if retention has deleted it. */
 function missingFrom({ missed, isTrimmed }: RunView): string[] {
   return missed.filter((part) => !isTrimmed || part !== "state");
 }

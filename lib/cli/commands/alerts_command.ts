@@ -26,7 +26,7 @@ import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { formatAge, formatTable, jsonLine, sanitize } from "../terminal/mod.ts";
 
-/** `muster alerts …`: manages the channels that are told of problems. */
+/** `muster alerts …`: manages the notification channels for the cluster's problems. */
 export const alertsCommand: Command = {
   name: "alerts",
   summary: "send problems to a chat, ntfy, mail or a webhook",
@@ -69,7 +69,8 @@ const addCommand: Command = {
     ["muster alerts add team", "asks for the URL without showing it"],
     ["muster alerts add pulse --heartbeat < url.txt", "for a service that notices silence"],
   ],
-  // The usual error for a surplus argument would quote it.
+  // `nameOf` rejects extra arguments. The parser's own error would print them, and one may be a
+  // secret URL.
   arguments: [1, Infinity],
   async run(args, context) {
     const name = nameOf(args);
@@ -224,6 +225,7 @@ function print(
   context.output.out(args.isOn("json") ? jsonLine(json) : lines.map(sanitize).join("\n"));
 }
 
+/** Sends one operation to the cluster's alerts service. */
 async function ask<Op extends keyof AlertOperations>(
   args: ParsedArguments,
   context: CommandContext,

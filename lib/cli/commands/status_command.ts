@@ -148,7 +148,7 @@ async function printFindings(
   { output }: CommandContext,
 ): Promise<void> {
   const { risks = [], replicated, backups } = deployStatus(reports);
-  // Notes and risks have their own lines.
+  // Node notes and single points of failure are printed separately, so they are left out here.
   const problems = findProblems(reports).problems
     .filter(({ code }) => code !== "NODE_NOTE" && code !== "SINGLE_POINT_OF_FAILURE");
   const lines = [

@@ -3,9 +3,9 @@ import type { CommandContext } from "../context.ts";
 import { BROWSER_LINK_MS } from "../limits.ts";
 
 /**
- * Opens a secret link. Every user can read a browser's arguments, and could use the link first, so
- * the browser gets a private file that redirects to it. The file is deleted on disposal, or after
- * `BROWSER_LINK_MS`.
+ * Opens the console's secret sign-in link in a browser. Other users of the machine can read a
+ * process's arguments and could use the link first, so the browser is given a private file that
+ * redirects to it. The file is deleted on disposal, or after `BROWSER_LINK_MS`.
  */
 export class BrowserLaunch implements Disposable {
   readonly #environment: CommandContext["environment"];
@@ -72,11 +72,14 @@ export class BrowserLaunch implements Disposable {
   }
 }
 
-/** By convention `BROWSER` lists commands like `PATH`, and `%s` stands for what to open. */
+/**
+ * The command lines to try for the `BROWSER` variable. By convention, its entries are separated as
+ * in `PATH`, and `%s` stands for the file to open.
+ */
 function* commandsIn(variable: string, file: string): Iterable<string[]> {
   for (const entry of variable.split(Deno.build.os === "windows" ? ";" : ":")) {
     if (entry.trim() === "") continue;
-    // A program's path may contain spaces.
+    // Try the whole entry as a program first, because a path may contain spaces.
     yield [entry, file];
     const words = entry.trim().split(/\s+/);
     if (entry.includes("%s")) yield words.map((word) => word.replace(/["']?%s["']?/, () => file));

@@ -31,30 +31,31 @@ export const consoleCommand: Command = {
   async run(args, context) {
     const { output, ports } = context;
     const port = portOf(args, "port") ?? 0;
-    using ending = shutdownSignal(context, timeoutOf(args), "every");
-    const { signal } = ending;
+    using shutdown = shutdownSignal(context, timeoutOf(args), "every");
+    const { signal } = shutdown;
     const bounds = { signal, withinMs: timeoutOf(args) };
     await using cluster = await FailoverClient.connect(ports(), membersOf(args), bounds);
-    // A token without `see` fails here, before a browser opens.
+    // A token without the `see` permission fails here, before a browser opens.
     await cluster.request({ type: "members" }, { timeoutMs: CALL_TIMEOUT_MS, signal });
 
     const { LocalConsole } = await import("../../http/mod.ts");
     const listen = await context.listenForHttp();
-    await using served = new LocalConsole(ports(), cluster, listen, port);
+    await using server = new LocalConsole(ports(), cluster, listen, port);
     const printLink = (label: string): void => {
-      const url = served.link(() => printLink("For another browser"));
+      const url = server.link(() => printLink("For another browser"));
       output.out(args.isOn("json") ? jsonLine({ url }) : `${label}: ${url}`);
     };
     printLink("Console, until Ctrl-C");
 
     using browser = new BrowserLaunch(context, ports().clock);
     if (!args.isOn("print")) {
-      browser.open(served.link(() => browser[Symbol.dispose](), browser.expired)).catch((error) => {
+      const link = server.link(() => browser[Symbol.dispose](), browser.expired);
+      browser.open(link).catch((error) => {
         browser[Symbol.dispose]();
         output.err(`Cannot start a browser (${messageOf(error)}): open the link yourself`);
       });
     }
-    await served.follow(signal);
+    await server.follow(signal);
     return EXIT.done;
   },
 };

@@ -2,8 +2,9 @@ import type { HttpOptions, ProgramPlan } from "../../hosting/workers/mod.ts";
 import { DEV_PORT_OFFSET } from "./limits.ts";
 
 /**
- * The local ports of the programs whose certificates only a cluster has. They are served over plain
- * HTTP under any name, so each site needs a port of its own.
+ * Assigns local ports, by program name, to the HTTPS programs whose certificates exist only in a
+ * cluster. `muster dev` serves them over plain HTTP and ignores the host name, so each site needs
+ * its own port. Programs that serve different paths of one site share a port.
  */
 export function sitePorts(plans: readonly ProgramPlan[]): Map<string, number> {
   const taken = new Set(plans.flatMap(({ http }) => http && !needsCluster(http) ? http.port : []));
@@ -14,7 +15,8 @@ export function sitePorts(plans: readonly ProgramPlan[]): Map<string, number> {
     let free = http.port < 1_024 ? http.port + DEV_PORT_OFFSET : http.port;
     while (taken.has(free)) free++;
     const sites = (http.hosts ?? [""]).map((host) => `${host.toLowerCase()}:${http.port}`);
-    const [port = free] = sites.flatMap((site) => bySite.get(site) ?? []);
+    const assigned = sites.flatMap((site) => bySite.get(site) ?? []);
+    const port = assigned[0] ?? free;
     for (const site of sites) bySite.set(site, port);
     taken.add(port);
     byProgram.set(name, port);

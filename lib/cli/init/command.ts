@@ -71,8 +71,8 @@ export const initCommand: Command = {
     if (source !== undefined) return await initFrom(source, args.positionals, domains, context);
     const [typed, directory = "."] = args.positionals;
     if (typed === undefined) {
-      const mayLook = Deno.permissions.querySync({ name: "read" }).state === "granted";
-      const dockerfile = DOCKERFILES.find((name) => mayLook && existsSync(name));
+      const canRead = Deno.permissions.querySync({ name: "read" }).state === "granted";
+      const dockerfile = DOCKERFILES.find((name) => canRead && existsSync(name));
       if (dockerfile !== undefined) return await initFrom(dockerfile, [], domains, context);
       throw new UsageError(`init needs a language (${LANGUAGES.join(", ")}), or --from FILE`);
     }
@@ -157,6 +157,7 @@ function readIfFile(path: string): Uint8Array | undefined {
   return statSync(path, { throwIfNoEntry: false })?.isFile() ? readFileSync(path) : undefined;
 }
 
+/** Reads the file at `location` or, if that is a directory, its files that match `names`. */
 function* readFiles(
   location: string,
   names: RegExp,

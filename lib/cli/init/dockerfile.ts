@@ -1,4 +1,7 @@
-/** Writes the `services.json` for a Dockerfile. What its base image sets shows only in a deploy. */
+/**
+ * Generates a `services.json` from a Dockerfile's `EXPOSE` and `VOLUME` instructions, for `muster
+ * init`. The base image is not pulled, so its ports and volumes are unknown until a deploy.
+ */
 import { posix } from "node:path";
 import { isInteger, isWithin, type JsonObject } from "../../base/core/mod.ts";
 
@@ -9,13 +12,13 @@ interface Stage {
   readonly variables: Map<string, string>;
 }
 
-/** The usual names of such a file. */
+/** The usual file names of a Dockerfile. */
 export const DOCKERFILES: readonly string[] = ["Dockerfile", "Containerfile"];
 
-/** The public port, unless the image's own needs no privilege. */
+/** The public port if the Dockerfile exposes no port, or a privileged one (below 1024). */
 const PUBLIC_PORT = 3_000;
 
-/** An application with one web program, and what its user should check. */
+/** Returns an application with one web program, and notes on what the user should check. */
 export function dockerfileApplication(
   name: string,
   dockerfile: string,
@@ -55,6 +58,7 @@ export function dockerfileApplication(
   return { file, notes };
 }
 
+/** The settings of the final build stage, including those inherited from earlier stages. */
 function lastStage(text: string): Stage {
   const stages = new Map<string, Stage>();
   const beforeFrom: Stage = { ports: new Set(), volumes: new Set(), variables: new Map() };
@@ -90,13 +94,15 @@ function lastStage(text: string): Stage {
   return stage;
 }
 
-/** The lines without comments and here-documents, and with their continuations. */
+/** Splits a Dockerfile into instructions, one string each. */
 function instructionsOf(text: string): string[] {
-  return text.replaceAll("\r", "").replace(/^[ \t]*#.*\n?/gm, "")
-    .replace(/<<-?["']?(\w+)["']?.*\n[^]*?^\t*\1$/gm, "").replace(/\\[ \t]*\n+/g, "").split("\n");
+  const withoutComments = text.replaceAll("\r", "").replace(/^[ \t]*#.*\n?/gm, "");
+  const withoutHeredocs = withoutComments.replace(/<<-?["']?(\w+)["']?.*\n[^]*?^\t*\1$/gm, "");
+  const withJoinedLines = withoutHeredocs.replace(/\\[ \t]*\n+/g, "");
+  return withJoinedLines.split("\n");
 }
 
-/** It also takes the words out of a JSON array. An unknown variable stays as it is written. */
+/** Splits an instruction in shell or JSON form into words, and expands the known variables. */
 function wordsOf(line: string, variables: ReadonlyMap<string, string>): string[] {
   const expanded = line.replace(
     /\$(?:(\w+)|\{(\w+)(?::?-([^}]*))?\})/g,
@@ -107,7 +113,7 @@ function wordsOf(line: string, variables: ReadonlyMap<string, string>): string[]
   );
 }
 
-/** Names each outermost path after its last part. */
+/** Declares a volume for each path that is not inside another, named after its last component. */
 function volumesAt(paths: readonly string[]): JsonObject {
   const volumes = new Map<string, JsonObject>();
   for (const path of paths) {

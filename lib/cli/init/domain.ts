@@ -1,3 +1,4 @@
+/** Applies `muster init --domain` to a generated `services.json`. */
 import { readApplication } from "../../hosting/apps/config/mod.ts";
 import { messageOf } from "../../base/core/mod.ts";
 import { UsageError } from "../exit_code.ts";
@@ -8,7 +9,7 @@ export function needsWebProgram(): UsageError {
   return new UsageError("--domain needs a Dockerfile, or a Procfile with a web process");
 }
 
-/** A converted `services.json` whose program `web` is served at the names of `--domain`, if any. */
+/** Returns the file's text with the program `web` served at `names`, or unchanged without names. */
 export function withDomain(text: string, names: readonly string[]): string {
   if (names.length === 0) return text;
   const file = JSON.parse(text);
@@ -17,6 +18,7 @@ export function withDomain(text: string, names: readonly string[]): string {
   try {
     readApplication(file);
   } catch (cause) {
+    // The user typed `--domain`, so the error names that flag instead of the generated field.
     const reason = messageOf(cause).replace("programs.web.http.", "--");
     throw new UsageError(sanitize(reason), { cause });
   }

@@ -48,7 +48,7 @@ export async function grantMissingTokens(
   }
 }
 
-/** Revokes the tokens that a node's host was given, which a master of 0.5.0 leaves to us. */
+/** Revokes the tokens of a node's host. A 0.5.0 master does not do so when it removes the node. */
 export function revokeAdminToken(cluster: Cluster, node: string): Promise<void> {
   return revoke(cluster, noteOf(node));
 }

@@ -124,7 +124,9 @@ export class Cluster {
     }
   }
 
-  /** Has a member try the sandboxes of images. It can do without, so a failure only warns. */
+  /**
+   * Checks that a member can run container images. Images are optional, so a failure only warns.
+   */
   async tryImages({ destination }: Host, address: string): Promise<void> {
     try {
       await using client = await this.#connect([address]);

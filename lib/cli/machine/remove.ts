@@ -63,6 +63,7 @@ export async function remove(session: Session): Promise<void> {
   );
 }
 
+/** Drops a removed machine's SSH destinations, unless another member now has its address. */
 function forgetDestinations(cluster: Cluster, { node, member, host }: Target): void {
   for (const [address, destination] of Object.entries(cluster.destinations)) {
     const isOwn = address === member?.address || destination === host?.destination;

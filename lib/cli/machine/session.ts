@@ -50,7 +50,7 @@ export class Session implements AsyncDisposable {
     return Math.ceil(this.startMs / 1000);
   }
 
-  /** Prints a line after all earlier ones. The two streams have separate buffers. */
+  /** Prints a line once all earlier ones are flushed, so that stdout and stderr stay in order. */
   print(stream: "out" | "err", line: string): void {
     const { output } = this.context;
     this.#printed = this.#printed.then(() => {

@@ -95,7 +95,7 @@ check_record() {
   [ ! -s "$record" ] || [ -n "$(read_data muster.record)" ] || fail "cannot read $record"
 }
 
-# Whether a data directory has files that a new node must not find. It can adopt volumes.
+# Whether a data directory is not empty. Volumes do not count, because a new node can adopt them.
 is_occupied() {
   for file in "$1"/*; do
     case ${file##*/} in '*' | lost+found | muster.record.new | volumes) ;; *) return 0 ;; esac
@@ -231,7 +231,8 @@ enabled_services() {
   systemctl list-unit-files --no-legend --type=service --state=enabled | cut -d ' ' -f 1
 }
 
-# cloud-init and apt's timers hold its locks after a boot. apt can wait only for that of dpkg.
+# Runs apt-get, and retries while it is locked, as by cloud-init or apt's timers after a boot. apt's
+# own timeout covers only the dpkg lock.
 apt_get() {
   deadline=$(($(date +%s) + APT_LOCK_SECONDS))
   until log=$(quietly apt-get -q -o "DPkg::Lock::Timeout=$APT_LOCK_SECONDS" "$@"); do
@@ -257,7 +258,8 @@ step_install() {
   enabled_services | grep -Fvxf "$STATE/services" | say_lines service
 }
 
-# Each pasta reserves 30 MB of pipe buffers, and past a user's quota all its new pipes get 8 kB.
+# pasta, which gives a container its network, reserves 30 MB of pipe buffers per process. Once a
+# user exceeds the quota, all new pipes of that user get only 8 kB.
 # This raises the quota from the kernel's 64 MiB to 4 GiB, unless somebody has chosen another.
 step_pipes() {
   file=/etc/sysctl.d/30-muster.conf
@@ -329,7 +331,8 @@ step_mount() {
 node_directory() {
   mkdir -p "$1"
   chmod 700 "$1"
-  # As systemd does: volumes may belong to a user of an earlier installation.
+  # Fix the owner recursively, as systemd does: volumes may belong to an earlier installation's
+  # user.
   [ "$(stat -Lc %U "$1")" = muster ] || chown -hR muster: "$1/"
 }
 
@@ -562,7 +565,8 @@ step_commit() {
   prune
 }
 
-# is_used BUILD PID. The shell compares the files itself, so no failing tool can hide a use.
+# is_used BUILD PID succeeds if a link points to the build, or the process runs it. It uses only
+# shell builtins, so that a failing external tool cannot make a build look unused.
 # shellcheck disable=SC3013 # Dash and Bash both have -ef.
 is_used() {
   for link in "$LINK" "$UNDO/muster" "$BUILDS/.previous/muster"; do

@@ -71,7 +71,10 @@ async function sortForRestart(cluster: Cluster, software: Software[]): Promise<v
   software.sort((a, b) => rank(a) - rank(b));
 }
 
-/** The members with a primary copy. It only saves a switchover, so an error is no obstacle. */
+/**
+ * The members with a primary copy. Restarting them late only avoids extra switchovers, so an error
+ * here is ignored.
+ */
 async function primariesOf(cluster: Cluster): Promise<string[]> {
   if (cluster.session.args.isOn("force")) return [];
   const { programs } = await cluster.programs().catch(() => ({ programs: [] }));

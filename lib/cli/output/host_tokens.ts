@@ -2,16 +2,19 @@ import type { JsonObject } from "../../base/core/mod.ts";
 import { readTokens, type TokenView } from "../access/tokens.ts";
 import { sanitize } from "../terminal/mod.ts";
 
-/** What a removal or a CA rotation did about the tokens on removed hosts. */
+/**
+ * Formats the reply to a member's removal or a CA rotation: which tokens stored on removed hosts
+ * were revoked, and which are still valid and must be revoked by the user.
+ */
 export function hostTokenLines({ revokedTokens, keptTokens }: JsonObject): string[] {
   const revoked = readTokens(revokedTokens)
     .map((token) => `Revoked the ${titleOf(token)}, which a removed host had`);
   const kept = readTokens(keptTokens).map((token) => {
-    const first = token.kind === "admin"
+    const firstStep = token.kind === "admin"
       ? "log in with another (muster token create --role admin)"
       : "give the machines that need it another";
     return `warning: the ${titleOf(token)} stays valid, and a removed host may have it: ` +
-      `${first}, then run muster token revoke ${token.id}`;
+      `${firstStep}, then run muster token revoke ${token.id}`;
   });
   return [...revoked, ...kept].map((line) => sanitize(line));
 }

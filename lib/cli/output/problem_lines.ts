@@ -3,7 +3,10 @@ import type { Problem } from "../../monitoring/problems/mod.ts";
 import { SHOWN_PROBLEMS } from "../limits.ts";
 import { sanitize } from "../terminal/mod.ts";
 
-/** Each root problem with what it causes and the next command, and then the advice. */
+/**
+ * Formats the cluster's problems for `muster status`. Each root cause is followed by the problems
+ * that it causes and by the command to run next. Mere advice comes last, in its own section.
+ */
 export function problemLines(problems: readonly Problem[], now: number): string[] {
   const byCause = Map.groupBy(problems, ({ cause }) => cause);
   const roots = byCause.get(undefined) ?? [];
@@ -29,6 +32,7 @@ function textOf({ message, detail }: Problem): string {
   return detail === undefined ? message : `${message}: ${detail}`;
 }
 
+/** The indented lines of the first `SHOWN_PROBLEMS` problems, and a count of the rest. */
 function indented(problems: readonly Problem[], linesOf: (problem: Problem) => string[]): string[] {
   const lines = problems.slice(0, SHOWN_PROBLEMS).flatMap(linesOf);
   const more = problems.length - SHOWN_PROBLEMS;

@@ -71,7 +71,10 @@ export function historyText(answer: JsonObject, names: MemberNames, paint: Paint
   return `${title}\n${formatTable([header, ...rows], [2], fit)}`;
 }
 
-/** What to do about a dead member that is neither removed nor replaced. Alerts lead here. */
+/**
+ * What to do about a dead member that is neither removed nor replaced. The alert about such a
+ * member tells its reader to run `muster why`, which prints this.
+ */
 export function adviceText(answer: JsonObject, members: readonly MemberView[]): string {
   const id = isJsonObject(answer["member"]) ? answer["member"]["id"] : undefined;
   const member = members.find((each) => each.id === id);

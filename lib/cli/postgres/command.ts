@@ -140,7 +140,7 @@ const shellCommand: Command = {
     const given = args.positionals.slice(args.beforeDashes);
     const isPrompt = context.standardStreams?.().isInteractive() === true &&
       context.output.isTerminal;
-    // Otherwise a script that fails would exit with 0.
+    // Without ON_ERROR_STOP, psql exits with 0 even if a statement of a script fails.
     const strict = isPrompt ? [] : ["--set=ON_ERROR_STOP=1"];
     return execCommand.run({
       ...args,

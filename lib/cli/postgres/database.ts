@@ -1,3 +1,7 @@
+/**
+ * Shared by the `muster postgres` commands: finds a database among the deployed applications, and
+ * runs its administration script, `lib/hosting/postgres/admin.py`, on a member.
+ */
 import { isPostgresRelease, primaryOf } from "../../hosting/apps/copies/mod.ts";
 import {
   type AppView,
@@ -22,7 +26,7 @@ export interface Database {
   readonly port: number;
 }
 
-/** `undefined` for any other application. */
+/** Returns the application as a database, or `undefined` if it is not one. */
 export function databaseIn(view: AppView): Database | undefined {
   const message = view.releases.find(({ number }) => number === view.live)?.message;
   const volume = view.volumes?.find(({ name }) => name === "data");
@@ -31,14 +35,17 @@ export function databaseIn(view: AppView): Database | undefined {
   return { view, volume, replication: volume.replication, port };
 }
 
-/** Throws unless `app` is a database. */
+/** Fetches the database named `app`. Throws if that application is not a database. */
 export async function findDatabase(session: AppSession, app: string): Promise<Database> {
   const database = databaseIn(await session.ask({ op: "show", app }));
   if (database !== undefined) return database;
   throw new ClusterError("BAD_REQUEST", `${app} has no live release from muster postgres create`);
 }
 
-/** Repeats the primary's warning about a replication slot, which ends with the slot's loss. */
+/**
+ * Prints the primary's warning that a switchover would lose a replication slot. It must be shown
+ * beforehand, because the warning disappears once the slot is lost.
+ */
 export function warnBeforeMove(session: AppSession, copies: readonly CopyView[]): void {
   const note = primaryOf(copies)?.note;
   if (note?.includes("--keep-slot")) session.warn([note]);
@@ -48,12 +55,12 @@ export function warnBeforeMove(session: AppSession, copies: readonly CopyView[])
 export interface AdminRequest {
   readonly app: string;
   readonly words: readonly string[];
-  /** Completes "Cannot" in an error. */
+  /** The action for the error message, such as "switch over" in "Cannot switch over: …". */
   readonly purpose: string;
   readonly timeoutMs: Millis | undefined;
 }
 
-/** Runs it beside the primary, or if there is none, beside any copy. Returns what it prints. */
+/** Runs `admin.py` on the primary's member, or without a primary on any copy's. Returns stdout. */
 export async function runAdmin(
   { client }: AppSession,
   { app, words, purpose, timeoutMs = 0 }: AdminRequest,

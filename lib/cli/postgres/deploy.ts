@@ -1,3 +1,7 @@
+/**
+ * `muster postgres create` and `update`. Both deploy the template, which is the built-in
+ * application in `lib/hosting/postgres`, and wait for the database's copies.
+ */
 import { APP_NAME_RULE, isAppName } from "../../hosting/apps/config/mod.ts";
 import { POSTGRES_MESSAGE } from "../../hosting/apps/copies/mod.ts";
 import type { AppView } from "../../hosting/apps/protocol/mod.ts";
@@ -39,12 +43,13 @@ export async function create(args: ParsedArguments, context: CommandContext): Pr
     const { apps } = await session.ask({ op: "list" });
     const existing = apps.find((app) => app.name === name && app.live !== null);
     if (existing !== undefined) {
-      checkSame(existing, { copies, port, on });
+      checkSameOptions(existing, { copies, port, on });
       session.say(`${name} exists already${major === undefined ? "" : ", and keeps its version"}`);
     } else {
-      // An undeployed database still has its copies.
+      // `muster undeploy` keeps a database's volume, so this may restart existing data.
       const { volumes } = await session.ask({ op: "volumes", app: name });
-      if (volumes[0]?.replication && port === undefined && !apps.some((app) => app.name === name)) {
+      const wasUndeployed = volumes[0]?.replication && !apps.some((app) => app.name === name);
+      if (wasUndeployed && port === undefined) {
         throw new UsageError(
           `${name} was undeployed, and linked applications expect its port: give --port ` +
             `(${FIRST_PORT} for a cluster's first database), and --on if it had that`,
@@ -54,7 +59,7 @@ export async function create(args: ParsedArguments, context: CommandContext): Pr
       const options = { name, copies: wanted, port: port ?? freePort(apps), on, major };
       await deployTemplate(session, args, context, options);
     }
-    await finish(session, context, name);
+    await awaitReady(session, context, name);
     session.say(`To connect an application, run muster postgres link ${name} APP`);
   });
 }
@@ -71,7 +76,7 @@ export async function update(args: ParsedArguments, context: CommandContext): Pr
     const current = optionsOf(database);
     const changes = { ...copies && { copies }, ...Object.keys(on).length > 0 && { on } };
     await deployTemplate(session, args, context, { ...current, ...changes });
-    await finish(session, context, name);
+    await awaitReady(session, context, name);
   });
 }
 
@@ -85,7 +90,7 @@ function optionsOf({ view, replication, port }: Database): TemplateOptions {
   return { name: view.name, copies: replication.wanted, port, on: view.placement?.[0]?.on ?? {} };
 }
 
-function checkSame(
+function checkSameOptions(
   view: AppView,
   wanted: { copies: number | undefined; port: number | undefined; on: TemplateOptions["on"] },
 ): void {
@@ -114,6 +119,8 @@ async function deployTemplate(
   context: CommandContext,
   options: TemplateOptions,
 ): Promise<void> {
+  // The passwords of linked applications derive from this key, so an existing key must stay. With
+  // `keep`, the request fails with COMPARE_FAILED instead of overwriting it.
   const values = { [LINK_KEY]: crypto.getRandomValues(new Uint8Array(32)).toHex() };
   await askSecrets(args, context, { op: "set", app: options.name, values, keep: true })
     .catch((error) => {
@@ -127,7 +134,11 @@ async function deployTemplate(
   });
 }
 
-async function finish(session: AppSession, context: CommandContext, name: string): Promise<void> {
+async function awaitReady(
+  session: AppSession,
+  context: CommandContext,
+  name: string,
+): Promise<void> {
   const { warnings, copies } = await awaitCopies(session, context, name);
   session.facts["copies"] = JSON.parse(JSON.stringify(copies));
   session.warn(warnings);

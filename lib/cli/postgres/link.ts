@@ -20,14 +20,17 @@ interface Linked {
   readonly refusal?: string;
 }
 
-/** `postgres link`: gives an application a role, a database and their URL. */
+/**
+ * `muster postgres link`: creates a PostgreSQL role and a database for an application, and stores
+ * their connection URL in one of its secrets.
+ */
 export async function link(args: ParsedArguments, context: CommandContext): Promise<number> {
   const [name = "", app] = args.positionals;
   if (!isAppName(app)) throw new UsageError(`Invalid application "${app}": ${APP_NAME_RULE}`);
   if (app === name) throw new UsageError(`Name the application that is to use ${name}`);
   const secret = args.text("as") ?? "DATABASE_URL";
   checkSecretName(secret);
-  const replaces = args.isOn("replace");
+  const shouldReplace = args.isOn("replace");
   await using session = await AppSession.open(args, context);
   await findDatabase(session, name);
   const timeoutMs = timeoutOf(args) ?? POSTGRES_COMMAND_MS;
@@ -36,7 +39,7 @@ export async function link(args: ParsedArguments, context: CommandContext): Prom
       JSON.parse,
     );
 
-  const linked = await run(replaces ? "relink" : "link");
+  const linked = await run(shouldReplace ? "relink" : "link");
   const { url, works } = linked;
   const { secrets } = await askSecrets<{ secrets: SecretView[] }>(args, context, {
     op: "list",
@@ -51,7 +54,7 @@ export async function link(args: ParsedArguments, context: CommandContext): Prom
     op: "set",
     app,
     values,
-    keep: !replaces,
+    keep: !shouldReplace,
   })
     .catch((error) => {
       if (ClusterError.from(error).code !== "COMPARE_FAILED") throw error;
@@ -61,7 +64,8 @@ export async function link(args: ParsedArguments, context: CommandContext): Prom
           "--replace overwrites that, and --as sets another secret",
       );
     });
-  // The application had this password already, so setting it repairs the role.
+  // If the role rejects the password, the application's secret already held this URL, or a check
+  // above would have thrown. So it is safe to reset the role's password to match.
   const { refusal } = works ? linked : await run("relink");
   if (refusal !== undefined) session.warn([`${app} cannot connect now: ${refusal}`]);
   const rolled = await rollSecrets(args, context, app, set, `with the new ${secret}`);

@@ -1,7 +1,7 @@
 /**
- * `muster postgres`: deploys and operates an ordinary application with `copies`, in which Patroni
- * runs PostgreSQL. The node only recognizes its releases, to say when one needs an update.
- * The application's file and scripts are in `lib/hosting/postgres`.
+ * `muster postgres`: deploys and operates databases. A database is an ordinary application with a
+ * replicated volume, in which Patroni runs PostgreSQL. Nodes treat it like any other, except that
+ * they report when its scripts need an update. Those scripts are in `lib/hosting/postgres`.
  *
  * | owns                                          | file                        |
  * |-----------------------------------------------|-----------------------------|

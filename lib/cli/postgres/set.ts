@@ -1,3 +1,4 @@
+/** `muster postgres set`. The database's own scripts do the work, and this reports their output. */
 import { timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { AppSession, awaitCopies } from "../commands/apps/mod.ts";
@@ -6,9 +7,11 @@ import { EXIT, UsageError } from "../exit_code.ts";
 import { jsonLine } from "../terminal/mod.ts";
 import { type Database, findDatabase, runAdmin } from "./database.ts";
 
-/** `settings.py` prints such a line for each copy that has shown the new settings. */
+/**
+ * Starts the line that `settings.py` prints for each copy on which the new settings took effect.
+ */
 const APPLIED = "Applied on copy ";
-/** It begins a line about a copy that has the settings, and was and is broken for another cause. */
+/** Starts a line about a copy that has the new settings, but was already broken and still is. */
 const WARNING = "Warning: ";
 
 /** `postgres set`: changes the settings, and lists them. */
@@ -46,7 +49,7 @@ export async function set(args: ParsedArguments, context: CommandContext): Promi
   return EXIT.done;
 }
 
-/** Prints what the script did, and warns of each copy that has not shown the settings. */
+/** Prints the script's output, and warns of each copy that has not confirmed the settings. */
 function reportChange(session: AppSession, database: Database, lines: readonly string[]): void {
   for (const line of lines) {
     if (line.startsWith(WARNING)) session.warn([line.slice(WARNING.length)]);

@@ -1,3 +1,4 @@
+/** Builds the part of `muster status` that is about applications, volumes and backups. */
 import type { ReplicationView, RiskView } from "../../hosting/apps/protocol/mod.ts";
 import type { JsonObject } from "../../base/core/mod.ts";
 import type { Reports } from "../../monitoring/problems/mod.ts";
@@ -10,9 +11,9 @@ export interface StatusProblem extends JsonObject {
   readonly message: string;
 }
 
-/** What `muster status` says about backups and, if a member accepts them, about deploys. */
+/** The status of backups and, if any member accepts deploys, of applications. */
 export interface DeployStatus {
-  /** The master's own lines about all applications, which scripts read. */
+  /** The problems of all applications as the master words them, for scripts that read `--json`. */
   readonly problems?: StatusProblem[];
   /** The names of the members with `--isolate`; absent if the master does not say. */
   readonly isolating?: string[];
@@ -20,13 +21,13 @@ export interface DeployStatus {
   readonly drained?: string[];
   /** What the failure of one member would interrupt; absent if the master does not say. */
   readonly risks?: (RiskView & { readonly app: string })[];
-  /** The volumes with `copies` that are in use, as `APP/NAME`; absent if there are none. */
+  /** The replicated volumes in use, each named `APP/NAME`; absent if there are none. */
   readonly replicated?: (ReplicationView & { readonly volume: string })[];
   /** Absent if there are neither applications nor backups, or the master is unavailable. */
   readonly backups?: ShownBackups;
 }
 
-/** Arranges the master's reports on applications and backups. */
+/** Extracts the status from the master's reports on applications and backups. */
 export function deployStatus(reports: Reports): DeployStatus {
   const { view: { members }, apps: { value: list, error } } = reports;
   if (error !== undefined) {
@@ -56,7 +57,7 @@ export function deployStatus(reports: Reports): DeployStatus {
   };
 }
 
-/** One line for each volume with `copies`, not yet sanitized. */
+/** One line for each replicated volume. The caller must sanitize them for the terminal. */
 export function replicationLines(replicated: DeployStatus["replicated"] = []): string[] {
   return replicated.map(({ volume, wanted, copies }) => {
     const primary = copies.find(({ role }) => role === "primary")?.member.name;

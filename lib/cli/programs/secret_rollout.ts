@@ -1,4 +1,4 @@
-/** Changes secrets, and follows the rollout that replaces their programs. */
+/** Sends requests about secrets, and follows the rollout that restarts the programs using them. */
 import { ClusterError, type Json, retry } from "../../base/core/mod.ts";
 import { SECRET_REQUEST_MS, SECRETS_SERVICE, type SecretsSet } from "../../hosting/secrets/mod.ts";
 import { askSecured } from "../access/security_request.ts";
@@ -12,11 +12,22 @@ import { briefView, warningLine } from "./app_warnings.ts";
 import { keptOverrides } from "./overrides.ts";
 
 /** Errors after which the master, or the next one, can still report on a rollout. */
-const PASSING: ReadonlySet<string> = new Set([
-  ...["NO_QUORUM", "NOT_MASTER", "NO_CLUSTER", "TIMEOUT", "UNREACHABLE", "SHUTTING_DOWN"],
+const TRANSIENT_CODES: ReadonlySet<string> = new Set([
+  "NO_QUORUM",
+  "NOT_MASTER",
+  "NO_CLUSTER",
+  "TIMEOUT",
+  "UNREACHABLE",
+  "SHUTTING_DOWN",
 ]);
 
-/** Waits for the rollout of a change, if it has one. Returns the fields that `--json` adds. */
+/**
+ * Waits for the rollout that a change of secrets has started, if any.
+ *
+ * @param set the master's reply to the change.
+ * @param outcome ends the message "APP now runs …", such as "with the new value".
+ * @returns the fields to add to the `--json` output.
+ */
 export async function rollSecrets(
   args: ParsedArguments,
   context: CommandContext,
@@ -24,7 +35,9 @@ export async function rollSecrets(
   set: SecretsSet,
   outcome: string,
 ): Promise<object> {
-  const say = (line: string) => args.isOn("json") || context.output.out(sanitize(line));
+  const say = (line: string) => {
+    if (!args.isOn("json")) context.output.out(sanitize(line));
+  };
   const view = set.rolling.length > 0 ? await briefView(args, context, app) : undefined;
   if (view?.isHeld) {
     say(`${app} is held, and will start ${outcome}`);
@@ -33,9 +46,9 @@ export async function rollSecrets(
   if (set.rolling.length > 0) say(`replacing the programs that use ${set.rolling.join(", ")}`);
   const warnings = view?.warnings ?? [];
   warnings.map(warningLine).forEach(say);
-  const waits = set.rolling.length > 0 && !args.isOn("detach");
-  const { behind = [] } = waits ? await awaitRollout(args, context, app, set) : set;
-  const { overrides = [], lines = [] } = waits ? await keptOverrides(args, context, app) : {};
+  const shouldWait = set.rolling.length > 0 && !args.isOn("detach");
+  const { behind = [] } = shouldWait ? await awaitRollout(args, context, app, set) : set;
+  const { overrides = [], lines = [] } = shouldWait ? await keptOverrides(args, context, app) : {};
   lines.forEach(say);
   if (behind.length > 0 && !args.isOn("detach")) {
     throw new ClusterError(
@@ -45,9 +58,9 @@ export async function rollSecrets(
       { details: { behind } },
     );
   }
-  if (waits) say(`${app} now runs ${outcome}`);
+  if (shouldWait) say(`${app} now runs ${outcome}`);
   return {
-    isRolledOut: waits,
+    isRolledOut: shouldWait,
     ...overrides.length > 0 && { overrides },
     ...warnings.length > 0 && { warnings },
   };
@@ -63,7 +76,7 @@ async function awaitRollout(
   const { clock } = context.ports();
   const versions = Object.fromEntries(set.rolling.map((name) => [name, set.versions[name]]));
   const deadline = clock.now() + (timeoutOf(args) ?? Infinity);
-  const shouldRetry = (error: unknown) => PASSING.has(ClusterError.from(error).code);
+  const shouldRetry = (error: unknown) => TRANSIENT_CODES.has(ClusterError.from(error).code);
   const poll = () =>
     askSecrets<{ isLive: boolean; behind?: string[] }>(
       args,

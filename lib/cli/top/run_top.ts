@@ -17,7 +17,7 @@ import {
 import { describeEvent, MemberNames, WatchEvents } from "../../messaging/client/events/mod.ts";
 
 /** Transient errors, worth retrying. */
-const PASSING: ReadonlySet<string> = new Set(["NO_CLUSTER", "NOT_A_MEMBER", "TIMEOUT"]);
+const TRANSIENT_CODES: ReadonlySet<string> = new Set(["NO_CLUSTER", "NOT_A_MEMBER", "TIMEOUT"]);
 
 /** Polls a cluster through whichever member answers. */
 export class TopWatch {
@@ -165,7 +165,7 @@ export class TopWatch {
 }
 
 function shouldRetry(error: unknown): boolean {
-  return error instanceof ClusterError && (error.retryable || PASSING.has(error.code));
+  return error instanceof ClusterError && (error.retryable || TRANSIENT_CODES.has(error.code));
 }
 
 /** Describes the events of successive members' watches. */

@@ -1,16 +1,17 @@
+/** The tables of `muster top` that show the resource usage of hosts and programs. */
 import { hostShares, type NumbersView } from "../../messaging/client/surveys/mod.ts";
 import { formatBytes, formatTable, type Paint, sanitize } from "../terminal/mod.ts";
 
 const HOST_HEADER = ["HOST OF", "CORES", "CPU", "MEMORY", "USED", "DISK", "USED"];
 const PROGRAM_HEADER = ["PROGRAM", "MEMBER", "CPU", "MEMORY"];
-/** The share of a host's resource from which it is highlighted. */
+/** Usage at or above this fraction of a host's CPU, memory or disk is highlighted. */
 const NEARLY_FULL = 0.9;
 
-/** The table of hosts in at most `room` lines; none if no host fits. */
+/** The table of hosts in at most `maxLines` lines; none if no host fits. */
 export function hostLines(
   view: NumbersView | undefined,
   paint: Paint,
-  room: number = Infinity,
+  maxLines: number = Infinity,
 ): string[] {
   const used = (share: number | null): string =>
     paint((share ?? 0) >= NEARLY_FULL ? "doubtful" : undefined, percent(share));
@@ -28,14 +29,14 @@ export function hostLines(
       used(disk),
     ]];
   });
-  return tableLines(HOST_HEADER, rows, [1, 2, 3, 4, 5, 6], paint, room);
+  return tableLines(HOST_HEADER, rows, [1, 2, 3, 4, 5, 6], paint, maxLines);
 }
 
-/** The table of programs, the largest first, in at most `room` lines. */
+/** The table of programs, the largest first, in at most `maxLines` lines. */
 export function programLines(
   view: NumbersView | undefined,
   paint: Paint,
-  room: number = Infinity,
+  maxLines: number = Infinity,
 ): string[] {
   const rows = (view?.programs ?? []).map(({ program, member, cpu, memoryBytes }) => [
     sanitize(program),
@@ -43,10 +44,10 @@ export function programLines(
     percent(cpu),
     formatBytes(memoryBytes),
   ]);
-  return tableLines(PROGRAM_HEADER, rows, [2, 3], paint, room);
+  return tableLines(PROGRAM_HEADER, rows, [2, 3], paint, maxLines);
 }
 
-/** A share, where 1 is 100%. */
+/** Formats a fraction as a percentage. */
 export function percent(share: number | null): string {
   return share === null ? "-" : `${Math.round(share * 100)}%`;
 }
@@ -56,9 +57,10 @@ function tableLines(
   rows: readonly string[][],
   rightAligned: readonly number[],
   paint: Paint,
-  room: number,
+  maxLines: number,
 ): string[] {
-  const shown = rows.length < room ? rows : rows.slice(0, Math.max(0, room - 2));
+  // The header takes one line, and a truncated table needs another for "N more".
+  const shown = rows.length < maxLines ? rows : rows.slice(0, Math.max(0, maxLines - 2));
   if (shown.length === 0) return [];
   const titles = header.map((title) => paint("heading", title));
   const lines = formatTable([titles, ...shown], rightAligned, { columns: paint.columns }).split(

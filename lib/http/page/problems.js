@@ -38,7 +38,11 @@ export function problemsOf(app, problems = []) {
   return problems.filter(({ id }) => ids.has(id));
 }
 
-/** @param {readonly Problem[]} problems One item for each root, with what it causes. */
+/**
+ * One list item for each root cause, with the problems that it causes.
+ *
+ * @param {readonly Problem[]} problems
+ */
 export function problemList(problems) {
   return problems.filter(({ cause }) => !cause).map((root) => {
     const effects = problems.filter(({ cause }) => cause === root.id);

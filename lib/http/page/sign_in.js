@@ -8,7 +8,11 @@ export function takeCode() {
   return code;
 }
 
-/** @param {string} code If it is refused, a credential from an earlier link stays. */
+/**
+ * Exchanges the code for a credential. If the code is refused, any earlier credential is kept.
+ *
+ * @param {string} code
+ */
 export async function redeem(code) {
   try {
     const response = await request("sign-in", { method: "POST" }, code);

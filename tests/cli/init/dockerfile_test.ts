@@ -1,3 +1,4 @@
+/** Tests how `muster init` generates a `services.json` from a Dockerfile. */
 import fc from "fast-check";
 import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { dockerfileApplication } from "../../../lib/cli/init/dockerfile.ts";
@@ -34,7 +35,7 @@ Deno.test("init converts the last stage of a Dockerfile, and overwrites nothing"
       programs: { web: { listen: 80, http: { port: 3000, forward: true } } },
     });
     assertMatch((await init()).err, /already has services.json/);
-    // This error comes only after the file has been validated.
+    // This error is thrown only after validation, so it proves that the generated file is valid.
     await assertRejects(
       () => readProject(path, { readFile: (each) => Deno.readTextFile(each) }),
       Error,

@@ -1,3 +1,7 @@
+/**
+ * Tests how `muster init --from` converts the PostgreSQL settings of an Enduro/X configuration. An
+ * open string is XA's term for a connection string, and may contain a password.
+ */
 import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import { parseEnvFile } from "../../../lib/base/core/mod.ts";
 import { inFolder } from "../../support/in_folder.ts";

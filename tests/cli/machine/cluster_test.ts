@@ -1,3 +1,4 @@
+/** Tests the cluster client of `muster machine` on a simulated cluster, and its output order. */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { parseFlags } from "../../../lib/cli/arguments/flags.ts";
 import { versionCommand } from "../../../lib/cli/commands/version_command.ts";
@@ -8,7 +9,10 @@ import { ClusterError } from "../../../lib/base/core/mod.ts";
 import { parseToken } from "../../../lib/cluster/security/rules/mod.ts";
 import { assertRun, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
 
-/** Runs `check` in place of a command, which gives it a simulated machine's context. */
+/**
+ * Runs `check` with a connected client. Only commands get a simulated machine's context, so this
+ * temporarily replaces the body of `muster version`.
+ */
 async function withCluster(
   { machines }: DeployWorld,
   check: (cluster: Cluster) => Promise<void>,

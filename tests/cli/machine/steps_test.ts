@@ -195,7 +195,7 @@ test("no failing tool makes an upgrade delete the current or the previous build"
   await host.upload("b");
   await host.step("switch", [...NODE, "b"]);
   const failures = [
-    // That of uutils stops at the first path that it cannot resolve.
+    // The readlink of uutils coreutils stops at the first path that it cannot resolve.
     { tool: "readlink", script: 'shift; for each; do /bin/readlink -f "$each" || exit; done' },
     { tool: "readlink", script: "exit 1" },
     { tool: "systemctl", script: "exit 1" },

@@ -1,3 +1,4 @@
+/** Tests the column of aborted HTTP requests in `muster ps` and `muster top`. */
 import { assertMatch } from "@std/assert";
 import { trafficLines } from "../../../lib/cli/output/traffic_table.ts";
 import { paletteFor } from "../../../lib/cli/terminal/mod.ts";

@@ -1,3 +1,7 @@
+/**
+ * An end-to-end test of `muster console` with Chromium and real SSH. The laptop and three nodes are
+ * in separate network namespaces, so all traffic must go through SSH.
+ */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { existsSync } from "node:fs";
 import { chromium, type Page } from "playwright-core";
@@ -12,7 +16,7 @@ import { canRun, HOSTS, setUp, sh } from "./servers.ts";
 const reason = canRun() && BROWSER ? "" : " (ignored: it needs Chromium, sshd and namespaces)";
 Deno.test(
   `muster console works in a browser on a laptop that reaches only SSH${reason}`,
-  // The browser's process and connection are its library's.
+  // Playwright owns the browser's process and connection, which Deno would report as leaks.
   { ignore: reason !== "", sanitizeOps: false, sanitizeResources: false },
   (t) =>
     inFolder(async (folder) => {
@@ -20,23 +24,21 @@ Deno.test(
       using servers = Namespace.make(HOSTS)!;
       using laptop = Namespace.make([])!;
       await setUp(folder, servers, laptop);
-      const edit = (script: string) => sh(`cd "$1"; ${script}`, folder);
+      const runInFolder = (script: string) => sh(`cd "$1"; ${script}`, folder);
       const read = (name: string) => Deno.readTextFileSync(`${folder}/${name}`);
       const install = (name: string, script: string) =>
         Deno.writeTextFileSync(`${folder}/bin/${name}`, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
       install("xdg-open", 'printf %s "$*" > opening; mv opening opened');
       install("browser", `exec ${laptop.command([BROWSER!]).join(" ")} "$@"`);
-      await edit("echo ServerAliveInterval 2 >> ssh_config");
+      await runInFolder("echo ServerAliveInterval 2 >> ssh_config");
       const program = [
-        ...[
-          "env",
-          "-C",
-          folder,
-          `HOME=${folder}`,
-          `XDG_CONFIG_HOME=${folder}`,
-          "DISPLAY=none",
-          "BROWSER=",
-        ],
+        "env",
+        "-C",
+        folder,
+        `HOME=${folder}`,
+        `XDG_CONFIG_HOME=${folder}`,
+        "DISPLAY=none",
+        "BROWSER=",
         `PATH=${folder}/bin:${Deno.env.get("PATH")}`,
         ...installedCommand(await installedMain()),
       ];
@@ -69,7 +71,7 @@ Deno.test(
       );
       await muster("health", "--wait", "--may-fail", "1");
       await muster("login", "root@h0");
-      const served = start(laptop, "console");
+      const consoleProcess = start(laptop, "console");
       await muster("deploy", "app");
 
       await using browser = await chromium.launch({ executablePath: `${folder}/bin/browser` });
@@ -78,7 +80,7 @@ Deno.test(
       const page = await context.newPage();
       const errors: string[] = [];
       page.on("pageerror", (error) => errors.push(String(error)));
-      const [link, base] = await served.printed(/(http:\S+)#\S+/);
+      const [link, base] = await consoleProcess.printed(/(http:\S+)#\S+/);
       const shows = (text: string | RegExp, where: Page = page) =>
         where.getByText(text).first().waitFor();
       const member = async () => (await page.getByText(/ via h\d/).innerText()).slice(-2);
@@ -130,7 +132,7 @@ Deno.test(
           await muster("health", "--wait", "--may-fail", "1");
           const lost = await member();
           await page.goto(`${base}#events`);
-          await edit(`rm -f *.down; touch ${lost}.down
+          await runInFolder(`rm -f *.down; touch ${lost}.down
             for pid in ${servers.pids().join(" ")}; do
               grep -qs ^sshd /proc/$pid/comm && kill -${signal.slice(3)} $pid || true
             done`);
@@ -152,8 +154,8 @@ Deno.test(
           await shows(/All members \d+%/);
           await picture(page, "local-app");
           assertMatch(await muster("top", "--once"), /HOST OF[^]*app\/tail +h\d +\d+% +\d/);
-          served.signal("SIGINT");
-          assertEquals((await served.ended()).code, 0);
+          consoleProcess.signal("SIGINT");
+          assertEquals((await consoleProcess.ended()).code, 0);
           await shows("muster console has ended");
           assertEquals(errors, []);
         },

@@ -1,3 +1,4 @@
+/** A test fixture: three hosts that a laptop can reach only through SSH, in network namespaces. */
 import { assertEquals } from "@std/assert";
 import { existsSync } from "node:fs";
 import { Namespace } from "../../support/namespace.ts";
@@ -19,7 +20,11 @@ export async function sh(script: string, ...args: string[]): Promise<string> {
   return out;
 }
 
-/** Each connection gets an sshd in the servers' namespace, with its own /etc and /var/lib. */
+/**
+ * Writes SSH keys, configuration and a sample application into `folder`. Its `bin/ssh` logs each
+ * call to `calls`, and starts an sshd for that connection in the servers' namespace, with a private
+ * /etc and /var/lib. Creating the file `HOST.down` makes new connections to that host fail.
+ */
 export async function setUp(folder: string, servers: Namespace, laptop: Namespace): Promise<void> {
   // Packets to the servers vanish, as behind a firewall.
   await sh(

@@ -8,7 +8,7 @@ const UNIT = Deno.readTextFileSync(
   new URL("../../../scripts/deploy/systemd/muster.service", import.meta.url),
 );
 
-Deno.test("the unit restarts a node only after a start error that may pass", () =>
+Deno.test("the unit restarts a node only after a transient start error", () =>
   inFolder(async (folder) => {
     const final = /^RestartPreventExitStatus=(.*)/m.exec(UNIT)![1]!.split(" ").map(Number);
     const environment = Object.fromEntries(

@@ -8,9 +8,9 @@ import { ClusterError, type Json, type Millis } from "../../../base/core/mod.ts"
 import type { ClusterTarget } from "../../access/with_client.ts";
 import { APP_REQUEST_MS } from "./limits.ts";
 
-/** Typed requests about applications, through whichever member answers. */
+/** A typed client of the master's applications service. It connects through any member. */
 export class AppClient implements AsyncDisposable {
-  /** Fails over to other members. */
+  /** The underlying connection, which fails over to other members. */
   readonly client: FailoverClient;
   /** Cancels the requests that have no signal of their own. */
   readonly signal: AbortSignal;
@@ -55,11 +55,12 @@ export class AppClient implements AsyncDisposable {
     }
   }
 
-  /** As `ask`, for an operation that older members do not know. */
+  /** Like `ask`, for an operation that older versions lack. Its error then advises an upgrade. */
   async askNew<Request extends AppRequest<"drain" | "maintenance">>(
     request: Request,
   ): Promise<AppReply<Request["op"]>> {
-    // The master's refusal names them, but the client then fails over, perhaps to one of them.
+    // The master's error names the members that are too old. It is saved because the client then
+    // fails over, perhaps to an old member, whose error says less.
     let refusal: ClusterError | undefined;
     try {
       return await this.ask(request, undefined, undefined, (error) => {
@@ -67,7 +68,7 @@ export class AppClient implements AsyncDisposable {
       });
     } catch (cause) {
       const { code, message } = ClusterError.from(cause);
-      // Older versions have no code for an unknown operation.
+      // Older versions have no error code for an unknown operation, so the message must be matched.
       if (code !== "BAD_REQUEST" || !message.startsWith('"op"')) throw cause;
       const reason = `A member runs a version without muster ${request.op}: upgrade the cluster ` +
         "first; muster status --cluster shows the versions";

@@ -85,7 +85,10 @@ export class AppSession extends AppClient {
     throw new ClusterError("ROLLOUT_FAILED", message, { details: { ...details, log } });
   }
 
-  /** A rollout that may have started is awaited like one that has. Its id makes a repeat safe. */
+  /**
+   * Asks the master to start a rollout. If the outcome is unknown, it retries for as long as a
+   * running rollout would be followed through an outage. The request ID makes retries idempotent.
+   */
   async #start(request: Start): Promise<RolloutView> {
     try {
       return await this.ask(request);

@@ -167,7 +167,7 @@ export function appsTable(apps: readonly AppView[], now: number, paint: Paint): 
   return [table(header, rows, [1, 2, 3], paint), ...notes.map(sanitize)].join("\n");
 }
 
-/** Without Docker Hub's prefix, and with the first 12 digits of the digest. */
+/** An image's short name: without Docker Hub's prefix, and with 12 digits of its digest. */
 function imageText({ source, digest }: { source: string; digest: string }): string {
   const name = source.replace(/^docker\.io\/(library\/)?|@sha256:.*/g, "");
   return `${name} (${digest.replace("sha256:", "").slice(0, 12)})`;
@@ -220,7 +220,10 @@ function environmentLines({ name, environment, siblings }: AppView): string[] {
   ];
 }
 
-/** A master of version 0.5.0 names only the newest on each member, and without an id. */
+/**
+ * The copies that restores and moves have set aside. A 0.5.0 master reports only the newest copy on
+ * each member, and without an ID.
+ */
 export function previousCopiesOf(
   { previousCopies, copies }: VolumeView,
 ): readonly PreviousCopyView[] {
@@ -261,16 +264,20 @@ export function volumesText(volumes: readonly VolumeView[], paint: Paint): strin
   return [table(header, rows, [4], paint), ...notes].join("\n");
 }
 
-/** The copies of a volume with `copies`, as a table. */
+/** The copies of a replicated volume, as a table. */
 export function copiesText(copies: readonly CopyView[], paint: Paint): string {
   const rows = copies.map(({ number, member, role, isReady, canTakeOver, lagBytes }) => [
     String(number),
     member.name,
     role,
-    canTakeOver ? "can take over" : isReady ? "ready" : "not ready",
+    canTakeOver ? "can take over" : readinessText(isReady),
     lagBytes === undefined ? NOTHING : formatBytes(lagBytes),
   ]);
   return table(["COPY", "MEMBER", "ROLE", "STATE", "LAG"], rows, [4], paint);
+}
+
+function readinessText(isReady: boolean): string {
+  return isReady ? "ready" : "not ready";
 }
 
 function rolloutLines(rollout: RolloutView | null): string[] {

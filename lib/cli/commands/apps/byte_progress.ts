@@ -4,7 +4,7 @@ import { formatBytes, type ProgressLine } from "../../terminal/mod.ts";
 import type { AppSession } from "./app_session.ts";
 import { UPLOAD_LINE_MS } from "./limits.ts";
 
-/** Shows a transfer: as a bar on a terminal, and otherwise as an occasional line. */
+/** Shows the progress of an upload or pull: a bar on a terminal, otherwise an occasional line. */
 export class ByteProgress implements Disposable {
   readonly #session: AppSession;
   readonly #clock: Clock;
@@ -23,7 +23,8 @@ export class ByteProgress implements Disposable {
     this.#printedAt = this.#clock.now();
   }
 
-  tell(bytes: number, totalBytes: number): void {
+  /** Reports the bytes transferred so far. Completion is left for the caller to report. */
+  update(bytes: number, totalBytes: number): void {
     if (bytes === totalBytes) return;
     const now = this.#clock.now();
     const detail = `${formatBytes(bytes)} of ${formatBytes(totalBytes)}`;

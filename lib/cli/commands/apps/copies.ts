@@ -1,4 +1,7 @@
-/** Waits for the copies of a volume with `copies`. */
+/**
+ * Waits for a replicated volume to become ready. Such a volume sets `copies` in `services.json`,
+ * and has a primary copy and standby copies on different members, as a database does.
+ */
 import { copyText, primaryOf } from "../../../hosting/apps/copies/mod.ts";
 import type { AppView, CopyView, ReplicationView } from "../../../hosting/apps/protocol/mod.ts";
 import { ClusterError, type Millis, type NodeId, sleep } from "../../../base/core/mod.ts";
@@ -25,11 +28,21 @@ export interface CopiesWait {
   readonly needed?: NodeId;
 }
 
+/** A condition that is expected to clear. */
+interface Pending {
+  readonly reason: string;
+  /** How long to wait while the reason stays the same. */
+  readonly limitMs: Millis;
+}
+
+const NOTHING_PENDING: Pending = { reason: "", limitMs: 0 };
+
 /**
- * Waits until there is a primary, and every copy that can run is ready. Prints them then. Only
- * `endAt` limits a clone or a first copy's recovery, so it says what it is waiting for.
+ * Polls until there is a primary and every copy that can run is ready, then prints the copies.
+ * Cloning or recovering a copy can take hours and is limited only by `endAt`, so the reason for a
+ * long wait is printed.
  *
- * @throws {ClusterError} if a copy keeps failing, or there is no primary.
+ * @throws {ClusterError} if a copy keeps failing, there is no primary, or `endAt` is reached.
  */
 export async function awaitCopies(
   session: AppSession,
@@ -39,7 +52,7 @@ export async function awaitCopies(
 ): Promise<ReplicationView> {
   const { clock } = context.ports();
   const giveUpAt = endAt === Infinity ? clock.now() + COPIES_WAIT_MS : endAt;
-  const said = new Set<string>();
+  const printedReasons = new Set<string>();
   let last = { reason: "", since: clock.now() };
   let downSince: Millis | undefined;
   while (true) {
@@ -53,9 +66,9 @@ export async function awaitCopies(
     const copies = replication.copies.filter(({ id }) => !ignored.includes(id));
     const failing = copies.find((copy) => isFailing(copy, needed));
     const awaited = { ...replication, copies, wanted: replication.wanted - ignored.length };
-    const [reason = "", limitMs = 0] = failing
-      ? [copyText(failing), START_STALL_MS]
-      : awaitedIn(view, awaited, problem) ?? [];
+    const { reason, limitMs } = failing
+      ? briefWait(copyText(failing))
+      : pendingCondition(view, awaited, problem);
     if (reason !== last.reason) last = { reason, since: clock.now() };
     const waitedMs = clock.now() - last.since;
     if (waitedMs >= limitMs || isDownTooLong) {
@@ -68,8 +81,8 @@ export async function awaitCopies(
       return { ...replication, warnings: [...replication.warnings, ...view.notes] };
     }
     if (clock.now() >= giveUpAt) throw new ClusterError("TIMEOUT", `Stopped waiting: ${reason}`);
-    if (waitedMs >= COPY_NOTE_MS && !said.has(reason)) {
-      said.add(reason);
+    if (waitedMs >= COPY_NOTE_MS && !printedReasons.has(reason)) {
+      printedReasons.add(reason);
       session.say(`Waiting: ${reason}`);
     }
     await sleep(clock, MOVE_CHECK_MS, session.signal);
@@ -84,24 +97,35 @@ function isFailing(
 }
 
 /** What is still expected to change, and for how long that is worth waiting. */
-function awaitedIn(
+function pendingCondition(
   { placement = [] }: AppView,
   { wanted, copies }: ReplicationView,
   problem: string | undefined,
-): [reason: string, limitMs: Millis] | undefined {
+): Pending {
   const unready = copies.filter(({ isReady, role }) => !isReady && role !== "away");
   const working = unready.find(({ role }) => role !== "stopped");
-  if (working !== undefined) return [`${copyText(working)}`, Infinity];
-  if (problem !== undefined) return [problem, START_STALL_MS];
-  if (unready[0]?.note) return [`${copyText(unready[0])}`, START_STALL_MS];
+  if (working !== undefined) return { reason: copyText(working), limitMs: Infinity };
+  if (problem !== undefined) return briefWait(problem);
+  if (unready[0]?.note) return briefWait(copyText(unready[0]));
   const members = placement.find(({ mode }) => mode === "copies")?.members ?? [];
+  // A member that is excluded only because it lacks the volume can still get a missing copy.
   if (copies.length < wanted && members.some(({ reason }) => reason === "volume")) {
-    return [`it has ${copies.length} of its ${wanted} copies`, START_STALL_MS];
+    return briefWait(`it has ${copies.length} of its ${wanted} copies`);
   }
-  if (copies.filter(({ isReady }) => isReady).length < 2) return undefined;
-  if (!copies.some(({ canTakeOver }) => canTakeOver)) {
-    return ["no copy can take over yet", START_STALL_MS];
-  }
+  return pendingFailover(copies);
+}
+
+/**
+ * With two ready copies, a standby should become able to take over, and the primary's status note
+ * should clear.
+ */
+function pendingFailover(copies: readonly CopyView[]): Pending {
+  if (copies.filter(({ isReady }) => isReady).length < 2) return NOTHING_PENDING;
+  if (!copies.some(({ canTakeOver }) => canTakeOver)) return briefWait("no copy can take over yet");
   const note = primaryOf(copies)?.note;
-  return note === undefined ? undefined : [note, START_STALL_MS];
+  return note === undefined ? NOTHING_PENDING : briefWait(note);
+}
+
+function briefWait(reason: string): Pending {
+  return { reason, limitMs: START_STALL_MS };
 }

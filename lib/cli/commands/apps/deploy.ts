@@ -82,7 +82,7 @@ export async function deploy(args: ParsedArguments, context: CommandContext): Pr
   );
 }
 
-/** Plans, uploads and rolls out a release. It throws unless that is live afterwards. */
+/** Plans, uploads and rolls out a release. Except in a dry run, it throws unless it goes live. */
 export async function deployRelease(
   session: AppSession,
   context: CommandContext,
@@ -93,7 +93,8 @@ export async function deployRelease(
   const request = { application: wanted as unknown as JsonObject, ...choices };
   if (isDryRun) showMergedFile(session, local);
   let plan = await session.ask({ op: "plan", ...request }).catch(explainOldMaster);
-  // A rollout that starts during a pull or build is a conflict too.
+  // Take `after` from the first plan, so that the master also detects a conflicting rollout that
+  // starts during the pull or build.
   const { after } = plan;
   const checkPorts = () => needsProxyPort(local.application) && checkProxyPorts(session, plan);
   let packed = await local.pack(session.signal);
@@ -106,21 +107,12 @@ export async function deployRelease(
     const planned = { ...images, session, context, request, plan, holders, isDryRun };
     prepared = await prepareImage(imageSource, planned, cleanup);
     packed = prepared.addTo(packed);
-    // Only now can the file be checked against the image's settings.
+    // Plan again, now that `services.json` can be checked against the image's settings.
     plan = await session.ask({ op: "plan", ...request, image: prepared.image });
   }
   const image = prepared?.image;
   const { files } = packed;
-  const notes = session.facts["notes"] = [
-    ...environmentNotes(local, plan),
-    ...plan.notes,
-    ...packed.notes,
-  ];
-  for (const note of notes) session.say(`Note: ${note}`);
-  session.warn(plan.warnings);
-  session.warn(environmentWarnings(local, plan));
-  sayLeftOut(session, packed);
-  session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
+  const notes = reportPlan(session, local, plan, packed);
   const uploaded = plan.live?.built?.uploaded ?? plan.live?.files.id;
   const isSame = uploaded === files.id && plan.live?.image?.digest === image?.digest;
   if (plan.isCurrent && plan.live && isSame && !isForced) {
@@ -150,7 +142,7 @@ export async function deployRelease(
   await session.rollOut({ op: "deploy", files, source, after, message, ...chosen })
     // A firewall may also be why a hook or program did not reach its database.
     .finally(() => Promise.all([saved, checkPorts()]));
-  // The deploy has succeeded, whether or not this can be told.
+  // The deploy has succeeded, so a failure to fetch these notes must not fail the command.
   const built = await builtSiteNotes(session, plan, local.application).catch(() => []);
   for (const note of built.filter((each) => !notes.includes(each))) {
     notes.push(note);
@@ -158,7 +150,28 @@ export async function deployRelease(
   }
 }
 
-/** Only the live release's manifest shows whether a build has made a site's start page. */
+/** Prints the notes, warnings and size of a release. Returns the JSON report's array of notes. */
+function reportPlan(
+  session: AppSession,
+  local: ReleaseSource,
+  plan: DeployPlan,
+  packed: Packed,
+): string[] {
+  const { files } = packed;
+  const notes = [...environmentNotes(local, plan), ...plan.notes, ...packed.notes];
+  session.facts["notes"] = notes;
+  for (const note of notes) session.say(`Note: ${note}`);
+  session.warn(plan.warnings);
+  session.warn(environmentWarnings(local, plan));
+  sayLeftOut(session, packed);
+  session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
+  return notes;
+}
+
+/**
+ * Notes about static sites without an index page. A build on the members may generate that page, so
+ * this reads the manifest of the live release instead of the local files.
+ */
 async function builtSiteNotes(
   session: AppSession,
   plan: DeployPlan,
@@ -229,7 +242,7 @@ async function upload(
     using line = new ByteProgress(session, context, "upload", `Uploading to ${member.name}`);
     const progress = (bytes: number, leftBytes: number) => {
       sentBytes = earlierBytes + bytes;
-      line.tell(bytes, bytes + leftBytes);
+      line.update(bytes, bytes + leftBytes);
     };
     try {
       const body = { op: "upload", app: plan.app, files: packed.files };

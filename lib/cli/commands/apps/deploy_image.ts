@@ -1,4 +1,7 @@
-/** Gets the image of a deploy: has a member pull it, or opens it on this machine. */
+/**
+ * Gets the container image for `muster deploy`. A member pulls an image from a registry, while an
+ * archive or a Dockerfile is opened or built on this machine.
+ */
 import type { ImageSource } from "../../../hosting/apps/config/mod.ts";
 import { layerBytes, type Packed, withLayers } from "../../../hosting/apps/files/mod.ts";
 import type { ArchivedImage } from "../../../hosting/apps/images/mod.ts";
@@ -35,13 +38,13 @@ export interface PlannedDeploy extends ImageOptions {
 
 /** An image that is ready to be deployed. */
 export interface PreparedImage extends Pick<ArchivedImage, "image"> {
-  /** The members that the files can be uploaded to: after a pull, the one with the layers. */
+  /** The members that may get the upload. After a pull, that is only the member that pulled. */
   readonly holders: readonly Member[];
   /** Adds its layers to the release's files. */
   addTo(packed: Packed): Packed;
 }
 
-/** Pulls, builds or opens an image. `cleanup` gets its temporary files. */
+/** Pulls, builds or opens an image. Temporary files are deleted when `cleanup` is disposed of. */
 export async function prepareImage(
   source: ImageSource,
   deploy: PlannedDeploy,
@@ -74,9 +77,9 @@ export async function prepareImage(
   };
 }
 
-type Found = ArchivedImage & Pick<PreparedImage, "holders">;
+type LocatedImage = ArchivedImage & Pick<PreparedImage, "holders">;
 
-async function pull(deploy: PlannedDeploy): Promise<Found> {
+async function pull(deploy: PlannedDeploy): Promise<LocatedImage> {
   const { session, isDryRun } = deploy;
   const { member, reply } = await askHolders<PullResult>(isDryRun ? "resolve" : "pull", deploy);
   const { image, pulledBytes, isKept } = reply;
@@ -85,6 +88,7 @@ async function pull(deploy: PlannedDeploy): Promise<Found> {
   if (isKept && !image.source.includes("@")) {
     session.say("With volumes, a tag keeps its image; --pull looks for a newer one");
   }
+  // Pulled layers are not on this machine. The upload asks for one only if the member has lost it.
   const read = (hash: string) => {
     if (!new Map(image.layers).has(hash)) return undefined;
     throw new ClusterError(
@@ -99,19 +103,22 @@ async function open(
   source: Exclude<ImageSource, string>,
   deploy: PlannedDeploy,
   cleanup: AsyncDisposableStack,
-): Promise<Found> {
+): Promise<LocatedImage> {
   const { reply: architecture } = await askHolders<string>("architecture", deploy);
-  const setting = { ...deploy, app: deploy.plan.app, architecture, cleanup };
-  return { ...await openLocalImage(source, setting), holders: deploy.holders };
+  const options = { ...deploy, app: deploy.plan.app, architecture, cleanup };
+  return { ...await openLocalImage(source, options), holders: deploy.holders };
 }
 
-/** Tries another member if one is down or lacks skopeo, but not if the registry has refused. */
+/**
+ * Sends an image request to one of `deploy.holders`. It tries the next member if one is down or
+ * lacks skopeo, the tool that pulls images, but not if the registry has refused.
+ */
 async function askHolders<Reply>(
   op: ImageRequest["op"],
   deploy: PlannedDeploy,
 ): Promise<{ member: Member; reply: Reply }> {
   const { session, plan } = deploy;
-  // The member decides the architecture, so one that runs the programs goes first.
+  // The image is chosen for this member's CPU architecture, so prefer one that runs the programs.
   const rank = ({ programs }: Member) => programs.length > 0 ? 0 : 1;
   const members = deploy.holders.toSorted((one, other) => rank(one) - rank(other)).slice(
     0,
@@ -130,6 +137,7 @@ async function askHolders<Reply>(
   throw new ClusterError("UNAVAILABLE", `No member that can hold ${plan.app} is up: see --deploys`);
 }
 
+/** Sends an image request to one member, and shows the progress that it streams back. */
 async function ask(
   op: ImageRequest["op"],
   member: Member,
@@ -144,7 +152,7 @@ async function ask(
   );
   for await (const chunk of stream) {
     const { bytes, totalBytes } = chunk as unknown as PullProgress;
-    progress.tell(bytes, totalBytes);
+    progress.update(bytes, totalBytes);
   }
   return await stream.result;
 }

@@ -1,4 +1,7 @@
-/** What a deploy says about environments. */
+/**
+ * The flag, notes and warnings of `muster deploy --environment`. An environment, such as staging,
+ * is a patch in `services.json` that is deployed as a separate application beside the base one.
+ */
 import type { DeployPlan } from "../../../hosting/apps/protocol/mod.ts";
 import { ClusterError } from "../../../base/core/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
@@ -10,14 +13,17 @@ import type { LocalFiles } from "./local_files.ts";
 /** The environments of a release's source, if it has any. */
 export type Environments = Partial<Pick<LocalFiles, "environment" | "environments">>;
 
-/** Reads `--environment`. A script's unset variable must not select production. */
+/**
+ * Reads `--environment`. An empty name is an error: it usually comes from an unset variable in a
+ * script, and ignoring it would deploy the base application, which is often production.
+ */
 export function environmentIn(args: ParsedArguments, context: CommandContext): string | undefined {
   const name = args.text("environment") ?? context.environment("MUSTER_ENVIRONMENT");
   if (name !== "") return name;
   throw new UsageError("--environment or MUSTER_ENVIRONMENT is empty: give a name, or omit it");
 }
 
-/** Prints the file that an environment's patch yields. */
+/** Prints `services.json` with the environment's patch applied. */
 export function showMergedFile(session: AppSession, { environment }: Environments): void {
   if (environment === undefined) return;
   session.facts["file"] = environment.file;
@@ -35,8 +41,9 @@ export function environmentNotes(source: Environments, { app, live }: DeployPlan
 }
 
 /**
- * Warns of the names that an environment takes from its application, which the master refuses only
- * once both have them. It is no error, since some files are only ever deployed as environments.
+ * Warns of host names, queues and other names that an environment shares with its base application.
+ * The master rejects the conflict only when the second of the two is deployed. This is only a
+ * warning, because some users never deploy the base application.
  */
 export function environmentWarnings({ environment }: Environments, plan: DeployPlan): string[] {
   const hasChanges = [plan.programs, plan.queues, plan.schedules]
@@ -50,7 +57,10 @@ export function environmentWarnings({ environment }: Environments, plan: DeployP
   ];
 }
 
-/** Rethrows a plan's error. An older master names a field that the user has not written. */
+/**
+ * Rethrows the error of a plan request. An older master rejects the generated field
+ * `environmentOf`, which the user never wrote, so that error is replaced with advice to upgrade.
+ */
 export function explainOldMaster(cause: unknown): never {
   if (!ClusterError.from(cause).message.startsWith("environmentOf is not a known")) throw cause;
   const reason = "The master runs a version without environments: upgrade the cluster first";

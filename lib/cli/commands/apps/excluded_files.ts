@@ -1,6 +1,7 @@
 /**
- * Finds the files that a deploy leaves out, but that a build has copied into its image. Hiding them
- * from the builder would silently change builds that only read them, in an earlier stage.
+ * Detects files such as `.env` that a deploy excludes from its upload, but that a build has copied
+ * into the container image. The finished image is inspected because hiding those files from the
+ * builder would silently change multi-stage builds that only read them in an earlier stage.
  */
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
@@ -19,7 +20,7 @@ export interface ImageProject {
   readonly ignored: string;
   /** The text of its `.dockerignore`. */
   readonly dockerignore: string;
-  /** The name of a file that some builders obey instead, if there is one. */
+  /** An ignore file that some builders use instead of `.dockerignore`, if the project has one. */
   readonly otherIgnoreFile?: string | undefined;
   /** The text of its Dockerfile, unless the image came as an archive. */
   readonly dockerfile: string | undefined;
@@ -42,9 +43,14 @@ interface ExcludedFile {
 const ENV_FILE = /^\.env|\.env$/;
 const TEMPLATE = /(?:^|[._-])(?:example|sample|template|dist)(?:\.|$)/;
 const IN_DEPENDENCY = /(?:^|\/)(?:vendor|site-packages)\/[^/]+\//;
-/** A value that is commented out may still be a secret. */
+/**
+ * Matches an empty line, `NAME=`, or a comment without `=`: a commented-out value may be secret.
+ */
 const LINE_WITHOUT_VALUE = /^(?:#[^=]*|\w+=)?$/;
-/** Packages are many and public. Of a repository, the file that may hold a login is enough. */
+/**
+ * Paths that are not scanned. `node_modules` is large and public. In `.git`, only `config` is
+ * checked, because it may contain credentials.
+ */
 const SKIPPED = /(?:^|\/)(?:node_modules$|\.git\/(?!config$))/;
 
 /**
@@ -58,7 +64,8 @@ export async function checkExcludedFiles(
 ): Promise<string[]> {
   const { dockerfile } = project;
   const { excluded, isComplete } = await listExcluded(project);
-  // An archive's known layers are otherwise never read, which only secrets are worth.
+  // A deploy does not otherwise read the layers of a prebuilt archive that the cluster already has.
+  // Only the search for secrets justifies that cost.
   const wanted = excluded.filter(({ exclusion }) =>
     dockerfile !== undefined || exclusion.holdsSecrets
   );
@@ -95,7 +102,8 @@ function describe(exclusions: readonly Exclusion[], { otherIgnoreFile }: ImagePr
 async function isLeak(path: string, project: ImageProject): Promise<boolean> {
   const { dockerfile, dockerignore, otherIgnoreFile, ignored } = project;
   if (dockerfile === undefined || copiesByName(dockerfile, path)) return false;
-  // The error advises this line, which the usual rules disregard below an ignored directory.
+  // Our error tells the user to add `!PATH`. Look for that exact line, because gitignore rules
+  // disregard a negation below an ignored directory.
   const isAllowed = ignored.split(/\r?\n/).includes(`!${path}`);
   if (isAllowed || IN_DEPENDENCY.test(path)) return false;
   // If the builder never saw the file, then a base image or a `RUN` has made an equal one.
@@ -103,7 +111,10 @@ async function isLeak(path: string, project: ImageProject): Promise<boolean> {
   return !isHidden && !await isBlank(path, project);
 }
 
-/** Unlike in a `.gitignore`, every pattern starts at the root, and the last match always wins. */
+/**
+ * Whether `.dockerignore` excludes a path. Unlike in a `.gitignore`, every pattern is anchored at
+ * the root, and the last match always wins.
+ */
 async function isHiddenFromBuilder(dockerignore: string, path: string): Promise<boolean> {
   for (const line of dockerignore.split("\n").map((each) => each.trim()).reverse()) {
     if (line === "" || line.startsWith("#")) continue;
@@ -113,6 +124,7 @@ async function isHiddenFromBuilder(dockerignore: string, path: string): Promise<
   return false;
 }
 
+/** Whether an environment file contains no values. */
 async function isBlank(path: string, { files, directory }: ImageProject): Promise<boolean> {
   const info = files.info(`${directory}/${path}`);
   if (info?.kind !== "file" || info.size > BLANK_ENV_BYTES) return false;
@@ -129,7 +141,10 @@ function copiesByName(dockerfile: string, path: string): boolean {
   });
 }
 
-/** Lists shallow paths first, where secrets usually are. */
+/**
+ * Lists the project's excluded files, visiting at most `CONTEXT_PATHS` paths. The walk is
+ * breadth-first, because secrets are usually near the root.
+ */
 async function listExcluded(
   { files, directory, ignored, signal }: ImageProject,
 ): Promise<{ excluded: ExcludedFile[]; isComplete: boolean }> {
@@ -145,7 +160,9 @@ async function listExcluded(
     }
     const name = posix.basename(path);
     const isEnvFile = !isDirectory && ENV_FILE.test(name);
-    if (isEnvFile ? TEMPLATE.test(name) : outer !== undefined) return outer;
+    // Inside an excluded directory, only a real environment file gets an exclusion of its own.
+    if (isEnvFile && TEMPLATE.test(name)) return outer;
+    if (!isEnvFile && outer !== undefined) return outer;
     return ignoredBy(path, isDirectory) && { path, holdsSecrets: isEnvFile };
   };
   const excluded: ExcludedFile[] = [];
@@ -168,13 +185,17 @@ async function listExcluded(
         else if (!SKIPPED.test(child)) pending.push({ path: child, outer: exclusion });
       }
     } catch {
-      // The builder could not read this path either. It may be the data of a local database.
+      // Skip an unreadable path, such as a local database's data: the builder cannot read it
+      // either.
     }
   }
   return { excluded, isComplete };
 }
 
-/** Reads every layer, because a file that a later layer deletes is still stored. */
+/**
+ * Returns the exclusions that have a file in the image with the same name, size and SHA-256. It
+ * reads every layer, because a file that a later layer deletes is still stored.
+ */
 async function findInLayers(
   archive: ArchivedImage,
   excluded: readonly ExcludedFile[],
@@ -184,14 +205,14 @@ async function findInLayers(
   const byKey = Map.groupBy(excluded, ({ path, size }) => keyOf(path, size));
   const found = new Set<Exclusion>();
   for (const [hash] of archive.image.layers) {
-    for await (
-      const entry of readTar(decompressed(archive.read(hash) as AsyncIterable<Uint8Array>))
-    ) {
+    const layer = decompressed(archive.read(hash) as AsyncIterable<Uint8Array>);
+    for await (const entry of readTar(layer)) {
       signal.throwIfAborted();
       const stored = Buffer.from(entry.path, "latin1").toString();
       let digest: string | undefined;
       for (const { path, size, exclusion } of byKey.get(keyOf(stored, entry.size)) ?? []) {
-        // Without its directory's name, a common file such as a license proves nothing.
+        // The path must match from the excluded directory's name on. Otherwise a common file, such
+        // as a license, would match an identical file elsewhere in the image.
         const tail = path.slice(exclusion.path.lastIndexOf("/") + 1);
         if (found.has(exclusion) || !`/${stored}`.endsWith(`/${tail}`)) continue;
         digest ??= await digestOf(entry.body);

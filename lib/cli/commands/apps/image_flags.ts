@@ -27,9 +27,8 @@ export function imageOptions(
   const reference = args.text("image");
   const builder = args.text("builder");
   const refresh = args.isOn("pull");
-  if (
-    imageSourceOf(application) === undefined && (refresh || (reference ?? builder) !== undefined)
-  ) {
+  const hasImageFlag = refresh || reference !== undefined || builder !== undefined;
+  if (imageSourceOf(application) === undefined && hasImageFlag) {
     throw new UsageError(
       '--image, --pull and --builder need "image" or "runtime" in services.json',
     );

@@ -1,4 +1,4 @@
-/** Images that are on the machine that deploys: archives, and Dockerfiles to build. */
+/** Opens a container image on the machine that deploys, from an archive or a Dockerfile. */
 import { createReadStream, createWriteStream, statSync } from "node:fs";
 import { appendFile, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -17,16 +17,16 @@ import {
 import { processesOf } from "../../../hosting/workers/programs/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import type { AppSession } from "./app_session.ts";
-import { checkExcludedFiles } from "./excluded_files.ts";
+import { checkExcludedFiles, type ImageProject } from "./excluded_files.ts";
 import type { ImageOptions } from "./image_flags.ts";
 import { UNTAG_MS } from "./limits.ts";
 
-/** What opening such an image needs. */
-export interface LocalImageSetting extends ImageOptions {
+/** The inputs of `openLocalImage`. */
+export interface LocalImageOptions extends ImageOptions {
   readonly session: AppSession;
   readonly context: CommandContext;
   readonly app: string;
-  /** That of the members. */
+  /** The CPU architecture of the members, which may differ from this machine's. */
   readonly architecture: string;
   /** Deletes temporary files after the deploy. */
   readonly cleanup: AsyncDisposableStack;
@@ -38,9 +38,9 @@ const GZIP_MAGIC = "1f8b";
 /** Opens an archive, after building it if the source is a Dockerfile. */
 export async function openLocalImage(
   source: Exclude<ImageSource, string>,
-  setting: LocalImageSetting,
+  options: LocalImageOptions,
 ): Promise<ArchivedImage> {
-  const { context, session, directory, architecture } = setting;
+  const { context, session, directory, architecture } = options;
   const name = imageSourceName(source);
   const given = resolve(directory, name);
   const files = await new Promise<FileSystem>((loaded) => context.ports().loadFileSystem?.(loaded));
@@ -49,27 +49,13 @@ export async function openLocalImage(
       throw new Error(`there is no file ${given}`);
     }
     const path = source.dockerfile === undefined
-      ? await uncompressed(await Deno.realPath(given), files, setting)
-      : await build(given, setting);
+      ? await uncompressed(await Deno.realPath(given), files, options)
+      : await build(given, options);
     const archive = await openArchive(files, { path, size: statSync(path).size }, {
       source: name,
       architecture,
     });
-    const ignoreFile = `${directory}/.musterignore`;
-    const ignored = files.info(ignoreFile) ? await context.readFile(ignoreFile, () => {}) : "";
-    const dockerfile = source.dockerfile && await Deno.readTextFile(given);
-    const dockerignore = await Deno.readTextFile(`${directory}/.dockerignore`).catch(() => "");
-    const otherIgnoreFile = [`${name}.dockerignore`, `${name}.containerignore`, ".containerignore"]
-      .find((each) => files.info(resolve(directory, each)));
-    const project = {
-      files,
-      directory,
-      ignored,
-      dockerignore,
-      otherIgnoreFile,
-      dockerfile,
-      signal: session.signal,
-    };
+    const project = await readProject(source, files, options);
     session.warn(await checkExcludedFiles(archive, project));
     return archive;
   } catch (cause) {
@@ -83,29 +69,47 @@ export async function openLocalImage(
   }
 }
 
+/** Reads the Dockerfile and the ignore files, for the check of excluded files. */
+async function readProject(
+  source: Exclude<ImageSource, string>,
+  files: FileSystem,
+  { context, session: { signal }, directory }: LocalImageOptions,
+): Promise<ImageProject> {
+  const name = imageSourceName(source);
+  const ignoreFile = `${directory}/.musterignore`;
+  const ignored = files.info(ignoreFile) ? await context.readFile(ignoreFile, () => {}) : "";
+  const dockerfile = source.dockerfile && await Deno.readTextFile(resolve(directory, name));
+  const dockerignore = await Deno.readTextFile(`${directory}/.dockerignore`).catch(() => "");
+  const otherIgnoreFile = [`${name}.dockerignore`, `${name}.containerignore`, ".containerignore"]
+    .find((each) => files.info(resolve(directory, each)));
+  return { files, directory, ignored, dockerignore, otherIgnoreFile, dockerfile, signal };
+}
+
+/** Returns `path`, or the path of a decompressed temporary copy if the archive is gzipped. */
 async function uncompressed(
   path: string,
   files: FileSystem,
-  setting: LocalImageSetting,
+  options: LocalImageOptions,
 ): Promise<string> {
   const start = new Uint8Array(2);
   await files.readAt(path, 0, start);
   if (start.toHex() !== GZIP_MAGIC) return path;
-  const plain = await temporaryArchive(setting);
+  const plain = await temporaryArchive(options);
   await pipeline(createReadStream(path), createGunzip(), createWriteStream(plain), {
-    signal: setting.session.signal,
+    signal: options.session.signal,
   });
   return plain;
 }
 
-async function build(dockerfile: string, setting: LocalImageSetting): Promise<string> {
-  const { context, session, app, directory, architecture, refresh } = setting;
+/** Builds a Dockerfile with Docker or Podman, and returns the path of the image's archive. */
+async function build(dockerfile: string, options: LocalImageOptions): Promise<string> {
+  const { context, session, app, directory, architecture, refresh } = options;
   const processes = await processesOf(context.ports());
-  const builder = findBuilder(processes, setting.builder);
+  const builder = findBuilder(processes, options.builder);
   const print = (bytes: Uint8Array) =>
     context.output.err(new TextDecoder().decode(bytes).trimEnd());
-  const unwritable = new AbortController();
-  const signal = AbortSignal.any([session.signal, unwritable.signal]);
+  const writeFailure = new AbortController();
+  const signal = AbortSignal.any([session.signal, writeFailure.signal]);
   const run = async (args: string[], output: ToolStreams["output"] = print) => {
     const code = await runTool(processes, { command: [builder, ...args] }, signal, {
       output,
@@ -114,25 +118,41 @@ async function build(dockerfile: string, setting: LocalImageSetting): Promise<st
     if (code === 0) return;
     throw new ClusterError("HANDLER_FAILED", `${builder} ${args[0]} exited with status ${code}`);
   };
-  const archive = await temporaryArchive(setting);
-  // The first tag keeps the build cache. No other build, earlier or concurrent, has the second.
-  const lasting = `localhost/muster:${app}`;
-  const own = `${lasting}-${context.ports().ids.next()}`;
-  const flags = ["--platform", `linux/${architecture}`, "-t", lasting, "-t", own, "-f", dockerfile];
+  const archive = await temporaryArchive(options);
+  // `cacheTag` stays, to keep the build cache. `uniqueTag` ensures that the image saved below is
+  // from this build, and not from an earlier or concurrent one.
+  const cacheTag = `localhost/muster:${app}`;
+  const uniqueTag = `${cacheTag}-${context.ports().ids.next()}`;
+  const flags = [
+    "--platform",
+    `linux/${architecture}`,
+    "-t",
+    cacheTag,
+    "-t",
+    uniqueTag,
+    "-f",
+    dockerfile,
+  ];
   session.say(`Building for linux/${architecture} with ${builder}`);
   await run(["build", ...flags, ...refresh ? ["--pull"] : [], directory]);
   try {
-    await run(["save", "-o", archive, own]);
+    await run(["save", "-o", archive, uniqueTag]);
   } catch {
-    // Docker from snap has a /tmp of its own. The pipe comes second, as a wrapper may print to it.
+    // Docker installed as a snap has a private /tmp, and cannot write the archive. Saving to stdout
+    // is only the fallback, because a wrapper script's messages would corrupt the archive.
     signal.throwIfAborted();
     session.say(`${builder} could not write the archive, so it is saved through a pipe`);
     await writeFile(archive, "");
     const append = (bytes: Uint8Array) =>
-      appendFile(archive, bytes).catch((error) => unwritable.abort(error));
-    await run(["save", own], append);
+      appendFile(archive, bytes).catch((error) => writeFailure.abort(error));
+    await run(["save", uniqueTag], append);
   } finally {
-    await runTool(processes, { command: [builder, "rmi", own] }, AbortSignal.timeout(UNTAG_MS), {})
+    await runTool(
+      processes,
+      { command: [builder, "rmi", uniqueTag] },
+      AbortSignal.timeout(UNTAG_MS),
+      {},
+    )
       .catch(() => {});
   }
   return archive;
@@ -151,7 +171,7 @@ function findBuilder(processes: Processes, wanted: string | undefined): string {
   throw new ClusterError("NOT_SUPPORTED", `this machine has neither docker nor podman: ${advice}`);
 }
 
-async function temporaryArchive({ cleanup }: LocalImageSetting): Promise<string> {
+async function temporaryArchive({ cleanup }: LocalImageOptions): Promise<string> {
   const directory = await Deno.makeTempDir({ prefix: "muster-image-" });
   cleanup.defer(() => Deno.remove(directory, { recursive: true }));
   return join(directory, "image.tar");

@@ -3,31 +3,31 @@
  *
  *     deploy:  read the file ─► plan ─► pack ─► upload to one member ─► deploy ─► follow
  *
- * | owns                                               | file                |
- * |----------------------------------------------------|---------------------|
- * | the commands and their help                        | `commands.ts`       |
- * | the steps of a deploy, and its dry run             | `deploy.ts`         |
- * | what a deploy says about environments              | `environment.ts`    |
- * | `--image`, `--pull` and `--builder`                | `image_flags.ts`    |
- * | getting the image of a deploy                      | `deploy_image.ts`   |
- * | opening an archive, and building a Dockerfile      | `local_image.ts`    |
- * | excluded files that such an image contains         | `excluded_files.ts` |
- * | the progress of an upload or pull                  | `byte_progress.ts`  |
- * | the application's directory, and the hash cache    | `local_files.ts`    |
- * | typed requests to the master                       | `app_client.ts`     |
- * | following a rollout, and the last line             | `app_session.ts`    |
- * | cron programs and their runs, as text              | `cron_text.ts`      |
- * | `muster drain`                                     | `drain.ts`          |
- * | checking the proxy ports after a deploy            | `proxy_check.ts`    |
- * | `muster exec`                                      | `exec_command.ts`   |
- * | `muster maintenance`                               | `maintenance.ts`    |
- * | `muster resume`                                    | `resume.ts`         |
- * | `muster tunnel`                                    | `tunnel_command.ts` |
- * | `muster volume`                                    | `volume_command.ts` |
- * | waiting for a volume's programs                    | `volume_programs.ts` |
- * | waiting for its copies                             | `copies.ts`         |
- * | tables and sentences                               | `app_text.ts`       |
- * | timeouts                                           | `limits.ts`         |
+ * | owns                                            | file                 |
+ * |-------------------------------------------------|----------------------|
+ * | the commands and their help                     | `commands.ts`        |
+ * | the steps of a deploy, and its dry run          | `deploy.ts`          |
+ * | what a deploy says about environments           | `environment.ts`     |
+ * | `--image`, `--pull` and `--builder`             | `image_flags.ts`     |
+ * | getting the image of a deploy                   | `deploy_image.ts`    |
+ * | opening an archive, and building a Dockerfile   | `local_image.ts`     |
+ * | excluded files that such an image contains      | `excluded_files.ts`  |
+ * | the progress of an upload or pull               | `byte_progress.ts`   |
+ * | the application's directory, and the hash cache | `local_files.ts`     |
+ * | typed requests to the master                    | `app_client.ts`      |
+ * | following a rollout, and the last line          | `app_session.ts`     |
+ * | cron programs and their runs, as text           | `cron_text.ts`       |
+ * | `muster drain`                                  | `drain.ts`           |
+ * | checking the proxy ports after a deploy         | `proxy_check.ts`     |
+ * | `muster exec`                                   | `exec_command.ts`    |
+ * | `muster maintenance`                            | `maintenance.ts`     |
+ * | `muster resume`                                 | `resume.ts`          |
+ * | `muster tunnel`                                 | `tunnel_command.ts`  |
+ * | `muster volume`                                 | `volume_command.ts`  |
+ * | waiting for a volume's programs                 | `volume_programs.ts` |
+ * | waiting for its copies                          | `copies.ts`          |
+ * | tables and sentences                            | `app_text.ts`        |
+ * | timeouts                                        | `limits.ts`          |
  *
  * @module
  */

@@ -221,8 +221,9 @@ const deleteCommand: Command = {
     const previous = args.isOn("previous");
     const only = { ...node !== undefined && { node }, ...previous && { previous }, ...copy };
     const list = await session.ask({ op: "delete-volume", app, volume, ...only });
-    const part = copy ? `the copy ${copy.copy} of ` : previous ? "every previous copy of " : "";
-    const what = `${part}${app}/${volume}`;
+    let what = `${app}/${volume}`;
+    if (copy) what = `the copy ${copy.copy} of ${what}`;
+    else if (previous) what = `every previous copy of ${what}`;
     report(args, context, list, [`Deleted ${what}${node ? ` on ${node}` : ""}`]);
     if (node !== undefined || copy || list.silent.length === 0) return EXIT.done;
     warnOfSilent(context, list);
@@ -245,7 +246,7 @@ function copyIn(args: ParsedArguments): { copy: string } | undefined {
   return copy === undefined ? undefined : { copy };
 }
 
-/** Older versions refuse the field. */
+/** The request's `force` field. It is omitted unless set, because older versions reject it. */
 function forceIn(args: ParsedArguments): { force: true } | undefined {
   return args.isOn("force") ? { force: true } : undefined;
 }
@@ -254,7 +255,10 @@ function deadlineOf(args: ParsedArguments, context: CommandContext): number {
   return context.ports().clock.now() + (timeoutOf(args) ?? Infinity);
 }
 
-/** A master of version 0.5.0 would let a member of that version delete its previous copy. */
+/**
+ * Refuses a restore that could lose data: under a 0.5.0 master, a 0.5.0 member deletes the volume's
+ * previous copy when it restores.
+ */
 async function checkMasterKeepsCopies(
   args: ParsedArguments,
   context: CommandContext,
@@ -293,14 +297,14 @@ function holdersOf(view: VolumeView | undefined): VolumeCopyView["member"][] {
 }
 
 /** Says where a volume is now. Throws if its programs should run there, and do not. */
-async function finish(run: VolumeRun, list: VolumeList, wayBack?: string): Promise<number> {
+async function finish(run: VolumeRun, list: VolumeList, undoCommand?: string): Promise<number> {
   const { session, args, context } = run;
   const { app, volume } = volumeOf(args);
   const view = viewIn(list, args);
   if (view === undefined) throw new ClusterError("FAILED", `${app}/${volume} has been deleted`);
   if (view.replication && view.path !== null) return await finishCopies(run, list, view);
   const [holder] = holdersOf(view);
-  const steps = await stepsLeft(session, view, list);
+  const steps = await manualSteps(session, view, list);
   const shouldRun = holder !== undefined && isNeeded(view) && steps.length === 0;
   const failure = shouldRun ? await awaitPrograms(run, app, holder.id) : undefined;
   const place = `${app}/${volume} is on ${holderNames(view)}`;
@@ -311,23 +315,26 @@ async function finish(run: VolumeRun, list: VolumeList, wayBack?: string): Promi
   ]);
   if (failure === undefined) return EXIT.done;
   await context.output.flush();
-  const advice = `See muster logs ${app}${wayBack ? `, or go back with ${wayBack}` : ""}`;
+  const advice = `See muster logs ${app}${undoCommand ? `, or go back with ${undoCommand}` : ""}`;
   throw new ClusterError(
     "FAILED",
     `${place}, but ${app} does not run there: ${failure}. ${advice}`,
   );
 }
 
-/** Waits for the copies of a new generation, unless they need another command first. */
+/** `finish` for a replicated volume: waits for its copies, unless the operator must act first. */
 async function finishCopies(run: VolumeRun, list: VolumeList, view: VolumeView): Promise<number> {
   const { session, args, context, endAt } = run;
-  const steps = await appSteps(session, view.app);
+  const steps = await manualAppSteps(session, view.app);
   if (view.replication?.phase === "stranded") {
     steps.push(`${view.app} is stopped, because ${view.problem}`);
   }
-  session.warn(
-    steps[0] ? steps : (await awaitCopies(session, context, view.app, { endAt })).warnings,
-  );
+  if (steps.length > 0) {
+    session.warn(steps);
+  } else {
+    const { warnings } = await awaitCopies(session, context, view.app, { endAt });
+    session.warn(warnings);
+  }
   const after = { ...list, ...await session.ask({ op: "volumes", app: view.app }) };
   return report(args, context, after, placeLines(viewIn(after, args) ?? view));
 }
@@ -342,7 +349,7 @@ function placeLines(view: VolumeView): string[] {
   ];
 }
 
-/** Whether the live release's programs follow a volume. */
+/** Whether the live release's programs must run on the one member that has this volume. */
 function isNeeded({ kind, path }: VolumeView): boolean {
   return kind === "single" && path !== null;
 }
@@ -352,7 +359,7 @@ function holderNames(view: VolumeView): string {
 }
 
 /** What keeps the programs stopped until the operator runs another command. */
-async function stepsLeft(
+async function manualSteps(
   session: AppSession,
   view: VolumeView,
   { volumes }: VolumeList,
@@ -360,17 +367,19 @@ async function stepsLeft(
   const { app, problem, copies } = view;
   const stopped = `${app} is stopped, because ${problem}`;
   if (!isNeeded(view)) return problem ? [stopped] : [];
-  const isBeside = (other: VolumeView) =>
+  const isOnSameMember = (other: VolumeView) =>
     holdersOf(other)[0]?.id === holdersOf(view)[0]?.id &&
     !other.copies.some(({ state }) => state === "missing");
-  const steps = volumes.filter((other) => other !== view && isNeeded(other) && !isBeside(other))
+  const steps = volumes.filter((other) =>
+    other !== view && isNeeded(other) && !isOnSameMember(other)
+  )
     .map(({ name }) => `${app} is stopped until ${app}/${name} is there too`);
-  // The problem of an intact volume is an "on" that does not match its member.
+  // If an intact volume has a problem, its member does not match the "on" tags of a program.
   if (problem && copies.some(({ state }) => state === "current")) steps.push(stopped);
-  return [...steps, ...await appSteps(session, app)];
+  return [...steps, ...await manualAppSteps(session, app)];
 }
 
-async function appSteps(session: AppSession, app: string): Promise<string[]> {
+async function manualAppSteps(session: AppSession, app: string): Promise<string[]> {
   const { isHeld, lacksFiles } = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
   if (isHeld) return [`${app} is stopped until muster resume`];
   return lacksFiles ? [`${app} is stopped until you deploy it again`] : [];

@@ -1,4 +1,7 @@
-/** Waits for an application's programs after its volume has changed. */
+/**
+ * Waits for an application's programs to run again after `muster volume move`, `restore` or
+ * `adopt`.
+ */
 import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
 import {
   clusterPrograms,
@@ -43,10 +46,12 @@ export async function awaitPrograms(
   const { clock } = context.ports();
   const askHolder = (access: SurveyAccess) => clusterPrograms(access, holder);
   using line = context.progress("starting");
-  for (let stalledMs = 0;;) {
-    const lookedAt = clock.now();
+  let stalledMs = 0;
+  while (true) {
+    const polledAt = clock.now();
     const view = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
-    // The master's view may predate the restart, and often lacks the state of single programs.
+    // Also ask the volume's member: the master's view may predate the restart, and often lacks the
+    // state of individual programs.
     const programs = await withClient(args, context, askHolder, { wholeMs: APP_REQUEST_MS })
       .then(({ programs }) => programs, () => []);
     const obstacle = obstacleOn(holder, view, programs);
@@ -54,10 +59,11 @@ export async function awaitPrograms(
     if (clock.now() >= endAt) return `${obstacle.reason}, and --timeout has expired`;
     line.tell(0, 0, app);
     await sleep(clock, MOVE_CHECK_MS);
-    if (!obstacle.isStarting) stalledMs += clock.now() - lookedAt;
+    if (!obstacle.isStarting) stalledMs += clock.now() - polledAt;
   }
 }
 
+/** Why the application is not up on `holder`, the member with its volume; `undefined` if it is. */
 function obstacleOn(
   holder: NodeId,
   { name: app, members, placement = [] }: AppView,
@@ -71,10 +77,10 @@ function obstacleOn(
   const pending = placement.flatMap(({ program, mode, minHealthyMs = 0 }): Obstacle | [] => {
     const found = programs.find((each) => each.program === `${app}/${program}`);
     const workers = found?.workers ?? [];
-    const hasLasted = workers.some(({ state, sinceMs }) =>
+    const hasStayedUp = workers.some(({ state, sinceMs }) =>
       state === "ready" && sinceMs >= Math.max(minHealthyMs, STAYED_UP_MS)
     );
-    if (hasLasted || mode === "cron" || found?.state === "stopped") return [];
+    if (hasStayedUp || mode === "cron" || found?.state === "stopped") return [];
     return {
       reason: problem ?? `${program} is not ready${found?.reason ? ` (${found.reason})` : ""}`,
       isStarting: workers.some(({ state, restarts }) =>

@@ -1,17 +1,24 @@
-/** The variables in the `[@global]` sections of Enduro/X's ini files. */
+/**
+ * Parses the ini files of Enduro/X, a transaction monitor whose configuration `muster init --from`
+ * converts. Only the `[@global]` sections are read, which set environment variables.
+ */
 import { messageOf } from "../../../base/core/mod.ts";
 import { decodeText } from "./decode_text.ts";
 import { FILE_BYTES } from "./limits.ts";
 import { type Environment, faultAt, type ReadFiles } from "./reader.ts";
 
-/** They name a file or a directory. Later ones override earlier ones. */
+/** The environment variables that name an ini file or a directory. Later ones take precedence. */
 const LOCATIONS = ["", 1, 2, 3, 4, 5].map((suffix) => `NDRX_CCONFIG${suffix}`);
 const GLOBAL = "@global";
 
-/** The values of each section, as they are written. */
+/** The variables of each section, with `${NAME}` references not yet expanded. */
 export type IniSections = Map<string, Map<string, string>>;
 
-/** Reads the files that the environment names. Throws a `SyntaxError` that quotes no value. */
+/**
+ * Reads the ini files that the environment names.
+ *
+ * @throws {SyntaxError} whose message never quotes a value, since that may be a password.
+ */
 export function readIni(environment: Environment, readFiles: ReadFiles): IniSections {
   const sections: IniSections = new Map();
   let size = 0;
@@ -32,7 +39,7 @@ export function readIni(environment: Environment, readFiles: ReadFiles): IniSect
   return sections;
 }
 
-/** The sections of a process with that `NDRX_CCTAG`. Later ones override earlier ones. */
+/** The sections that apply to a process whose `NDRX_CCTAG` is `tag`. Later ones take precedence. */
 export function globalSections(sections: IniSections, tag: string): Map<string, string>[] {
   const names = [GLOBAL, ...[...tag.split("/"), tag].map((each) => `${GLOBAL}/${each}`)];
   return [...new Set(names)].flatMap((name) => sections.get(name) ?? []);
@@ -52,6 +59,7 @@ function parse(text: string, sections: IniSections): void {
       if (section !== undefined) sections.set(name, section);
       key = undefined;
     } else if (key !== undefined && indent > keyIndent) {
+      // A line that is indented further than its key continues that key's value.
       section?.set(key, section.get(key) + line);
     } else if (section !== undefined) {
       const separator = line.search(/[=:]/);

@@ -1,4 +1,8 @@
-/** Enduro/X's settings for PostgreSQL, as those of `buildserver -r PostgreSQL`. */
+/**
+ * Converts the PostgreSQL settings of an Enduro/X configuration, for `muster init --from`. The XA
+ * open string, which is the database's connection string, becomes `XATMI_OPENINFO`. A server built
+ * with Muster's `buildserver -r PostgreSQL` reads that variable.
+ */
 import { globalSections, type IniSections } from "./ndrx_ini.ts";
 import type { Environment } from "./reader.ts";
 import type { Place, Report } from "./report.ts";
@@ -6,13 +10,13 @@ import type { Budget } from "./values.ts";
 
 type Env = Readonly<Record<string, string>>;
 
-const DRIVER = /libndrxxa(?:pq|ecpg)\b/;
-/** It tells PostgreSQL where the switch is built into the server. */
-const ADDRESS = /(?<!jdbc:)postgres(?:ql)?:\/\//;
-/** How deep variables may refer to each other, which ends a cycle. */
-const NESTING = 8;
+const POSTGRES_DRIVER = /libndrxxa(?:pq|ecpg)\b/;
+/** Identifies PostgreSQL when no driver library is named, as the XA driver is linked in. */
+const POSTGRES_URL = /(?<!jdbc:)postgres(?:ql)?:\/\//;
+/** The maximum depth of `${NAME}` expansion, so that a circular reference terminates. */
+const MAX_EXPANSION_DEPTH = 8;
 
-/** Whether a variable configures Enduro/X's XA layer, under its old or its new name. */
+/** Whether a variable configures XA, under Enduro/X's name or the name it was converted to. */
 function isXaVariable(name: string): boolean {
   return /^(?:NDRX_XA_|XATMI_(?:OPEN|CLOSE)INFO$)/.test(name);
 }
@@ -34,7 +38,8 @@ export class PostgresSettings {
   /**
    * Splits off a program's open string, and the variables that may hold its password.
    *
-   * @param own its variables under Enduro/X's names.
+   * @param env the program's variables after conversion.
+   * @param own the program's variables under Enduro/X's original names.
    * @returns `undefined` if it does not use PostgreSQL.
    */
   split(
@@ -45,23 +50,25 @@ export class PostgresSettings {
     const tag = env["NDRX_CCTAG"] ?? this.#environment("NDRX_CCTAG") ?? "";
     const sections = globalSections(this.#ini, tag);
     const valueOf = (name: string, depth = 0): string | undefined => {
-      const written = depth < NESTING
+      const iniValue = depth < MAX_EXPANSION_DEPTH
         ? sections.findLast((each) => each.has(name))?.get(name)
         : undefined;
-      const value = written ?? own.get(name) ?? this.#environment(name);
+      const value = iniValue ?? own.get(name) ?? this.#environment(name);
       this.#budget.spend(program.line, value ?? "");
-      return written?.replace(/\$\{(\w+)\}/g, (all, inner) => valueOf(inner, depth + 1) ?? all) ??
-        value;
+      if (iniValue === undefined) return value;
+      return iniValue.replace(/\$\{(\w+)\}/g, (all, inner) => valueOf(inner, depth + 1) ?? all);
     };
     const open = valueOf("NDRX_XA_OPEN_STR") ?? "";
-    if (!DRIVER.test(valueOf("NDRX_XA_DRIVERLIB") ?? "") && !ADDRESS.test(open)) return undefined;
+    if (!POSTGRES_DRIVER.test(valueOf("NDRX_XA_DRIVERLIB") ?? "") && !POSTGRES_URL.test(open)) {
+      return undefined;
+    }
     if (open === "" || open.includes("${")) {
       const why = "its NDRX_XA_OPEN_STR is missing, or has an unset ${NAME} or a ${dec=...}";
       this.#report.warn(program, `${why}: complete XATMI_OPENINFO`);
     }
     const isSecret = ([name, value]: [string, string]) =>
       !/^(?:NDRX|XATMI)_/.test(name) && value !== "" &&
-      (name === "PGPASSWORD" || open.includes(value) || ADDRESS.test(value));
+      (name === "PGPASSWORD" || open.includes(value) || POSTGRES_URL.test(value));
     const others = Object.entries(env).filter(([name]) => !isXaVariable(name));
     return {
       env: Object.fromEntries(others.filter((each) => !isSecret(each))),

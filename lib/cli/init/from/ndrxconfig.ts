@@ -200,6 +200,7 @@ class NdrxReading {
     throw faultAt(draft.line, `a file may have at most ${DRAFTS} servers and clients`);
   }
 
+  /** Moves a program's PostgreSQL settings into its secrets, and reports on its XA variables. */
   #withDatabase(draft: Draft, variables: Variables): Draft {
     const report = this.#report;
     const split = this.#postgres.split(draft, draft.entry.env ?? {}, variables);

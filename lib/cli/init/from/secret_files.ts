@@ -1,18 +1,25 @@
+/** Keeps database passwords out of the `services.json` that `muster init --from` generates. */
 import type { Draft } from "./reader.ts";
 import type { Report } from "./report.ts";
 
-/** Moves the drafts' secrets into `.env` files, one for each distinct set, by their paths. */
+/**
+ * Moves the secrets of the converted programs (`drafts`) into `.env` files. Programs with identical
+ * secrets share a file.
+ *
+ * @returns the programs with `envFile` set, and the contents of each file by its path.
+ */
 export function secretFiles(
   drafts: readonly Draft[],
   report: Report,
 ): { programs: Draft[]; envFiles: Record<string, string> } {
-  const paths = new Map<string, string>();
+  const pathByText = new Map<string, string>();
   const programs = drafts.map((draft) => {
     if (draft.secrets === undefined) return draft;
     const text = Object.entries(draft.secrets).map(([name, value]) => `${name}=${quoted(value)}\n`)
       .join("");
-    const path = paths.get(text) ?? `database${paths.size > 0 ? `-${paths.size + 1}` : ""}.env`;
-    paths.set(text, path);
+    const path = pathByText.get(text) ??
+      `database${pathByText.size > 0 ? `-${pathByText.size + 1}` : ""}.env`;
+    pathByText.set(text, path);
     if ((draft.entry.envFile ?? draft.entry.cwd) === undefined) {
       return { ...draft, entry: { ...draft.entry, envFile: path } };
     }
@@ -21,7 +28,7 @@ export function secretFiles(
   });
   return {
     programs,
-    envFiles: Object.fromEntries(Array.from(paths, ([text, path]) => [path, text])),
+    envFiles: Object.fromEntries(Array.from(pathByText, ([text, path]) => [path, text])),
   };
 }
 

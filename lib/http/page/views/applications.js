@@ -83,10 +83,10 @@ export function appsTable(apps, problems) {
 function appBadge({ name, live, rollout, maintenance, isHeld }, problems) {
   if (rollout?.endedAt === null) return rolloutBadge(rollout);
   const state = isHeld ? "held" : maintenance && "maintenance";
-  const calm = state
+  const stateBadge = state
     ? h("span", { class: "badge doubtful" }, state)
     : badge(live === null ? "not live" : "live");
-  return problems && (problemBadge(name, problems) ?? calm);
+  return problems && (problemBadge(name, problems) ?? stateBadge);
 }
 
 /**

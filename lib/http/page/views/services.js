@@ -74,7 +74,12 @@ export function overridesOf({ state, workers, scaledWorkers, configuredWorkers }
   ];
 }
 
-/** @param {MemberProgram} program To supervision, a copy's worker is ready as soon as it runs. */
+/**
+ * A program's workers, shown as unready while its copy of a replicated volume is not ready. The
+ * supervisor itself reports such a worker as ready as soon as it runs.
+ *
+ * @param {MemberProgram} program
+ */
 export function workersOf({ workers, copy }) {
   const isUnready = copy?.isReady === false;
   return workers.map((worker) =>
@@ -82,7 +87,11 @@ export function workersOf({ workers, copy }) {
   );
 }
 
-/** @param {MemberProgram} program To supervision, it is running even if no worker is ready. */
+/**
+ * A program's state, shown as "unready" if the supervisor says "running" but no worker is ready.
+ *
+ * @param {MemberProgram} program
+ */
 export function programBadge(program) {
   const workers = workersOf(program);
   const isUnready = workers.length > 0 && workers.every(({ state }) => state !== "ready");

@@ -1,4 +1,4 @@
-// The CPU, memory and disk of hosts, and the CPU and memory of programs.
+// The console's tables and charts of the resource usage of hosts and programs.
 import { url, useQuery } from "../api.js";
 import { Chart } from "../chart.js";
 import { box, card, link, memberLink, table } from "../components.js";
@@ -11,7 +11,7 @@ import { members, store } from "../store.js";
 /** @import { Value } from "../format.js" */
 /** @import { HostNumbers, ProgramNumbers } from "../../../messaging/client/surveys/mod.ts" */
 
-/** Every host that reports figures; without one, there is no card. */
+/** A card with a row for each host that reports its usage, or `false` if none does. */
 export function hostsCard() {
   const rows = members().flatMap((member) =>
     member.numbers?.host ? { member, ...member.numbers.host } : []
@@ -32,7 +32,11 @@ export function hostsCard() {
   );
 }
 
-/** @param {{ name: string, host: HostNumbers }} props */
+/**
+ * A member's usage charts, and the table of its programs.
+ *
+ * @param {{ name: string, host: HostNumbers }} props
+ */
 export function HostUsage({ name, host }) {
   /** @type {Query<History>} */
   const { data: history } = useQuery(url`usage?member=${name}`);
@@ -49,14 +53,18 @@ export function HostUsage({ name, host }) {
   ];
 }
 
-/** @param {{ kind: "app" | "program", name: string }} props */
+/**
+ * The CPU and memory charts of an application or program, summed over all members.
+ *
+ * @param {{ kind: "app" | "program", name: string }} props
+ */
 export function ProgramUsage({ kind, name }) {
   /** @type {Query<History>} */
   const { data: history } = useQuery(url`usage?${kind}=${name}`);
   const programs = programsWhere(({ program }) =>
     kind === "app" ? program.startsWith(`${name}/`) : program === name
   );
-  // The history of a program that has just run out of memory is still of use.
+  // Keep the charts of a program that no longer runs: they may show that it ran out of memory.
   if (programs.length === 0 && !history?.points.some((point) => "memoryBytes" in point)) {
     return null;
   }
