@@ -8,16 +8,16 @@
  * A run exists once its manifest does, and is reported from a fresh listing of the repository. So
  * an interruption leaves only snapshots that nothing refers to, which the next run deletes.
  *
- * | owns                                       | file                      |
- * |--------------------------------------------|---------------------------|
- * | the part: services and lazy loading        | `backups.ts`, `dependencies.ts` |
- * | the replicated table                       | `backups_table.ts`        |
- * | ages, problems, metrics and the schedule   | `status.ts`               |
- * | operators' requests and views              | `protocol/`               |
- * | restic, and the format of runs             | `repository/`             |
- * | the master's side                          | `master/`                 |
- * | a member's side                            | `member/`                 |
- * | bounds                                     | `limits.ts`               |
+ * | owns                                     | file                            |
+ * |------------------------------------------|---------------------------------|
+ * | the part: services and lazy loading      | `backups.ts`, `dependencies.ts` |
+ * | the replicated table                     | `backups_table.ts`              |
+ * | ages, problems, metrics and the schedule | `status.ts`                     |
+ * | operators' requests and views            | `protocol/`                     |
+ * | restic, and the format of runs           | `repository/`                   |
+ * | the master's side                        | `master/`                       |
+ * | a member's side                          | `member/`                       |
+ * | bounds                                   | `limits.ts`                     |
  *
  * @module
  */

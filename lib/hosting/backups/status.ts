@@ -47,13 +47,15 @@ export function volumesOf(record: AppRecord): RecordedVolume[] {
   );
   return Object.entries(record.volumes ?? {}).map(([name, volume]) => {
     const options = declared.get(name) ?? { path: volume.path, backup: !volume.isLeftOut };
-    const leftOut = volume.kind !== "single" && volume.kind !== "copies"
-      ? `it has "${volume.kind}"`
-      : options.backup === false
-      ? 'it has "backup": false'
-      : undefined;
+    const leftOut = exclusionReason(volume, options);
     return { app: record.name, name, volume, options, leftOut };
   });
+}
+
+/** Why backups skip a volume, or `undefined` if they store it. */
+function exclusionReason({ kind }: VolumeRecord, { backup }: VolumeOptions): string | undefined {
+  if (kind !== "single" && kind !== "copies") return `it has "${kind}"`;
+  return backup === false ? 'it has "backup": false' : undefined;
 }
 
 /** Whether the schedule calls for a run. So does a clock that was set back. */

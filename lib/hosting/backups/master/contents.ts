@@ -43,10 +43,10 @@ export class RunContents {
   readonly #previous: Run | undefined;
   /** The snapshot of each part. */
   readonly #saved = new Map<string, string>();
-  /** Why each other part has none. */
+  /** For each part without a snapshot, the reason. */
   readonly #missed = new Map<string, string>();
   readonly #leftOut: Omission[] = [];
-  /** The members that are later than 0.5.0. */
+  /** The ids of the members whose version is newer than 0.5.0. */
   readonly #upgraded = new Set<string>();
   /** How many volumes the last interim manifest has. */
   #interimVolumes = 0;
@@ -119,7 +119,10 @@ export class RunContents {
     return { apps, secrets };
   }
 
-  /** A member of 0.5.0 lacks the job, and keeps those files until it is upgraded. */
+  /**
+   * Has the members delete the downloads of failed restores, unless a restore is in progress.
+   * Errors are ignored: version 0.5.0 lacks this job, and keeps the files until it is upgraded.
+   */
   async #discardFetched(): Promise<void> {
     const { dependencies, voters } = this.#session;
     const volumes = [...dependencies.apps.records.values()].flatMap(volumesOf);
@@ -163,6 +166,7 @@ export class RunContents {
 
   async #saveVolumes(volumes: readonly RecordedVolume[], inventory: Inventory): Promise<void> {
     const { clock } = this.#session.dependencies.node.ports;
+    // Each volume counts as missed until it is stored, so that an interim manifest is accurate.
     for (const each of volumes) this.#miss(partOf(each), "it was still being stored");
     let interim: Promise<void> | undefined;
     const onSlow = () => {
@@ -231,7 +235,7 @@ export class RunContents {
     return manifest;
   }
 
-  /** Returns why it has failed, if it has. */
+  /** Stores one part, and records the outcome. Returns the error message if it failed. */
   async #attempt(
     part: string,
     save: (part: string) => Promise<Saved>,

@@ -1,3 +1,11 @@
+/**
+ * Deletes old backups from the restic repository: after each run, and for `muster backups forget`.
+ *
+ * A run is one backup of the cluster. It has a restic snapshot for each part (the state, a volume,
+ * or an application's releases), and a manifest snapshot whose tags list those parts. If an expired
+ * run has the last backup of a part, it is trimmed: that part stays, under a new manifest.
+ * `planExpiry` decides what expires, and this file carries that out.
+ */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { PRUNE_INTERVAL_MS } from "../limits.ts";
 import type { BackupRequest, TaskResults } from "../protocol/mod.ts";
@@ -7,33 +15,46 @@ import {
   planExpiry,
   reasonOf,
   releasePart,
+  type Run,
   runsOf,
+  type Snapshot,
   volumePart,
 } from "../repository/mod.ts";
 import { volumesOf } from "../status.ts";
 import { type Session, storedRepository, wallTime, write } from "./session.ts";
 
-/** The tags of a trimmed run say all that is left to say about it. */
+/** The contents of a trimmed run's manifest. It is a stub, since only its tags are needed. */
 const TRIMMED_MANIFEST = '{"format":1}';
 
-/** Returns why it failed, if it did. It waits for no lock, since the next run tries again. */
+/** The time to wait for a locked repository. Deletion can be left to the next run. */
+const NO_WAIT_MS = 0;
+
+/**
+ * Deletes the expired snapshots after a run. Also frees their data with `restic prune`, if that is
+ * due or the last attempt failed.
+ *
+ * @param listingError set if restic could not read a snapshot when it listed the repository.
+ * @returns the error message if the deletion failed, or else `null`.
+ */
 export async function prune(
   session: Session,
   expiry: Expiry,
-  skipped: string | undefined,
+  listingError: string | undefined,
 ): Promise<string | null> {
   const { dependencies, restic, task } = session;
   let { prunedAt, pruneError } = dependencies.table.copy.record;
   const now = wallTime(dependencies);
   prunedAt ||= now;
   try {
-    // It may be a manifest, whose parts would then look unused.
-    if (skipped !== undefined) throw new Error(skipped);
+    // The unreadable snapshot may be a manifest. Its parts would look unused, and be deleted.
+    if (listingError !== undefined) throw new Error(listingError);
     await expire(session, expiry);
-    if (pruneError !== null || Math.abs(now - prunedAt) >= PRUNE_INTERVAL_MS) {
-      // In a repository that refuses deletions, each repack would add another copy.
-      const repacks = pruneError === null;
-      await session.whenUnlocked(() => restic.prune({ repacks }), 0);
+    const isRetry = pruneError !== null;
+    if (isRetry || Math.abs(now - prunedAt) >= PRUNE_INTERVAL_MS) {
+      // Repacking writes new files before it deletes the old ones. A retry skips it, because a
+      // repository that refuses deletions would grow with every attempt.
+      const repacks = !isRetry;
+      await session.whenUnlocked(() => restic.prune({ repacks }), NO_WAIT_MS);
       if (repacks) prunedAt = now;
     }
     pruneError = null;
@@ -44,18 +65,22 @@ export async function prune(
   return pruneError;
 }
 
-/** Stops keeping the last copies of an application or volume that runs no longer store. */
+/**
+ * Deletes the last backups of an application or volume that is no longer backed up, which retention
+ * would otherwise keep forever. Runs that have not expired keep theirs until they do.
+ */
 export async function forget(
   session: Session,
   { app, volume }: BackupRequest<"forget">,
 ): Promise<TaskResults["forget"]> {
-  const { dependencies, dependencies: { cluster }, restic } = session;
+  const { dependencies, restic } = session;
+  const { cluster } = dependencies;
   const title = volume === undefined ? app : `${app}/${volume}`;
-  const isMeant = (part: string) =>
+  const isTarget = (part: string) =>
     volume === undefined
       ? part === releasePart(app) || part.startsWith(volumePart(app, ""))
       : part === volumePart(app, volume);
-  const inUse = (await currentParts(session, app)).find(isMeant);
+  const inUse = (await currentParts(session, app)).find(isTarget);
   if (inUse !== undefined) {
     const reason = `${inUse} is still backed up: see muster undeploy and muster volume delete`;
     throw new ClusterError("BAD_REQUEST", `Cannot forget ${title}, as ${reason}`);
@@ -64,29 +89,52 @@ export async function forget(
     throw new ClusterError("FAILED", `Nothing was deleted: ${problem}`);
   });
   const own = snapshots.filter((each) => each.cluster === cluster);
-  const meant = own.filter(({ part }) => isMeant(part));
-  if (meant.length === 0) {
+  const targets = own.filter(({ part }) => isTarget(part));
+  if (targets.length === 0) {
     throw new ClusterError("BAD_REQUEST", `This cluster has no backup of ${title}`);
   }
 
   const runs = runsOf(own);
   const latest = runs.at(-1)?.number ?? 0;
   const { settings: { keep } } = await storedRepository(dependencies);
-  const earlier = Object.entries(dependencies.table.copy.record.forgotten ?? {})
-    .filter(([part]) => own.some((each) => each.part === part));
-  const forgotten = Object.fromEntries([...earlier, ...meant.map(({ part }) => [part, latest])]);
+  const forgotten = Object.fromEntries([
+    ...earlierForgotten(session, own),
+    ...targets.map(({ part }) => [part, latest]),
+  ]);
   await write(dependencies, { forgotten });
   const expiry = planExpiry(own, cluster, latest, keep, forgotten);
   await expire(session, expiry);
 
-  const left = meant.filter(({ id }) => !expiry.expired.includes(id));
-  const holding = runs.filter(({ manifest, parts }) =>
-    !expiry.expired.includes(manifest) && parts.keys().some(isMeant)
+  const keptTargets = targets.filter(({ id }) => !expiry.expired.includes(id));
+  const keptRuns = runs.filter(({ manifest, parts }) =>
+    !expiry.expired.includes(manifest) && parts.keys().some(isTarget)
   );
-  // A failed run holds snapshots that no manifest names.
-  const recent = left.map(({ run }) => run).filter((run) => run >= latest);
-  const remaining = new Set([...holding.map(({ number }) => number), ...recent]).size;
-  return { deleted: meant.length - left.length, remaining };
+  return {
+    deleted: targets.length - keptTargets.length,
+    remaining: countHoldingRuns(keptRuns, keptTargets, latest),
+  };
+}
+
+/** The entries of earlier `forget` commands, except for parts that have no snapshot left. */
+function earlierForgotten(
+  { dependencies }: Session,
+  snapshots: readonly Snapshot[],
+): [part: string, run: number][] {
+  return Object.entries(dependencies.table.copy.record.forgotten ?? {})
+    .filter(([part]) => snapshots.some((each) => each.part === part));
+}
+
+/**
+ * Counts the runs that still hold a forgotten part. A run that failed after `latest` has no
+ * manifest, so it is missing from `runs`, and only its snapshots reveal it.
+ */
+function countHoldingRuns(
+  runs: readonly Run[],
+  snapshots: readonly Snapshot[],
+  latest: number,
+): number {
+  const recent = snapshots.map(({ run }) => run).filter((run) => run >= latest);
+  return new Set([...runs.map(({ number }) => number), ...recent]).size;
 }
 
 /** The parts of an application that the next run would store. */
@@ -95,18 +143,21 @@ async function currentParts({ dependencies }: Session, app: string): Promise<str
   const record = (await driver.read()).get(app);
   if (record === undefined) return [];
   const volumes = volumesOf(record).filter(({ leftOut }) => leftOut === undefined);
-  return volumes.map(({ name }) => volumePart(app, name)).concat(
-    record.live ? releasePart(app) : [],
-  );
+  const parts = volumes.map(({ name }) => volumePart(app, name));
+  if (record.live) parts.push(releasePart(app));
+  return parts;
 }
 
-/** The new manifests come first, so that an interruption leaves no kept part without one. */
+/**
+ * Stores the manifests of the trimmed runs, and then deletes the expired snapshots. In that order,
+ * an interruption cannot leave a kept part without a manifest that lists it.
+ */
 async function expire(session: Session, { manifests, expired }: Expiry): Promise<void> {
   const { restic, task } = session;
   const bytes = new TextEncoder().encode(TRIMMED_MANIFEST);
   task.tell("deleting old backups");
   for (const tags of manifests) {
-    await session.whenUnlocked(() => restic.storeWhole(MANIFEST_FILE, tags, bytes), 0);
+    await session.whenUnlocked(() => restic.storeWhole(MANIFEST_FILE, tags, bytes), NO_WAIT_MS);
   }
-  await session.whenUnlocked(() => restic.forget(expired), 0);
+  await session.whenUnlocked(() => restic.forget(expired), NO_WAIT_MS);
 }

@@ -25,9 +25,8 @@ import { type Session, write } from "./session.ts";
 export async function listRuns(session: Session): Promise<TaskResults["list"]> {
   const { cluster } = session.dependencies;
   let skipped: string | undefined;
-  const runs = (await runsBy(session, { at: Infinity }, (problem) => skipped = problem)).map(
-    runView,
-  );
+  const history = await runsBy(session, { at: Infinity }, (problem) => skipped = problem);
+  const runs = history.map(runView);
   if (runs.length === 0 && skipped !== undefined) throw new ClusterError("FAILED", skipped);
   const list = { cluster, runs, ...skipped && { skipped } };
   if (JSON.stringify(runs).length <= LISTED_CHARACTERS) return list;
@@ -74,11 +73,8 @@ export async function restoreVolume(
   const { record, target } = await restores.plan({ app, name }, node);
   const part = volumePart(app, name);
   let skipped: string | undefined;
-  const selection = selectRun(
-    await runsBy(session, choice, (problem) => skipped = problem),
-    choice,
-    part,
-  );
+  const history = await runsBy(session, choice, (problem) => skipped = problem);
+  const selection = selectRun(history, choice, part);
   const snapshot = selection?.run.parts.get(part);
   if (!selection || !snapshot) throw noBackup(` of ${app}/${name}`, choice, skipped);
   const source = { app, name, snapshot: snapshot.id, bytes: taggedNumber(snapshot, "bytes") };
@@ -122,7 +118,10 @@ export async function replaceVolume(
   }
 }
 
-/** Only a choice reaches what an earlier cluster stored after the run that this one began with. */
+/**
+ * The runs of this cluster, and of the clusters that it was restored from. Such a cluster may have
+ * made further runs after the restored one. They are included only if a time or an id is given.
+ */
 async function runsBy(
   { dependencies, restic }: Session,
   choice: RunChoice,

@@ -1,3 +1,7 @@
+/**
+ * Backs up the files of an application's releases, as one restic snapshot. The master reuses the
+ * snapshot of the previous backup run if it can, and otherwise asks members until one succeeds.
+ */
 import { type AppRecord, releaseOf } from "../../apps/mod.ts";
 import type { Saved, SavedReleases } from "../member/mod.ts";
 import type { Omission } from "../protocol/mod.ts";
@@ -7,17 +11,21 @@ import type { Session } from "./session.ts";
 /** What a run knows when it stores an application's releases. */
 interface ReleasesRequest {
   readonly record: AppRecord;
-  /** The snapshot of the previous run, which is reused if it has them all. */
+  /** The previous run's snapshot of the releases. It is reused if it holds all the current ones. */
   readonly known: Snapshot | undefined;
   readonly tags: readonly string[];
-  /** The members that fetch and check earlier releases. */
+  /** The ids of the members newer than 0.5.0. Only they fetch and verify earlier releases. */
   readonly upgraded: ReadonlySet<string>;
 }
 
 /** The snapshot, and the earlier releases that it lacks. */
 interface StoredReleases extends Saved {
+  /** The releases that could not be stored this time. They make the run partial. */
   readonly missed: Omission[];
-  /** Those that no member has, so that the cluster itself cannot roll back to them. */
+  /**
+   * The releases that no member has any more. They do not make the run partial, since the cluster
+   * itself cannot roll back to them.
+   */
   readonly leftOut: Omission[];
 }
 
@@ -29,45 +37,66 @@ export async function saveReleases(
   const { files } = releaseOf(record, record.live) as AppRecord["releases"][number];
   const earlier = record.releases.filter((each) => each.wasLive && each.files.id !== files.id);
   const kept = [files.id, ...earlier.map((each) => each.files.id)];
-  const isReusable = known && isChecked(known) && tagged(known, "files")[0] === files.id &&
-    kept.every((id) => tagged(known, "kept").includes(id));
-  if (isReusable) return { snapshot: known.id, missed: [], leftOut: [] };
+  if (known && isReusable(known, files.id, kept)) {
+    return { snapshot: known.id, missed: [], leftOut: [] };
+  }
 
   const part = releasePart(record.name);
   const hosts = (await session.dependencies.apps.onMaster()).driver.roster.hosts();
   const present = hosts.filter(({ isPresent }) => isPresent);
   const candidates = present.filter(({ isTrusted }) => isTrusted)
     .sort((a, b) => Number(upgraded.has(b.id)) - Number(upgraded.has(a.id)));
-  const outcomeOf = ({ snapshot, lacking }: SavedReleases): StoredReleases => {
-    const outcome: StoredReleases = { snapshot, missed: [], leftOut: [] };
-    if (lacking === undefined && earlier.length > 0) {
-      return { ...outcome, note: "earlier releases may be missing until the members are upgraded" };
-    }
-    for (const { number, files } of earlier) {
-      const lack = lacking?.find(({ id }) => id === files.id);
-      if (lack === undefined) continue;
-      const isLost = lack.isUnavailable && present.length === hosts.length;
-      const omissions = isLost ? outcome.leftOut : outcome.missed;
-      omissions.push({ part: `${part}/${number}`, reason: lack.reason });
-    }
-    return outcome;
-  };
+  const areAllMembersUp = present.length === hosts.length;
   let failure: unknown = "no member that has its files is up";
   for (const host of candidates) {
-    const checks = upgraded.has(host.id);
+    const isUpgraded = upgraded.has(host.id);
     try {
       const saved = await session.ask(host, {
         op: "save-release",
         app: record.name,
         files,
-        tags: [...tags, ...tagsOf({ files: files.id, bytes: files.bytes, ...!checks && { kept } })],
+        tags: [
+          ...tags,
+          ...tagsOf({ files: files.id, bytes: files.bytes, ...!isUpgraded && { kept } }),
+        ],
         sources: present.map(({ id }) => id),
-        ...checks && { earlier: earlier.map((each) => each.files) },
+        ...isUpgraded && { earlier: earlier.map((each) => each.files) },
       }, part);
-      return outcomeOf(checks ? saved : { snapshot: saved.snapshot });
+      const reply = isUpgraded ? saved : { snapshot: saved.snapshot };
+      return outcomeOf(reply, part, earlier, areAllMembersUp);
     } catch (error) {
       failure = error;
     }
   }
   throw failure;
+}
+
+/** Whether a snapshot has the same live release, and is known to hold all the kept ones. */
+function isReusable(snapshot: Snapshot, liveId: string, keptIds: readonly string[]): boolean {
+  return isChecked(snapshot) && tagged(snapshot, "files")[0] === liveId &&
+    keptIds.every((id) => tagged(snapshot, "kept").includes(id));
+}
+
+/**
+ * Sorts the releases that a member could not store into `missed` and `leftOut`. A release counts
+ * as lost only if all members are up, since one that is down may still have it.
+ */
+function outcomeOf(
+  { snapshot, lacking }: SavedReleases,
+  part: string,
+  earlier: AppRecord["releases"],
+  areAllMembersUp: boolean,
+): StoredReleases {
+  const outcome: StoredReleases = { snapshot, missed: [], leftOut: [] };
+  if (lacking === undefined && earlier.length > 0) {
+    return { ...outcome, note: "earlier releases may be missing until the members are upgraded" };
+  }
+  for (const { number, files } of earlier) {
+    const lack = lacking?.find(({ id }) => id === files.id);
+    if (lack === undefined) continue;
+    const isLost = lack.isUnavailable && areAllMembersUp;
+    const omissions = isLost ? outcome.leftOut : outcome.missed;
+    omissions.push({ part: `${part}/${number}`, reason: lack.reason });
+  }
+  return outcome;
 }

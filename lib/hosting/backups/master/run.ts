@@ -78,7 +78,10 @@ export async function backUp(
   return { ...ended.last, ...pruneError && { pruneError } };
 }
 
-/** In whole seconds, as operators see it and give it to `--at`, and not that of the last run. */
+/**
+ * The start time of a new run, in whole seconds, as operators see it and pass it to `--at`. If the
+ * last run began in the same second, this waits for the next, so that the two times differ.
+ */
 async function startTime(dependencies: BackupsDependencies, { signal }: Task): Promise<number> {
   const second = () => Math.floor(wallTime(dependencies) / 1_000) * 1_000;
   while (second() === dependencies.table.copy.record.last?.startedAt && !signal.aborted) {

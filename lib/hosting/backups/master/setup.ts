@@ -123,7 +123,8 @@ async function openRepository(
   try {
     for (const each of session.voters) {
       const { versionProblem } = await session.ask(each, { op: "describe" });
-      // Backups that work in spite of it must be able to get new credentials.
+      // An old restic is tolerated for a repository that the cluster has used, so that working
+      // backups can still get new credentials.
       if (versionProblem && !wasUsed) throw new Error(`on ${each.name}, ${versionProblem}`);
     }
     return await session.restic.identify().catch(async (error) => {

@@ -9,7 +9,7 @@ import type { BackupsDependencies } from "./session.ts";
 
 /** The state at one moment, as `muster backup` writes it. */
 export interface StateFile {
-  /** Streams it into a snapshot. Returns that, and the applications that were in the stream. */
+  /** Streams the state into restic. Returns the snapshot's id, and the applications in it. */
   store(restic: Restic, tags: string[]): Promise<{ snapshot: string; apps: AppRecord[] }>;
 }
 

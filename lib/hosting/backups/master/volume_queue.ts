@@ -1,21 +1,27 @@
+/** Decides in which order, and how many at a time, a backup stores the volumes of one member. */
 import { type Clock, sleep } from "../../../base/core/mod.ts";
 import { SLOW_COMMAND_MS } from "../limits.ts";
 
-/** How a member, a `backup` command or restic says that there is no room. */
+/** Matches the out-of-space errors of Muster, of a `backup` command and of restic. */
 const FULL_DISK = /disk lacks|disk is full|no space left/i;
 
 /** A volume that a run is to store. */
 export interface QueuedVolume {
+  /** Whether the volume has a `backup` command, like `pg_dump`, whose output is stored. */
   readonly hasCommand: boolean;
-  /** Resolves to why it has failed, if it has. It never rejects. */
+  /**
+   * Stores the volume, and resolves to an error message if that fails. It never rejects.
+   * `isConcurrent` tells the member not to cancel the jobs that it is still running.
+   */
   save(isConcurrent: boolean): Promise<string | undefined>;
 }
 
 /**
- * Stores the volumes of one member in turn, since each needs disk space. A `backup` command can
- * hang, so those come last, and the next starts beside a slow one, up to `concurrency`.
+ * Stores the volumes one at a time, since each needs temporary disk space. A `backup` command can
+ * hang, so the volumes with one come last. When a command is slow, the next volume starts without
+ * waiting for it, until `concurrency` are running.
  *
- * @param onSlow called now and then while a slow command holds up the run.
+ * @param onSlow called at least every `SLOW_COMMAND_MS` while a slow command holds up the run.
  */
 export async function saveInTurn(
   clock: Clock,
@@ -27,29 +33,29 @@ export async function saveInTurn(
 
   const running = new Map<QueuedVolume, Promise<void>>();
   const overlapping = new Set<QueuedVolume>();
-  const withoutRoom: QueuedVolume[] = [];
+  const outOfSpace: QueuedVolume[] = [];
   const waitUntilFewerThan = async (count: number) => {
     while (running.size >= count) {
       onSlow();
-      await waitBriefly(clock, Promise.race(running.values()));
+      await waitUntilDoneOrSlow(clock, Promise.race(running.values()));
     }
   };
   for (const volume of volumes.filter(({ hasCommand }) => hasCommand)) {
     await waitUntilFewerThan(concurrency);
     const saved = volume.save(running.size > 0).then((failure = "") => {
       running.delete(volume);
-      if (overlapping.has(volume) && FULL_DISK.test(failure)) withoutRoom.push(volume);
+      if (overlapping.has(volume) && FULL_DISK.test(failure)) outOfSpace.push(volume);
     });
     running.set(volume, saved);
     if (running.size > 1) running.keys().forEach((each) => overlapping.add(each));
-    await waitBriefly(clock, saved);
+    await waitUntilDoneOrSlow(clock, saved);
   }
   await waitUntilFewerThan(1);
-  // The disk may have room for one at a time.
-  for (const { save } of withoutRoom) await save(false);
+  // A volume that ran out of space while another was being stored may fit on its own.
+  for (const { save } of outOfSpace) await save(false);
 }
 
-async function waitBriefly(clock: Clock, work: Promise<void>): Promise<void> {
+async function waitUntilDoneOrSlow(clock: Clock, work: Promise<void>): Promise<void> {
   const ended = new AbortController();
   void work.then(() => ended.abort());
   await sleep(clock, SLOW_COMMAND_MS, ended.signal);

@@ -12,7 +12,10 @@ export interface Jobs {
   prove: [{ tags?: string[] }, { id: string; snapshot?: string }];
   /** Removes stale locks. */
   unlock: [object, object];
-  /** Verifies and stores the live release, and the `earlier` ones that it or `sources` have. */
+  /**
+   * Verifies and stores the live release, and the `earlier` ones. The member fetches those that it
+   * lacks from the members in `sources`.
+   */
   "save-release": [
     {
       app: string;
@@ -25,7 +28,7 @@ export interface Jobs {
   ];
   /** Fetches them. Only the first release must be there. */
   "fetch-release": [{ app: string; releases: ReleaseFiles[]; snapshot: string }, object];
-  /** Stores a volume. Unless it is concurrent, a job ends all earlier ones. */
+  /** Stores a volume. Without `isConcurrent`, the member first cancels its other jobs. */
   "save-volume": [
     {
       app: string;
@@ -53,7 +56,7 @@ export type Job<Op extends keyof Jobs = keyof Jobs> = {
 export interface Description {
   /** The system packages of `muster machine --install`. */
   readonly packages: string[];
-  /** 2 if it knows `earlier` and `isConcurrent`, which 0.5.0 ignores. */
+  /** The version of this protocol: 2 with `earlier` and `isConcurrent`, which 0.5.0 ignores. */
   readonly revision?: number;
   /** Set if its restic is too old. */
   readonly versionProblem?: string;
@@ -69,7 +72,7 @@ export interface Saved {
 
 /** Releases that have been stored. */
 export interface SavedReleases extends Saved {
-  /** The earlier ones that have not. */
+  /** The earlier releases that could not be stored. */
   readonly lacking?: readonly LackingRelease[];
 }
 
@@ -77,7 +80,7 @@ export interface SavedReleases extends Saved {
 export interface LackingRelease {
   /** The id of its files. */
   readonly id: string;
-  /** Why. */
+  /** The error message. */
   readonly reason: string;
   /** Whether no source has supplied it. Otherwise the fault is this member's own. */
   readonly isUnavailable: boolean;

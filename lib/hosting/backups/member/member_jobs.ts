@@ -23,7 +23,7 @@ const PACKAGES_FILE = "/etc/muster/packages";
 export class MemberJobs {
   readonly #host: ResticHost;
   readonly #accepting: Accepting | undefined;
-  /** The jobs that have not ended, by what stops them. */
+  /** The results of the running jobs, keyed by the controller that cancels each. */
   readonly #open = new Map<AbortController, Promise<object>>();
 
   /** `accepting` is absent without `--deploys`. */
@@ -64,7 +64,7 @@ export class MemberJobs {
     }
   }
 
-  /** The master has given up on them, or it would not have sent another. */
+  /** Cancels the running jobs. The master has given up on them, or it would not send a new one. */
   async #endOpenJobs(): Promise<void> {
     for (const job of this.#open.keys()) job.abort(new Error("another job has begun"));
     await Promise.allSettled(this.#open.values());

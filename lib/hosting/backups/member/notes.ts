@@ -2,7 +2,7 @@
 import type { CopiesReports } from "./copies/mod.ts";
 import type { Saved } from "./jobs.ts";
 
-/** A job's result, with those of the notes that are set. */
+/** The result of a backup job: its snapshot, and the non-empty notes joined into one line. */
 export function savedWith(snapshot: string, notes: readonly (string | undefined)[]): Saved {
   const note = notes.filter(Boolean).join("; ");
   return { snapshot, ...note && { note } };
@@ -16,7 +16,7 @@ export function notesOf({ damaged, undecodable }: CopiesReports["make"]): (strin
   ];
 }
 
-/** The note on files that changed during the last read. */
+/** The note on files that were still changing during restic's last attempt to read the volume. */
 export function changesNote({ count, examples }: CopiesReports["check"]): string | undefined {
   if (count === 0) return undefined;
   const more = count > examples.length ? ` and ${count - examples.length} more` : "";

@@ -1,6 +1,13 @@
-/** Makes a `backup` command like `pg_dump | gzip` fail when any stage of a pipeline does. */
+/**
+ * Makes a volume's `backup` command, like `pg_dump | gzip`, fail when any stage of a pipeline does.
+ * A shell reports only the last stage's status, so a failed dump would be stored as a good backup.
+ *
+ * `set -o pipefail` alone would break two kinds of correct script: those where a stage stops
+ * reading early, and those with a search (`grep` or `diff`), for which status 1 is no error.
+ * Searches are wrapped in a function. A script that cannot be handled runs as it is, with a note.
+ */
 
-/** The status of a stage whose reader has had enough, as in `ls | head -1`. */
+/** The exit status after SIGPIPE: the next stage has stopped reading, as in `ls | head -1`. */
 const BROKEN_PIPE = 141;
 /** What the command prints first if no shell can check its pipelines. */
 export const NO_PIPEFAIL = "the pipelines of its backup command are not checked: install bash";
@@ -23,14 +30,17 @@ const UP_TO_PIPE = String.raw`(?=\s(?:${QUOTED}|\$\([^()]*\)|(?<=>)&|[^|;&()'"\\
  * Group 1 is a `grep` or `diff` before a pipeline's last stage, whose status 1 is no error. The
  * other matches skip quoted text.
  */
-const EARLY_SEARCH = new RegExp(
+const PIPED_SEARCH = new RegExp(
   String.raw`${QUOTED}|${COMMAND_START}((?:[\w/]*/)?(?:[efpz]?grep|diff))${UP_TO_PIPE}`,
   "gs",
 );
-/** Syntax that this pattern would misread, and scripts that check their own pipelines. */
+/**
+ * Scripts whose searches are not wrapped: they handle `pipefail` themselves, or have syntax that
+ * `PIPED_SEARCH` would misread, such as here-documents and comments.
+ */
 const KEPT_AS_WRITTEN = /pipefail|<<|(?:^|[\s;])#|\bcase\s|\$\([^)]*"|`/;
 const ANY_SEARCH = /(?:grep|diff)\s.*[^|]\|[^|]/s;
-/** One that `EARLY_SEARCH` has missed, as behind `xargs` or inside quotes. */
+/** A piped search that `PIPED_SEARCH` has missed, for example after `xargs` or inside quotes. */
 const UNWRAPPED_SEARCH = new RegExp(
   String.raw`(?<!muster_search [\w/]*|[\w.-])(?:[efpz]?grep|diff)${UP_TO_PIPE}`,
   "s",
@@ -39,11 +49,17 @@ const MAY_FIND_NOTHING = "the pipelines of its backup command are not checked, a
   "may exit with 1: move that one into a script file";
 const SEARCH_FUNCTION = 'muster_search() { "$@" || [ $? = 1 ]; }; ';
 
-/** Without the trap, the commands after a `;` would hide the failure of an early stage. */
+/**
+ * Turns on `pipefail`, and exits when a pipeline fails although its last stage succeeded, except by
+ * SIGPIPE. Without that trap, the commands after a `;` would hide the failure.
+ */
 const BASH_PRELUDE = "set -Eo pipefail; " +
   `trap 'case $?:\${PIPESTATUS[*]} in ${BROKEN_PIPE}:*) ;; *" 0") exit ;; esac' ERR; `;
 
-/** Most versions of dash lack `pipefail`. Bash stands in, with the `echo` and braces of `sh`. */
+/**
+ * Runs the script in a shell that has `pipefail`, which most versions of dash lack. When bash
+ * replaces `sh`, it is set to behave alike: the same escapes in `echo`, and no brace expansion.
+ */
 const LAUNCHER = `prelude=$1 script=$2; shift 2
 if [ -n "\${BASH_VERSION-}" ]; then exec "$0" -c "$prelude$script" "$@"; fi
 if command -v bash >/dev/null; then
@@ -54,7 +70,10 @@ if (set -o pipefail) 2>/dev/null; then exec "$0" -o pipefail -c "$script" "$@"; 
 echo "${NO_PIPEFAIL}"
 exec "$0" -c "$script" "$@"`;
 
-/** Adds that check to a shell's command line with a pipe, or says why it cannot. */
+/**
+ * Rewrites `sh -c SCRIPT` to check its pipelines. Other commands, and scripts without a pipe, are
+ * returned unchanged. `note` is set if the script has pipelines that cannot be checked.
+ */
 export function withPipefail(
   words: readonly string[],
 ): { words: readonly string[]; note?: string } {
@@ -67,11 +86,11 @@ export function withPipefail(
   return { words: [shell, "-c", LAUNCHER, shell, BASH_PRELUDE, checked, name, ...args] };
 }
 
-/** Excuses status 1 of every piped search. Returns `undefined` if that cannot be done for all. */
+/** Wraps each piped search so that status 1 is a success. Returns `undefined` if it cannot. */
 function withSearchesAllowed(script: string): string | undefined {
   if (KEPT_AS_WRITTEN.test(script)) return ANY_SEARCH.test(script) ? undefined : script;
   const wrapped = script.replace(
-    EARLY_SEARCH,
+    PIPED_SEARCH,
     (text, search?: string) => search === undefined ? text : `muster_search ${search}`,
   );
   if (UNWRAPPED_SEARCH.test(wrapped)) return undefined;

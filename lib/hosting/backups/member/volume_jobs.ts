@@ -23,8 +23,8 @@ import { NO_PIPEFAIL, withPipefail } from "./pipefail.ts";
 /** How a compiled binary is told to run `copies/`. `main.ts` repeats it. */
 const COPIES_ARGUMENT = "internal-backup-copies";
 const DENO_FLAGS = ["--quiet", "--no-config", "--no-lock", "--no-npm", "--allow-all", "--ext=js"];
-/** `chown` clears setuid even if the owner stays, so it gets only the files of others. */
-const TAKE_OVER = "find . ( ! -user 0 -o ! -group 0 ) -exec chown -h 0:0 {} +".split(" ");
+/** Gives all files to root. It skips those that root owns, since any `chown` clears setuid. */
+const CHOWN_TO_ROOT = "find . ( ! -user 0 -o ! -group 0 ) -exec chown -h 0:0 {} +".split(" ");
 
 type BackupCommand = NonNullable<ReturnType<typeof backupCommandOf>>;
 
@@ -78,7 +78,7 @@ export class VolumeJobs {
     await this.#download(snapshot, bytes, scratch.path);
     if (setting.isIsolated && files.info(scratch.path)?.owner === 0) {
       // Root restores the old owners, whose files it could not use in a sandbox.
-      const start = { command: TAKE_OVER, cwd: scratch.path };
+      const start = { command: CHOWN_TO_ROOT, cwd: scratch.path };
       const code = await runTool(setting.processes, start, this.#signal, {});
       if (code !== 0) throw new Error(`chown exited with status ${code}`);
     }
@@ -96,13 +96,15 @@ export class VolumeJobs {
     // Version 0.5.0 counted every hard link in `bytes`.
     const withHoles = isSparse && bytes <= room ? bytes : await restic.restoreSize(snapshot);
     if (bytes <= room && withHoles > room) {
-      throw new Error(`${lackOf(withHoles)}: restic 0.15 or later needs less for sparse files`);
+      throw new Error(
+        `${noSpaceMessage(withHoles)}: restic 0.15 or later needs less for sparse files`,
+      );
     }
     const restore = () => restic.restore(snapshot, directory, this.#progress, { isSparse });
     await this.#withRoom(directory, Math.min(bytes, withHoles), restore);
   }
 
-  /** If files change during a read, the next one starts with copies of them. */
+  /** Has restic read the volume. If files change meanwhile, it copies them first and retries. */
   async #saveFiles(job: Job<"save-volume">): Promise<Saved> {
     const since = String(Math.floor(this.#host.clock.wallTime()));
     const busy = new Set<string>();
@@ -186,7 +188,7 @@ export class VolumeJobs {
     return savedWith(snapshot, [warning, ...notesOf(prepared)]);
   }
 
-  /** Returns a warning, if there is one. */
+  /** Runs a volume's `backup` command. Returns a warning if its pipelines were not checked. */
   async #runCommand(
     app: string,
     { words, timeoutMs }: BackupCommand,
@@ -228,7 +230,7 @@ export class VolumeJobs {
     work: () => Promise<Value>,
   ): Promise<Value> {
     const room = () => this.#disk.files.room(directory) ?? Infinity;
-    if (bytes > room()) throw new Error(lackOf(bytes));
+    if (bytes > room()) throw new Error(noSpaceMessage(bytes));
     const done = new AbortController();
     const watch = async () => {
       while (!done.signal.aborted) {
@@ -251,7 +253,7 @@ export class VolumeJobs {
     const to = isolates ? "/run/muster" : from;
     const how = Deno.build.standalone ? [COPIES_ARGUMENT] : ["run", ...DENO_FLAGS, "-"];
     const mounts = [{ from, to, isReadOnly: true }];
-    // Deno caches each blob under a new name.
+    // Deno caches the script's modules under new names each time, so a lasting cache would grow.
     await using cache = isolates ? undefined : await this.#disk.scratch();
     const start = {
       command: [to, ...how, mode, ...args],
@@ -282,7 +284,7 @@ export class VolumeJobs {
   }
 }
 
-function lackOf(bytes: number): string {
+function noSpaceMessage(bytes: number): string {
   return `the disk lacks ${Math.ceil(bytes / 2 ** 20) || 1} MiB for a second copy`;
 }
 

@@ -1,9 +1,12 @@
-/** Advice on repository addresses that are written as for the AWS CLI, scp or a browser. */
+/**
+ * Hints for common mistakes in the address of a restic backup repository, such as writing it as for
+ * the AWS CLI, scp or a browser. The first pattern that matches gives the hint.
+ */
 import type { Mistake } from "../../../base/core/mod.ts";
 
 const S3_FORM = "write the endpoint and then the bucket, like s3:s3.eu-west-1.amazonaws.com/BUCKET";
 
-/** Why an address is invalid. */
+/** Hints for an address that has been rejected. */
 export const INVALID_ADDRESSES: readonly Mistake[] = [
   { pattern: /^["'\s]|\p{Cc}/u, advice: "remove the quotes, spaces or line ending around it" },
   { pattern: /^s3:.*@/, advice: "the keys go in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" },
@@ -25,7 +28,7 @@ export const INVALID_ADDRESSES: readonly Mistake[] = [
   },
 ];
 
-/** Why a valid address probably names another place than was meant. */
+/** Hints for an address that is valid, but probably not what the operator meant. */
 export const DOUBTFUL_ADDRESSES: readonly Mistake[] = [
   {
     pattern: /^s3:(?!localhost\/)[\w-]+\//,

@@ -22,9 +22,9 @@ export interface Omission {
 export interface BackupFault {
   /** `unset`: not set up. `none`: no run is complete yet. `exposed`: their key was stolen. */
   readonly kind: "unset" | "none" | "exposed" | "failed" | "overdue" | "prune" | "damaged" | "note";
-  /** One line, which quotes nothing. */
+  /** A one-line summary, without the contents of files or the output of programs. */
   readonly text: string;
-  /** Why. It may quote files and programs, so it needs the right to operate. */
+  /** The cause. It may quote files and programs, so only callers who may operate see it. */
   readonly reason?: string;
 }
 
@@ -50,9 +50,9 @@ export interface RunReport {
 
 /** A run in the repository. */
 export interface RunView {
-  /** Selects it, whatever its time. Absent before 0.6.0. */
+  /** The id by which `--backup` selects the run. Absent before 0.6.0. */
   readonly id?: string;
-  /** Set once it has expired, except for `parts`, of which it has the last copies. */
+  /** Set if the run has expired, and only `parts` are kept, because they have no later backup. */
   readonly isTrimmed?: true;
   /** The id of the cluster that made it. */
   readonly cluster: string;
@@ -133,7 +133,7 @@ export interface BackupStatus {
   readonly volumes: readonly VolumeBackup[];
   /** What needs attention, one line each. It includes that applications have no backup. */
   readonly problems: readonly string[];
-  /** The same by kind. Absent before 0.6.0. */
+  /** The same problems, each with its kind. Absent before 0.6.0. */
   readonly faults?: readonly BackupFault[];
   /** Empty except in a cluster from `restore --from` that is still fetching its data. */
   readonly pending: readonly PendingPart[];
@@ -169,7 +169,7 @@ export interface TaskResults {
     readonly damaged: readonly Omission[];
     readonly warnings?: readonly string[];
   };
-  /** How many snapshots were deleted, and how many runs hold such parts until they expire. */
+  /** How many snapshots were deleted, and how many unexpired runs still hold a forgotten part. */
   readonly forget: { readonly deleted: number; readonly remaining: number };
   /** `member` now holds the volume. */
   readonly "restore-volume": {

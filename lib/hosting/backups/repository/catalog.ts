@@ -138,7 +138,10 @@ export function runsOf(snapshots: readonly Snapshot[]): Run[] {
   }).sort((a, b) => a.number - b.number);
 }
 
-/** Each run's manifest with most parts. An interim one ranks last, as it may lack a kept part. */
+/**
+ * Picks one manifest for each run: the one that lists the most parts. An interim manifest, written
+ * during the run, ranks last, since it may lack a part that retention has kept.
+ */
 function manifestsOf(snapshots: readonly Snapshot[]): Snapshot[] {
   const ranked = snapshots.filter(({ part }) => part === "manifest").sort((a, b) =>
     taggedNumber(a, "interim") - taggedNumber(b, "interim") ||
@@ -163,7 +166,7 @@ export function lastCopy(runs: readonly Run[], part: string, id?: string): Run |
   });
 }
 
-/** What operators call a run. The end of a cluster's id is random. */
+/** The id that operators see for a run. It uses the end of the cluster's id, which is random. */
 export function runId({ cluster, number }: Run): string {
   return `${cluster.slice(-8)}-${number}`;
 }

@@ -100,7 +100,7 @@ export class Restic {
     return this.#path ??= findRestic(this.#host, this.#signal);
   }
 
-  /** Says so if restic is too old. Throws if it is not installed. */
+  /** Returns a message if restic is too old. Throws if it is not installed. */
   async versionProblem(): Promise<string | undefined> {
     return await versionProblem(this.#host, await this.#find(), this.#signal);
   }

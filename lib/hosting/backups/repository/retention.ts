@@ -7,7 +7,7 @@ const DAY_MS = 24 * HOUR_MS;
 /** 5 January 1970. */
 const MONDAY = 4 * DAY_MS;
 
-/** By part, the last run in which an operator has told the cluster to forget it. */
+/** For each part given to `muster backups forget`, the number of the latest run at that time. */
 export type Forgotten = Readonly<Record<string, number>>;
 
 /** What retention changes in a repository, in this order. */
@@ -49,7 +49,7 @@ export function planExpiry(
     if (stored === undefined) manifests.push(tags);
     else needed.add(stored.id);
   }
-  // Version 0.5.0 would take an interim manifest for another run, so that goes at once.
+  // The latest run's interim manifests expire at once, as 0.5.0 would take them for other runs.
   const hasEnded = ({ run, part }: Snapshot) =>
     run < latest || (run === latest && part === "manifest");
   const expired = own.filter((each) => hasEnded(each) && !needed.has(each.id))
@@ -76,7 +76,10 @@ function keptRuns(
   ];
 }
 
-/** To version 0.5.0 this is a partial run, whose volumes it keeps and can restore. */
+/**
+ * The tags of the manifest for an expired run of which only `parts` are kept. With `missed=state`,
+ * version 0.5.0 sees a partial run, whose volumes it keeps and can restore.
+ */
 function trimmedTags({ cluster, number, startedAt }: Run, parts: readonly Snapshot[]): string[] {
   const has = parts.map(({ part, id }) => partReference(part, id));
   const fields = { cluster, run: number, part: "manifest", started: startedAt, has };
@@ -93,7 +96,10 @@ function bestOfEach(newestFirst: readonly Run[], periodMs: number): Run[] {
     .map((runs) => runs.find(isComplete) ?? runs[0] as Run);
 }
 
-/** The last copy of each part, by run. A restore, adoption or deletion ends a generation. */
+/**
+ * The newest snapshot of each generation of each part, grouped by run. A volume's generation ends
+ * when it is restored, adopted or deleted.
+ */
 function lastOfEachGeneration(
   newestFirst: readonly Run[],
   forgotten: Forgotten,

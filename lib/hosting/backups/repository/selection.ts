@@ -1,3 +1,4 @@
+/** Picks the backup run to restore or verify, from `--at`, `--backup` and `--cluster`. */
 import { ClusterError, isoTime } from "../../../base/core/mod.ts";
 import type { RunChoice } from "../protocol/mod.ts";
 import { type Run, runId } from "./catalog.ts";
@@ -6,16 +7,17 @@ import { type Run, runId } from "./catalog.ts";
 export interface Selection {
   /** The run. */
   readonly run: Run;
-  /** One line each. */
+  /** One-line messages about other runs that match the choice. */
   readonly warnings: string[];
 }
 
 /**
- * Applies an operator's choice. A run's own time selects it even if times are out of order, as when
- * a clock was set back, or an earlier cluster went on after a recovery.
+ * Selects the latest run that matches an operator's choice. A run that began exactly at the given
+ * time is preferred, because start times can be out of order: a clock may have been set back, or a
+ * cluster may have kept making backups after another was restored from it.
  *
  * @param history oldest first.
- * @param part what the run must hold.
+ * @param part a part that the run must hold, like `state` or `volume:shop/uploads`.
  * @throws {ClusterError} if an id names a run without the part.
  */
 export function selectRun(
@@ -32,21 +34,27 @@ export function selectRun(
     if (id !== undefined && matching.length > 0) throw refusal(`The backup ${id} lacks ${part}`);
     return undefined;
   }
-  const rivals = at === undefined
-    ? matching.slice(matching.indexOf(run) + 1)
-    : matching.filter((other) => other !== run && other.startedAt >= run.startedAt)
-      .sort((a, b) => a.startedAt - b.startedAt);
-  const rival = rivals.at(-1);
-  if (rival === undefined) return { run, warnings: [] };
-  const why = usable.includes(rival) ? "matches too: choose with --backup" : `lacks ${part}`;
-  return { run, warnings: [`The backup ${titleOf(run)} is used. ${titleOf(rival)} ${why}`] };
+  const other = alternativeTo(run, matching, choice);
+  if (other === undefined) return { run, warnings: [] };
+  const why = usable.includes(other) ? "matches too: choose with --backup" : `lacks ${part}`;
+  return { run, warnings: [`The backup ${titleOf(run)} is used. ${titleOf(other)} ${why}`] };
+}
+
+/**
+ * The newest other run that the operator may have meant. Runs are compared by their start times if
+ * a time was given, and otherwise by their order in the history.
+ */
+function alternativeTo(run: Run, matching: readonly Run[], { at }: RunChoice): Run | undefined {
+  if (at === undefined) return matching.slice(matching.indexOf(run) + 1).at(-1);
+  return matching.filter((other) => other !== run && other.startedAt >= run.startedAt)
+    .sort((a, b) => a.startedAt - b.startedAt).at(-1);
 }
 
 /**
  * The run to restore a whole cluster from.
  *
  * @param wanted a cluster's id, or its beginning or end.
- * @param skipped why the listing may be incomplete.
+ * @param skipped restic's error about an unreadable snapshot, if `runs` may be incomplete.
  * @throws {ClusterError} if there is none, or if several clusters have one.
  */
 export function chooseRun(
@@ -76,7 +84,11 @@ export function chooseRun(
   throw refusal(`${why}: ${choices.join("; ")}`);
 }
 
-/** An unfinished run pairs its state with older volumes, which lack what jobs wrote since. */
+/**
+ * Falls back from an unfinished run to the one before it, if that is complete and the operator did
+ * not name the unfinished one. Restoring an unfinished run combines its state with older volumes,
+ * so jobs that the state records as done could be missing their files.
+ */
 function preferComplete(selection: Selection, runs: readonly Run[], { at }: RunChoice): Selection {
   const { run } = selection;
   if (!run.isInterim || run.startedAt === at) return selection;

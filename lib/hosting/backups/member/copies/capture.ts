@@ -1,4 +1,7 @@
-/** Copies the changing files of a directory as they were at one moment. */
+/**
+ * Makes a point-in-time copy of files that a program keeps changing, for a volume's backup. It
+ * copies the files of one directory again and again, until a whole pass finds no change.
+ */
 import { Buffer } from "node:buffer";
 import {
   chunksOf,
@@ -12,17 +15,17 @@ import {
 } from "./files.ts";
 import { CAPTURE_MS, CAPTURE_ROUNDS } from "./limits.ts";
 
-/** A directory at one moment. */
+/** The result of copying a directory's files. */
 export interface Capture {
   /** The files that were copied. */
   readonly copied: string[];
-  /** Its other entries. */
+  /** The directory's entries that were not chosen for copying. */
   readonly others: Entry[];
-  /** If not, it never stopped changing, and the copies are from different moments. */
+  /** Whether the copies are all from one moment. False if the directory never stopped changing. */
   readonly isSettled: boolean;
 }
 
-/** Whether a copy can stand in for an entry. It would break a hard link. */
+/** Whether an entry is a regular file with one name. Restoring a copy would break a hard link. */
 export function isCopyable({ info }: Entry): boolean {
   return info !== undefined && info.isFile && Number(info.nlink) <= 1;
 }
@@ -37,13 +40,15 @@ export function capture(directory: string, choose: (files: Entry[]) => Entry[]):
     const outdated = [...chosen.union(copied)]
       .filter((path) => !chosen.has(path) || !copied.has(path) || !isCurrent(path));
     for (const path of outdated) {
-      if (copied.delete(path)) removeCopy(path);
+      const wasCopied = copied.delete(path);
+      if (wasCopied) removeCopy(path);
       if (!chosen.has(path)) continue;
       ifExists(() => {
         copyFile(path);
         copied.add(path);
       });
     }
+    // An entry without `info` vanished during the listing, which is a change too.
     const isSettled = outdated.length === 0 &&
       entries.every((entry) => entry.info || isUndecodable(entry));
     if (isSettled || (round >= CAPTURE_ROUNDS && performance.now() > giveUpAt)) {
@@ -53,7 +58,10 @@ export function capture(directory: string, choose: (files: Entry[]) => Entry[]):
   }
 }
 
-/** Compares contents, as times are too coarse. A log may have grown, or it would never settle. */
+/**
+ * Whether a file still begins with the contents of its copy. Timestamps are too coarse to show
+ * every write. Appended data is ignored, or a directory with a growing log would never settle.
+ */
 function isCurrent(path: string): boolean {
   using original = ifExists(() => Deno.openSync(`data/${path}`));
   if (original === undefined) return false;

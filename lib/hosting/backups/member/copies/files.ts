@@ -1,4 +1,7 @@
-/** Reads and copies the files of a volume that is in use. */
+/**
+ * File operations for backing up a volume while programs write to it, so any file may vanish at any
+ * time. The volume is `data/` in the working directory, and copies go to `copies/files/`.
+ */
 import { Buffer } from "node:buffer";
 import { dirname } from "node:path";
 import { COPY_BYTES, HOLE_BYTES } from "./limits.ts";
@@ -42,12 +45,15 @@ export function isWithin(path: string, roots: ReadonlySet<string>): boolean {
   return roots.has(path) || (path.includes("/") && isWithin(dirname(path), roots));
 }
 
-/** Changes when a file is written or replaced. The runtime truncates `ctime` to seconds. */
+/**
+ * A string that changes when a file is written or replaced. `ctime` alone would not do, since Deno
+ * truncates it to seconds.
+ */
 export function versionOf(info: Deno.FileInfo | undefined): string {
   return info ? `${info.ino} ${info.size} ${info.mtime?.getTime()} ${info.ctime?.getTime()}` : "";
 }
 
-/** The same for all hard links to a file. */
+/** A key that is the same for all hard links to a file. */
 export function inodeOf({ dev, ino }: Deno.FileInfo): string {
   return `${dev} ${ino}`;
 }
@@ -63,12 +69,12 @@ export function copyOf(path: string): string {
   return `copies/files/${path}`;
 }
 
-/** Deletes that copy, if there is one. */
+/** Deletes the copy of a path, if there is one. */
 export function removeCopy(path: string): void {
   ifExists(() => Deno.removeSync(copyOf(path), { recursive: true }));
 }
 
-/** Makes way for a new copy, and returns its path. */
+/** Creates the parent directories of a copy, deletes any old copy, and returns its path. */
 export function prepareCopy(path: string): string {
   Deno.mkdirSync(dirname(copyOf(path)), { recursive: true });
   removeCopy(path);
@@ -76,8 +82,10 @@ export function prepareCopy(path: string): string {
 }
 
 /**
- * Copies a file with its holes and attributes, for as long as `isWanted`. Closing any descriptor of
- * a file releases our locks on it, and `Deno.copyFile` does so first.
+ * Copies a file with its holes and attributes. Stops early once `isWanted` returns false.
+ *
+ * `Deno.copyFile` cannot be used, because it opens and closes the source before it copies. Closing
+ * any descriptor of a file releases the process's POSIX locks on it, such as SQLite's.
  */
 export function copyFile(path: string, isWanted: () => boolean = () => true): void {
   using source = Deno.openSync(`data/${path}`);
@@ -99,7 +107,7 @@ export function copyFile(path: string, isWanted: () => boolean = () => true): vo
   keepAttributes(info, copyOf(path));
 }
 
-/** Reads up to `size` bytes. Each chunk overwrites the one before. */
+/** Reads up to `size` bytes. The chunks share a buffer, so each is valid only until the next. */
 export function* chunksOf(file: Deno.FsFile, size: number): Generator<Uint8Array, undefined> {
   const buffer = new Uint8Array(Math.min(size, COPY_BYTES));
   for (let left = size; left > 0;) {
@@ -119,7 +127,7 @@ export function keepAttributes({ mode, uid, gid, mtime }: Deno.FileInfo, path: s
   try {
     Deno.chownSync(path, uid, gid);
   } catch {
-    // Only root outside a sandbox can have files of several users.
+    // Only root outside a sandbox may change owners. In other cases all files have one owner.
   }
   if (mtime && !Number.isNaN(mtime.getTime())) Deno.utimeSync(path, mtime, mtime);
   Deno.chmodSync(path, Number(mode) & 0o7777);
@@ -132,7 +140,7 @@ export function headerOf(path: string, bytes: number): string {
   return file ? String.fromCharCode(...chunksOf(file, bytes).next().value ?? []) : "";
 }
 
-/** Does not follow a link. */
+/** A file's metadata, or `undefined` if it does not exist. Symbolic links are not followed. */
 export function statOf(path: string): Deno.FileInfo | undefined {
   return ifExists(() => Deno.lstatSync(path));
 }
@@ -142,7 +150,10 @@ export function readPaths(file: string): string[] {
   return JSON.parse(ifExists(() => Deno.readTextFileSync(file)) ?? "[]");
 }
 
-/** Programs delete and replace files meanwhile. */
+/**
+ * Runs a file operation. Returns `undefined` if the path leads to no file, as when a program has
+ * deleted or replaced it since it was listed.
+ */
 export function ifExists<Value>(act: () => Value): Value | undefined {
   try {
     return act();

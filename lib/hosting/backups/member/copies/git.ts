@@ -1,6 +1,9 @@
 /**
- * Copies the files that name Git's objects before restic reads those. `changes.ts` would find them
- * too, but a server with many repositories has pushes to other ones during every read.
+ * Keeps the Git repositories in a volume consistent in its backup. Their references are copied
+ * before restic reads the objects, so no restored reference points to an object that came too late.
+ *
+ * `changes.ts` would notice a push and cause another read. That is not enough for a server with
+ * many repositories, where some repository gets a push during every read.
  */
 import { basename, dirname, join } from "node:path";
 import { capture, isCopyable } from "./capture.ts";
@@ -17,9 +20,12 @@ import {
   statOf,
 } from "./files.ts";
 
-/** Git packs a reference before it deletes the loose one, so `packed-refs` follows `refs`. */
+/**
+ * The files and directories that refer to objects, in the order of copying. Git writes a reference
+ * to `packed-refs` before it deletes it from `refs`, so copying `refs` first cannot miss it.
+ */
 const REFERENCES = ["HEAD", "index", "logs", "worktrees", "reftable", "refs", "packed-refs"];
-/** After a restore, no process would release them. */
+/** Git's lock files. A restore deletes them, since no process would ever release them. */
 const LOCKS = ["HEAD.lock", "index.lock", "packed-refs.lock"];
 const OBJECT = /(?:^|\/)objects\/(?:pack\/\w+-\w+\.pack|[\da-f]{2}\/[\da-f]{38,})$/;
 
@@ -32,12 +38,16 @@ export function referencesBeside(path: string): string[] {
   return isGit ? [...REFERENCES, ...LOCKS].map(beside) : [];
 }
 
-/** Whether a repository whose references are among `copied` may be corrupt without this file. */
+/** Whether a path is a loose object or a pack, in a repository whose references were `copied`. */
 export function isGitObject(path: string, copied: ReadonlySet<string>): boolean {
   return OBJECT.test(path) && copied.has(join(path, "../../../packed-refs"));
 }
 
-/** Copies one of those paths, or its absence. Returns `false` if it must be left to restic. */
+/**
+ * Copies a path from `referencesBeside`, recursively. A lock file or a missing path gets no copy,
+ * which makes a restore delete it. Returns `false` if the path cannot be copied, so that restic's
+ * version must be used. `onUnsettled` gets each directory that never stopped changing.
+ */
 export function copyReferences(path: string, onUnsettled: (path: string) => void): boolean {
   const directories = new Map<string, Deno.FileInfo>();
   const copy = (entry: Entry): boolean => {
@@ -50,11 +60,15 @@ export function copyReferences(path: string, onUnsettled: (path: string) => void
     directories.set(path, info);
     const { others, isSettled } = capture(path, (files) => files.filter((each) => !isLock(each)));
     if (!isSettled) onUnsettled(path);
-    return others.every(copy);
+    for (const other of others) {
+      const isCopied = copy(other);
+      if (!isCopied) return false;
+    }
+    return true;
   };
+  const isCopied = copy({ path, info: statOf(`data/${path}`) });
   // If the repository was renamed meanwhile, an empty copy would erase its references.
-  const isWhole = copy({ path, info: statOf(`data/${path}`) }) &&
-    statOf(`data/${dirname(path)}/HEAD`) !== undefined;
+  const isWhole = isCopied && statOf(`data/${dirname(path)}/HEAD`) !== undefined;
   if (!isWhole) removeCopy(path);
   else for (const [each, info] of directories) keepAttributes(info, copyOf(each));
   return isWhole;

@@ -1,24 +1,33 @@
-/** The bounds of this program, each with its unit and rationale. */
+/** The limits of the program that copies a volume's changing files before restic backs it up. */
 
 /** Milliseconds that a writer may keep a database locked: far longer than a usual transaction. */
 export const BUSY_MS = 60_000;
 /** Milliseconds within which the clock of a file system advances: two kernel ticks at 100 Hz. */
 export const FILE_TICK_MS = 20;
-/** Milliseconds likewise, if it stores whole seconds. */
+/** Milliseconds to wait for that clock on a file system whose timestamps are whole seconds. */
 export const COARSE_TICK_MS = 2_000;
 /** Bytes of one read: larger ones are no faster. */
 export const COPY_BYTES = 1_048_576;
-/** Bytes of holes that make a file sparse: fewer are not worth a process in a restore. */
+/**
+ * Bytes of holes from which a file counts as sparse. A restore runs `fallocate` for each sparse
+ * file, which is not worth it for less.
+ */
 export const HOLE_BYTES = 65_536;
-/** Databases that restic is told to skip: it compares every file with each pattern. */
+/**
+ * The most copied databases whose originals restic is told to skip. Each adds exclude patterns, and
+ * restic compares every file with every pattern.
+ */
 export const EXCLUDED_DATABASES = 256;
 /** Milliseconds before a backup in which a change marks a file as busy: it may change again. */
 export const RECENT_MS = 60_000;
-/** Bytes of such files that are copied for one read: a second or two of work. */
+/** Bytes of busy files that are copied before restic reads a volume: a second or two of work. */
 export const BUSY_BYTES = 256 * 2 ** 20;
-/** Directories whose files are copied that way: each can take `CAPTURE_MS`. */
+/** The most directories whose busy files are copied, since each can take `CAPTURE_MS`. */
 export const BUSY_DIRECTORIES = 256;
-/** Milliseconds of attempts to copy a directory between two of its changes: some never pause. */
+/** Milliseconds to retry copying a directory that keeps changing, since it may never stop. */
 export const CAPTURE_MS = 1_000;
-/** Attempts at least, however slow they are: the last one only confirms. */
+/**
+ * The fewest passes over such a directory before giving up, even after `CAPTURE_MS`. Success takes
+ * several, since the last pass only confirms that nothing has changed.
+ */
 export const CAPTURE_ROUNDS = 4;

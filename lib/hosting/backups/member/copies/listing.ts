@@ -1,4 +1,7 @@
-/** Lists of a volume's entries. There can be millions, so they are kept on disk or as hashes. */
+/**
+ * Listings of a volume's files, by which a backup finds what changed while restic read them. There
+ * can be millions of files, so a listing is kept on disk as JSON lines, or in memory as hashes.
+ */
 import { chunksOf, type Entry, isUndecodable, versionOf } from "./files.ts";
 import { COPY_BYTES } from "./limits.ts";
 
@@ -10,12 +13,12 @@ export class ListingWriter implements Disposable {
   readonly #file: string;
   #pending = "";
 
-  /** Appends to that file. */
+  /** Rows are buffered, and appended to `file`. */
   constructor(file: string) {
     this.#file = file;
   }
 
-  /** Skips an entry that cannot be examined, and sockets, which restic leaves out. */
+  /** Adds a row. Skips names that are not UTF-8, and sockets, which restic does not store. */
   add(entry: Entry): void {
     if (isUndecodable(entry) || entry.info?.isSocket) return;
     const row: Listed = [entry.path, versionOf(entry.info), entry.info?.isDirectory ?? false];
@@ -23,7 +26,7 @@ export class ListingWriter implements Disposable {
     if (this.#pending.length > COPY_BYTES) this.#flush();
   }
 
-  /** Writes the rest. */
+  /** Writes the rows that are still buffered. */
   [Symbol.dispose](): void {
     this.#flush();
   }
@@ -46,7 +49,7 @@ export function* rowsOf<Row>(path: string): Generator<Row> {
   }
 }
 
-/** A set of strings in 8 bytes each. */
+/** A set that takes 8 bytes for each string: a sorted array of hashes, with binary search. */
 export function compactSet(keys: IteratorObject<string>): { has(key: string): boolean } {
   const hashes = new Float64Array(keys.map(hashOf).toArray()).sort();
   return {
@@ -63,7 +66,7 @@ export function compactSet(keys: IteratorObject<string>): { has(key: string): bo
   };
 }
 
-/** 53 bits, from FNV-1a and a second multiplicative hash. */
+/** A 53-bit hash, which fits a number exactly: FNV-1a, and a second multiplicative hash. */
 function hashOf(key: string): number {
   let low = 0x811c9dc5;
   let high = key.length;

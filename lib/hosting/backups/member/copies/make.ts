@@ -1,4 +1,8 @@
-/** Prepares `copies` for restic's run. */
+/**
+ * The first step of a volume's backup. Programs keep writing while restic reads the volume, so this
+ * makes consistent copies of SQLite databases, Git references and frequently changing files. restic
+ * stores `copies/` beside the volume, and after a restore `merge.ts` puts the copies in place.
+ */
 import { capture } from "./capture.ts";
 import type { Plan } from "./changes.ts";
 import {
@@ -21,7 +25,7 @@ import { ListingWriter } from "./listing.ts";
 import { copyDatabase, logsOf, SIDE_FILES, sideFileKind } from "./sqlite.ts";
 import { type Survey, survey } from "./survey.ts";
 
-/** What `gzip` writes when the command before it has failed. */
+/** A gzip file of empty input, as `pg_dump | gzip` leaves when `pg_dump` fails. */
 const EMPTY_GZIP = { bytes: 20, header: "\x1f\x8b\x08" };
 
 /** What `make` and `measure` print. */
@@ -36,7 +40,12 @@ export interface Prepared {
   readonly isEmpty?: boolean;
 }
 
-/** Databases come first, so that the files which their rows refer to exist when they are read. */
+/**
+ * Makes the copies, and lists the volume for `check`. Databases are copied first, so that the files
+ * that their rows refer to, such as uploads, already exist when the rest is read.
+ *
+ * `roomBytes` is the free disk space, and `since` the start of the backup in Unix milliseconds.
+ */
 export async function make(roomBytes: number, since: number): Promise<Prepared> {
   const startedAt = Date.now();
   Deno.mkdirSync("copies/work", { recursive: true });
@@ -47,12 +56,16 @@ export async function make(roomBytes: number, since: number): Promise<Prepared> 
   }
   const databases = await copyDatabases(found.databases, roomBytes);
   const unsettled: string[] = [];
-  const references = [...found.references]
-    .filter((path) => copyReferences(path, (each) => unsettled.push(each)));
+  const references: string[] = [];
+  for (const path of found.references) {
+    const isCopied = copyReferences(path, (each) => unsettled.push(each));
+    if (isCopied) references.push(path);
+  }
   const covered = [...databases.paths, ...databases.sideFiles, ...references];
   const busy = copyBusy(new Set(covered), roomBytes - databases.bytes, since);
   const paths = [...databases.paths, ...references, ...busy.paths];
-  // The copies may refer to files that were created after the survey.
+  // The copies may refer to files that were created after the survey, so those are listed too. The
+  // extra second allows for `ctime` being truncated to seconds.
   for (const entry of paths.length > 0 ? walk() : []) {
     if (Number(entry.info?.ctime) >= startedAt - 1_000) listing.add(entry);
   }
@@ -84,7 +97,10 @@ function hasContent({ path, info }: Entry): boolean {
   return info.size === bytes ? headerOf(`data/${path}`, header.length) !== header : info.size > 0;
 }
 
-/** Sorted, so that a database replaces its side files before their copies are put in place. */
+/**
+ * Writes the lists of paths that `merge` works through. Sorting puts `db` before `db-wal`. That
+ * matters because `merge` deletes a database's side files when it replaces the database.
+ */
 function writeInstructions(paths: readonly string[], { sparse }: Survey): void {
   Deno.writeTextFileSync("copies/paths.json", JSON.stringify([...new Set(paths)].sort()));
   Deno.writeTextFileSync("copies/sparse.json", JSON.stringify(sparse));
@@ -101,12 +117,7 @@ interface DatabaseCopies {
 }
 
 async function copyDatabases(found: Survey["databases"], room: number): Promise<DatabaseCopies> {
-  // Of several hard links, the one with a log is in use.
-  const databases = [...Map.groupBy(found, ([, info]) => inodeOf(info)).values()].map((links) => {
-    const names = links.map(([path]) => path).sort((a, b) => logsOf(b).length - logsOf(a).length);
-    const path = names[0] as string;
-    return { path, names, bytes: bytesOf([path, ...logsOf(path)]) };
-  }).sort((a, b) => b.bytes - a.bytes);
+  const databases = groupHardLinks(found);
   const bytes = databases.reduce((sum, each) => sum + each.bytes, 0);
   if (bytes > Math.max(0, room)) {
     throw new Error(`the disk lacks ${Math.ceil(bytes / 2 ** 20)} MiB for copies of its databases`);
@@ -131,6 +142,20 @@ async function copyDatabases(found: Survey["databases"], room: number): Promise<
     }
   }
   return copies;
+}
+
+/**
+ * Returns each database once, largest first, with all its hard links in `names`. `path` is the link
+ * that has a WAL or journal beside it, since that is the name by which a program uses it.
+ */
+function groupHardLinks(
+  found: Survey["databases"],
+): { path: string; names: string[]; bytes: number }[] {
+  return [...Map.groupBy(found, ([, info]) => inodeOf(info)).values()].map((links) => {
+    const names = links.map(([path]) => path).sort((a, b) => logsOf(b).length - logsOf(a).length);
+    const path = names[0] as string;
+    return { path, names, bytes: bytesOf([path, ...logsOf(path)]) };
+  }).sort((a, b) => b.bytes - a.bytes);
 }
 
 interface BusyCopies {
@@ -175,7 +200,10 @@ function bytesOf(paths: readonly string[]): number {
     .reduce((sum, info) => sum + usedBytes(info), 0);
 }
 
-/** Each pattern matches only its path. restic expands variables in them, and trims white space. */
+/**
+ * The contents of restic's exclude file, with wildcards escaped. restic expands variables and trims
+ * white space in that file, so a path that it would misread gets no pattern.
+ */
 function patternsOf(paths: readonly string[]): string {
   return paths.map((path) => `${Deno.cwd()}/${path}`)
     .filter((path) => !/[$\p{Cc}\ufffd]|\s$/u.test(path))

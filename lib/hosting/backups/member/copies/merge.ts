@@ -1,9 +1,16 @@
-/** Turns a restored snapshot into the volume. No program can reach it yet. */
+/**
+ * The last step of restoring a volume. A snapshot has the volume in `data/`, and in `copies/`
+ * consistent copies of the files that were being written. This moves the copies into `data/`. No
+ * program uses the directory yet, so nothing changes concurrently.
+ */
 import { dirname, join } from "node:path";
 import { copyOf, entriesIn, isRealDirectory, keepAttributes, readPaths, statOf } from "./files.ts";
 import { isDatabase, SIDE_FILES, sideFileKind } from "./sqlite.ts";
 
-/** Puts the copies in the place of what restic has read later, and restores holes. */
+/**
+ * Replaces files with their copies, and makes sparse files sparse again. A path that is listed
+ * without a copy is deleted.
+ */
 export function merge(): void {
   for (const path of readPaths("copies/paths.json").filter(isInside)) {
     const copy = statOf(copyOf(path));
@@ -18,13 +25,15 @@ export function merge(): void {
   }
 }
 
+/** Whether a path from the snapshot is relative, and cannot lead out of the volume. */
 function isInside(path: string): boolean {
   return path.split("/").every((name) => !["", ".", ".."].includes(name));
 }
 
 function replace(path: string, copy: Deno.FileInfo | undefined): void {
   const target = `data/${path}`;
-  // A later log would corrupt the copy.
+  // restic read the WAL or journal after the database was copied. SQLite would apply it to the
+  // older copy, and corrupt that.
   for (const suffix of isDatabase(copyOf(path), copy) ? SIDE_FILES : []) {
     if (sideFileKind(target, suffix) === "sqlite") Deno.removeSync(target + suffix);
   }
@@ -48,6 +57,7 @@ function createDirectory(path: string): void {
   if (isRealDirectory(parent)) whileWritable(parent, () => Deno.mkdirSync(`data/${path}`));
 }
 
+/** Makes a path writable during `change`, and then restores its owner, mode and time. */
 function whileWritable(path: string, change: () => void): void {
   const target = join("data", path);
   const info = Deno.lstatSync(target);
@@ -56,7 +66,7 @@ function whileWritable(path: string, change: () => void): void {
   keepAttributes(info, target);
 }
 
-/** restic restores only large holes, and before 0.15 none. */
+/** Turns runs of zeros into holes. restic restores only large holes, and before 0.15 none. */
 function digHoles(path: string): void {
   try {
     new Deno.Command("fallocate", { args: ["--dig-holes", `data/${path}`] }).outputSync();

@@ -1,3 +1,7 @@
+/**
+ * Bundles this directory, the program that copies a volume's changing files for a backup, into one
+ * script. The node pipes it to `deno run -`, since a sandbox cannot read Muster's source files.
+ */
 import capture from "./capture.ts" with { type: "text" };
 import changes from "./changes.ts" with { type: "text" };
 import files from "./files.ts" with { type: "text" };
@@ -10,7 +14,7 @@ import main from "./main.ts" with { type: "text" };
 import sqlite from "./sqlite.ts" with { type: "text" };
 import survey from "./survey.ts" with { type: "text" };
 
-/** Each comes after those that it imports. */
+/** The source of each module. A module must come after those it imports, as it needs their URLs. */
 const MODULES = {
   limits,
   files,
@@ -25,7 +29,7 @@ const MODULES = {
   main,
 };
 
-/** This program as one script for a sandbox, which cannot read our files. Modules become blobs. */
+/** The script. It gives each module a blob URL, points the imports at those, and runs `main`. */
 export const COPIES_SOURCE: string = String.raw`
 const urls = {};
 for (const [name, source] of Object.entries(${JSON.stringify(MODULES)})) {

@@ -1,6 +1,9 @@
 /**
- * Copies SQLite databases without writing to the volume. An ordinary connection would roll back or
- * delete whatever is named like a journal, and even a read-only one creates `-wal` and `-shm`.
+ * Makes consistent copies of SQLite databases for a backup, while programs may be using them.
+ *
+ * A backup must not write to the volume, which rules out an ordinary connection: that would roll
+ * back or delete any file that is named like a journal, and even a read-only one creates the side
+ * files `-wal` and `-shm`.
  */
 import { Buffer } from "node:buffer";
 import { backup, DatabaseSync } from "node:sqlite";
@@ -31,7 +34,7 @@ const MAGIC: Readonly<Record<string, readonly string[]>> = {
 };
 /** The side files that hold data. SQLite rebuilds `-shm`. */
 const LOGS = ["-wal", "-journal"];
-/** Deno's errors have no result code of SQLite. */
+/** The errors that are worth a retry. Deno omits SQLite's result code, so messages are matched. */
 const TRANSIENT = /is locked|locking protocol|readonly database|unable to open|disk I\/O error/;
 const CORRUPT =
   /is not a database|disk image is malformed|malformed database schema|unsupported file/;
@@ -45,7 +48,11 @@ export function isDatabase(file: string, info: Deno.FileInfo | undefined): boole
   return headerOf(file, HEADER.length) === HEADER;
 }
 
-/** What has the name of a side file. A `blank` one may be anyone's, and SQLite ignores it. */
+/**
+ * Classifies the file at `database + suffix` by its first bytes. A `foreign` file only happens to
+ * have that name. A `blank` one is empty or starts with zeros: it may or may not be SQLite's, and
+ * SQLite ignores its contents.
+ */
 export function sideFileKind(
   database: string,
   suffix: string,
@@ -67,10 +74,14 @@ export function logsOf(path: string): string[] {
     .map((suffix) => path + suffix);
 }
 
-/** Returns the paths that it has copied, the database first; none if that is gone. */
+/**
+ * Copies a database, and retries while it is locked. Returns the copied paths with the database
+ * first, no paths if it has been deleted, or `"damaged"` if it is corrupt.
+ */
 export async function copyDatabase(path: string): Promise<string[] | "damaged"> {
   const giveUpAt = performance.now() + BUSY_MS;
-  // SQLite's own waiting backs off, and so starves beside a busy writer.
+  // This polls every millisecond. SQLite's busy timeout backs off, and so would keep missing the
+  // short gaps between the transactions of a busy writer.
   for (; statOf(`data/${path}`)?.isFile; await pause(1)) {
     try {
       return await attemptCopy(path);
@@ -86,7 +97,10 @@ export async function copyDatabase(path: string): Promise<string[] | "damaged"> 
   return [];
 }
 
-/** Where that is safe, the copy has the same bytes: the file may be an upload with a checksum. */
+/**
+ * Makes one attempt. It prefers a byte-for-byte copy to SQLite's backup API, which changes some
+ * bytes: the database may be an uploaded file whose checksum the application has stored.
+ */
 async function attemptCopy(path: string): Promise<string[]> {
   const file = `data/${path}`;
   const mayOpen = Buffer.byteLength(`${Deno.cwd()}/${file}`) <= LONGEST_PATH_BYTES &&
@@ -94,20 +108,26 @@ async function attemptCopy(path: string): Promise<string[]> {
   // After a writer's crash, the log is copied too, and the program recovers from it.
   const hasLog = headerOf(file, JOURNAL_MODE_AT + 1).endsWith("\x02") ||
     LOGS.some((suffix) => statOf(file + suffix)?.size);
-  const copied = (hasLog || !mayOpen) && await copyIfIdle(path);
-  if (copied) return copied;
+  if (hasLog || !mayOpen) {
+    const copied = await copyIfIdle(path);
+    if (copied) return copied;
+  }
   if (!mayOpen) throw new Error("it is locked, or keeps changing");
   await copyUnderLock(path);
   return [path];
 }
 
-/** Files that do not change meanwhile are what a crash would leave, which SQLite recovers from. */
+/**
+ * Copies a database and its logs without a lock, or returns `undefined` if they change meanwhile.
+ * Such a copy is what a crash would have left, so SQLite can recover from it.
+ */
 async function copyIfIdle(path: string): Promise<string[] | undefined> {
   const stats = () => ["", ...LOGS].map((suffix) => statOf(`data/${path}${suffix}`));
   const before = stats();
   const isIdle = () => stats().every((info, at) => versionOf(info) === versionOf(before[at]));
   const writtenAt = Math.max(...before.map((info) => Number(info?.mtime ?? 0)));
   const tickMs = writtenAt % 1_000 === 0 ? COARSE_TICK_MS : FILE_TICK_MS;
+  // A second write within one tick of the file system's clock would not change the timestamp.
   if (Math.abs(Date.now() - writtenAt) < tickMs) await pause(tickMs);
   const paths = [path, ...logsOf(path)];
   for (const each of paths) ifExists(() => copyFile(each, isIdle));
@@ -117,10 +137,13 @@ async function copyIfIdle(path: string): Promise<string[] | undefined> {
 }
 
 /**
- * A read-only connection in exclusive locking mode takes a shared lock and keeps it. In WAL mode it
- * then fails, before it would create the log. Its lock keeps a closing program from deleting the
- * log, so a second connection cannot create it either. Like any reader, that one registers in
- * `-shm`: with `readonly_shm`, it stalls beside a program that reconnects for each write.
+ * Copies a database under a shared lock, which a read-only connection in exclusive locking mode
+ * takes and keeps. With a rollback journal, that lock blocks writers, so the file is simply copied.
+ *
+ * In WAL mode the connection fails with an I/O error, after it has the lock but before it would
+ * create the WAL. The lock keeps a closing program from deleting an existing WAL, so a second
+ * connection can run SQLite's backup API without creating one. Like any reader, it registers in
+ * `-shm`. `readonly_shm` would avoid that write, but stalls if a program reconnects for each write.
  */
 async function copyUnderLock(path: string): Promise<void> {
   const file = `data/${path}`;
@@ -136,10 +159,11 @@ async function copyUnderLock(path: string): Promise<void> {
   }
   using reader = new DatabaseSync(file, { readOnly: true });
   reader.exec("BEGIN; PRAGMA schema_version");
-  // Under its own name, SQLite would take the copies beside it for its side files.
+  // The copy gets a temporary name. At its final path, SQLite could mistake other copied files for
+  // its side files.
   const unfinished = "copies/work/database";
   ifExists(() => Deno.removeSync(unfinished));
-  // In several steps, it would start again after every write.
+  // All pages are copied in one step, since a backup in several steps restarts after every write.
   await backup(reader, unfinished, { rate: 2 ** 31 - 1 });
   Deno.renameSync(unfinished, prepareCopy(path));
   keepAttributes(info, copyOf(path));

@@ -1,4 +1,7 @@
-/** Finds what needs care in a volume. */
+/**
+ * Walks a volume before its backup, to measure it and to find what restic cannot simply read:
+ * SQLite databases, Git repositories, sparse files, and the files of a running database server.
+ */
 import { basename, dirname } from "node:path";
 import {
   type Entry,
@@ -21,7 +24,7 @@ const SERVERS = [
 
 /** What one walk has found. */
 export interface Survey {
-  /** The size of the files, without holes and further hard links. */
+  /** The total size of the files, without holes. A file with several hard links counts once. */
   bytes: number;
   /** The SQLite databases. */
   readonly databases: Map<string, Deno.FileInfo>;
@@ -31,11 +34,11 @@ export interface Survey {
   readonly sparse: string[];
   /** A path or link that is not UTF-8. */
   undecodable?: string;
-  /** Says which database server is running there. */
+  /** Set if a database server is running in the volume: a message that says which, and where. */
   server?: string;
 }
 
-/** Walks the volume, and passes each entry on. */
+/** Walks the volume. `onEntry` gets every entry, which saves the caller a second walk. */
 export function survey(onEntry: (entry: Entry) => void): Survey {
   const found: Survey = { bytes: 0, databases: new Map(), references: new Set(), sparse: [] };
   const linked = new Set<string>();
@@ -60,7 +63,7 @@ export function survey(onEntry: (entry: Entry) => void): Survey {
   return found;
 }
 
-/** restic 0.14 stores such a link with another target. */
+/** Whether an entry is a symbolic link whose target is not UTF-8, which restic 0.14 corrupts. */
 function hasUndecodableTarget({ path, info }: Entry): boolean {
   if (!info?.isSymlink) return false;
   try {
