@@ -1,4 +1,8 @@
-"""What `muster postgres` and backups run beside a copy."""
+"""The server side of the `muster postgres` commands, and of a database's backup.
+
+It runs as `admin.py COMMAND ...` on a member that has a copy (replica) of the database. To link an
+application is to give it a role and a database, both with its name.
+"""
 
 from __future__ import annotations
 
@@ -24,12 +28,16 @@ from setting_rollout import Rollout
 
 
 def password_of(app: str) -> str:
-    """It is derived, so that it stays the same after a restore to a time before the link."""
+    """Derives an application's password from a secret key.
+
+    Unlike a random password, it comes out the same if the application is linked again after the
+    database was restored from an older backup.
+    """
     return hmac.new(os.environ["POSTGRES_LINK_KEY"].encode(), app.encode(), "sha256").hexdigest()
 
 
 def link(app: str, resets_password: bool) -> None:
-    """Creates what is missing of a role and its database. Prints the URL, and whether it works."""
+    """Creates an application's role and database if needed. Prints its URL and status as JSON."""
     password = password_of(app)
     cursor = connect()
     name = quote_ident(app, cursor)
@@ -47,7 +55,8 @@ def link(app: str, resets_password: bool) -> None:
         cursor.execute(f"CREATE DATABASE {name} OWNER {name} ALLOW_CONNECTIONS false")
     cursor.execute(f"REVOKE ALL ON DATABASE {name} FROM PUBLIC")
     cursor.execute(f"ALTER DATABASE {name} ALLOW_CONNECTIONS true")
-    # The relays encrypt, and some drivers would otherwise insist on TLS.
+    # Muster's proxies already encrypt the traffic between members, so the server has no TLS. Some
+    # drivers insist on it unless the URL disables it.
     address = f"{os.environ['PGHOST']}:{os.environ['PGPORT']}"
     url = f"postgresql://{app}:{password}@{address}/{app}?sslmode=disable"
     result = {"url": url, "works": _may_log_in(cursor, app, password)}
@@ -60,7 +69,10 @@ def link(app: str, resets_password: bool) -> None:
 
 
 def _may_log_in(cursor: Any, app: str, password: str) -> bool:
-    """Compares with the stored key (RFC 5802), since a login also fails on a full server."""
+    """Whether the role is enabled and has this password, by its SCRAM verifier (RFC 5802).
+
+    A trial login would not tell, since it also fails when the server has no free connection.
+    """
     cursor.execute(
         "SELECT rolpassword, rolcanlogin AND coalesce(rolvaliduntil > now(), true)"
         " FROM pg_authid WHERE rolname = %s",
@@ -76,7 +88,11 @@ def _may_log_in(cursor: Any, app: str, password: str) -> bool:
 
 
 def run_psql(app: str, *words: str) -> None:
-    """It logs in as the role. After a superuser's SET ROLE, the role's code could switch back."""
+    """Replaces this process with psql, logged in as an application's role.
+
+    SET ROLE in a superuser's session would be unsafe: the application's functions and triggers
+    could switch back to the superuser.
+    """
     login = {"PGUSER": app, "PGDATABASE": app, "PGPASSWORD": password_of(app)}
     os.execvpe("psql", ["psql", *words], {**os.environ, **login})
 

@@ -1,4 +1,4 @@
-"""The settings of Patroni and PostgreSQL."""
+"""Builds the configuration of Patroni, which runs PostgreSQL on each copy (replica)."""
 
 from __future__ import annotations
 
@@ -12,15 +12,18 @@ from layout import DATA, USER, VOLUME, program
 
 
 def initial_settings() -> dict[str, Any]:
-    """What all copies share through the store."""
+    """A new database's dynamic configuration, which all copies share through Patroni's store."""
     disk_megabytes = shutil.disk_usage(VOLUME).total >> 20
     return {
-        # Patroni allows no shorter TTL. A shorter retry demotes a primary during an election.
+        # This is the shortest TTL that Patroni allows. With a shorter retry_timeout, it would
+        # demote the primary whenever the store is unavailable during an election of Muster's
+        # master.
         "ttl": 20,
         "loop_wait": 2,
         "retry_timeout": 9,
         "primary_start_timeout": 10,
-        # "quorum" can lose commits, and a limit on the lag can exclude the only safe standby.
+        # The mode "quorum" can lose commits. The lag is unlimited, because a limit could bar the
+        # synchronous standby from a failover, and only that standby is sure to have all commits.
         "synchronous_mode": True,
         "maximum_lag_on_failover": 2**62,
         "failsafe_mode": True,
@@ -30,7 +33,7 @@ def initial_settings() -> dict[str, Any]:
             "parameters": {
                 "max_prepared_transactions": 100,
                 "max_slot_wal_keep_size": f"{max(256, disk_megabytes // 10)}MB",
-                # For Patroni, and for each standby's look at the primary.
+                # Patroni needs these, and so does each standby's monitor, which polls the primary.
                 "superuser_reserved_connections": 8,
                 # Commits wait this long for a synchronous standby that has died.
                 "wal_sender_timeout": "7s",
@@ -42,7 +45,10 @@ def initial_settings() -> dict[str, Any]:
 
 
 def local_configuration(password: str) -> dict[str, Any]:
-    """Without a "bootstrap" section, Patroni never creates a database."""
+    """The contents of this copy's Patroni configuration file.
+
+    It has no "bootstrap" section, so that Patroni never creates an empty database by itself.
+    """
     login = {"username": USER, "password": password}
     return {
         "scope": store.SCOPE,
@@ -63,13 +69,15 @@ def local_configuration(password: str) -> dict[str, Any]:
             "authentication": {"superuser": login, "replication": login},
             "pg_hba": ["host all,replication all 127.0.0.1/32 scram-sha-256"],
             "parameters": {"unix_socket_directories": ""},
-            # Patroni's own clone could count as the synchronous standby: see files.py.
+            # This disables Patroni's cloning, which streams WAL and so could be taken for the
+            # synchronous standby. files.py clones the primary instead.
             "create_replica_methods": ["false"],
         },
     }
 
 
 def _addresses(variable: str) -> dict[str, str]:
+    """Where a server listens, and the relay port at which the other copies reach it."""
     relay = int(os.environ[f"EACH_{variable}"]) + int(os.environ["MUSTER_COPY"])
     return {
         "listen": f"127.0.0.1:{os.environ[variable]}",

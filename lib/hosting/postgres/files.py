@@ -1,4 +1,7 @@
-"""Creates, clones and backs up the files of a copy, while Patroni does not run on them."""
+"""Creates, clones and backs up the PostgreSQL data directory of one copy (replica).
+
+The directory is created or replaced only while this copy's Patroni is stopped.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +37,8 @@ OLD = VOLUME / "pg.old"
 # For how long a base backup may receive nothing. It first waits for a checkpoint.
 STALL_SECONDS = 900
 
-# Whatever its own settings are, the server must start and write, and must not log the password.
+# Overrides for the single-user server that sets the superuser's password. Whatever the database's
+# settings are, that server must start, must be able to write, and must not log the password.
 SINGLE_USER_SETTINGS = {
     "shared_buffers": "128MB",
     "huge_pages": "off",
@@ -61,12 +65,17 @@ def finish_swap() -> None:
 
 
 def begin_history(major: str, password: str) -> None:
-    """Makes the first copy a primary: from nothing, from a backup, or from an adopted copy."""
+    """Prepares the first copy of a generation to start as the primary.
+
+    Generation 0 is a new database. A later one begins when an operator restores a backup, or adopts
+    a surviving copy with `muster volume adopt`.
+    """
     if not DATA.exists():
         if os.environ["MUSTER_GENERATION"] != "0":
             raise Failure("this copy has no database: adopt another, or restore a backup")
         _initialize(major)
-    # A mere crash recovery would miss a timeline that began after the last restartpoint.
+    # A former standby needs archive recovery, since crash recovery would miss a timeline that began
+    # after the last restartpoint.
     if (DATA / "standby.signal").exists():
         rename(DATA / "standby.signal", DATA / "recovery.signal")
     # The slots of an earlier generation would hold back WAL.
@@ -80,14 +89,16 @@ def begin_history(major: str, password: str) -> None:
     overrides = {**settings_for(major), **SINGLE_USER_SETTINGS}
     _run([*server, *_options(overrides), "postgres"], statements)
     settings = cached_settings() or initial_settings()
-    # Patroni would create a missing slot again, and its consumer would not notice the gap.
+    # Slots that are not on disk are removed from the settings. Patroni would create them again, and
+    # their consumers would not notice that they have missed changes.
     kept = (settings.get("slots") or {}).items()
     settings["slots"] = {
         name: slot for name, slot in kept if (DATA / "pg_replslot" / name).exists()
     }
     text = json.dumps({**settings, "synchronous_mode_strict": False, "pause": False})
     write_file(SETTINGS, text)
-    # So `muster postgres set` works even if the settings are too much for this host.
+    # The settings are stored before the server starts. If this host cannot start it with them, as
+    # for lack of memory, `muster postgres set` can then still change them.
     store.swap(store.SETTINGS_KEY, None, text)
 
 
@@ -103,7 +114,11 @@ def _initialize(major: str) -> None:
 
 
 def clone(major: str) -> Any:
-    """Replaces the files by the primary's. Its WAL is kept until the result is closed."""
+    """Replaces the data directory with a base backup of the primary.
+
+    Returns a connection that holds a temporary replication slot. Until the caller closes it, the
+    primary keeps the WAL that this copy needs to catch up.
+    """
     name, primary = store.leader()
     own = os.environ["MUSTER_COPY_ID"]
     if name == own:
@@ -141,7 +156,10 @@ def back_up(target: Path) -> None:
 
 
 def _base_backup(cursor: Any, url: str, target: Path, major: str) -> None:
-    """It must not stream WAL: any streaming client may count as the synchronous standby."""
+    """Runs pg_basebackup, while a temporary slot in the cursor's session retains the WAL.
+
+    The WAL is fetched at the end, since a streaming client may count as the synchronous standby.
+    """
     slot = f"base_backup_{secrets.token_hex(4)}"
     cursor.execute("SELECT pg_create_physical_replication_slot(%s, true, true)", [slot])
     flags = ["--no-password", "--checkpoint=fast", "--wal-method=fetch", "--no-manifest"]
@@ -160,7 +178,7 @@ def _wait_while_active(process: subprocess.Popen[bytes]) -> int:
     while True:
         with suppress(subprocess.TimeoutExpired):
             return process.wait(STALL_SECONDS)
-        # A process that receives nothing is never scheduled.
+        # A process that receives nothing stays blocked, so its context switches stop increasing.
         previous = switches
         switches = psutil.Process(process.pid).num_ctx_switches()
         if switches == previous:
@@ -168,9 +186,13 @@ def _wait_while_active(process: subprocess.Popen[bytes]) -> int:
 
 
 def _make_standby(directory: Path, major: str) -> None:
-    """Replays a base backup. Patroni would take it for a crashed primary, and fork its history."""
+    """Replays a base backup until it is consistent, and shuts it down as a standby.
+
+    Patroni would take a raw base backup for a crashed primary, and its crash recovery would make
+    the copy diverge from the real primary.
+    """
     (directory / "standby.signal").touch()
-    # Patroni leaves empty recovery targets in it, which would conflict with ours.
+    # Patroni leaves empty recovery targets in this file, which would conflict with the one below.
     file = directory / "postgresql.conf"
     write_file(file, re.sub(r"(?m)^(recovery_target|primary_).*\n", "", file.read_text()))
     settings = {

@@ -1,4 +1,7 @@
-"""Checks a server as a new client would. Patroni uses only connections that are already open."""
+"""Checks that a PostgreSQL server accepts new clients, and warns about unsafe settings.
+
+Patroni keeps its connections open, so it does not notice when new ones fail.
+"""
 
 from __future__ import annotations
 
@@ -14,13 +17,15 @@ FAILURES_TO_REPORT = 2
 # A check that takes this long counts as failed.
 HUNG_SECONDS = CONNECT_SECONDS + 10
 
-# The check inherits all other settings, as a client does. No standby allows serializable reads.
+# The check overrides only these settings, so that it fails on any other that would break a client.
+# The isolation level is among them because a standby rejects serializable transactions.
 CLIENT_SETTINGS = {
     name: SESSION_SETTINGS[name]
     for name in ("default_transaction_isolation", "search_path", "statement_timeout")
 }
 
-# The check's own session may use a reserved connection, so it counts those that others could get.
+# Selects the number of connections left for ordinary clients, and a warning or NULL. The check's
+# own login does not prove that any are left, since a superuser may use a reserved connection.
 FACTS = """
 SELECT
   current_setting('max_connections')::int

@@ -1,4 +1,8 @@
-"""Where a copy keeps its files, and how its scripts reach PostgreSQL and Patroni."""
+"""The paths, file operations and HTTP requests that the database's scripts share.
+
+A copy is one replica of the database: a volume with PostgreSQL's files, and the Patroni that runs
+on it. Its id is `copyN_` and a suffix, where N is its number.
+"""
 
 from __future__ import annotations
 
@@ -12,13 +16,13 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-# The real path, which stays the same from release to release.
+# `data` is in the release's directory. The resolved path stays the same from release to release.
 VOLUME = Path("data").resolve()
 DATA = VOLUME / "pg"
 CONFIGURATION = VOLUME / "patroni.json"
 PASSWORD_FILE = VOLUME / "pgpass"
 POSITION = VOLUME / ".muster-position"
-# Patroni's copy of the settings in the store. It fills an empty store from there.
+# Patroni caches the shared settings in this file, and restores them from it if its store is empty.
 SETTINGS = DATA / "patroni.dynamic.json"
 SERVERS = Path("/usr/lib/postgresql")
 USER = "postgres"
@@ -72,7 +76,7 @@ def program(name: str, major: str | None = None) -> str:
 
 
 def installed_majors() -> list[str]:
-    """The oldest is first."""
+    """The major versions of PostgreSQL on this host, oldest first."""
     names = [path.parents[1].name for path in SERVERS.glob("*/bin/postgres")]
     return sorted(filter(str.isdigit, names), key=int)
 
@@ -98,7 +102,7 @@ def rename(source: Path, target: Path) -> None:
 
 
 def local_url() -> str:
-    """The address of this copy's server. Only the copy's program knows it, and no command."""
+    """The URL of this copy's server. It needs $PORT, which serve.py has and admin.py lacks."""
     return f"postgres://127.0.0.1:{os.environ['PORT']}/postgres"
 
 
@@ -119,13 +123,13 @@ def request(
 
 
 def copy_status(copy: str) -> Any:
-    """What a copy's monitor answers to its node."""
+    """Fetches a copy's readiness and lag from its status endpoint, which monitor.py serves."""
     port = int(os.environ["EACH_STATUS_PORT"]) + copy_number(copy)
     return request("GET", f"http://{os.environ['MUSTER_TCP_HOST']}:{port}/", None, "", 15)[1]
 
 
 def patroni_url(member: Any, action: str) -> str:
-    """`member` is an entry of `store.members`."""
+    """The URL of an action in the REST API of `member`, which is an entry of `store.members`."""
     return str(member["api_url"]).replace("/patroni", f"/{action}")
 
 
@@ -134,7 +138,7 @@ def patroni_state(member: Any) -> Any:
 
 
 def call_patroni(method: str, url: str, body: object, seconds: float = 60) -> None:
-    """Sends a request that changes something."""
+    """Sends Patroni an authenticated request, as changes need. Raises `Failure` if it fails."""
     password = PASSWORD_FILE.read_text().strip().split(":")[-1]
     credentials = base64.b64encode(f"{USER}:{password}".encode()).decode()
     status, answer = request(method, url, body, f"Basic {credentials}", seconds)

@@ -52,9 +52,9 @@ export interface TemplateOptions {
 
 /** The secret from which the passwords of linked applications are derived. */
 export const LINK_KEY = "POSTGRES_LINK_KEY";
-/** The system's packages are for this Python, whichever comes first on the `PATH`. */
+/** The command for the system's Python. Another one on the `PATH` would lack Patroni's packages. */
 export const PYTHON: readonly string[] = ["/usr/bin/python3", "-B"];
-/** How many ports a database takes, from its own on. */
+/** How many consecutive ports a database reserves, starting at its client port. */
 export const PORT_SPAN = 34;
 
 const SCRIPTS = {
@@ -86,6 +86,7 @@ export function packScripts(): Packed {
 
 /** What a database's `services.json` would say. */
 export function applicationOf({ name, copies, port, on, major }: TemplateOptions): Application {
+  // These are base ports: copy N is reached at each of them plus N.
   const each = { PORT: port + 8, API_PORT: port + 18, STATUS_PORT: port + 28 };
   return readApplication({
     name,

@@ -1,4 +1,9 @@
-"""Answers the node's requests to "tcp.primary", from Patroni's state and our own checks."""
+"""Serves the HTTP status endpoint of one copy (replica) of a PostgreSQL database.
+
+The Muster node polls this endpoint, the program's "tcp.primary", and routes clients to the copy
+that answers 200. The JSON body reports readiness, lag and warnings. Background threads watch
+health, replication and slots.
+"""
 
 from __future__ import annotations
 
@@ -31,13 +36,13 @@ from layout import (
 from sessions import TRANSIENT_ERRORS, connect
 
 POLL_SECONDS = 1
-# Between two looks at the replication slots.
+# The interval between checks of the replication slots.
 SLOTS_SECONDS = 5
-# After this long, the last look at the primary no longer counts.
+# For how long the primary counts as reachable after it has answered. Also the HTTP timeout.
 FRESH_SECONDS = 5
-# Between two writes of the position, unless the timeline or the role has changed.
+# The interval between writes of the position file. A new timeline or role is written at once.
 POSITION_SECONDS = 10
-# A standby that is this close delays commits only briefly if it becomes the synchronous one.
+# A standby within this lag counts as ready: as the synchronous one, it would barely delay commits.
 NEAR_BYTES = 16 << 20
 # With less free space than a few WAL segments, writes are about to fail.
 FULL_BYTES = 64 << 20
@@ -51,6 +56,8 @@ FROM pg_stat_replication WHERE application_name = %s
 
 
 class Monitor:
+    """The state of this copy, which serve.py, the endpoint and the background threads share."""
+
     def __init__(self) -> None:
         # What the copy is doing while Patroni does not run.
         self.activity: str | None = "it is starting"
@@ -113,6 +120,7 @@ class Monitor:
         _repeat(self._watch_slots, SLOTS_SECONDS)
 
     def _answer(self) -> tuple[bool, dict[str, object]]:
+        """Returns whether this copy is the primary, and the body of the response."""
         status, state = 503, None
         if self.activity is None:
             with suppress(ConnectionError, HTTPException):
@@ -188,14 +196,20 @@ class Monitor:
         return "writes wait for a standby"
 
     def _record_position(self, timeline: int, is_primary: bool, byte: int) -> None:
-        """The primary and the last synchronous standby have all commits, whatever their byte."""
+        """Records how far this copy has got, so that `muster volume adopt` can compare the copies.
+
+        Positions are compared from left to right: generation, timeline, whether it is the primary,
+        the WAL offset at which it became synchronous, and its current offset. Roles rank above that
+        offset, because the primary and the latest synchronous standby have every acknowledged
+        commit, even if the offset that they last recorded is lower.
+        """
         history = [int(os.environ["MUSTER_GENERATION"]), timeline]
-        since = self._position[3] if self._position[:2] == history else 0
+        synchronous_from = self._position[3] if self._position[:2] == history else 0
         is_synchronous = bool(self.state.get("sync_standby")) and self.is_streaming
-        if is_synchronous and not (self._was_synchronous and since):
-            since = byte
+        if is_synchronous and not (self._was_synchronous and synchronous_from):
+            synchronous_from = byte
         self._was_synchronous = is_synchronous
-        position = [*history, int(is_primary), since, byte]
+        position = [*history, int(is_primary), synchronous_from, byte]
         is_due = time.monotonic() - self._position_at >= POSITION_SECONDS
         if position[:4] > self._position[:4]:
             self._write_position(position)
@@ -210,7 +224,8 @@ class Monitor:
             try:
                 write_file(POSITION, text.format(*position))
             except OSError:
-                # An unknown position counts as ahead. An outdated one would not.
+                # Without the file, this copy is assumed to be ahead of the others, which is safe.
+                # An outdated file could let an operator adopt a copy that has fewer commits.
                 POSITION.unlink(missing_ok=True)
             self._position = position
             self._position_at = time.monotonic()
@@ -256,11 +271,15 @@ class Monitor:
                 time.sleep(POLL_SECONDS)
 
     def _turn_strict_on(self) -> None:
+        """Makes all further commits wait for a standby, now that there is a synchronous one."""
         if not cached_settings().get("synchronous_mode_strict"):
             call_patroni("PATCH", f"{self._api}/config", {"synchronous_mode_strict": True})
 
     def _leave_full_disk(self, standby: str) -> None:
-        """PostgreSQL keeps running on a full disk, so Patroni sees no reason to fail over."""
+        """Switches over if this primary's disk is full and the standby's is not.
+
+        PostgreSQL keeps running on a full disk, so Patroni sees no reason to fail over.
+        """
         if not _has_room(FULL_BYTES) and copy_status(standby).get("hasRoom"):
             body = {"leader": os.environ["MUSTER_COPY_ID"], "candidate": standby}
             call_patroni("POST", f"{self._api}/switchover", body)
@@ -280,7 +299,7 @@ def _repeat(task: Callable[[], None], pause_seconds: float) -> None:
             except TRANSIENT_ERRORS:
                 pass
             except Exception as error:
-                # Without its thread, a check would keep its last result for ever.
+                # The thread must survive, or its check would keep its last result forever.
                 log(f"{task.__name__} has failed: {error!r}")
             time.sleep(pause_seconds)
 

@@ -13,7 +13,8 @@ from sessions import settings_for, startup_options
 
 
 def main() -> None:
-    # Patroni loads this module again in the process that starts PostgreSQL, which needs neither.
+    # These imports are local because Patroni loads this module again in the subprocess that starts
+    # PostgreSQL, which does not need them.
     import patroni.__main__
     import patroni.psycopg
 

@@ -1,4 +1,4 @@
-"""The install hook: fails unless this host can run a copy."""
+"""A database's install hook: fails unless this host can run PostgreSQL and Patroni."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which copy may become the primary, and the commands that change that."""
+"""Finds which copy (replica) of a database may become the primary, and performs switchovers."""
 
 from __future__ import annotations
 
@@ -31,12 +31,15 @@ def synchronous_clients(state: Any) -> list[str]:
 
 
 def synchronous_standby(state: Any) -> str | None:
-    """The key /sync is no substitute, since newer Patronis leave a dead standby's name in it."""
+    """The id of the copy that confirms the primary's commits now, if any.
+
+    Patroni's /sync key cannot tell this, since newer versions leave a dead standby's name in it.
+    """
     return next((name for name in synchronous_clients(state) if is_copy(name)), None)
 
 
 def failover_wait() -> str | None:
-    """What a failover waits for, unless this copy may be promoted itself."""
+    """A message naming the copies that a failover waits for; `None` if this one is eligible."""
     sync = json.loads(store.get(f"{store.PATRONI}sync") or "{}")
     names = [sync.get("leader") or "", *(sync.get("sync_standby") or "").split(",")]
     candidates = sorted(filter(is_copy, names))
@@ -47,6 +50,7 @@ def failover_wait() -> str | None:
 
 
 def switch_over() -> None:
+    """Makes the synchronous standby the primary."""
     name, primary = store.leader()
     standby = synchronous_standby(patroni_state(primary))
     if standby is None:
@@ -78,8 +82,9 @@ def _await_switchover(former: str) -> None:
 
 
 def accept_one_copy() -> None:
+    """Lets the primary acknowledge commits alone, until it has a synchronous standby again."""
     standby = None
-    # It may be given before there is a primary.
+    # The operator may run this command while there is no primary to ask.
     with suppress(Failure):
         standby = synchronous_standby(patroni_state(store.leader()[1]))
     if standby is not None:

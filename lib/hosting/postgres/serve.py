@@ -1,4 +1,8 @@
-"""The program of one copy: gives it files, and runs Patroni on them. Patroni does the failovers."""
+"""The main program of one copy (replica) of a PostgreSQL database.
+
+It creates or clones the data directory and runs Patroni, which handles failovers. If a standby
+cannot catch up, it is cloned again.
+"""
 
 from __future__ import annotations
 
@@ -37,12 +41,13 @@ from layout import (
 from monitor import Monitor
 from sessions import TRANSIENT_ERRORS
 
-# The superuser's password and the major version, which the first copy of a generation chooses.
+# The store's key for the superuser's password and the major version. The first copy chooses them
+# when a database is created, restored or adopted.
 SHARED_KEY = "/muster/shared"
 RETRY_SECONDS = 2
 # For how long a standby may make no progress beside a live primary, before it is cloned again.
 STUCK_SECONDS = 60
-# As long as the node waits for this program.
+# The time that Patroni gets to stop. It equals `stopTimeoutMs` in mod.ts.
 STOP_SECONDS = 120
 # A stuck recovery can ignore the request to stop, and killing a standby loses nothing.
 STUCK_STOP_SECONDS = 10
@@ -83,9 +88,10 @@ def main() -> None:
 
 
 def prepare() -> tuple[str, str]:
-    """Returns the major version and the password."""
+    """Sets up the password file and, on the first copy, the data. Returns (major, password)."""
     files.finish_swap()
-    # A member that starts without a master may not have heard that its copy is no longer the first.
+    # MUSTER_FIRST_COPY can be outdated on a member that started while the cluster had no master.
+    # Patroni's "initialize" key shows whether the database already exists.
     is_first = "MUSTER_FIRST_COPY" in os.environ and not store.get(f"{store.PATRONI}initialize")
     if is_first:
         major = os.environ.get("POSTGRES_MAJOR") or installed_majors()[-1]
@@ -127,7 +133,10 @@ def retry(
 
 
 def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
-    """Runs Patroni. If that ends by itself, so does this program, which the node then restarts."""
+    """Runs Patroni, and stops it and returns once this standby makes no more progress.
+
+    If Patroni exits by itself, this program exits too, and the node restarts it.
+    """
     environment = {name: value for name, value in os.environ.items() if name[:2] != "PG"}
     environment.pop("POSTGRES_LINK_KEY", None)
     command = [sys.executable, "-B", "patroni_main.py", str(CONFIGURATION)]
@@ -145,7 +154,8 @@ def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
             stuck_seconds += 1
             if monitor.is_streaming:
                 on_streaming()
-            # A standby that lacks WAL streams for a moment at each attempt.
+            # Streaming does not count as progress: a standby that needs WAL which the primary has
+            # deleted still streams for a moment each time it reconnects.
             if monitor.is_caught_up or not monitor.sees_primary or is_repairing(patroni.pid):
                 seen.clear()
                 stuck_seconds = 0
@@ -166,7 +176,7 @@ def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
 
 
 def kill_with_children(pid: int) -> None:
-    """A `pg_rewind` that outlived Patroni would write into the files of the next clone."""
+    """Kills a process tree. A surviving `pg_rewind` would write into the next clone's files."""
     parent = psutil.Process(pid)
     # While it is suspended, it starts no further child.
     parent.suspend()
@@ -200,7 +210,7 @@ def progress_of(monitor: Monitor) -> set[str]:
 
 
 def forward(lines: Iterable[bytes]) -> None:
-    """Patroni reports every two seconds that it does nothing."""
+    """Copies Patroni's log to stderr, without the idle messages it prints every two seconds."""
     for line in lines:
         if not line.startswith((b"patroni INFO: no action", b"patroni INFO: Lock owner")):
             os.write(2, line)
@@ -221,27 +231,33 @@ def reserve(port: int) -> socket.socket:
 
 
 def guard_servers() -> None:
-    """PostgreSQL leaves the process group, so without a sandbox it would outlive a killed copy."""
+    """Kills leftover PostgreSQL processes, and forks a watchdog to do so when this program ends.
+
+    PostgreSQL leaves our process group, so without a sandbox it would survive when the node kills
+    this program. The watchdog inherits the lock on the volume, so the next start waits for it.
+    """
     lock = os.open(VOLUME, os.O_RDONLY)
     fcntl.flock(lock, fcntl.LOCK_EX)
     kill_servers()
-    # After a reboot or in a sandbox, the process id in it may be another's.
+    # After a reboot or in a sandbox, the id in this file may belong to an unrelated process.
     (DATA / "postmaster.pid").unlink(missing_ok=True)
-    ended, alive = os.pipe()
+    read_end, write_end = os.pipe()
     if os.fork() != 0:
         return
     try:
         os.setsid()
         signal.signal(signal.SIGTERM, signal.SIG_IGN)
-        for descriptor in (0, 1, 2, alive):
+        for descriptor in (0, 1, 2, write_end):
             os.close(descriptor)
-        os.read(ended, 1)
+        # This blocks until the parent exits, which closes the pipe.
+        os.read(read_end, 1)
         kill_servers()
     finally:
         os._exit(0)
 
 
 def servers() -> list[Any]:
+    """The PostgreSQL processes that run in this copy's data directory."""
     found = []
     for process in psutil.process_iter(["name"]):
         with suppress(OSError):

@@ -1,4 +1,4 @@
-"""Opens the sessions that manage a database. They must work whatever the users have set."""
+"""Opens administrative PostgreSQL sessions, which must work whatever users have configured."""
 
 from __future__ import annotations
 
@@ -13,8 +13,9 @@ PRIMARY = "postgres:///postgres"
 CONNECT_SECONDS = 20
 TRANSIENT_ERRORS = (Failure, OSError, HTTPException, psycopg2.Error)
 
-# These override the server's settings. Keep to PostgreSQL's defaults: Patroni does not write a new
-# setting whose value its own session already has. It sets this search path itself.
+# These override the server's settings in our sessions and in Patroni's. Keep them at PostgreSQL's
+# defaults, because Patroni skips a change to a value that its own session already has. The search
+# path is an exception, since Patroni sets the same one itself.
 SESSION_SETTINGS = {
     "client_encoding": "UTF8",
     "default_transaction_isolation": "read committed",
@@ -35,7 +36,7 @@ SESSION_SETTINGS = {
 
 
 def settings_for(major: str) -> dict[str, str]:
-    """`SESSION_SETTINGS`, with those that an older server would reject."""
+    """`SESSION_SETTINGS`, plus the newer settings that this major version supports."""
     newer = {"transaction_timeout": "0"} if int(major) >= 17 else {}
     return {**SESSION_SETTINGS, **newer}
 

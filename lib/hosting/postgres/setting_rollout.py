@@ -1,4 +1,8 @@
-"""Brings stored settings into effect, and has each copy show that it works with them."""
+"""Applies changed PostgreSQL settings to every copy (replica) of a database.
+
+The settings are already in Patroni's store. This reloads each server, restarts those that need it,
+and verifies that each has the new values and still accepts clients.
+"""
 
 from __future__ import annotations
 
@@ -15,9 +19,9 @@ from patroni.utils import compare_values
 from sessions import TRANSIENT_ERRORS, cause_of, query
 from setting_rules import FIXED, PER_DATABASE, overridden
 
-# For PostgreSQL's start. The request also waits for the shutdown before it.
+# The timeout for PostgreSQL's start. A restart request gets twice this, to cover the shutdown too.
 RESTART_SECONDS = 300
-# For each other step. It outlasts a failover.
+# The timeout for every other step. It is longer than a failover takes.
 STEP_SECONDS = 60
 POLL_SECONDS = 0.5
 
@@ -32,7 +36,11 @@ ORDER BY 1, seqno DESC
 
 
 class Rollout:
-    """Create it before the settings change: they are blamed only for what worked until then."""
+    """One change of settings across the copies.
+
+    Create it before the settings are stored. It records which copies are healthy, so that a copy
+    that was already broken does not make the change fail.
+    """
 
     def __init__(self) -> None:
         # The copies whose Patroni runs. One that goes down is removed.
@@ -43,7 +51,7 @@ class Rollout:
         self._were_running = set(self._running())
 
     def apply(self, wanted: dict[str, Any], resets: list[str]) -> list[str]:
-        """Returns the copies that show the settings. Raises `Failure` if the settings break one."""
+        """Returns the copies that now use the settings. Raises `Failure` if they break a copy."""
         self.await_reload()
         self._await_each(lambda name: self._write_files(name, wanted, resets))
         self.await_reload()
@@ -66,7 +74,11 @@ class Rollout:
         self._await_each(observe)
 
     def _write_files(self, name: str, wanted: dict[str, Any], resets: list[str]) -> None:
-        """Patroni skips a change if the server was starting, or if its session has that value."""
+        """Clears ALTER SYSTEM overrides of `resets`, and has Patroni rewrite the configuration.
+
+        Without this explicit reload, Patroni skips a change if the server was starting, or if its
+        own session already has the new value.
+        """
         member = self.members[name]
         for setting in set(resets) & set(overridden(member["conn_url"])):
             query(member["conn_url"], f'ALTER SYSTEM RESET "{setting}"')
@@ -75,7 +87,11 @@ class Rollout:
         call_patroni("POST", patroni_url(member, "reload"), {})
 
     def _restart_pending(self) -> None:
-        """Standbys go first, and again last: they can lower some limits only after the primary."""
+        """Restarts the copies that need it: the standbys, the primary, then the standbys again.
+
+        A standby must raise a limit like max_connections before the primary does, but can lower it
+        only afterwards.
+        """
         running = self._running()
         primary = [name for name in running if self.members[name]["role"] == "primary"]
         standbys = [name for name in running if name not in primary]
@@ -112,6 +128,7 @@ class Rollout:
             raise Failure(status["note"])
 
     def _confirm_successor(self) -> None:
+        """Raises `Failure` if a failover was possible before the change, and no longer is."""
         is_expected = self._had_successor and len(self._were_ready & set(self.members)) > 1
         if is_expected and not any(_status(name).get("canTakeOver") for name in self.members):
             raise Failure("no copy can take over")
@@ -143,7 +160,7 @@ class Rollout:
         return sorted(done)
 
     def _refresh_members(self) -> None:
-        """A copy that has just died is listed until its lease ends."""
+        """Drops the copies that have died. The store lists them until their leases expire."""
         with suppress(*TRANSIENT_ERRORS):
             listed = store.members()
             self.members = {name: listed[name] for name in self.members if name in listed}

@@ -1,4 +1,4 @@
-"""Refuses a setting before it is stored, if it is invalid or would break the database."""
+"""Validates PostgreSQL settings for `muster postgres set`, before they are stored."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from layout import DATA, Failure, copy_title, program
 from patroni.postgresql.config import ConfigHandler
 from sessions import SESSION_SETTINGS, cause_of, query
 
-# What replication, failover or the durability of commits depends on.
+# The settings that users cannot change, since replication, failover or durability depends on them.
 FIXED = re.compile(
     r"fsync|full_page_writes|synchronous_standby_names|listen_addresses|port|cluster_name"
     r"|hot_standby|wal_log_hints|data_directory|password_encryption|default_transaction_read_only"
@@ -67,7 +67,10 @@ LIMITS: dict[str, tuple[Callable[[str], bool], str]] = {
 
 
 def check(name: str, value: str, copy_count: int) -> None:
-    """Needs no running server. An empty value is a reset, which any known setting allows."""
+    """Raises `Failure` if a setting is invalid or unsafe. This needs no running server.
+
+    An empty value means a reset, which is allowed for any known setting.
+    """
     if not re.fullmatch(r"[a-z_][a-z0-9_.]*", name) or not value.isprintable():
         raise Failure(f"{name!r} is not a setting with a value of one line")
     if not value:
@@ -79,12 +82,13 @@ def check(name: str, value: str, copy_count: int) -> None:
     if PER_SESSION.fullmatch(name):
         advice = f": set default_{name}" if name.startswith("transaction") else ""
         raise Failure(f"{name} has no effect as a server setting{advice}")
+    # PostgreSQL validates the flag whichever setting it prints, so "port" is only a placeholder.
     parsed = configured_value(name if name in LIMITS else "port", f"--{name}={value}")
     if name in LIMITS:
         is_safe, consequence = LIMITS[name]
         if not is_safe(parsed):
             raise Failure(f"{name}={value} {consequence}")
-    # Patroni would silently use its default instead.
+    # Patroni has its own bounds for some settings, and silently uses its default outside them.
     _, is_valid, _ = ConfigHandler.CMDLINE_OPTIONS.get(name, (None, None, None))
     if is_valid is not None and not is_valid(value):
         raise Failure(f"Patroni does not allow {name}={value}")

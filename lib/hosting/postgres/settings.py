@@ -1,4 +1,4 @@
-"""Changes the server's settings on all copies."""
+"""Shows and changes PostgreSQL's settings on all copies (replicas), for `muster postgres set`."""
 
 from __future__ import annotations
 
@@ -52,7 +52,10 @@ def change(assignments: list[str]) -> None:
 
 
 def _configured_values(names: list[str]) -> dict[str, Any]:
-    """An undo sets these: after a mere reset, Patroni would still expect a restart."""
+    """The current values of these settings, for a rollback.
+
+    A rollback sets them explicitly, since after a mere reset Patroni would still expect a restart.
+    """
     values = {}
     for name in names:
         with suppress(Failure):
@@ -61,7 +64,7 @@ def _configured_values(names: list[str]) -> dict[str, Any]:
 
 
 def _undo(previous: dict[str, Any]) -> str:
-    """Returns a sentence to append to the error, if a copy has not gone back."""
+    """Restores the previous settings. Returns a suffix for the error if a copy lacks them."""
     _set_parameters(previous)
     with suppress(*TRANSIENT_ERRORS):
         rollout = Rollout()
@@ -72,7 +75,7 @@ def _undo(previous: dict[str, Any]) -> str:
 
 
 def _set_parameters(changes: dict[str, Any]) -> Any:
-    """Returns the previous parameters."""
+    """Writes changes to Patroni's store, where `None` deletes. Returns the previous parameters."""
 
     def edit(settings: Any) -> None:
         merged = {**settings["postgresql"]["parameters"], **changes}

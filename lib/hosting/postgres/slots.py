@@ -1,4 +1,8 @@
-"""Replication slots: those that keep WAL for absent copies, and those that users create."""
+"""Manages the replication slots of a PostgreSQL database.
+
+Each copy (replica) has a slot that retains WAL while it is down. Users may create slots too, which
+survive a failover only if Patroni is told to keep them on all copies.
+"""
 
 from __future__ import annotations
 
@@ -13,13 +17,14 @@ from sessions import PRIMARY, TRANSIENT_ERRORS, query
 
 # For how long the slot of an absent copy stays. `max_slot_wal_keep_size` limits its WAL.
 ABSENT_SECONDS = 7 * 24 * 3600
-# The same while the only absent copies have been replaced, and so never return.
+# The TTL that is used instead while all absent copies have been replaced, and so never return.
 REPLACED_SECONDS = 21
-# Patroni restarts each standby to give it a logical slot.
+# The timeout for a slot to reach all copies. Patroni restarts each standby to add a logical slot.
 COPY_SECONDS = 120
 LOGICAL = {"type": "logical"}
 
-# Subscriptions make a short-lived slot for each table, and PostgreSQL 17 can copy slots by itself.
+# Selects the users' slots. It omits those of the copies, the short-lived ones that a subscription
+# makes for each table, and those that PostgreSQL 17 has synchronized from the primary by itself.
 USER_SLOTS = """
 SELECT slot_name, slot_type, database, plugin FROM pg_replication_slots slot
 WHERE NOT temporary AND slot_name !~ '^(copy[0-9]_|pg_[0-9]+_sync_)'
@@ -29,7 +34,10 @@ ORDER BY slot_name
 
 
 def add_defaults(settings: dict[str, Any]) -> None:
-    """Otherwise Patroni drops a copy's slot after 30 minutes, and a user's at each restart."""
+    """Adds the settings that keep Patroni from dropping slots.
+
+    By default it drops an absent copy's slot after 30 minutes, and a user's at each restart.
+    """
     settings.setdefault("member_slots_ttl", ABSENT_SECONDS)
     ignored = settings.get("ignore_slots") or []
     if LOGICAL not in ignored:
@@ -37,16 +45,20 @@ def add_defaults(settings: dict[str, Any]) -> None:
 
 
 def expire_replaced() -> None:
-    """Shortens the TTL until the slots of replaced copies are gone, as Patroni recreates others."""
+    """Shortens the slots' TTL until Patroni has dropped those of replaced copies.
+
+    Dropping such a slot directly would not work, since Patroni recreates it until its TTL ends.
+    """
     current = cached_settings().get("member_slots_ttl")
     copies = {os.environ["MUSTER_COPY_ID"], *filter(is_copy, _names_on_disk())}
     wanted = ABSENT_SECONDS
+    # A replacement has the number of the copy that it replaces, but another id.
     has_replaced_copy = len({copy_number(name) for name in copies}) < len(copies)
     if has_replaced_copy:
         present = {copy_number(name) for name in store.members()}
         if all(copy_number(name) in present for name in copies):
             wanted = REPLACED_SECONDS
-    # Any other value is an operator's.
+    # Any other TTL was set by an operator, and is left alone.
     if current != wanted and current in (ABSENT_SECONDS, REPLACED_SECONDS):
         store.edit_settings(lambda settings: settings.update(member_slots_ttl=wanted))
 
@@ -66,7 +78,10 @@ def loss_warning(name: str) -> str:
 
 
 def drop_left_behind() -> None:
-    """No client reaches the slots of a former primary, so they would only hold back its WAL."""
+    """Drops the users' logical slots that remain on a former primary.
+
+    Clients reach only the current primary, so these slots would just retain WAL.
+    """
     statement = (
         "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = %s"
         " AND slot_type = 'logical' AND NOT active AND pg_is_in_recovery()"

@@ -1,4 +1,7 @@
-"""Reads and writes keys in the application's store, beside Patroni."""
+"""A client for the key-value store in which Patroni keeps its leader, members and settings.
+
+The Muster node serves that store through etcd's v3 JSON API, at $MUSTER_ETCD.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +59,10 @@ def settings() -> Any:
 
 
 def edit_settings(edit: Callable[[Any], object]) -> Any:
-    """Returns the previous settings. It needs no primary, so it can undo what keeps one down."""
+    """Applies `edit` to the shared settings by compare-and-swap, and returns the previous ones.
+
+    This needs no running server, so it can undo a setting that keeps the primary from starting.
+    """
     while True:
         text = _settings_text()
         previous = json.loads(text)
