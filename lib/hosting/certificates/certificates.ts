@@ -213,7 +213,7 @@ export class Certificates implements Part, AppCertificates {
     };
   }
 
-  /** Without a directory, the stored one is checked. */
+  /** Checks the given ACME directory, or else the stored one. Returns a warning, if any. */
   async #checkCa(given: Partial<CaSettings>): Promise<string | undefined> {
     const settings = given.directory === undefined ? this.#store.copy.account?.settings : given;
     const directory = settings?.directory;
@@ -247,8 +247,8 @@ export class Certificates implements Part, AppCertificates {
   }
 
   /**
-   * Any holder of the key will do, so this needs no quorum. The master is asked first for a missing
-   * certificate, because the copy of a new or restarted member may be behind.
+   * Fetches newer certificates from any member that can decrypt them, so it needs no quorum. For a
+   * missing certificate the master is asked first, as a new or restarted member may be behind.
    */
   async #fetch(held: Held[]): Promise<readonly Handed[] | undefined> {
     const { id } = this.#node;

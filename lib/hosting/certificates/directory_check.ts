@@ -3,13 +3,14 @@ import { AcmeTransport, CaError } from "./acme_transport.ts";
 import { DIRECTORY_CHECK_MS } from "./limits.ts";
 import type { Order } from "./types.ts";
 
-/** Deno reports a failed verification only in its message. */
+/** Matches a failed verification of the server's TLS certificate. Deno has no code for that. */
 const UNTRUSTED = /invalid peer certificate.*/;
 
 /**
- * Reads a CA's directory before `certs setup` stores it.
+ * Fetches a certificate authority's ACME directory (RFC 8555, 7.1.1), so that `muster certs setup`
+ * can reject a wrong URL before it stores the settings.
  *
- * @returns a warning if the CA is unavailable, which may pass.
+ * @returns a warning if the CA is unavailable, since the outage may be temporary.
  * @throws {ClusterError} `BAD_REQUEST` if no order could succeed with these settings.
  */
 export async function checkDirectory(

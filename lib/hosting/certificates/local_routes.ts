@@ -3,7 +3,7 @@ import type { CertifiedRoute, Challenge } from "../web/mod.ts";
 import { CERTIFIED_NAMES, CERTS_CHECK_MS, CERTS_REFRESH_MS } from "./limits.ts";
 import type { ChallengeReply, Handed, Held } from "./requests.ts";
 
-/** Gets the certificates that are newer than those held; `undefined` if no holder answers. */
+/** Gets the certificates that are newer than those held; `undefined` if no member can answer. */
 type FetchNewer = (held: Held[]) => Promise<readonly Handed[] | undefined>;
 
 /** Supplies this member's routes with certificates and challenges. It keeps keys only in memory. */
@@ -12,9 +12,9 @@ export class LocalRoutes {
   readonly #routes = new Set<CertifiedRoute>();
   /** Shared by the routes, so that a new version of a program needs no other member. */
   readonly #held = new Map<string, Handed>();
-  /** The names about which a holder has answered, with or without a certificate. */
+  /** The host names for which a fetch has succeeded, whether or not it found a certificate. */
   readonly #answered = new Set<string>();
-  /** The routes that have other names too. */
+  /** The routes that still have a host name which is not in `#answered`. */
   readonly #fetching = new Set<CertifiedRoute>();
   /** The latest one, for a route that opens during an order. */
   #pending: { readonly host: string; readonly challenge: Challenge } | undefined;

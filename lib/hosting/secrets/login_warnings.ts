@@ -1,4 +1,7 @@
-/** Finds the syntax of other tools in a secret of `basicAuth`, whose lines are taken literally. */
+/**
+ * Warns about likely mistakes in the secret that holds a site's `basicAuth` logins. Each line is
+ * taken literally as `user:password`, so quotes or another tool's syntax become part of the login.
+ */
 import { adviceFor, type Mistake } from "../../base/core/mod.ts";
 
 const MISTAKES: readonly Mistake[] = [
@@ -16,7 +19,10 @@ const MISTAKES: readonly Mistake[] = [
   { pattern: /\s#/, advice: "has a comment after a password" },
 ];
 
-/** At most one warning, which shows no part of the value. Any such login could be meant. */
+/**
+ * Returns at most one warning, which never quotes the secret. These are not errors, because an
+ * unusual but intended login could match any of the patterns.
+ */
 export function loginWarnings(name: string, value: string): string[] {
   const advice = value.split(/[\r\n]/).map((line) => line.trim())
     .filter((line) => !line.startsWith("#"))

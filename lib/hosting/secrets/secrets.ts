@@ -109,7 +109,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
     return this.#table.copy.latest(owner);
   }
 
-  /** @internal The value of one of those, if this member has the key. It needs no majority. */
+  /** @internal Decrypts a credential from `own`, if this member has the key. Needs no quorum. */
   ownValue(owner: string, name: string): string | undefined {
     const { key } = this.#table.copy;
     const row = this.#table.copy.latest(owner).find((each) => each.name === name);
@@ -286,7 +286,8 @@ export class Secrets implements Part, AppSecrets, SealedData {
     const { isRestricted, ...given } = { ...body as JsonObject };
     const needsIsolation = isRestricted === true;
     const request = checked(SECRETS_REQUEST, given);
-    // A replica that is down counts as older, and only `set` can be the table's first write.
+    // Only `set` can be the table's first write, so only it needs the version check. That check can
+    // fail just because a replica is down, which must not block the other operations.
     if (request.op === "set") await this.#checkVersions();
     if (needsIsolation) await this.#users.checkIsolated?.();
     switch (request.op) {

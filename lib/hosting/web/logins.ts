@@ -1,9 +1,12 @@
-/** Reads the secret of `basicAuth`. The node does, so that the proxy gets only digests. */
+/**
+ * Parses the secret that holds a site's logins for HTTP Basic authentication (`basicAuth`). This
+ * runs in the node, so that the proxy process is given only digests of the logins.
+ */
 import { hash } from "node:crypto";
 import { ClusterError } from "../../base/core/mod.ts";
 import { BASIC_AUTH_LOGINS } from "./limits.ts";
 
-/** What `htpasswd` writes. Taken as a password, it would lock its user out. */
+/** Matches a hash from `htpasswd`. It would be taken as the password, and lock its user out. */
 const PASSWORD_HASH = /^(?:\$(?:apr1|2[abxy]|[156y])\$|\{SHA\})/;
 
 /**

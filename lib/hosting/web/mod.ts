@@ -6,24 +6,24 @@
  *     node: WebProxy ── commands (stdin) ──► proxy process ◄── clients
  *                    ◄── reports (stdout) ──               ──► workers, on 127.0.0.1
  *
- * | owns                                          | file               |
- * |-----------------------------------------------|--------------------|
- * | the options, and what the node uses           | `types.ts`         |
- * | routes, restarts and draining                 | `proxy_handle.ts`  |
+ * | owns                                          | file                 |
+ * |-----------------------------------------------|----------------------|
+ * | the options, and what the node uses           | `types.ts`           |
+ * | routes, restarts and draining                 | `proxy_handle.ts`    |
  * | a route with `"tls": "auto"`, and its port 80 | `certified_route.ts` |
  * | private ports                                 | `relay_handle.ts`    |
  * | what the node uses of them                    | `relay_types.ts`     |
- * | matching a host name                          | `host_rank.ts`     |
- * | reading the secret of `basicAuth`             | `logins.ts`        |
- * | each program's statistics                     | `traffic_totals.ts` |
- * | masking secrets in the access log             | `log_masking.ts`   |
- * | one run of the process, and its watchdog      | `proxy_process.ts` |
- * | the command that starts it; its entry point   | `proxy_entry.ts`   |
- * | the messages between the two                  | `messages.ts`      |
- * | what it knows of the other members' proxies   | `peer_plan.ts`     |
- * | string encodings on TLS sockets               | `tls_strings.ts`   |
- * | an HTTP/2 session with a worker               | `http2/mod.ts`     |
- * | limits                                        | `limits.ts`        |
+ * | matching a host name                          | `host_rank.ts`       |
+ * | reading the secret of `basicAuth`             | `logins.ts`          |
+ * | each program's statistics                     | `traffic_totals.ts`  |
+ * | masking secrets in the access log             | `log_masking.ts`     |
+ * | one run of the process, and its watchdog      | `proxy_process.ts`   |
+ * | the command that starts it; its entry point   | `proxy_entry.ts`     |
+ * | the messages between the two                  | `messages.ts`        |
+ * | what it knows of the other members' proxies   | `peer_plan.ts`       |
+ * | string encodings on TLS sockets               | `tls_strings.ts`     |
+ * | an HTTP/2 session with a worker               | `http2/mod.ts`       |
+ * | limits                                        | `limits.ts`          |
  *
  * `proxy/` and `peers/` are the code of the process. The node never loads them.
  *

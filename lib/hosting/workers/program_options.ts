@@ -99,7 +99,7 @@ export interface ProgramOptions extends ServiceFeatures {
 export interface TcpOptions {
   /** The loopback port at which members relay to it. */
   readonly port: number;
-  /** For each variable that gets a free port: the port after which the copies' own begin. */
+  /** A base port for each variable that gets a free port. Copy N is reached at the base plus N. */
   readonly each?: Readonly<Record<string, number>>;
   /** The URL at which the worker answers 200 while its copy is the primary. */
   readonly primary?: string;
@@ -107,9 +107,9 @@ export interface TcpOptions {
 
 /** The copy of a volume that a program with `tcp.primary` runs on. */
 export interface CopyIdentity {
-  /** It differs for each directory that has had this number. */
+  /** The copy's unique id. A replacement copy has the same number, but a new id. */
   readonly id: string;
-  /** From 1. */
+  /** The copy's number, starting at 1. */
   readonly number: number;
   /** Whether the cluster has recorded a primary. Until then, no client is routed. */
   isRecorded(): boolean;

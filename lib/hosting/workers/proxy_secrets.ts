@@ -1,3 +1,4 @@
+/** Separates the secrets that only the HTTP proxy needs from those that a program's workers get. */
 import type { HttpOptions } from "../web/mod.ts";
 
 /** The names of the secrets that hold a program's certificate, key and logins. */

@@ -1,8 +1,8 @@
 /**
  * HTTP Basic authentication (RFC 7617).
  *
- * A forwarded request keeps its credentials, and both members check them. During a deploy the
- * first may still have a release that asks for none.
+ * When one member's proxy forwards a request to another's, the credentials stay in it, and both
+ * check them. During a deploy, the first member may still run a release that needs no login.
  */
 import { Buffer } from "node:buffer";
 import { hash, timingSafeEqual } from "node:crypto";
@@ -33,7 +33,7 @@ export class BasicAuth {
     this.#digests = logins.map((digest) => Buffer.from(digest, "hex"));
   }
 
-  /** The answer to a request with this `Authorization` header, unless it is admitted. */
+  /** The error response for this `Authorization` header, or `undefined` if the login is valid. */
   refusalOf(authorization: string | undefined): OwnAnswer | undefined {
     if (this.#digests.length === 0) return NO_LOGINS;
     const encoded = CREDENTIALS.exec(authorization ?? "")?.[1];

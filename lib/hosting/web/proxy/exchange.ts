@@ -524,7 +524,10 @@ export class Exchange implements InFlight {
     });
   }
 
-  /** Passes on a worker's refusal of a stream, whose body only the client still has. */
+  /**
+   * Tells the client that the worker refused its HTTP/2 stream. The proxy cannot retry the request
+   * itself, since it does not keep the body.
+   */
   #refuse(): void {
     if (!(this.#response instanceof Http2Response)) {
       const mark = this.#client.hop ? [REFUSED_STREAM_HEADER, "refused"] : [];

@@ -122,7 +122,10 @@ class Http2WorkerRequest extends EventEmitter {
     this.emit("error", isRefused ? new RefusedStream(error.message) : error);
   }
 
-  /** Only `raw`, which begins with the status, keeps repeated fields apart. */
+  /**
+   * Wraps the stream as an HTTP/1 response. `rawHeaders` comes from `raw`, without its leading
+   * `:status`, because the parsed headers merge repeated fields.
+   */
   #responseOf(
     { ":status": status, ...headers }: IncomingHttpHeaders,
     raw: string[],

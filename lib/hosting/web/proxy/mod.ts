@@ -48,7 +48,7 @@
  * | choosing its primary, with `tcp.primary`        | `primary_routes.ts`      |
  * | connecting to a program with `tcp`              | `tcp_copies.ts`          |
  * | joining two connections                         | `splice.ts`              |
- * | a relayed stream between proxies                 | `framed_stream.ts`       |
+ * | a relayed stream between proxies                | `framed_stream.ts`       |
  * | the limits that tests lower                     | `proxy_limits.ts`        |
  * | statistics and the access log                   | `traffic.ts`             |
  *

@@ -1,11 +1,16 @@
+/**
+ * Routes TCP clients to the primary of a replicated program, such as PostgreSQL. Each copy
+ * (replica) of the program reports through its node whether it is the primary.
+ */
 import type { RelayEnd } from "./splice.ts";
 
 /** A copy that says that it is the primary. */
 export interface Claim {
   /** The copy's id. */
   readonly copy: string;
-  /** Whether its node has stopped confirming that. */
+  /** Whether the copy's node has not repeated the claim recently. */
   readonly isStale: boolean;
+  /** Connects to the copy. */
   open(): Promise<RelayEnd>;
 }
 
@@ -16,7 +21,7 @@ interface Route {
   readonly ends: Set<RelayEnd>;
 }
 
-/** Leads the clients of programs with `tcp.primary` to the primary, and away from a former one. */
+/** Connects clients to the primary, and tracks the connections to close them after a failover. */
 export class PrimaryRoutes {
   readonly #claimsOf: (program: string) => readonly Claim[];
   readonly #routes = new Map<string, Route>();
@@ -48,13 +53,18 @@ export class PrimaryRoutes {
   /** Closes the connections to former primaries. While there is no primary, all stay open. */
   review(): void {
     for (const [key, { program, copy, ends }] of this.#routes) {
-      if ((this.#primaryOf(program)?.copy ?? copy) === copy) continue;
+      const primary = this.#primaryOf(program);
+      if (primary === undefined || primary.copy === copy) continue;
       this.#routes.delete(key);
       for (const end of ends) end.close();
     }
   }
 
-  /** A hung node cannot withdraw its claim, and its program may well be running. */
+  /**
+   * The only claim, or `undefined` if there are none or several. Fresh claims override stale ones,
+   * because a hung node cannot withdraw its claim. Without a fresh claim a stale one still counts,
+   * because the program on a hung node may well be running.
+   */
   #primaryOf(program: string): Claim | undefined {
     const all = this.#claimsOf(program);
     const fresh = all.filter(({ isStale }) => !isStale);

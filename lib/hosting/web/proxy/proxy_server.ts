@@ -330,11 +330,11 @@ export class ProxyServer implements ExchangeContext {
   #acceptTls(port: ListeningPort, client: ClientConnection): void {
     const { socket, localAddress } = client;
     // A load balancer may send any server name, and name the site only in `Host`.
-    const getsAny = (name: string) =>
+    const mayUseAnyCertificate = (name: string) =>
       !port.isSiteName(name) || port.routes.some((route) => client.isTrustedBy(route));
     const contextFor = (name: string) =>
       port.secureContext(name, localAddress) ??
-        (getsAny(name) ? port.secureContext("", localAddress) : undefined);
+        (mayUseAnyCertificate(name) ? port.secureContext("", localAddress) : undefined);
     const giveUpAt = performance.now() + FIRST_WORKER_MS;
     const whenReady = (name: string, proceed: () => void) =>
       client.holdHandshake(

@@ -1,6 +1,9 @@
 /**
- * A port opens with its first site. Clients of the sites that are still starting wait, so that they
- * get no error, no other program and no other certificate, and no site keeps another closed.
+ * Decides which requests and TLS handshakes the proxy holds until their site has started.
+ *
+ * Sites can share a port, which opens with the first of them, so that a slow site does not delay
+ * the others. The clients of a site that is still starting must then wait. Otherwise they would get
+ * an error, or another site's response or certificate.
  */
 import { hostRank } from "../host_rank.ts";
 import type { StartingSite } from "../types.ts";
@@ -9,7 +12,7 @@ import { covers, type ListeningPort } from "./listening_port.ts";
 import { decodePath } from "./request_path.ts";
 import { siteRank } from "./site_rank.ts";
 
-/** Whether a request belongs to a starting program rather than to any route. */
+/** Whether a starting site matches a request's host and path better than every open route. */
 export function awaitsRoute(port: ListeningPort, head: RequestHead, localAddress: string): boolean {
   const sites = startingAt(port, localAddress);
   if (sites.length === 0) return false;
@@ -19,7 +22,10 @@ export function awaitsRoute(port: ListeningPort, head: RequestHead, localAddress
   return sites.some((site) => siteRank(site, host, path) > Math.max(0, ...ranks));
 }
 
-/** Whether the certificate for a server name is on its way. For an empty name, any will do. */
+/**
+ * Whether a TLS handshake should wait, because the best certificate for its server name (SNI) is
+ * not loaded yet. Without a name, it waits only until the port has any certificate.
+ */
 export function awaitsCertificate(
   port: ListeningPort,
   name: string,

@@ -10,7 +10,7 @@ import { LocalEnd, type RelayEnd, splice } from "./splice.ts";
 export class TcpCopies implements StreamService {
   /** The ready workers on this member. */
   workers: readonly TcpWorker[] = [];
-  /** When the node last confirmed them. */
+  /** When the node last confirmed `workers`, by `performance.now()`. */
   confirmedAt = 0;
   readonly primaries: PrimaryRoutes = new PrimaryRoutes((program) => this.#claimsOf(program));
   readonly #peers: Peers;

@@ -113,8 +113,8 @@ export class WorkerChoice {
   }
 
   /**
-   * The routes that admit a request, or the current version's refusal. Versions may differ in their
-   * `basicAuth`, and none may stand in for a client that it would refuse.
+   * The routes that accept a request's login, or the current version's error response. During a
+   * deploy, versions may differ in `basicAuth`, and each may serve only the clients it accepts.
    */
   #authenticate(routes: ProxyRoute[], { authorization }: RequestHead): ProxyRoute[] | OwnAnswer {
     if (!routes.some(hasBasicAuth)) return routes;
@@ -129,7 +129,10 @@ export class WorkerChoice {
     return routes.filter((each) => each === current || !each.basicAuth?.refusalOf(authorization));
   }
 
-  /** Whether a route serves a name in `redirectFrom`, because only that name has a certificate. */
+  /**
+   * Whether to serve a name in `redirectFrom` instead of redirecting it, because that name has a
+   * certificate and the redirect's target has none yet.
+   */
   #postponesRedirect(route: ProxyRoute, head: RequestHead): boolean {
     const [target = ""] = route.hosts;
     const hasCertificate = (name: string) =>

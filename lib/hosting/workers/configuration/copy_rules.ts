@@ -1,8 +1,13 @@
+/**
+ * Validates the configuration of a replicated program, such as a database with a copy on each of
+ * several members. `tcp.primary` is the URL at which a copy says whether it is the primary, and
+ * `tcp.each` names the port variables by which the copies reach each other.
+ */
 import type { FieldReader } from "./field_reader.ts";
 import type { ProgramEntry } from "./fields.ts";
 import { workerRange } from "./values.ts";
 
-/** Rejects what contradicts `tcp.primary`, and `tcp.each` without it. */
+/** Throws if another field conflicts with `tcp.primary`, or if `tcp.each` is set without it. */
 export function checkCopyProgram(fields: FieldReader<ProgramEntry>): void {
   const { each, primary } = fields.given.tcp ?? {};
   if (primary === undefined) {
@@ -13,7 +18,8 @@ export function checkCopyProgram(fields: FieldReader<ProgramEntry>): void {
   if (variable !== "PORT" && !Object.hasOwn(each ?? {}, variable)) {
     throw fields.wrong("tcp", `"primary" uses $${variable}, which "each" does not name`);
   }
-  if (workerRange(fields.value("workers", "daemon"))?.[1] !== 1) {
+  const maxWorkers = workerRange(fields.value("workers", "daemon"))?.[1];
+  if (maxWorkers !== 1) {
     throw fields.wrong("workers", 'a program with "tcp.primary" has one worker for each copy');
   }
   if (fields.given.checkRestartMs !== undefined) {

@@ -10,7 +10,7 @@ import {
 /** Characters of a value that are shown in an error. */
 const SHOWN_CHARACTERS = 60;
 
-/** Our fields for those of Compose, which their spelling would not suggest. */
+/** Maps Docker Compose's fields to ours, for hints that similar spelling would not find. */
 const COMPOSE_FIELDS: ReadonlyMap<string, string> = new Map([
   ["services", "programs"],
   ["environment", "env"],
@@ -147,7 +147,7 @@ function wrongValue(place: string, value: unknown, rule: string): TypeError {
 }
 
 function shown(value: unknown): string {
-  // A password could not be recognized once the rest of its URL is cut off.
+  // Secrets are masked before truncating, since a password in half a URL would not be recognized.
   const text = withoutSecrets(JSON.stringify(value) ?? String(value));
   return text.length <= SHOWN_CHARACTERS ? text : `${text.slice(0, SHOWN_CHARACTERS)}…`;
 }

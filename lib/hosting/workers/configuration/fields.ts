@@ -149,7 +149,7 @@ const PEM_SECRET = {
 
 /** Not absolute, not the whole release, and without `..`. */
 const INSIDE = "^(?![/~]|[./]*$|(.*/)?\\.\\.(/|$))[^\\\\]+$";
-/** Likewise, or the whole release. */
+/** A path that matches `INSIDE`, or `.` for the whole release. */
 const SITE_DIRECTORY = `^\\./?$|${INSIDE}`;
 const SITE_FILE = string('a file in that directory, like "index.html"', { pattern: INSIDE });
 /** They describe the connection, or the bytes that the proxy selects. */

@@ -7,19 +7,19 @@
  * An entry gives a field's checks, its default, its row in the reference and its JSON Schema.
  * `APPLICATION_FIELDS` in `apps/config` adds the top-level fields of applications, and so has all.
  *
- * | owns                                        | file               |
- * |---------------------------------------------|--------------------|
- * | the table                                   | `fields.ts`        |
- * | the form of an entry; types and bounds      | `field.ts`         |
- * | the syntax of ranges, sizes and addresses   | `values.ts`        |
- * | checking an object against a table          | `field_reader.ts`  |
- * | the rules between a program's fields        | `read_program.ts`  |
- * | the rules between programs                  | `read_services.ts` |
- * | the rules for `http.tls`                    | `tls_rules.ts` |
- * | those for `static`, paths and redirects     | `site_rules.ts` |
- * | the rules of `tcp.primary`   | `copy_rules.ts`          |
- * | what contradicts `singleton` | `singleton_rules.ts`     |
- * | a table as a JSON Schema                    | `json_schema.ts`   |
+ * | owns                                      | file                 |
+ * |-------------------------------------------|----------------------|
+ * | the table                                 | `fields.ts`          |
+ * | the form of an entry; types and bounds    | `field.ts`           |
+ * | the syntax of ranges, sizes and addresses | `values.ts`          |
+ * | checking an object against a table        | `field_reader.ts`    |
+ * | the rules between a program's fields      | `read_program.ts`    |
+ * | the rules between programs                | `read_services.ts`   |
+ * | the rules for `http.tls`                  | `tls_rules.ts`       |
+ * | those for `static`, paths and redirects   | `site_rules.ts`      |
+ * | the rules of `tcp.primary`                | `copy_rules.ts`      |
+ * | what contradicts `singleton`              | `singleton_rules.ts` |
+ * | a table as a JSON Schema                  | `json_schema.ts`     |
  *
  * @module
  */

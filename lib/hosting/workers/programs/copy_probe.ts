@@ -1,3 +1,7 @@
+/**
+ * The HTTP probe that asks one copy (replica) of a replicated program for its role. Status 200
+ * means that it is the primary. A JSON body can add its readiness and replication lag.
+ */
 import { request } from "node:http";
 import {
   type Clock,
@@ -11,7 +15,7 @@ import { CHECK_TIMEOUT_MS, COPY_ANSWER_CHARACTERS } from "../limits.ts";
 
 type Answer = Omit<CopyStatus, "id">;
 
-/** Asks a worker at its `tcp.primary`. Resolves to `undefined` if it does not answer in time. */
+/** Requests a worker's `tcp.primary` URL. Resolves to `undefined` on an error or a timeout. */
 export function askCopy(
   clock: Clock,
   url: string,
@@ -28,7 +32,10 @@ export function askCopy(
     const attempt = request(url, { headers, agent: false }, (response) => {
       let body = "";
       const finish = (): void => end(readAnswer(response.statusCode, body));
-      response.setEncoding("utf8").on("error", () => end()).on("end", finish).on("data", (text) => {
+      response.setEncoding("utf8");
+      response.on("error", () => end());
+      response.on("end", finish);
+      response.on("data", (text) => {
         body += text;
         if (body.length > COPY_ANSWER_CHARACTERS) finish();
       });

@@ -1,3 +1,7 @@
+/**
+ * Monitors this member's copy (replica) of a replicated program, such as PostgreSQL. It reserves
+ * the worker's ports, polls its `tcp.primary` URL, and tells the proxy whether it is the primary.
+ */
 import { type Clock, copyRoute, sleep } from "../../../base/core/mod.ts";
 import type { CopyStatus } from "../../../base/wire/mod.ts";
 import { CHECK_TIMEOUT_MS, COPY_FIGURES_MS, COPY_POLL_MS, COPY_SILENT_MS } from "../limits.ts";
@@ -13,23 +17,24 @@ interface CopyProgram extends Pick<WebProgram, "name" | "input" | "warn"> {
   workerOf(number: WorkerNumber): Worker | undefined;
 }
 
-/** A copy's one worker. */
+/** The copy's only worker process, and the latest results of polling it. */
 interface Watched {
   readonly worker: WorkerNumber;
-  /** By variable. */
+  /** The worker's ports, by the name of their environment variable. */
   readonly ports: Record<string, number> & { PORT: number };
   readonly ended: AbortController;
   answer?: Omit<CopyStatus, "id"> | undefined;
   checkFailure?: string | undefined;
 }
 
-/** Under `muster dev`, a program is its only copy. */
+/** The identity under `muster dev`, which runs a single copy. */
 const ONLY_COPY: CopyIdentity = { id: "copy1", number: 1, isRecorded: () => true };
 const DOWN = { isPrimary: false, isReady: false, canTakeOver: false };
 
 /**
- * The ports and the role of a program with `tcp.primary`. Supervision sees a daemon without checks,
- * because a copy may be unready for hours, and must be able to take a fix meanwhile.
+ * The ports and the role of a program with `tcp.primary`. This class runs the health checks itself,
+ * and the supervisor does not see them. A copy may be unready for hours, as while it clones the
+ * primary, and that must neither restart it nor block the deploy of a fix.
  */
 export class CopyWorkers extends TcpWorkers {
   readonly #host: WebHost;
@@ -64,7 +69,8 @@ export class CopyWorkers extends TcpWorkers {
   override async prepare(worker: WorkerNumber): Promise<number> {
     const { tcp, check } = this.#program.plan;
     const ports: Watched["ports"] = { PORT: await super.prepare(worker) };
-    const watched = this.#watched = { worker, ports, ended: new AbortController() };
+    const watched = { worker, ports, ended: new AbortController() };
+    this.#watched = watched;
     for (const variable of Object.keys(tcp?.each ?? {})) {
       ports[variable] ??= await this.#host.reserve();
     }
@@ -84,6 +90,7 @@ export class CopyWorkers extends TcpWorkers {
     for (const port of Object.values(watched.ports)) this.#host.release(port);
   }
 
+  /** Adds or removes the routes by which other copies reach this one's `tcp.each` ports. */
   #routeEach({ ports }: Watched, isRouted: boolean): void {
     const { name, plan } = this.#program;
     for (const [variable, port] of Object.entries(ports)) {
@@ -93,26 +100,29 @@ export class CopyWorkers extends TcpWorkers {
     }
   }
 
+  /** Polls the worker's role until it ends, and kills it if it stops answering. */
   async #watchRole(watched: Watched): Promise<void> {
     const { worker, ports, ended: { signal } } = watched;
     const clock = this.#clock;
     const { askCopy } = await import("./copy_probe.ts");
     const url = expandPorts(this.#program.plan.tcp?.primary ?? "", ports);
-    // A worker that has never answered may still be starting.
+    // Silence counts only after the first answer, since until then the worker may be starting.
     let silentMs = -Infinity;
-    let renewAt = 0;
+    let refreshAt = 0;
     let wasRouted = false;
     while (!signal.aborted) {
       const askedAt = clock.now();
       const answer = await askCopy(clock, url, signal);
       if (signal.aborted) return;
-      const isDue = clock.now() >= renewAt;
-      if (isDue) renewAt = clock.now() + COPY_FIGURES_MS;
-      if (isDue || withoutLag(answer) !== withoutLag(watched.answer)) watched.answer = answer;
+      const isRefreshDue = clock.now() >= refreshAt;
+      if (isRefreshDue) refreshAt = clock.now() + COPY_FIGURES_MS;
+      if (isRefreshDue || withoutLag(answer) !== withoutLag(watched.answer)) {
+        watched.answer = answer;
+      }
       const isRouted = answer?.isPrimary === true && this.#copy.isRecorded();
-      if (isDue || isRouted !== wasRouted) this.setRouted(worker, isRouted, this.#copy.id);
+      if (isRefreshDue || isRouted !== wasRouted) this.setRouted(worker, isRouted, this.#copy.id);
       wasRouted = isRouted;
-      // A stall of this node counts as one missed answer.
+      // The wait is capped, so that a stall of this node counts as only one missed answer.
       const waitedMs = Math.min(clock.now() - askedAt, CHECK_TIMEOUT_MS) + COPY_POLL_MS;
       silentMs = answer === undefined ? silentMs + waitedMs : 0;
       if (silentMs >= COPY_SILENT_MS) this.#kill(worker);
@@ -120,7 +130,7 @@ export class CopyWorkers extends TcpWorkers {
     }
   }
 
-  /** One that is stopping has its own time limit. */
+  /** Kills an unresponsive worker. A worker that is already stopping gets its stop timeout. */
   #kill(number: WorkerNumber): void {
     const worker = this.#program.workerOf(number);
     if (worker === undefined || worker.isKilled) return;
@@ -140,7 +150,10 @@ export class CopyWorkers extends TcpWorkers {
   }
 }
 
-/** The lag changes all the time, and each change of the status is reported to the master. */
+/**
+ * A key for comparing answers without their lag. The lag changes constantly, and every change of
+ * the status is sent to the master, so the lag alone is refreshed only every `COPY_FIGURES_MS`.
+ */
 function withoutLag(answer: Watched["answer"]): string {
   return JSON.stringify({ ...answer, lagBytes: undefined });
 }

@@ -1,12 +1,12 @@
-/** Workers in an image, which each have a network of their own. */
+/** Reads and changes the settings of the network namespace of a worker in a container image. */
 import type { OwnNetwork, ProgramStart } from "../../../base/core/mod.ts";
 
-/** The network of a plan or a start, unless it is the host's. */
+/** A program's network settings, or `undefined` if it uses the host's network. */
 export function networkOf({ isolation }: Pick<ProgramStart, "isolation">): OwnNetwork | undefined {
   return isolation?.image?.network;
 }
 
-/** Changes the network of a start, if it has its own. */
+/** Returns spawn options with changed network settings. Has no effect with the host's network. */
 export function withNetwork(start: ProgramStart, change: Partial<OwnNetwork>): ProgramStart {
   const { isolation } = start;
   if (isolation?.image?.network === undefined) return start;

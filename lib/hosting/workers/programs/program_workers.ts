@@ -151,7 +151,7 @@ export class ProgramWorkers implements WorkerHandler {
     this.input({ type: "checked", worker, failure });
   }
 
-  /** Why a worker with a network of its own cannot be reached in it, if it cannot. */
+  /** Returns a message if a worker in its own network namespace cannot be reached on its port. */
   async checkListening(worker: WorkerNumber): Promise<string | undefined> {
     const network = networkOf(this.#owner.plan());
     if (network === undefined) return undefined;

@@ -173,7 +173,8 @@ export class Programs implements OperatedPrograms {
         await this.#current(name, "UNAVAILABLE").resume(stoppedBy);
       } else {
         await this.#replace(name, order);
-        // Workers that started beside the ones that filled the disk have only a small layer.
+        // If the old workers had filled the disk, the new ones got a small writable layer in
+        // memory. Now that the disk has room again, a second replacement gives them a normal one.
         if (this.#host.processes.leftInMemory?.().has(name)) await this.#replace(name, order);
       }
       // Workers and groups log their own starts, and nothing happens while a group runs elsewhere.
@@ -411,7 +412,7 @@ export class Programs implements OperatedPrograms {
     throw new ClusterError("BAD_REQUEST", `${where} runs no program in the group "${name}"`);
   }
 
-  /** The workers of all versions. */
+  /** The process group of each worker, in all versions of all programs. */
   processGroups(): [leader: number, program: string][] {
     return this.#all().flatMap(({ workers, plan }) =>
       [...workers.pids.values()].map((pid): [number, string] => [pid, plan.name])
@@ -604,7 +605,7 @@ function failsCheck(program: RunningProgram): boolean {
   return program.view().workers.some(({ state }) => state === "failing");
 }
 
-/** Whether it should serve and no worker does. A first start has until its timeout. */
+/** Whether a program should serve but has no ready worker. A first start in progress is exempt. */
 function isUnready({ state, reason, workers }: ProgramView): boolean {
   if (state === "stopped" || workers.some((worker) => worker.state === "ready")) return false;
   return reason !== undefined ||

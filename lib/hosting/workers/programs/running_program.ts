@@ -429,7 +429,10 @@ export class RunningProgram {
     }).catch((error) => warn(`restart it, as the reload failed: ${error.message}`));
   }
 
-  /** A start may have minutes, and a mistake such as a wrong port should show sooner. */
+  /**
+   * Logs why a starting worker fails its check. The start timeout may be minutes, and a mistake
+   * such as a wrong port should show sooner.
+   */
   #noteSlowStart(number: WorkerNumber, failure: string): void {
     const worker = this.workers.all.get(number);
     if (worker === undefined || worker.slowStart === failure) return;

@@ -14,7 +14,10 @@ export interface WebProgram extends RouteContext {
   readonly drainTimeoutMs: Millis;
   /** Whether its number of workers follows the load. */
   isScaling(): boolean;
-  /** Set if a worker's port accepts connections before it listens: says if it does not. */
+  /**
+   * Returns a message if a worker is not listening. Set for workers in a network namespace, whose
+   * forwarded port accepts connections even before they listen.
+   */
   readonly checkListening?: ((worker: WorkerNumber) => Promise<string | undefined>) | undefined;
   /** Feeds the supervision state machine. */
   input(input: ProgramInput): void;

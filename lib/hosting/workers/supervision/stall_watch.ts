@@ -3,21 +3,27 @@ import type { ProgramEffect, ProgramInput } from "./interface.ts";
 import { NODE_STALL_MS, STALL_CHECK_MS } from "./limits.ts";
 import type { Program } from "./program.ts";
 
-/** Wraps a `Program`, and tells it when the node itself was stalled, which a late timer shows. */
+/**
+ * Keeps workers from timing out because the node itself was stalled, as in a paused virtual
+ * machine. It wraps the supervisor's state machine, and sets a timer at least every
+ * `STALL_CHECK_MS`. If that fires much too late, the workers' deadlines are extended by the delay.
+ */
 export class StallWatch implements Machine<ProgramInput, ProgramEffect> {
   readonly #program: Program;
+  /** When the next tick should arrive. */
   #dueAt: Millis | undefined;
 
-  /** Watches while that program has a deadline. */
+  /** No timer runs while `program` has no deadline, since nothing can time out then. */
   constructor(program: Program) {
     this.#program = program;
   }
 
-  /** Takes one input. */
+  /** Reports any stall to the program, and then passes the input on. */
   handle(now: Millis, input: ProgramInput): ProgramEffect[] {
     const program = this.#program;
     const stalledMs = now - (this.#dueAt ?? now);
     if (stalledMs >= NODE_STALL_MS) program.excuse(stalledMs);
+    // A tick before the program's own deadline only serves to detect stalls.
     const isEarly = input.type === "tick" && now < (program.nextDeadline() ?? Infinity);
     const effects = isEarly ? [] : program.handle(now, input);
     const deadline = program.nextDeadline();

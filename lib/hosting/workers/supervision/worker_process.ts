@@ -151,8 +151,9 @@ export class WorkerProcess {
   }
 
   /**
-   * Since when a filter seems to have skipped its call. A call from a long queue may be abandoned
-   * at once, so the filter also gets twice the time of its slowest recent call.
+   * The time from which a filter (a worker that answers each input line with one line) is suspected
+   * of having skipped its call. A caller that has queued for long may give up just after the call
+   * starts, so the filter also gets twice the duration of its slowest recent call.
    */
   get skippedAt(): Millis {
     const allowedMs = Math.min(2 * this.#slowestMs, SLOW_FILTER_MS);
