@@ -172,7 +172,7 @@ async function openStarts(root: URL): Promise<Version> {
 }
 
 async function openIdle(root: URL, { seconds }: ComparedWish): Promise<Version> {
-  // The first start compiles the program, which takes memory.
+  // Discard the first start: it compiles the program, which takes extra memory.
   await measureStart(MUSTER, root);
   const folder = await Deno.makeTempDir({ prefix: "muster-bench-" });
   return {
@@ -189,9 +189,8 @@ async function openIdle(root: URL, { seconds }: ComparedWish): Promise<Version> 
         data,
       ];
       const secured = { command, env: { NO_COLOR: "1", XDG_CONFIG_HOME: `${data}.config` } };
-      for (
-        const [kind, program] of Object.entries({ plain: MUSTER, "secured with deploys": secured })
-      ) {
+      const programs = { plain: MUSTER, "secured with deploys": secured };
+      for (const [kind, program] of Object.entries(programs)) {
         const { bytes, cpuMs } = await measureRest(program, seconds, root);
         yield [`idle MB, ${kind}`, bytes / 1e6];
         yield [`idle CPU ms/min, ${kind}`, cpuMs * 60 / seconds];

@@ -1,6 +1,7 @@
 /**
- * Three secured, durable members and three members of etcd, at the same time, while other processes
- * saturate the disk or the CPU. Each run has new clusters, because Muster adapts its timeouts.
+ * Benchmarks elections and write latency on an overloaded machine. Three secured, durable Muster
+ * members and three etcd members run at the same time, while other processes saturate the disk or
+ * the CPU. Each run starts new clusters, because Muster adapts its timeouts to earlier stalls.
  *
  * @module
  */
@@ -21,7 +22,10 @@ export interface BusyHostRow {
   readonly load: HostLoad;
   readonly muster: WriteFigures;
   readonly etcd: WriteFigures | null;
-  /** Only under the disk load: under the other, they would take CPU time that etcd keeps. */
+  /**
+   * Service calls to Muster. Null under the CPU load, where serving them would cost Muster CPU time
+   * that etcd does not have to spend.
+   */
   readonly calls: Record<"p99Ms" | "failed", number> | null;
 }
 

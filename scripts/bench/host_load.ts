@@ -1,11 +1,14 @@
 /**
- * Loads that saturate this machine, and a probe that times requests meanwhile.
+ * Background loads that saturate this machine's disk or CPU, and a probe that times requests
+ * meanwhile. The `busy-host` benchmark and proof share them.
  *
  * @module
  */
 import { setTimeout as delay } from "node:timers/promises";
 
-/** Shell loops, and how many of each run at once. `$i` numbers them. */
+/**
+ * The shell loop of each load, and how many instances run at once. `$i` is an instance's number.
+ */
 const LOOPS = {
   disk: {
     count: 3,
@@ -17,7 +20,7 @@ const LOOPS = {
 /** The resources that can be saturated. */
 export const HOST_LOADS = ["disk", "cpu"] as const;
 
-/** One of them. */
+/** The resource that a load saturates. */
 export type HostLoad = typeof HOST_LOADS[number];
 
 /** How long a load runs. */
@@ -46,13 +49,16 @@ export async function loadHost(load: HostLoad, directory: string, ms: number): P
 
 /** What a probe measured. */
 export interface ProbeResult {
-  /** In ascending order, including those of failed requests. */
+  /** The latency of every request, even a failed one, in ascending order. */
   readonly latenciesMs: readonly number[];
   readonly slowestMs: number;
   readonly errors: readonly unknown[];
 }
 
-/** Sends a request every 50 ms without waiting for the last, so that a pause counts in full. */
+/**
+ * Sends a request every 50 ms for `ms`. It does not wait for earlier replies, because a stall would
+ * then delay only one request and barely show in the percentiles (coordinated omission).
+ */
 export async function probe(ms: number, request: () => Promise<unknown>): Promise<ProbeResult> {
   const errors: unknown[] = [];
   const timed = async (): Promise<number> => {

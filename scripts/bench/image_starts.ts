@@ -1,5 +1,7 @@
 /**
- * The time from spawning a process in an image to its first line, beside `podman run`.
+ * Benchmarks how long a process in a container image takes from its spawn to its first line of
+ * output. It compares `podman run` with Muster's two modes: `image`, which has its own network, and
+ * `runtime`, which uses the host's.
  *
  * @module
  */
@@ -12,10 +14,10 @@ import { outputOf } from "../../tests/support/npm_package.ts";
 import { inTurns } from "./peers.ts";
 
 const ECHO = ["/bin/echo", "ready"];
-/** Podman's defaults exceed the hard limits of some machines. */
+/** Podman's default ulimits exceed the hard limits of some machines. */
 const LOW_LIMITS = ["--ulimit=nofile=1024:1024", "--ulimit=nproc=1024:1024"];
-/** Samples for each round, since one takes only a fraction of a second. */
-const SAMPLES = 4;
+/** A start takes only a fraction of a second, so each round can afford several samples. */
+const SAMPLES_PER_ROUND = 4;
 
 /** The median milliseconds of each way to start. Podman's files stay in `folder`. */
 export async function measureStarts(
@@ -31,8 +33,15 @@ export async function measureStarts(
   await processes.enableImages("image");
 
   const podman = [
-    ...["podman", "--root", `${folder}/podman`, "--runroot", `${folder}/run`],
-    ...["--tmpdir", `${folder}/tmp`, "--storage-driver=overlay", "--events-backend=none"],
+    "podman",
+    "--root",
+    `${folder}/podman`,
+    "--runroot",
+    `${folder}/run`,
+    "--tmpdir",
+    `${folder}/tmp`,
+    "--storage-driver=overlay",
+    "--events-backend=none",
     "--storage-opt=overlay.skip_mount_home=true",
   ];
   Deno.writeFileSync(`${folder}/image.tar`, ociArchive({ layers: [base] }));
@@ -57,10 +66,14 @@ export async function measureStarts(
     { name: "podman run --network host", start: inPodman("--network=host") },
     { name: "runtime", start: inMuster({}) },
   ];
-  return await inTurns(contenders, SAMPLES * rounds, ({ start }) => firstLine(processes, start));
+  return await inTurns(
+    contenders,
+    SAMPLES_PER_ROUND * rounds,
+    ({ start }) => timeToFirstLine(processes, start),
+  );
 }
 
-function firstLine(processes: SystemProcesses, start: ProgramStart): Promise<{ ms: number }> {
+function timeToFirstLine(processes: SystemProcesses, start: ProgramStart): Promise<{ ms: number }> {
   return new Promise((resolve, reject) => {
     const startedAt = performance.now();
     const errors: string[] = [];

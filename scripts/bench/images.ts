@@ -1,6 +1,7 @@
 /**
- * What images cost: a small release to three members, a worker's start, and requests through the
- * proxy. It runs in a network namespace, with a real registry.
+ * Benchmarks the overhead of container images in three cases: deploying a small change to three
+ * members, starting a worker, and serving requests through the proxy. It runs in a network
+ * namespace, with a real registry.
  *
  * @module
  */
@@ -32,16 +33,20 @@ const NEEDS = [
 ];
 const IMAGE_BYTES = 200e6;
 const CHANGE_BYTES = 2e6;
-/** A default route for pasta to copy. It leads nowhere. */
+/** Adds a dummy default route. pasta, which gives a container its network, needs one to copy. */
 const ROUTE = `ip link add eth0 up type veth peer name end; ip link set end up
   ip address add 10.77.0.1/24 dev eth0; ip route add default via 10.77.0.2`;
 /** `ip netns exec` mounts a new `/sys`, which lacks the control groups that Podman looks for. */
 const WITH_CGROUPS = [
-  ...["unshare", "--cgroup", "sh", "-ec"],
-  ...['mount -t cgroup2 -o ro cgroup2 /sys/fs/cgroup; exec "$@"', "sh"],
+  "unshare",
+  "--cgroup",
+  "sh",
+  "-ec",
+  'mount -t cgroup2 -o ro cgroup2 /sys/fs/cgroup; exec "$@"',
+  "sh",
 ];
 
-/** Medians by contender. The first of each is the baseline. */
+/** Medians by contender. The first entry of each record is the baseline. */
 export interface ImagesReport {
   /** `bytes` is the most that one member received. */
   readonly releases: Record<string, { ms: number; bytes: number }>;
@@ -49,7 +54,7 @@ export interface ImagesReport {
   readonly requests: Record<string, ProxyFigures>;
 }
 
-interface Setting {
+interface Fixture {
   readonly folder: string;
   readonly muster: readonly string[];
   readonly registry: Registry;
@@ -101,9 +106,12 @@ function table<Row>(
   ]);
 }
 
-/** The baseline changes a file of the same size, in an application without an image. */
-async function measureReleases(setting: Setting): Promise<ImagesReport["releases"]> {
-  const { folder, muster, registry, rounds } = setting;
+/**
+ * Times deploys that change one small layer of a large image. The baseline changes a file of the
+ * same size in an application without an image.
+ */
+async function measureReleases(fixture: Fixture): Promise<ImagesReport["releases"]> {
+  const { folder, muster, registry, rounds } = fixture;
   await using stack = new AsyncDisposableStack();
   const members: Member[] = [];
   for (const name of ["ada", "bob", "cy"]) {
@@ -118,21 +126,24 @@ async function measureReleases(setting: Setting): Promise<ImagesReport["releases
     const image = name === "image"
       ? registry.push("big", { layers, compression: "zstd" })
       : undefined;
-    // The deploy should not pay for writing out the registry's files.
+    // Flush the registry's new files first, so that their writeback does not slow the deploy.
     await timed("sync", ["-f", folder]);
     const before = await received();
-    const ms = await deploy(setting, members[0] as Member, { name, image, programs }, contents);
+    const ms = await deploy(fixture, members[0] as Member, { name, image, programs }, contents);
     const grown = (await received()).map((bytes, at) => bytes - (before[at] as number));
     return { ms, bytes: Math.max(...grown) };
   });
 }
 
-/** All three run this machine's Node.js. */
+/**
+ * Measures one web server as a plain program, with a `runtime` and as an `image`. The image is made
+ * from this machine's Node.js, so that all three run the same binary.
+ */
 async function measureRequests(
-  setting: Setting,
+  fixture: Fixture,
   seconds: number,
 ): Promise<ImagesReport["requests"]> {
-  const { folder, muster, registry, rounds } = setting;
+  const { folder, muster, registry, rounds } = fixture;
   await using stack = new AsyncDisposableStack();
   const nodejs = (await outputOf(["node", "-p", "process.execPath"], ".")).trim();
   const libraries = (await outputOf(["ldd", nodejs], ".")).match(/\/\S+/g) ?? [];
@@ -150,7 +161,7 @@ async function measureRequests(
   ];
   for (const { port, listen, ...fields } of targets) {
     const web = { command, listen, minHealthyMs: 0, http: { port, bind: "127.0.0.1" } };
-    await deploy(setting, member, { ...fields, programs: { web } });
+    await deploy(fixture, member, { ...fields, programs: { web } });
   }
   Deno.writeTextFileSync(`${folder}/wrk.lua`, WRK_SCRIPT);
   return await inTurns(targets, rounds, (target) => sample(target, folder, seconds));
@@ -158,7 +169,7 @@ async function measureRequests(
 
 /** Deploys an application that has one file, and returns the milliseconds. */
 function deploy(
-  { folder, muster: [program = "", ...args] }: Setting,
+  { folder, muster: [program = "", ...args] }: Fixture,
   { address }: Member,
   services: object,
   file: Uint8Array = new Uint8Array(),
@@ -173,11 +184,11 @@ if (import.meta.main) {
   const [main = "", seconds, rounds] = Deno.args;
   await inFolder(async (folder) => {
     await using registry = await Registry.start();
-    const setting = { folder, muster: installedCommand(main), registry, rounds: Number(rounds) };
+    const fixture = { folder, muster: installedCommand(main), registry, rounds: Number(rounds) };
     const report: ImagesReport = {
-      starts: await measureStarts(folder, setting.rounds),
-      requests: await measureRequests(setting, Number(seconds)),
-      releases: await measureReleases(setting),
+      starts: await measureStarts(folder, fixture.rounds),
+      requests: await measureRequests(fixture, Number(seconds)),
+      releases: await measureReleases(fixture),
     };
     console.log(JSON.stringify(report));
   });

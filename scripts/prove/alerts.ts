@@ -1,6 +1,7 @@
 /**
- * Proves that each fault gives one alert and one end, by mail and by webhook, with default timings.
- * Each scenario has three hosts of its own, and takes about five minutes.
+ * Proves that each fault gives exactly one "firing" and one "resolved" message, by mail and by
+ * webhook, with default timings. Each scenario has three hosts of its own, and takes about five
+ * minutes.
  *
  *     deno run -A scripts/prove/alerts.ts [SCENARIO...]
  *
@@ -28,7 +29,7 @@ const DISK_BYTES = 512 * 2 ** 20;
 /** PostgreSQL refuses to run as root. */
 const AS_USER = ["unshare", "--map-user=65534", "--map-group=65534"];
 const WAIT_MS = 240_000;
-/** Longer than a problem waits, so that a second message would show. */
+/** Longer than the delay before a problem is sent, so that a surplus message would arrive. */
 const LINGER_MS = 70_000;
 
 /** A cluster whose master is `ada`. */
@@ -37,16 +38,18 @@ interface Site {
   readonly etcd: EtcdServer | undefined;
   /** The disk that only `grace` uses. */
   readonly disk: string;
-  /** Drops a host's packets, and stops its node. The result starts it again. */
+  /** Drops a host's packets, and kills its node. Returns a function that restarts the node. */
   powerOff(name: string): () => Promise<void>;
 }
 
 interface Scenario {
   readonly usesEtcd?: true;
+  /** The deadline for the alert, counted from the fault. */
   readonly withinSeconds: number;
+  /** What the text of the alert must match. */
   readonly says: RegExp;
   prepare?(site: Site): Promise<unknown>;
-  /** Causes the fault, and returns its repair. */
+  /** Causes the fault, and returns a function that repairs it. */
   fail(site: Site): Promise<() => unknown> | (() => unknown);
 }
 
@@ -64,7 +67,7 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     fail(site) {
       const repairs = ["grace", "alan"].map(site.powerOff);
       return async () => {
-        // The survivor must remember to send the end.
+        // Restart ada too: it sent the alert, and must still send "resolved" after a restart.
         repairs.push(site.powerOff("ada"));
         await site.cluster.first.status;
         await Promise.all(repairs.map((repair) => repair()));
@@ -126,7 +129,7 @@ const chosen = Deno.args.length > 0 ? Deno.args : Object.keys(SCENARIOS);
 assert(chosen.every((name) => name in SCENARIOS), `Choose from: ${Object.keys(SCENARIOS)}`);
 const lab = await NetworkLab.enter();
 const main = await installedMain();
-/** Clusters start one at a time, and then wait together. */
+/** Clusters start one at a time, but the scenarios, which mostly wait, then run concurrently. */
 const starting = new Semaphore(1);
 await Promise.all(
   chosen.map((name, index) =>
@@ -158,7 +161,7 @@ async function prove(name: string, subnet: string, folder: string, disk: string)
   });
   const texts = () => hook.messages("hook").map(({ description }) => description);
   const arrival = async (count: number) => {
-    // The first mail is the test.
+    // There is one extra mail: the test message that `alerts add` sends.
     const hasArrived = () => texts().length >= count && mail.mails.length > count;
     return Math.round(await eventually(`message ${count}`, hasArrived, [], WAIT_MS) / 1_000);
   };
@@ -183,7 +186,10 @@ async function prove(name: string, subnet: string, folder: string, disk: string)
   console.log(`Passed ${name}: reported in ${reportSeconds} s, and its end in ${endSeconds} s`);
 }
 
-/** With etcd, which listens on loopback, the members share this process's host. */
+/**
+ * Starts three members, each in its own network namespace. With the etcd backend they stay in this
+ * process's namespace instead, because etcd listens only on its loopback address.
+ */
 async function start(
   cluster: SecuredCluster,
   etcd: EtcdServer | undefined,
@@ -218,7 +224,7 @@ async function start(
   return { cluster, etcd, disk, powerOff };
 }
 
-/** The manual's PostgreSQL on `grace`, and on `alan` a program that exits without it. */
+/** Deploys the example PostgreSQL on `grace`, and on `alan` a program that exits if it is down. */
 async function deployShop({ cluster }: Site): Promise<void> {
   cpSync(`${import.meta.dirname}/../examples/postgres`, `${cluster.folder}/db`, {
     recursive: true,

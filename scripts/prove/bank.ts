@@ -57,7 +57,7 @@ export interface BankOptions {
   readonly seconds: number;
   readonly jobs: number;
   readonly restMs: number;
-  /** Adds disk stalls to the faults, unless they are silent. */
+  /** Adds disk stalls to the faults, unless `lab` is set. */
   readonly hasDiskStalls?: boolean;
   /** Makes the faults silent. */
   readonly lab?: NetworkLab | undefined;

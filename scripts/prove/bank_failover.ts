@@ -1,12 +1,14 @@
 /**
- * Runs the bank with `orders` in a `muster postgres` database, whose primary is powered off, cut
- * off and switched over under load. `stock` stays in MariaDB, so that a commit that a failover
- * undoes makes the ledgers differ.
+ * Proves that distributed transactions and queues survive PostgreSQL failovers. As in `bank.ts`,
+ * clients transfer money between the databases `orders` and `stock`. Here `orders` is a `muster
+ * postgres` database, whose primary is powered off, cut off and switched over under load. `stock`
+ * stays in MariaDB, so the two ledgers differ if a failover loses a commit.
  *
  *     deno run -A scripts/prove/bank_failover.ts [--only jobs|queues] [--faults NAME,…]
  *
- * Queues on PostgreSQL cannot be transactional, so the transfers run twice: beside two-phase and
- * one-phase `jobs` of the embedded engine, and beside `queues` in the same database.
+ * Queues on PostgreSQL cannot be transactional, so there are two stages. `jobs` adds two-phase and
+ * one-phase jobs of the embedded queue engine to the transfers. `queues` adds ordinary jobs whose
+ * queues are stored in the database that fails over.
  *
  * It needs root, bubblewrap, Go, MariaDB, Debian's PostgreSQL, and Patroni 4.0.7 or later.
  *
@@ -34,10 +36,10 @@ const flags = parseArgs(Deno.args, { string: ["only", "faults"] }) as {
 };
 const faults = flags.faults?.split(",") ?? Object.keys(FAILOVERS);
 for (const name of faults) assert(name in FAILOVERS, `No fault ${name}`);
-const stages = STAGES.filter(({ name }) => name === (flags.only ?? name));
+const stages = STAGES.filter(({ name }) => flags.only === undefined || name === flags.only);
 assert(stages.length > 0, `No stage ${flags.only}`);
 
-// This caches Go's modules, which cannot be downloaded in the lab.
+// This caches Go's modules, which cannot be downloaded in the lab's isolated network.
 if (!isInLab()) await buildGoProgram("/dev/null");
 await using lab = new DatabaseLab(await NetworkLab.enter(), false);
 await using bank = new ReplicatedBank(lab);
@@ -52,7 +54,10 @@ async function jobs(): Promise<void> {
   await onePhase.create();
   let total = 0;
   const load = new Load(bank, onePhase);
-  await inflictFaults(load, () => load.prepareFault(total += JOBS));
+  await inflictFaults(load, () => {
+    total += JOBS;
+    return load.prepareFault(total);
+  });
   await awaitRecovery(bank, total);
   console.log(`  ${total} two-phase jobs; one-phase: ${JSON.stringify(await onePhase.audit())}`);
   await audit(bank, load.outcomes, total);

@@ -1,10 +1,11 @@
 /**
- * Runs a singleton, two replicas, locks and `muster run --on-master` on three secured members, and
- * checks their guarantees through each part:
+ * Proves that mutual exclusion holds on overloaded hosts. Three secured members run a singleton,
+ * two replicas, locks and `muster run --on-master`. `ExclusiveWork` checks their guarantees (one
+ * holder at a time, increasing fencing tokens) throughout these parts:
  *
  * - `loads`: with the disk or the CPU saturated, the singleton and the replicas keep running.
- * - `stalls`: a stall of all disks causes no election, and a long one of the master's disk exactly
- *   one, while requests go on. Then the master freezes.
+ * - `stalls`: a stall of all disks causes no election, and a long stall of the master's disk
+ *   causes exactly one, while requests are still served. Then the master freezes.
  * - `mixed`: the same loads and faults with one, then two members of the last release, under a
  *   master of each version. Only the guarantees are checked.
  *
@@ -25,7 +26,7 @@ import { ExclusiveWork } from "./busy_host/exclusive_work.ts";
 import { VOTER_NAMES } from "./support/secured_voters.ts";
 import { flagNumber } from "./support/table.ts";
 
-/** Too short for a handover. */
+/** A stall this short must not make the master hand over its role. */
 const SHORT_FAULT_MS = 4_000;
 /** Longer than the leases of the lock and the singleton. */
 const LONG_FAULT_MS = 20_000;
@@ -39,12 +40,12 @@ const REQUESTS = {
   call: { limitMs: 1_000, send: (client: ClusterClient) => client.call("replica", 0) },
 } as const;
 
-/** What must hold through a fault, besides the guarantees. */
+/** What must hold through a fault, besides the guarantees that `ExclusiveWork` checks. */
 interface Expected {
   readonly elections?: number;
   /** What must not restart, move or change hands. */
   readonly kept?: readonly ("singleton" | "replica" | "lock" | "onMaster")[];
-  /** The requests that must go on through every member. */
+  /** The keys of `REQUESTS` that every member must keep serving within their limits. */
   readonly served?: readonly string[];
 }
 
@@ -111,7 +112,10 @@ class Trial implements AsyncDisposable {
     await this.#shop[Symbol.asyncDispose]();
   }
 
-  /** Makes one of these members the master: if possible the singleton's, so a fault hits both. */
+  /**
+   * Makes one of these members the master. It prefers the member that runs the singleton, so that
+   * one fault hits both.
+   */
   async #elect(names: readonly string[]): Promise<string> {
     const [singleton] = await this.#work.running("singleton");
     const wanted = names.find((name) => name === singleton?.node) ?? names[0] as string;
@@ -123,6 +127,7 @@ class Trial implements AsyncDisposable {
     return wanted;
   }
 
+  /** Runs a fault that lasts `ms` while clients send requests, and checks `expected`. */
   async #observe(
     title: string,
     ms: number,
@@ -134,7 +139,7 @@ class Trial implements AsyncDisposable {
     console.log(`${title} for ${ms / 1_000} s`);
     this.#violations.clear();
     const startedAt = performance.now();
-    // Earlier clients may have failed over to another member.
+    // Connect again, because the clients of an earlier fault may have moved to another member.
     const clients = await Promise.all(voters.addresses.map((address) => voters.connect([address])));
     const { term } = await voters.admin.members();
     await Promise.all([fault(), this.#request(clients, ms, expected)]);
@@ -142,7 +147,7 @@ class Trial implements AsyncDisposable {
     const after = await this.#work.settled();
     const elections = (await voters.admin.members()).term - term;
     console.log(`  elections: ${elections}; starts so far: ${JSON.stringify(after)}`);
-    const isExpected = elections === (expected.elections ?? elections);
+    const isExpected = expected.elections === undefined || elections === expected.elections;
     this.#expect(isExpected, `${elections} elections instead of ${expected.elections}`);
     for (const name of expected.kept ?? []) {
       this.#expect(after[name] === before[name], `${name} was interrupted`);
@@ -150,7 +155,7 @@ class Trial implements AsyncDisposable {
     if (this.#violations.size > 0) this.#printProgramEvents(startedAt);
   }
 
-  /** They tell a restart from a move, and give its reason. */
+  /** Prints the events that show whether a program was restarted or moved, and why. */
   #printProgramEvents(since: number): void {
     for (const { at, event } of this.#shop.voters.processes.nodes.flatMap(({ events }) => events)) {
       if (at >= since && event["event"] === "program") console.log(`  ${JSON.stringify(event)}`);

@@ -204,7 +204,7 @@ async function restart(host: string): Promise<void> {
   up.add(host);
 }
 
-/** The first connection that the host accepts must be served. */
+/** Restarts a host, and checks that it serves HTTPS on the first connection that it accepts. */
 async function restartWithoutErrors(host: string): Promise<void> {
   const isClosed = (result: string) => result.includes("Failed to connect");
   await until(async () => assert(isClosed(await visit(host).catch(String))));
@@ -275,7 +275,7 @@ async function proveMembers(): Promise<void> {
   await proveRenaming();
 }
 
-/** The new name's DNS record is wrong at first. */
+/** Moves the site to a new domain, whose DNS record is wrong at first. */
 async function proveRenaming(): Promise<void> {
   const renamed = "new.example.com";
   const redirectOf = (host: string, url: string) =>
@@ -390,7 +390,7 @@ async function proveFaults(): Promise<void> {
     await setup(`?${fault}`);
     const { problem, state } = await reports(cause);
     await pause(3_000);
-    // During a fault, the check by `certs setup` counts too.
+    // A faulty CA also counts the request with which `certs setup` checks it as an attempt.
     assertEquals([state, ca.attempts, await agreed()], ["valid", fault ? 2 : 1, serial]);
     passed(`one attempt, and the old certificate serves: ${problem}`);
   }

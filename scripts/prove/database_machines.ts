@@ -1,15 +1,16 @@
 /**
- * Follows the README to production on Debian 13 servers with systemd, and adds Django. Ten deploys,
- * a drain and an upgrade must send no alert. The primary's host loses power, which must send one,
- * and is replaced. Then all hosts are destroyed, and a backup is restored: on one host as a
- * rehearsal, and on three. Exits with 1 if an acknowledged row is lost.
+ * Proves that the README's production setup works, on Debian 13 servers with systemd. It runs the
+ * README's commands, and adds a Django application that writes rows. Ten deploys, a drain and an
+ * upgrade must send no alert. The host of PostgreSQL's primary loses power, which must send one
+ * alert, and is replaced. Then all hosts are destroyed, and a backup is restored: first on one host
+ * as a rehearsal, then on three. Exits with 1 if an acknowledged row is lost.
  *
  *     deno run -A scripts/prove/database_machines.ts [--verbose] [--short]
  *
  * `--short` runs only the setup and the loss of power.
  *
- * It needs root, `debootstrap`, `pebble` and `python3-aiosmtpd`, and shares its images with
- * `machines.ts`.
+ * It needs root, `debootstrap`, `pebble` and `python3-aiosmtpd`, and shares its cached server
+ * images with `machines.ts`.
  *
  * @module
  */
@@ -32,13 +33,13 @@ import { until } from "./machines/shell.ts";
 import type { Site } from "./machines/site.ts";
 import { CLIENT_HOST, isInLab } from "./support/network_lab.ts";
 
-/** Longer than a problem takes to be sent. */
+/** Longer than the time from the start of a problem to its alert. */
 const ALERT_MS = 90_000;
 const PASSWORD = crypto.randomUUID();
 
 const isShort = Deno.args.includes("--short");
 
-// The build cannot download its tools from inside the lab.
+// The build cannot download its tools from inside the lab's isolated network.
 if (!isInLab() && !isShort) await buildBundle();
 await using lab = new Lab(await enterLab(), "database", 1);
 const nas = await lab.server("nas");
@@ -79,7 +80,10 @@ async function goToProduction(): Promise<void> {
   lab.passed("after the README's commands, each server takes orders over HTTPS");
 }
 
-/** On a busy machine an election may interrupt it. Unless it is repeated, that sends an alert. */
+/**
+ * Waits for the first backup, and repeats it if an election interrupted it, as can happen on a busy
+ * machine. A backup that stayed failed would send an alert, which later steps forbid.
+ */
 async function checkFirstBackup(): Promise<void> {
   const first = await until(async (): Promise<RunReport> => {
     const { backups } = JSON.parse(await laptop.run("muster status --json"));
@@ -130,7 +134,7 @@ async function losePrimary(): Promise<Machine> {
   const primary = await settledPrimary();
   servers = servers.filter((each) => each !== primary);
   const failover = await rows.during(servers, () => {
-    // Otherwise the kernel would reset its connections.
+    // Cut the network first, or the kernel would send TCP resets, unlike in a real power failure.
     lab.network.cut(primary.address);
     return primary.powerOff();
   });
@@ -180,7 +184,7 @@ async function recover(): Promise<void> {
   lab.passed("three new hosts have three copies, with every row");
 }
 
-/** With its own `services.json`, as in `docs/machines.md`. */
+/** Deploys the example with its own `services.json`, not the README's, as in `docs/machines.md`. */
 async function deployExample(): Promise<void> {
   await laptop.run("muster deploy scripts/examples/shop");
   await placeOrders({ port: 3000, hosts: [] }, servers);
@@ -198,6 +202,7 @@ async function startOver(...names: string[]): Promise<void> {
   await laptop.skipNpx();
 }
 
+/** Runs `muster machine WORDS` on the laptop, with that variant of the server package. */
 async function machine(words: string, variant?: Variant): Promise<void> {
   const flag = await packageFor(laptop, variant);
   await laptop.run(`RESTIC_PASSWORD=${PASSWORD} muster machine ${words} ${flag}`);

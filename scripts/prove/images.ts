@@ -1,6 +1,7 @@
 /**
- * Proves `runtime` and `image` on Debian 13 servers that `muster machine` has set up, with a real
- * registry that has TLS and a login.
+ * Proves that applications run in container images (the fields `runtime` and `image` of
+ * `services.json`) on Debian 13 servers that `muster machine` has set up, with a real registry that
+ * has TLS and a login.
  *
  *     deno run -A scripts/prove/images.ts [--verbose] [SCENARIO...]
  *
@@ -32,7 +33,7 @@ const all = Object.keys(SCENARIOS);
 const named = Deno.args.filter((word) => word !== "--verbose");
 assert(named.every((name) => all.includes(name)), `The scenarios are ${all.join(", ")}`);
 
-// The builds cannot download anything from inside the lab.
+// The builds cannot download anything from inside the lab's isolated network.
 if (!isInLab()) await Promise.all([buildBundle(), buildLayers()]);
 const network = await enterLab();
 const failed: string[] = [];

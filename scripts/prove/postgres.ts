@@ -1,12 +1,14 @@
 /**
  * Runs `muster postgres` on three secured, isolated hosts through faults and planned work, while a
  * client on each host inserts numbered rows. Exits with 1 if an acknowledged row is lost, or if
- * three copies do not return by themselves. Last, it checks that it does find lost rows without
- * synchronous mode. A host that "loses power" keeps its page cache, so this tests no fsync.
+ * the primary and both standbys do not recover by themselves. Last comes a negative control: with
+ * synchronous replication off, the same check must find lost rows. A host that "loses power" keeps
+ * its page cache, so this tests no fsync.
  *
  *     deno run -A scripts/prove/postgres.ts [--only NAME,…] [--faults] [--operations] [--unisolated]
  *
- * If the first scenario in `--only` is `upgrade`, or with `--released`, 0.6.0 creates the database.
+ * If the first scenario in `--only` is `upgrade`, or with `--released`, release 0.6.0 creates the
+ * database.
  *
  * It needs root, bubblewrap, restic, Debian's PostgreSQL, and Patroni 4.0.7 or later under `/usr`.
  *
@@ -27,10 +29,7 @@ const flags = parseArgs(Deno.args, {
   string: ["only"],
   boolean: ["faults", "operations", "unisolated", "released"],
 });
-const names = (flags["only"] as string | undefined)?.split(",") ?? [
-  ...flags["faults"] && !flags["operations"] ? [] : Object.keys({ ...HEALTH, ...OPERATIONS }),
-  ...flags["operations"] && !flags["faults"] ? [] : [...Object.keys(FAULTS), CONTROL],
-];
+const names = (flags["only"] as string | undefined)?.split(",") ?? defaultNames();
 for (const name of names) assert(name === CONTROL || name in SCENARIOS, `No scenario ${name}`);
 
 const isReleased = flags["released"] || names[0] === "upgrade";
@@ -40,7 +39,7 @@ await using lab = new DatabaseLab(await NetworkLab.enter(), names.includes("fill
 if (flags["unisolated"]) lab.isolation = "";
 lab.program = program;
 try {
-  await lab.nodes.scenario(() => lab.create().then(() => lab.write()), "create");
+  await lab.nodes.scenario(() => lab.create().then(() => lab.startWriters()), "create");
   let roles = await lab.settled();
   for (const name of names.filter((each) => each !== CONTROL)) {
     await lab.nodes.scenario(async () => {
@@ -57,8 +56,17 @@ try {
   }
 } catch (error) {
   console.error(
-    await lab.type("muster logs db --lines 150 || true; muster postgres status || true"),
+    await lab.run("muster logs db --lines 150 || true; muster postgres status || true"),
   );
   throw error;
 }
 console.log("Passed");
+
+/** All scenarios but `upgrade`, unless `--faults` or `--operations` selects one group. */
+function defaultNames(): string[] {
+  const operations = Object.keys({ ...HEALTH, ...OPERATIONS });
+  const faults = [...Object.keys(FAULTS), CONTROL];
+  if (flags["faults"] && !flags["operations"]) return faults;
+  if (flags["operations"] && !flags["faults"]) return operations;
+  return [...operations, ...faults];
+}

@@ -1,14 +1,20 @@
 import type { IsolatedHost } from "../../prove/support/isolated_host.ts";
 import type { Roles } from "../../prove/postgres/database_lab.ts";
 
-/** Three copies of a database with the table `numbers`. */
+/**
+ * One side of the PostgreSQL failover benchmark: `muster postgres`, or its peer, Patroni on etcd.
+ * Each runs a primary and two standbys, with the table `numbers` for the clients to write to.
+ */
 export interface Contender {
   readonly name: "muster" | "peer";
-  /** It leads to the primary from each of its hosts. */
+  /** A connection URL that reaches the current primary from any of the three hosts. */
   readonly url: string;
-  /** Waits for three copies, and moves the store's leader beside the asynchronous standby. */
+  /**
+   * Waits until the primary and both standbys are ready. Then it moves the Raft leader (of Muster
+   * or etcd) to the asynchronous standby's host, so that the faults cause no Raft election.
+   */
   settled(): Promise<Roles>;
-  /** Cuts a host's power, so that its peers get no reset. Returns what turns it on again. */
+  /** Simulates a power failure: peers get no TCP reset. Returns a function that boots the host. */
   powerOff(host: IsolatedHost): Promise<() => Promise<void>>;
   /** Makes the synchronous standby the primary. */
   switchOver(roles: Roles): Promise<unknown>;

@@ -1,7 +1,8 @@
 /**
- * `muster postgres` beside the same Patroni on etcd behind HAProxy, each on three hosts in network
- * namespaces. The client and the store's leader are on the asynchronous standby's host, which no
- * fault touches and which never becomes the primary. Linux only.
+ * Benchmarks the failover time and throughput of `muster postgres` against the same Patroni on etcd
+ * behind HAProxy, each on three hosts in network namespaces. The client and the Raft leader (of
+ * Muster or etcd) are on the asynchronous standby's host, which no fault touches and which never
+ * becomes the primary. Linux only.
  *
  * @module
  */
@@ -21,14 +22,14 @@ import { PatroniOnEtcd } from "./patroni_on_etcd.ts";
 
 const PROGRAMS = ["bwrap", "curl", "openssl", "patroni", "etcd", "haproxy", "pgbench"];
 const CLIENTS = 8;
-/** The duration of a pgbench run includes its logins, which can take a second. */
+/** pgbench's duration includes its logins, which can take a second and would skew a shorter run. */
 const MIN_SECONDS = 5;
 /** Patroni's `loop_wait`. A fault comes at a random point of that cycle. */
 const CYCLE_MS = 2_000;
 
 type Pair<T> = Readonly<Record<Contender["name"], T>>;
 
-/** Medians. */
+/** The medians over all rounds, for both contenders. */
 export interface PostgresReport {
   readonly transactionsPerSecond: Pair<number>;
   /** The longest time without an acknowledged write, by its cause. */
@@ -73,7 +74,7 @@ async function measure(
   const muster = contenderOf(lab);
   await muster.settled();
   const read = async (file: string) =>
-    JSON.parse(await lab.type(`muster exec db -- cat data/pg/${file}`));
+    JSON.parse(await lab.run(`muster exec db -- cat data/pg/${file}`));
   await using peer = new PatroniOnEtcd(network);
   await peer.create(await read("PG_VERSION"), await read("patroni.dynamic.json"));
   const both = { muster, peer };
@@ -90,13 +91,13 @@ function contenderOf(lab: DatabaseLab): Contender {
     url: lab.url,
     async settled(): Promise<Roles> {
       await using _writers = lab.writers;
-      await lab.write();
+      await lab.startWriters();
       const roles = await lab.settled();
-      await lab.type(`muster transfer ${roles.asynchronous.name}`);
+      await lab.run(`muster transfer ${roles.asynchronous.name}`);
       return roles;
     },
     powerOff: (host) => lab.powerOff(host),
-    switchOver: () => lab.type("muster postgres switchover db"),
+    switchOver: () => lab.run("muster postgres switchover db"),
   };
 }
 
@@ -107,7 +108,7 @@ async function measurePauses(
   const medianOf = async (take: (roles: Pair<Roles>) => Promise<Pair<number>>) => {
     const samples: Pair<number>[] = [];
     while (samples.length < rounds) {
-      samples.push(await take(await atOnce(both, (each) => each.settled())));
+      samples.push(await take(await forBoth(both, (each) => each.settled())));
     }
     return medianSample(samples);
   };
@@ -123,14 +124,18 @@ async function measurePauses(
   };
 }
 
-/** Both mostly wait for timeouts, so they do that together. No host boots until both write. */
+/**
+ * Powers off one host of each contender, and returns how long writes paused. A failover mostly
+ * waits for timeouts, so both run at once. The hosts boot only when both contenders accept writes
+ * again, so that a boot cannot slow the other's failover.
+ */
 async function loseHost(
   both: Pair<Contender>,
   roles: Pair<Roles>,
   victim: keyof Roles,
 ): Promise<Pair<number>> {
   await using boots = new AsyncDisposableStack();
-  return await atOnce(both, (each) => {
+  return await forBoth(both, (each) => {
     const hosts = roles[each.name];
     return pauseOf(each, hosts, async () => boots.defer(await each.powerOff(hosts[victim])));
   });
@@ -140,6 +145,7 @@ function switchOver(contender: Contender, roles: Roles): Promise<number> {
   return pauseOf(contender, roles, () => contender.switchOver(roles));
 }
 
+/** Injects a fault while a client writes, and returns the longest pause of writes in seconds. */
 async function pauseOf(
   { url }: Contender,
   { asynchronous }: Roles,
@@ -160,10 +166,10 @@ async function measureRates(
   seconds: number,
   rounds: number,
 ): Promise<Pair<number>> {
-  const roles = await atOnce(both, (each) => each.settled());
+  const roles = await forBoth(both, (each) => each.settled());
   const pgbench = ({ name, url }: Contender, flags: string): Promise<string> =>
     typeOn(roles[name].asynchronous, `pgbench ${flags} '${url}'`);
-  await atOnce(both, (each) => pgbench(each, "-i -q"));
+  await forBoth(both, (each) => pgbench(each, "-i -q"));
   const { muster, peer } = await inTurns(Object.values(both), rounds, async (each) => {
     const output = await pgbench(each, `-n -N -c ${CLIENTS} -T ${seconds}`);
     const rate = Number(/^tps = ([\d.]+)/m.exec(output)?.[1]);
@@ -173,7 +179,7 @@ async function measureRates(
   return { muster: muster?.rate ?? NaN, peer: peer?.rate ?? NaN };
 }
 
-async function atOnce<T>(
+async function forBoth<T>(
   both: Pair<Contender>,
   work: (contender: Contender) => Promise<T>,
 ): Promise<Pair<T>> {

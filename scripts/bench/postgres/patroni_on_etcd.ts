@@ -1,3 +1,4 @@
+/** The conventional setup for highly available PostgreSQL, as the benchmark's baseline. */
 import { HostNodes, typeOn, until } from "../../prove/support/host_nodes.ts";
 import { HOME, IsolatedHost } from "../../prove/support/isolated_host.ts";
 import type { NetworkLab } from "../../prove/support/network_lab.ts";
@@ -30,7 +31,7 @@ export class PatroniOnEtcd implements Contender, AsyncDisposable {
     });
   }
 
-  /** Starts that version of PostgreSQL, with `settings` as Patroni's dynamic configuration. */
+  /** Starts version `major` of PostgreSQL, with `settings` as Patroni's dynamic configuration. */
   async create(major: number, settings: object): Promise<void> {
     const pem = await typeOn(
       this.#hosts[0] as IsolatedHost,
@@ -44,7 +45,8 @@ export class PatroniOnEtcd implements Contender, AsyncDisposable {
         "haproxy.cfg": haproxyConfiguration(),
         "boot": bootScript(host),
       });
-      // A killed PostgreSQL leaves its shared memory behind.
+      // A killed PostgreSQL leaks its shared memory, so each boot gets its own `/dev/shm` and IPC
+      // namespace.
       const boot = `mount -t tmpfs shm /dev/shm; ${IsolatedHost.unprivileged("--ipc sh -e boot")}`;
       await this.#nodes.powerOn(host, boot);
     }
@@ -63,7 +65,7 @@ export class PatroniOnEtcd implements Contender, AsyncDisposable {
       console.error(this.#nodes.lines.join("\n"));
       throw error;
     });
-    await this.#moveLeader((roles as Roles).asynchronous);
+    await this.#moveEtcdLeader((roles as Roles).asynchronous);
     return roles as Roles;
   }
 
@@ -86,7 +88,7 @@ export class PatroniOnEtcd implements Contender, AsyncDisposable {
     await Deno.remove(this.#directory, { recursive: true });
   }
 
-  /** Empty until the host's proxy leads to a primary with two standbys. */
+  /** The host's role, or an empty string until its HAProxy reaches a primary with two standbys. */
   #roleOf(host: IsolatedHost): Promise<string> {
     const standbys = "SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'";
     return typeOn(
@@ -99,7 +101,7 @@ export class PatroniOnEtcd implements Contender, AsyncDisposable {
     );
   }
 
-  async #moveLeader(target: IsolatedHost): Promise<void> {
+  async #moveEtcdLeader(target: IsolatedHost): Promise<void> {
     const ask = async (host: IsolatedHost, path: string, body = {}) => {
       const url = `http://127.0.0.1:${PORTS.etcd}/v3/maintenance/${path}`;
       return JSON.parse(await typeOn(host, `${CURL} ${url} -d '${JSON.stringify(body)}'`));
@@ -140,7 +142,7 @@ function patroniConfiguration({ name, address }: IsolatedHost, major: number, dc
   return {
     scope: "peer",
     name,
-    // As with Muster, each Patroni asks only its own host's member of the store.
+    // As with Muster, each Patroni talks only to the etcd member on its own host.
     etcd3: { hosts: [`127.0.0.1:${PORTS.etcd}`], use_proxies: true },
     restapi: { ...at(PORTS.api), certfile: PEM, cafile: PEM },
     watchdog: { mode: "off" },
@@ -158,7 +160,7 @@ function patroniConfiguration({ name, address }: IsolatedHost, major: number, dc
   };
 }
 
-/** It checks twice a second, as a node does. */
+/** HAProxy polls Patroni for the primary twice a second, as often as a Muster node does. */
 function haproxyConfiguration(): string {
   const check = `check port ${PORTS.api} check-ssl ca-file ${PEM}`;
   return `global

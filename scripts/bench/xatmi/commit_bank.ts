@@ -1,3 +1,4 @@
+/** The databases, clusters and C programs of the two-phase commit benchmark in `commits.ts`. */
 import { DatabaseServer } from "../../../tests/support/database_server.ts";
 import { ProcessCluster } from "../../../tests/support/process_cluster.ts";
 import { until } from "../../../tests/messaging/transactions/support.ts";
@@ -6,14 +7,15 @@ import { DurableCluster } from "../../prove/support/durable_cluster.ts";
 import { Process } from "../contender.ts";
 import { HERE } from "./mod.ts";
 
-/** The most clients at once, and the servers of each service. */
+/** The maximum number of concurrent clients, and also the number of workers of each service. */
 export const CLIENTS = 8;
-/** Each has a database of its own. */
+/** The two XATMI services that a transfer calls. Each has its own database. */
 export const SERVICES = ["DEBIT", "CREDIT"] as const;
 
-/** Lets that many clients transfer for a while, and returns their commits a second. */
+/** Runs transfers from `clients` clients for `seconds`, and returns the commits per second. */
 export type Transfers = (clients: number, seconds: number) => Promise<number>;
 
+/** Builds the C library and the programs. `$0` is this file's directory, with a trailing slash. */
 const BUILD = `
   make -s -j2 -C "$0../../clients/c" install PREFIX="$PWD" BUILD="$PWD/build"
   export CFLAGS="-O2 $(pkg-config --cflags libpq)"
@@ -39,7 +41,7 @@ export class CommitBank {
     stack.defer(() => Deno.remove(this.directory, { recursive: true }));
   }
 
-  /** Everything that it starts, now and later, ends with `stack`. */
+  /** Creates the databases and builds the programs. Disposing of `stack` stops every process. */
   static async open(stack: AsyncDisposableStack): Promise<CommitBank> {
     const settings = { fsync: "on", max_connections: "300" };
     const server = stack.use(await DatabaseServer.start("postgres", settings));
@@ -72,7 +74,7 @@ export class CommitBank {
     const master = await cluster.allVote();
     await using client = await cluster.connect([master]);
     for (const name of SERVICES) {
-      // No account has that number.
+      // Wait until the service answers. Account -1 does not exist, so this changes no balance.
       await until(() => client.transact((tx) => tx.call(name, "-1")).then(() => true, () => false));
     }
     return master.address;
@@ -108,7 +110,10 @@ export class CommitBank {
     }
   }
 
-  /** Writes a member's files beside its data directory, and returns the flags that name them. */
+  /**
+   * Writes a member's configuration files beside its data directory, and returns the flags that
+   * name them.
+   */
   #configure(directory: string, server: string, services: readonly string[]): string[] {
     const file = (kind: string, content: object): string[] => {
       Deno.writeTextFileSync(`${directory}.${kind}.json`, JSON.stringify(content));

@@ -1,6 +1,8 @@
 /**
- * Commits from C clients across two XATMI servers, each with its own PostgreSQL database, beside
- * bare C clients that prepare and commit in both themselves. Linux only.
+ * Benchmarks two-phase commits from C clients across two XATMI servers, each with its own
+ * PostgreSQL database. The servers join a transaction through the XA `switch`, or `enlist` with
+ * Muster's own C API. The baseline is a client that prepares and commits in both databases itself,
+ * without Muster. Linux only.
  *
  * @module
  */
@@ -11,9 +13,9 @@ import { CLIENTS, CommitBank, type Transfers } from "./commit_bank.ts";
 import { WARM_UP_MS } from "./mod.ts";
 
 const BASELINE = "bare C client";
-const LOADS = [1, CLIENTS];
+const CLIENT_COUNTS = [1, CLIENTS];
 
-/** By contender, the median commits a second at each number of clients. */
+/** By contender, the median commits per second at each of `CLIENT_COUNTS`. */
 export type CommitRates = Record<string, number[]>;
 
 /** Measures all contenders; `null` without PostgreSQL. */
@@ -28,10 +30,9 @@ export async function measureCommits(seconds: number, rounds: number): Promise<C
 
 /** Starts the clusters and their clients. */
 export async function startContenders(bank: CommitBank): Promise<Record<string, Transfers>> {
-  const contenders = { [BASELINE]: bank.startClients(`${bank.directory}/bare`) } as Record<
-    string,
-    Transfers
-  >;
+  const contenders: Record<string, Transfers> = {
+    [BASELINE]: bank.startClients(`${bank.directory}/bare`),
+  };
   for (const server of ["switch", "enlist"] as const) {
     for (const size of [1, 3]) {
       const env = {
@@ -59,13 +60,13 @@ export async function measureInTurns(
   const turns = Object.entries(contenders).map(([name, run]) => ({
     name,
     run,
-    samples: LOADS.map((): number[] => []),
+    samples: CLIENT_COUNTS.map((): number[] => []),
   }));
   for (const { run } of turns) await run(CLIENTS, WARM_UP_MS / 1_000 + seconds);
   for (let round = 1; round <= rounds; round++) {
     console.error(`commits: round ${round} of ${rounds}`);
     for (const { run, samples } of round % 2 === 1 ? turns : turns.toReversed()) {
-      for (const [index, clients] of LOADS.entries()) {
+      for (const [index, clients] of CLIENT_COUNTS.entries()) {
         samples[index]?.push(await run(clients, seconds));
       }
     }

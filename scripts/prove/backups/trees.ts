@@ -2,7 +2,11 @@ import { assert, assertEquals } from "@std/assert";
 import { roundTrip, SETUPS } from "../../../tests/hosting/backups/round_trip/mod.ts";
 import { flagNumber } from "../support/table.ts";
 
-/** Random trees come back equal, or the backup names the difference. It needs no cluster. */
+/**
+ * The `trees` scenario of the backups proof. It backs up and restores random directory trees, one
+ * for each seed. A restored tree must equal the original, except for differences that the backup
+ * reported. It needs no cluster.
+ */
 export async function trees(): Promise<void> {
   assert(SETUPS.length > 0, "restic is not installed");
   const first = flagNumber("seed", 1);

@@ -59,9 +59,9 @@ function resume(pid: number): void {
   }
 }
 
-/** What the load and the audits use. */
+/** A cluster with two databases, as the bank's load and audits see it. */
 export abstract class Bank {
-  /** Those of the resources `orders` and `stock`. */
+  /** The databases of the resources `orders` and `stock`. */
   abstract readonly databases: readonly Pick<DatabaseServer, "query" | "prepared">[];
   client!: ClusterClient;
 
@@ -151,7 +151,7 @@ export class BankCluster extends Bank implements AsyncDisposable {
     }
   }
 
-  /** Each client has its language. One that dies before it reports is `TX_UNKNOWN`. */
+  /** `client` selects the language. If that client dies before it reports, throws `TX_UNKNOWN`. */
   override async transact(client: number, calls: Record<string, readonly Step[]>): Promise<void> {
     const language = LANGUAGES[client % (LANGUAGES.length + 1)];
     if (language === undefined) return await super.transact(client, calls);

@@ -1,3 +1,4 @@
+/** The load with which `bank_failover.ts` checks that queues on PostgreSQL survive a failover. */
 import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
 import { ClusterError, type Job, type Queue, type QueueWorker } from "../../../lib/mod.ts";
@@ -6,7 +7,7 @@ import type { ReplicatedBank } from "./replicated_bank.ts";
 
 const PAUSE_MS = 50;
 const CONCURRENCY = 4;
-/** More than can have been in flight when a fault began. */
+/** How many completed jobs prove progress: more than can have been in flight when a fault began. */
 const PROGRESS_JOBS = 30;
 
 /**
@@ -41,13 +42,15 @@ export class QueueLoad implements AsyncDisposable {
     }
   }
 
-  /** Waits until further jobs are done. */
+  /** Waits until `PROGRESS_JOBS` more jobs are done. */
   progress(): Promise<void> {
     const wanted = this.#done.size + PROGRESS_JOBS;
     return until("jobs are done", () => this.#done.size >= wanted);
   }
 
-  /** Stops the producers, checks that every job was completed exactly once, and sums the run up. */
+  /**
+   * Stops the producers, checks that every job was completed exactly once, and returns a summary.
+   */
   async audit(): Promise<string> {
     await this.#stopProducers();
     await until("the queue is empty", async () => {
@@ -65,7 +68,7 @@ export class QueueLoad implements AsyncDisposable {
     await Promise.all(this.#workers.map((worker) => worker.close()));
   }
 
-  /** A put must outlast a failover by the client's own retries. */
+  /** Enqueues jobs until stopped. No put may fail: the client must retry through a failover. */
   async #produce(queue: Queue<number>): Promise<void> {
     for (; !this.#isOver; await delay(PAUSE_MS)) {
       const number = this.#puts++;

@@ -11,10 +11,14 @@ import { DATABASE_HOSTS } from "../support/network_lab.ts";
 import type { DatabaseLab } from "../postgres/database_lab.ts";
 
 const COMMANDS = { python: "/usr/bin/python3 transactions.py", go: "./transactions" };
-/** With the nodes' own connections, all workers fit into the default `max_connections`. */
+/** Low enough that all workers and nodes together stay within PostgreSQL's `max_connections`. */
 const CONCURRENCY = 10;
 
-/** The bank's programs as the application `shop` of a lab, whose database is `orders`. */
+/**
+ * The system under test of `bank_failover.ts`. It deploys the bank's Python and Go services as the
+ * application `shop`. They move money between `orders`, which is the lab's replicated PostgreSQL,
+ * and `stock`, a single MariaDB.
+ */
 export class ReplicatedBank extends Bank implements AsyncDisposable {
   readonly databases: Bank["databases"][number][] = [{
     query: (text) => this.#query(text),
@@ -49,10 +53,10 @@ export class ReplicatedBank extends Bank implements AsyncDisposable {
       this.client = this.#stack.use(await connect({ clusterip, token }));
       this.clients.push(this.client);
     }
-    await lab.write();
+    await lab.startWriters();
   }
 
-  /** Stops all nodes, and starts them with these flags, while the database is still down. */
+  /** Restarts all nodes with these flags. They run the database, so they must start without it. */
   async restart(flags: string): Promise<void> {
     const { hosts, nodes, url, writers } = this.#lab;
     const seeds = hosts.map(({ address }) => address).join();
@@ -93,7 +97,7 @@ export class ReplicatedBank extends Bank implements AsyncDisposable {
       startTimeoutMs: WAIT_MS,
     }]);
     laptop.write("shop", {
-      // The Go program appends options of its own.
+      // Strip the URL's query string, because the Go program appends its own.
       "start": 'ORDERS="${DATABASE_URL%%[?]*}" exec "$@"',
       "services.json": JSON.stringify({
         name: "shop",
@@ -103,14 +107,14 @@ export class ReplicatedBank extends Bank implements AsyncDisposable {
         programs: Object.fromEntries(programs),
       }),
     });
-    await this.#lab.type("muster deploy shop");
+    await this.#lab.run("muster deploy shop");
   }
 
   async #query(text: string): Promise<Record<string, unknown>[]> {
     return JSON.parse(await this.#psql(`select json_agg(found) from (${text}) found`) || "[]");
   }
 
-  /** Much quicker than `muster postgres shell`, which matters to a caller that polls. */
+  /** Runs SQL with plain `psql`. Callers poll, and `muster postgres shell` is much slower. */
   #psql(text: string): Promise<string> {
     const { hosts, url } = this.#lab;
     return typeOn(hosts[0] as IsolatedHost, `psql '${url}' -XAtc "${text}"`);

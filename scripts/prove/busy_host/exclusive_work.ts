@@ -1,13 +1,17 @@
+/** The workload of the `busy-host` proof: programs and locks that must have one owner at a time. */
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterClient, Lock } from "../../../lib/mod.ts";
 import { killProcess } from "../../../tests/support/kill_process.ts";
 import { type DeployedShop, secondsUntil } from "../support/deployed_shop.ts";
 
 const POLL_MS = 50;
-/** `muster run` stops its command after a second of silence. The rest allows for a busy host. */
+/**
+ * How long the commands of an old and a new master may overlap. `muster run` stops its command when
+ * its node has been silent for a second. The other two seconds are a margin for a busy host.
+ */
 const ON_MASTER_OVERLAP_MS = 3_000;
 const REPLICAS = 2;
-/** One lock outlasts an election. The other expires in most faults, and so changes hands. */
+/** `lock` outlasts an election. `shortLock` expires in most faults, and so changes hands. */
 const LOCK_TTL_MS = { lock: 10_000, shortLock: 1_000 } as const;
 
 type LockName = keyof typeof LOCK_TTL_MS;
@@ -21,7 +25,7 @@ const PROGRAMS = {
 
 type Program = keyof typeof PROGRAMS;
 
-/** A process, as it recorded itself when it started. */
+/** The line that a program's process appends to a log file when it starts. */
 interface Start {
   readonly pid: number;
   readonly node: string;
@@ -157,7 +161,7 @@ function tokensIncrease(holders: readonly { readonly token: number }[]): boolean
   return holders.every(({ token }, index) => token > (holders[index - 1]?.token ?? 0));
 }
 
-/** A frozen node cannot reap its children, so a zombie does not count. */
+/** Whether a process runs. Zombies count as ended, since a frozen node cannot reap its children. */
 function isRunning(pid: number): boolean {
   try {
     return !/\) [ZX] /.test(Deno.readTextFileSync(`/proc/${pid}/stat`));

@@ -1,6 +1,7 @@
 /**
- * Images with the habits of the official ones: they expect to start as root, change owners and
- * users, write outside their volumes, and log through links to `/dev/stdout`.
+ * The container images of the images proof. They imitate Docker's official images: they expect to
+ * start as root, change owners and users, write outside their volumes, and log through links to
+ * `/dev/stdout`.
  *
  * @module
  */
@@ -76,7 +77,7 @@ export function postgres(): TestImage {
   };
 }
 
-/** It answers every request with `page`. */
+/** An nginx image that answers every request with `page`. */
 export function nginx(page: string): TestImage {
   const own = layer([
     { path: "start", contents: START_NGINX },
@@ -97,6 +98,7 @@ export function nginx(page: string): TestImage {
 export function php(): TestImage {
   const own = layer([
     { path: "usr/local/bin/start", contents: START_APACHE },
+    // A whiteout entry, which deletes the lower layer's `index.html`.
     { path: "var/www/html/.wh.index.html" },
     { path: "var/www/html/index.php", contents: '<?php session_start(); echo "PHP ", 6 * 7;' },
   ]);
@@ -112,7 +114,7 @@ export function php(): TestImage {
   };
 }
 
-/** It counts visits in a SQLite database in `/rails/storage`. */
+/** A Rails image that counts visits in a SQLite database in `/rails/storage`. */
 export function rails(): TestImage {
   const own = layer([
     { path: "rails/application.rb", contents: RAILS_APPLICATION },
@@ -133,7 +135,10 @@ export function rails(): TestImage {
   };
 }
 
-/** One static program and its page: no shell, `/etc` or `/tmp`. */
+/**
+ * Like an image `FROM scratch`, it has only a static web server and its page: no shell, `/etc` or
+ * `/tmp`.
+ */
 export function scratch(): TestImage {
   const only = layer([
     { path: "httpd", contents: Deno.readFileSync("/bin/busybox"), mode: 0o755 },

@@ -11,7 +11,10 @@ import { CLIENT_HOST } from "../support/network_lab.ts";
 
 const RESTIC = `RESTIC_PASSWORD=${crypto.randomUUID()}`;
 
-/** The servers, the laptop and the registry of one scenario. */
+/**
+ * The machines of one scenario of the images proof: the servers, the operator's laptop that runs
+ * the `muster` commands, and a private image registry.
+ */
 export class Fleet implements AsyncDisposable {
   readonly lab: Lab;
   readonly registry: Registry;
@@ -40,7 +43,10 @@ export class Fleet implements AsyncDisposable {
     return this.lab.laptops[0] as Laptop;
   }
 
-  /** Boots a server that trusts the registry. Its root is an overlay, so its data gets a disk. */
+  /**
+   * Boots a server that trusts the registry. Images cannot be stored on overlayfs, which the
+   * server's root is, so its data directory is a bind mount from this machine.
+   */
   server(name: string): Promise<Machine> {
     return this.lab.server(name, undefined, ({ root, address }) =>
       sh(`cd ${this.#directory}
@@ -57,7 +63,10 @@ export class Fleet implements AsyncDisposable {
     return outcome.text;
   }
 
-  /** Backs up to a new server, and replaces all others and the laptop. Returns the new member. */
+  /**
+   * Backs up to a new storage server, destroys all other machines, and restores the backup on a new
+   * server called `name`, which it returns.
+   */
   async recoverAs(name: string): Promise<Machine> {
     const nas = await this.lab.server("nas");
     const repository = `sftp:guest@${nas.address}:backups --sftp-key ~/.ssh/id_ed25519`;
@@ -105,7 +114,7 @@ export function webOn(port: number, fields: object = {}): object {
   return { web: { minHealthyMs: 0, http: { bind: "0.0.0.0", port }, ...fields } };
 }
 
-/** Waits until a server's port has a page. */
+/** Waits until a server's port answers with a body that matches `page`. */
 export function serves({ address }: Machine, port: number, page: RegExp): Promise<void> {
   const get = `curl -sS -m 10 --noproxy '*' http://${address}:${port}/`;
   return until(async () => assertMatch(await sh(get), page));

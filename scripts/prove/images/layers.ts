@@ -1,5 +1,6 @@
 /**
- * The large layers of the test images. They need the network, so they are built first, and cached.
+ * The large layers of the container images in `catalog.ts`. `layers.sh` downloads packages to build
+ * them, so it runs before the proof enters its isolated network. The result is cached.
  *
  * @module
  */
@@ -8,13 +9,13 @@ import { build, buildImages, cachePath, SERVER_IMAGE } from "../machines/images.
 const SCRIPT = "scripts/prove/images/layers.sh";
 const LAYERS = cachePath("layers", SCRIPT);
 
-/** Builds them, unless they are in the cache. */
+/** Builds the layers, unless they are in the cache. */
 export async function buildLayers(): Promise<void> {
   await buildImages();
   await build(LAYERS, `unshare --mount sh ${SCRIPT} "$1" ${SERVER_IMAGE}`);
 }
 
-/** Debian, and a layer over it, as tar archives. */
+/** The Debian base layer and the layer that adds `name`, as tar archives. */
 export function debianWith(
   name: "node22" | "node24" | "nginx" | "php" | "postgres" | "rails",
 ): Uint8Array[] {

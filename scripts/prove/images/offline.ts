@@ -3,13 +3,17 @@ import { until } from "../machines/shell.ts";
 import { nodejs, scratch } from "./catalog.ts";
 import { type Fleet, serves, webOn } from "./fleet.ts";
 
-/** Answers with the version that ran `install`, its own, and the host's name. */
+/** A web server that answers with the Node.js versions at install and run time, and its host. */
 const SERVER = `const installed = require("fs").readFileSync("installed", "utf8").trim();
 const page = [installed, process.version, require("os").hostname()].join(" ");
 require("http").createServer((_, response) => response.end(page))
   .listen(process.env.PORT, "127.0.0.1");`;
 
-/** Two versions of Node.js run on hosts that have none, and never need the registry again. */
+/**
+ * Proves that a deployed image never needs its registry again. Two versions of Node.js run from
+ * images, on hosts without Node.js. Then the registry stops, and a rollback, new servers, a
+ * failover and a restore from a backup must all still work.
+ */
 export async function proveOffline(fleet: Fleet): Promise<void> {
   const { lab } = fleet;
   const [ada, grace] = await Promise.all([fleet.server("ada"), fleet.server("grace")]);

@@ -13,7 +13,10 @@ const DATABASE = {
   programs: { postgres: { tcp: { port: 15432 }, check: "pg_isready -h 127.0.0.1" } },
 };
 
-/** PostgreSQL asks for its password, and keeps its rows through a move and a recovery. */
+/**
+ * Proves that a PostgreSQL container image works: it requires its password, another application
+ * reaches it, and its rows survive a move of its volume and a restore from a backup.
+ */
 export async function provePostgres(fleet: Fleet): Promise<void> {
   const { lab, laptop } = fleet;
   await Promise.all([fleet.server("ada"), fleet.server("grace")]);
@@ -41,14 +44,14 @@ export async function provePostgres(fleet: Fleet): Promise<void> {
   await fleet.registry.stop();
   await fleet.machine("add grace");
   await laptop.run("muster volume move db/data grace");
-  await hasRow();
+  await assertRowKept();
   lab.passed("its volume moves to a new host");
 
   await fleet.recoverAs("grace");
-  await hasRow();
+  await assertRowKept();
   lab.passed("a backup brings back the image and the rows");
 
-  async function hasRow(): Promise<void> {
+  async function assertRowKept(): Promise<void> {
     assertEquals(await until(() => fleet.laptop.run(psql("sesame", "TABLE kept"))), "42");
   }
 }

@@ -3,10 +3,14 @@ import { webProgram, writeShop } from "../machines/site.ts";
 import { scratch } from "./catalog.ts";
 import { type Fleet, serves, webOn } from "./fleet.ts";
 
-/** A host of the last release that cannot run images says why, and runs everything else. */
+/**
+ * Proves that a host that cannot run container images says why, and still runs plain programs. The
+ * last release sets the host up, and this version upgrades it.
+ */
 export async function proveUnfitHost(fleet: Fleet): Promise<void> {
   const { lab, laptop } = fleet;
   const ada = await fleet.server("ada");
+  // A container's network needs pasta (in the package passt) and /dev/net/tun. Withhold both.
   await ada.run(`printf 'Package: passt\nPin: version *\nPin-Priority: -1\n' > /etc/apt/preferences
     mkdir /dev/unused; mount --bind /dev/unused /dev/net`);
   assertMatch(await fleet.machine("init ada --install busybox", "released"), /install passt/);
@@ -22,6 +26,7 @@ export async function proveUnfitHost(fleet: Fleet): Promise<void> {
   assertMatch(await fleet.machine("upgrade"), /warning: ada: .*\/dev\/net\/tun/);
   lab.passed("likewise without /dev/net/tun");
 
+  // The reboot removes the mount that hides /dev/net/tun.
   await ada.reboot();
   assertNotMatch(await fleet.machine("upgrade"), /warning: .*(cannot run|install|not tried)/);
   await laptop.run("muster deploy /srv/tiny");

@@ -7,7 +7,10 @@ import { type Fleet, serves, webOn } from "./fleet.ts";
 
 const PAUSE_MS = 20;
 
-/** Web servers run unchanged, and are replaced without a failed request. */
+/**
+ * Proves that typical container images of web servers (nginx, PHP, Rails) run unchanged, that a
+ * deploy of a new image fails no request, and that they restart after their node is killed.
+ */
 export async function proveWeb(fleet: Fleet): Promise<void> {
   const { lab, laptop } = fleet;
   const ada = await fleet.server("ada");
@@ -24,7 +27,7 @@ export async function proveWeb(fleet: Fleet): Promise<void> {
   await fleet.deploy("visits", {
     image: fleet.push("visits:1", rails()),
     volumes: { storage: { path: "/rails/storage" } },
-    // Rails starts slowly beside other proofs.
+    // Rails starts slowly while other proofs share the machine.
     programs: webOn(3002, { startTimeoutMs: 120_000 }),
   });
   await serves(ada, 3002, /^visit \d+ as 1001$/);
@@ -43,12 +46,15 @@ export async function proveWeb(fleet: Fleet): Promise<void> {
 
 async function replaceUnderLoad(fleet: Fleet, { address }: Machine): Promise<void> {
   const image = fleet.push("nginx:2", nginx("two"));
-  const deaf = fleet.push("nginx:3", { ...nginx("three"), config: { Cmd: ["sleep", "999"] } });
+  const neverListens = fleet.push("nginx:3", {
+    ...nginx("three"),
+    config: { Cmd: ["sleep", "999"] },
+  });
   const load = new Load({ hostname: address, port: 80 }, ["GET", "POST"], PAUSE_MS);
   try {
     await fleet.laptop.run(`muster deploy /srv/site --image ${image}`);
     const programs = webOn(80, { listen: 80, startTimeoutMs: 5_000 });
-    await fleet.write("site", { image: deaf, programs });
+    await fleet.write("site", { image: neverListens, programs });
     await fleet.laptop.refused("muster deploy /srv/site", /listen/);
     await load.progress();
   } finally {

@@ -1,5 +1,6 @@
 /**
- * A new Django project that stores numbers in PostgreSQL, and its clients.
+ * The workload of `database_machines.ts`: a Django project that stores numbered rows in PostgreSQL,
+ * and HTTP clients that check that no acknowledged row is lost.
  *
  * @module
  */
@@ -41,7 +42,7 @@ const SERVICES = {
 };
 const PAUSE_MS = 300;
 const WARM_UP_ROWS = 30;
-const REQUEST_MS = 60_000;
+const REQUEST_TIMEOUT_MS = 60_000;
 
 /** Writes the project into /srv/ledger of a machine. */
 export async function writeProject(machine: Machine): Promise<void> {
@@ -51,7 +52,7 @@ export async function writeProject(machine: Machine): Promise<void> {
   machine.write("/srv/ledger/services.json", JSON.stringify(SERVICES));
 }
 
-/** The rows that Django has acknowledged. */
+/** Writes rows through Django, and remembers those that it has acknowledged. */
 export class Rows {
   readonly #acknowledged: string[] = [];
   #sent = 0;
@@ -66,7 +67,9 @@ export class Rows {
     }
   }
 
-  /** Runs an action with a client for each server, and then verifies. Returns a summary. */
+  /**
+   * Runs `action` while clients write to each server, then verifies the rows. Returns a summary.
+   */
   async during(servers: readonly Machine[], action: () => Promise<unknown>): Promise<string> {
     let isWriting = true;
     let writtenAt = performance.now();
@@ -95,7 +98,7 @@ export class Rows {
     return `none of ${this.#acknowledged.length} rows is lost; writes paused for ${seconds} s`;
   }
 
-  /** An independent record, for a cluster whose writes will be discarded. */
+  /** A copy for checking a throwaway cluster, whose new rows later checks must not expect. */
   clone(): Rows {
     const copy = new Rows();
     copy.#acknowledged.push(...this.#acknowledged);
@@ -111,7 +114,7 @@ export class Rows {
 }
 
 async function request({ name, address }: Machine, init: RequestInit = {}): Promise<string> {
-  const signal = AbortSignal.timeout(REQUEST_MS);
+  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
   const response = await fetch(`http://${address}:${PORT}/`, { ...init, signal });
   const text = await response.text();
   assert(response.ok, `Status ${response.status} from ${name}: ${text}`);

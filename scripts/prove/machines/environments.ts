@@ -1,5 +1,7 @@
 /**
- * From a clone to production and staging, with no edit on a server, and then a CI token for each.
+ * A scenario of the machines proof. From a laptop, and without editing a file on a server, it
+ * deploys an application to production and to a staging environment. Then it creates a CI token for
+ * each, and checks that staging's token and programs cannot reach production.
  *
  * @module
  */
@@ -17,7 +19,7 @@ const LOGIN = "tester:open-sesame";
 const DEPLOY = "muster deploy /srv/shop";
 const DEPLOY_STAGING = `${DEPLOY} --environment staging`;
 
-/** Answers with the name of its database. */
+/** A CGI script that answers with the name of its database. */
 const PAGE = `#!/bin/sh
 printf 'Content-Type: text/plain\\r\\n\\r\\n'
 psql "$DATABASE_URL" -Atc 'select current_database()'
@@ -32,9 +34,9 @@ const SERVICES = `{
 }`;
 const BASE = JSON.parse(SERVICES);
 const PROTECTED = { domain: STAGING, basicAuth: "TESTERS" };
-const PATCH = { uses: ["db/postgres"], programs: { web: { http: PROTECTED } } };
+const STAGING_OVERRIDES = { uses: ["db/postgres"], programs: { web: { http: PROTECTED } } };
 
-/** Counts the commands to production and to staging, and checks that the two stay apart. */
+/** Runs the scenario, and reports how many commands each environment took to set up. */
 export async function proveEnvironments(lab: Lab): Promise<void> {
   const [nas, ...servers] = await lab.boot("nas", "ada", "grace", "alan");
   const laptop = await lab.laptop();
@@ -70,7 +72,7 @@ export async function proveEnvironments(lab: Lab): Promise<void> {
   const typed = laptop.history.length;
   lab.passed(`production takes ${typed} commands and ${SERVICES.split("\n").length} lines`);
 
-  writeFile(laptop, { ...BASE, environments: { staging: PATCH } });
+  writeServices(laptop, { ...BASE, environments: { staging: STAGING_OVERRIDES } });
   await laptop.run("muster postgres link db shop-staging");
   await laptop.run(`echo ${LOGIN} | muster secret set shop-staging TESTERS`);
   await laptop.run(DEPLOY_STAGING);
@@ -103,11 +105,11 @@ export async function proveEnvironments(lab: Lab): Promise<void> {
 }
 
 async function proveTokens(laptop: Laptop, server: Machine): Promise<void> {
-  writeGrownFile(laptop);
+  writeExtendedServices(laptop);
   await laptop.run(`${DEPLOY}; ${DEPLOY_STAGING}`);
   await laptop.refused(`${DEPLOY} --environment stagign`, /did you mean "staging"/);
-  const production = await ciOf(laptop, server, "shop");
-  const staging = await ciOf(laptop, server, "shop-staging");
+  const production = await createCiLogin(laptop, server, "shop");
+  const staging = await createCiLogin(laptop, server, "shop-staging");
   laptop.machine.write("/srv/shop/change.txt", "A new commit");
   assertMatch(await laptop.run(production + DEPLOY), /shop: release 3 is live/);
   assertMatch(await laptop.run(staging + DEPLOY_STAGING), /shop-staging: release 3 is live/);
@@ -143,18 +145,18 @@ async function proveTokens(laptop: Laptop, server: Machine): Promise<void> {
     { http: { domain: STAGING } },
   ];
   for (const edit of edits) {
-    writeGrownFile(laptop, edit);
+    writeExtendedServices(laptop, edit);
     await laptop.refused(staging + DEPLOY_STAGING, /exceeds what an admin granted/);
   }
-  writeGrownFile(laptop, { allow: ["enqueue:*"], http: {} });
+  writeExtendedServices(laptop, { allow: ["enqueue:*"], http: {} });
   await laptop.refused(DEPLOY_STAGING, /must not share/, /enqueue:\*/, /the host "store/);
-  writeFile(laptop, { ...BASE, name: "shop-staging" });
+  writeServices(laptop, { ...BASE, name: "shop-staging" });
   await laptop.refused(staging + DEPLOY, /is an environment of shop/);
   assertMatch(await laptop.run("muster releases"), /shop +3 .*\nshop-staging +3 .*staging of shop/);
 }
 
-/** Creates a deploy token. Returns the start of a script that has only that token. */
-async function ciOf(laptop: Laptop, { address }: Machine, app: string): Promise<string> {
+/** Creates a deploy token. Returns a shell prefix after which commands use only that token. */
+async function createCiLogin(laptop: Laptop, { address }: Machine, app: string): Promise<string> {
   await laptop.run(`muster role ${app}-ci deploy:${app}`);
   await laptop.run(`muster token create --role ${app}-ci > ~/${app}.token`);
   return `export MUSTER_TOKEN="$(cat ~/${app}.token)" MUSTER_CLUSTERIP=${address} ` +
@@ -162,17 +164,19 @@ async function ciOf(laptop: Laptop, { address }: Machine, app: string): Promise<
 }
 
 /** Adds a volume and a queue to each environment. `edit` changes staging's program. */
-function writeGrownFile(laptop: Laptop, edit: object = {}): void {
+function writeExtendedServices(laptop: Laptop, edit: object = {}): void {
   const web = { http: PROTECTED, allow: ["enqueue:trial"], ...edit };
-  writeFile(laptop, {
+  writeServices(laptop, {
     ...BASE,
     volumes: { files: { path: "files", perMember: true } },
     queues: { mail: {} },
     programs: { web: { ...BASE.programs.web, allow: ["enqueue:mail"], minHealthyMs: 0 } },
-    environments: { staging: { ...PATCH, queues: { mail: null, trial: {} }, programs: { web } } },
+    environments: {
+      staging: { ...STAGING_OVERRIDES, queues: { mail: null, trial: {} }, programs: { web } },
+    },
   });
 }
 
-function writeFile({ machine }: Laptop, file: object): void {
+function writeServices({ machine }: Laptop, file: object): void {
   machine.write("/srv/shop/services.json", JSON.stringify(file));
 }

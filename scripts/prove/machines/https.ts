@@ -1,5 +1,6 @@
 /**
- * Sites with `"tls": "auto"`. All scenarios share one ACME server, so each needs its own names.
+ * Sets up a test certificate authority and DNS records for sites with automatic HTTPS (`"tls":
+ * "auto"`). All scenarios share one ACME and DNS server, so each needs its own host names.
  *
  * @module
  */
@@ -12,7 +13,10 @@ const DIRECTORY = "/run/acme";
 
 let started: Promise<TestCa> | undefined;
 
-/** Points names at a server. Returns their site, and the arguments that turn on certificates. */
+/**
+ * Points the DNS records of `hosts` at a server. Returns the site to visit, and the arguments of
+ * the `muster` command that makes the cluster order its certificates from the test CA.
+ */
 export async function httpsSite(
   laptop: Laptop,
   server: Machine,

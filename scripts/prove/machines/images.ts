@@ -25,10 +25,10 @@ export const SERVER_IMAGE = cachePath("server", IMAGE_SCRIPT);
 /** A layer over it: Node.js, and what a laptop would download from the npm registry. */
 export const LAPTOP_IMAGE = cachePath(`laptop-${Deno.version.deno}`, "deno.lock");
 
-/** The releases that scenarios install. An upgrade skips no version, so some need both. */
+/** The releases that scenarios install. An upgrade from 0.5.0 must go through the last release. */
 const PACKAGED_RELEASES = { "0.5.0": "e6320a33", released: LAST_RELEASE } as const;
 
-/** One of those. `released` is the last release. */
+/** The name of a release that scenarios install. `released` is the last release. */
 export type PackagedRelease = keyof typeof PACKAGED_RELEASES;
 
 /** Builds the images that are not in the cache. */
@@ -75,7 +75,7 @@ export async function buildBundle(): Promise<void> {
   await cachedServerBundle();
 }
 
-/** The place in the cache of what is built from a file of the repository. */
+/** The cache path of an image. It has a hash of the file `input`, so an edit causes a rebuild. */
 export function cachePath(name: string, input: string): string {
   const hash = createHash("sha256").update(Deno.readFileSync(`${REPOSITORY}/${input}`));
   return `${CACHE}/${name}-${hash.digest("hex").slice(0, 12)}`;

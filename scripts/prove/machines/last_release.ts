@@ -1,5 +1,6 @@
 /**
- * A cluster that a release has set up, with HTTPS and without a load balancer.
+ * A scenario of the machines proof: upgrades a cluster that an older release of Muster has set up.
+ * Clients send HTTPS requests straight to the servers, without a load balancer, and none may fail.
  *
  * @module
  */
@@ -14,19 +15,23 @@ import { installRelease, packageFor, type Variant } from "./packages.ts";
 import { until } from "./shell.ts";
 import { underDirectLoad, visit, visitOnce, webProgram, writeShop } from "./site.ts";
 
-/** The scenarios share a DNS server, so each needs its own names. */
+/** The scenarios share a DNS server, so each needs its own domain. */
 const DOMAINS: Record<PackagedRelease, string> = {
   "0.5.0": "earlier.example.org",
   released: "example.org",
 };
 
-/** The builds that follow each release. Version 0.5.0 leaves a removed server's token valid. */
+/**
+ * The builds to upgrade to from each release, in order. `released` is the last release, `current`
+ * is this tree, and `next` is another build of this tree. Version 0.5.0 is tested because it leaves
+ * a removed server's admin token valid, which the upgrades must revoke.
+ */
 const UPGRADES: Record<PackagedRelease, readonly Variant[]> = {
   "0.5.0": ["released", "next"],
   released: ["current", "next"],
 };
 
-/** Upgrades it twice, adds a server, and removes the first. */
+/** Sets up a cluster with `release`, upgrades it twice, adds a server, and removes the founder. */
 export async function proveRelease(lab: Lab, release: PackagedRelease): Promise<void> {
   const [ada, grace, alan, edsger] = await lab.boot("ada", "grace", "alan", "edsger");
   const servers = [ada, grace, alan];

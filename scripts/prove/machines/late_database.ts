@@ -3,7 +3,10 @@ import { packageFor } from "./packages.ts";
 
 const INSTALL = "muster machine upgrade --install postgresql,patroni,python3-etcd";
 
-/** A cluster that was set up without PostgreSQL gets a database. */
+/**
+ * Proves that a database can be added to servers that were set up without PostgreSQL's packages:
+ * `muster postgres create` must name the command that installs them, and succeed after it.
+ */
 export async function proveLateDatabase(lab: Lab): Promise<void> {
   const [laptop] = await Promise.all([lab.laptop(), lab.boot("ada", "grace", "alan")]);
   await laptop.skipNpx();

@@ -1,5 +1,6 @@
 /**
- * What other distributions and cloud images do differently.
+ * Proves that `muster machine` can set up and upgrade servers that differ from stock Debian, in the
+ * ways that other distributions and cloud images do.
  *
  * @module
  */
@@ -12,12 +13,12 @@ import { visit, webProgram, writeShop } from "./site.ts";
 
 const SITE = { port: 80, hosts: ["shop.example.com"] };
 
-/** Holds the lock of apt's lists, as cloud-init does, until a step has run into it. */
+/** Holds the lock of apt's lists, as cloud-init does, until `muster machine` has run into it. */
 const HOLD_LOCK = `rm -rf /var/lib/apt/lists/*
   systemd-run apt-get update -o 'APT::Update::Pre-Invoke::=touch /run/held
     until grep -qs "Could not get lock" /run/muster-machine/output; do sleep 0.1; done; sleep 5'`;
 
-/** Two servers with uutils instead of GNU's coreutils, tcsh or fish, and a busy apt. */
+/** Uses two servers with Rust's coreutils (uutils), tcsh or fish as login shell, and apt locked. */
 export async function proveOtherSystems(lab: Lab): Promise<void> {
   const servers = await lab.boot("ada", "grace");
   const [ada, grace] = servers;
@@ -55,7 +56,7 @@ export async function proveOtherSystems(lab: Lab): Promise<void> {
   const added = await laptop.run(
     `muster machine add grace ${await packageFor(laptop, "next")} 2>&1`,
   );
-  // The first is on standard error, so they may come in either order.
+  // Only the first message goes to standard error, so the two may come in either order.
   assertMatch(added, /cannot start the application shop/);
   assertMatch(added, /grace: running, with warnings/);
   lab.passed("a new server that lacks a program's command is not reported as ready");

@@ -1,5 +1,6 @@
 /**
- * The path to production, read from the README.
+ * Extracts the production setup from the README's code blocks and runs it, so that
+ * `database_machines.ts` tests the commands that users will copy.
  *
  * @module
  */
@@ -21,7 +22,7 @@ export interface StandIns {
   readonly webhookUrl: string;
 }
 
-/** Types the README's commands, with a test CA that reaches `server`. Returns the shop's site. */
+/** Runs the README's commands, with the shop's domain pointed at `server`. Returns its site. */
 export async function followReadme(
   laptop: Laptop,
   server: Machine,
@@ -38,7 +39,7 @@ export async function followReadme(
   return site;
 }
 
-/** Orders from the example shop, on each server. */
+/** Places an order in the example shop through each server, and checks the reply. */
 export async function placeOrders(
   { port, rootFile }: Site,
   servers: readonly Machine[],
@@ -52,6 +53,7 @@ export async function placeOrders(
   }
 }
 
+/** The contents of the README's first code block whose opening fence is followed by `info`. */
 function readmeBlock(info: string): string {
   const blocks = Deno.readTextFileSync(`${REPOSITORY}/README.md`).split("```");
   const block = blocks.find((each) => each.startsWith(`${info}\n`));

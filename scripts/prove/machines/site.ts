@@ -17,7 +17,7 @@ head -c "\${CONTENT_LENGTH:-0}" > /dev/null
 printf 'Content-Length: 5\\r\\n\\r\\nhello'
 `;
 const PAUSE_MS = 150;
-/** Longer, because each server has clients of its own. */
+/** The pause between direct requests. It is longer, because each server has its own clients. */
 const DIRECT_PAUSE_MS = 600;
 /** Three of HAProxy's checks, after which the proxies know that they are being polled. */
 const WARM_UP_MS = 6_000;

@@ -5,7 +5,10 @@ import { clusterOf, executableOf } from "./observe.ts";
 import { installRelease, packageFor } from "./packages.ts";
 import { writeWiki } from "./wiki.ts";
 
-/** The last release's keys, secrets and volumes outlast an upgrade, and the loss of every host. */
+/**
+ * Proves that the keys, secrets and volumes of a cluster on the last release survive an upgrade to
+ * this version, and then the loss of every host and a restore from a backup.
+ */
 export async function proveUpgradeAndRecover(lab: Lab): Promise<void> {
   const nas = await lab.server("nas");
   const repository = `sftp:guest@${nas.address}:backups --sftp-key ~/.ssh/id_ed25519`;

@@ -1,11 +1,15 @@
 /**
- * An application with a secret and a SQLite volume, which needs no system package.
+ * A test application whose replies show whether its secret and its SQLite volume have survived an
+ * upgrade or a restore. It runs on Muster's own Deno, so the servers need no extra package.
  *
  * @module
  */
 import type { Machine } from "./machine.ts";
 
-/** Stores each request, and answers with its secret and all rows. These stay in the WAL. */
+/**
+ * A worker that stores each request as a row, and answers with its secret and all rows. The rows
+ * stay in SQLite's write-ahead log, so a backup that copied only the main file would lose them.
+ */
 const NOTES = `import { createInterface } from "node:readline";
 import { DatabaseSync } from "node:sqlite";
 const db = new DatabaseSync("data/notes.db");
@@ -15,7 +19,7 @@ for await (const line of createInterface(process.stdin)) {
   const { rows } = db.prepare("SELECT group_concat(text) AS rows FROM notes").get();
   console.log(JSON.stringify(process.env.KEY + ":" + rows));
 }`;
-/** An upgraded server has two builds. */
+/** The path of Muster's Deno. An upgraded server keeps two builds, so `tail` picks one. */
 const DENO = "$(ls /usr/lib/muster/*/libexec/deno | tail -n 1)";
 const SERVICES = {
   name: "wiki",

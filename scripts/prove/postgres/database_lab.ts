@@ -1,3 +1,7 @@
+/**
+ * The test cluster for the proofs and the benchmark of `muster postgres`. Its database has three
+ * copies, each run by Patroni: a primary, a synchronous standby and an asynchronous standby.
+ */
 import { assertEquals } from "@std/assert";
 import type { CopyView } from "../../../lib/hosting/apps/protocol/mod.ts";
 import { outputOf } from "../../../tests/support/npm_package.ts";
@@ -6,7 +10,7 @@ import { IsolatedHost } from "../support/isolated_host.ts";
 import { type Heal, MEMBER_HOSTS, type NetworkLab } from "../support/network_lab.ts";
 import { RowWriters } from "./row_writers.ts";
 
-/** Matches the command line of a copy's Patroni. */
+/** Matches the command line of Patroni. The brackets keep the pattern from matching itself. */
 export const PATRONI = "python3 -B patroni_mai[n]";
 
 const LAPTOP = "10.77.0.9";
@@ -29,12 +33,13 @@ export class DatabaseLab implements AsyncDisposable {
   readonly network: NetworkLab;
   readonly nodes: HostNodes = new HostNodes();
   readonly writers: RowWriters = new RowWriters();
+  /** The operator's host, which runs the `muster` commands and is not a member. */
   readonly laptop: IsolatedHost;
   /** The members. */
   hosts: IsolatedHost[] = [];
-  /** That of the linked application `shop`. */
+  /** The `DATABASE_URL` of the application `shop`, which is linked to the database. */
   url = "";
-  /** The flag of the first three nodes. */
+  /** The isolation flag of the three nodes that `create` starts. Empty turns isolation off. */
   isolation = "--isolate";
   /** The command that runs the first three nodes, and creates the database. */
   program = "muster";
@@ -60,14 +65,14 @@ export class DatabaseLab implements AsyncDisposable {
       );
     await this.nodes.found(this.laptop, this.hosts as [IsolatedHost], adapt);
     const postgres = `${this.program} postgres`;
-    console.log(await this.type(`${postgres} create db; ${postgres} link db shop`));
+    console.log(await this.run(`${postgres} create db; ${postgres} link db shop`));
     this.laptop.write("shop", { "services.json": JSON.stringify(SHOP) });
-    await this.type("muster deploy shop");
-    this.url = await this.type("muster exec shop -- printenv DATABASE_URL");
+    await this.run("muster deploy shop");
+    this.url = await this.run("muster exec shop -- printenv DATABASE_URL");
     await this.sql("CREATE TABLE numbers (name text)");
   }
 
-  /** Restarts all nodes with this tree in the place of `program`. */
+  /** Restarts all nodes with the current version of Muster instead of `program`. */
   async upgradeNodes(): Promise<void> {
     await this.nodes.powerOff(...this.hosts);
     await Promise.all(this.hosts.map((host) => {
@@ -77,7 +82,7 @@ export class DatabaseLab implements AsyncDisposable {
   }
 
   /** Starts the clients. Earlier rows are no longer checked. */
-  async write(): Promise<void> {
+  async startWriters(): Promise<void> {
     await this.writers[Symbol.asyncDispose]();
     for (const host of this.hosts) this.writers.start(host, this.url);
     await this.writers.progress(this.hosts);
@@ -88,7 +93,7 @@ export class DatabaseLab implements AsyncDisposable {
     const address = `10.77.0.${10 + this.#added}`;
     this.network.add(address);
     const host = await this.#newHost(address);
-    host.write(".", { "join.token": await this.type("muster token create --voter 2>/dev/null") });
+    host.write(".", { "join.token": await this.run("muster token create --voter 2>/dev/null") });
     const seeds = this.hosts.map((each) => each.address).join();
     await this.nodes.powerOn(
       host,
@@ -99,17 +104,17 @@ export class DatabaseLab implements AsyncDisposable {
     );
     this.hosts.push(host);
     this.writers.start(host, this.url);
-    await this.type(`muster login --clusterip ${address},${seeds} --token @admin.token`);
+    await this.run(`muster login --clusterip ${address},${seeds} --token @admin.token`);
     return host;
   }
 
   /** Runs a shell command on the laptop. */
-  type(command: string, expectedCode = 0): Promise<string> {
+  run(command: string, expectedCode = 0): Promise<string> {
     return typeOn(this.laptop, command, expectedCode);
   }
 
   /** Runs a command that copies the database, which takes long on a busy machine. */
-  async typeSlow(command: string): Promise<void> {
+  async runSlow(command: string): Promise<void> {
     const running = this.laptop.start(`${command} --timeout 10m`);
     await running.ended;
     assertEquals(running.code, 0, running.lines.join("\n"));
@@ -117,13 +122,13 @@ export class DatabaseLab implements AsyncDisposable {
 
   /** Runs a statement as `shop`. */
   sql(statement: string): Promise<string> {
-    return this.type(`muster postgres shell db shop -- -XAtc "${statement}"`);
+    return this.run(`muster postgres shell db shop -- -XAtc "${statement}"`);
   }
 
   /** Runs statements as the superuser, each in a transaction of its own. */
   superuser(...statements: string[]): Promise<string> {
     const flags = statements.map((each) => `-c "${each}"`).join(" ");
-    return this.type(`muster postgres shell db -- -XAt ${flags}`);
+    return this.run(`muster postgres shell db -- -XAt ${flags}`);
   }
 
   others(...hosts: IsolatedHost[]): IsolatedHost[] {
@@ -135,7 +140,7 @@ export class DatabaseLab implements AsyncDisposable {
     return this.network.cut(host.address, from?.map(({ address }) => address));
   }
 
-  /** Cuts a host's power, so that its peers get no reset. Returns what turns it on again. */
+  /** Simulates a power failure: peers get no TCP reset. Returns a function that boots the host. */
   async powerOff(host: IsolatedHost): Promise<() => Promise<void>> {
     const heal = this.cut(host);
     await this.nodes.powerOff(host);
@@ -145,9 +150,9 @@ export class DatabaseLab implements AsyncDisposable {
     };
   }
 
-  /** What `muster postgres status` says; nothing if it fails. */
+  /** What `muster postgres status` reports, or empty arrays if the command fails. */
   async status(): Promise<{ copies: CopyView[]; problems: string[] }> {
-    const text = await this.type("muster postgres status db --json 2>/dev/null || true");
+    const text = await this.run("muster postgres status db --json 2>/dev/null || true");
     return JSON.parse(text || "{}").databases?.[0] ?? { copies: [], problems: [] };
   }
 
@@ -188,7 +193,7 @@ export class DatabaseLab implements AsyncDisposable {
     return expected.filter((row) => !stored.has(row));
   }
 
-  /** Checks that the primary's PostgreSQL runs on through a fault. */
+  /** Runs a fault, and checks that the primary has neither restarted nor moved. */
   async keepingPrimary(fault: () => Promise<void>): Promise<void> {
     const before = await this.sql("SELECT pg_postmaster_start_time()");
     await fault();
@@ -215,10 +220,10 @@ export class DatabaseLab implements AsyncDisposable {
   }
 }
 
-/** One trial. The caller then checks the rows, and that three copies return. */
+/** One test case. Afterwards the caller checks that no row is lost and all three copies recover. */
 export type Scenario = (lab: DatabaseLab, roles: Roles) => Promise<void>;
 
-/** Stops a host's processes that match, and returns what lets them continue. */
+/** Sends SIGSTOP to a host's matching processes, and returns a function that resumes them. */
 export function freeze(host: IsolatedHost, pattern = "."): Heal {
   const pids = host.processes(pattern).map(String);
   if (pids.length === 0) throw new Error(`${host.name} runs nothing like ${pattern}`);

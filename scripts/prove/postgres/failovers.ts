@@ -1,15 +1,18 @@
-/** The failovers that the bank tests go through. */
+/**
+ * Three ways to make PostgreSQL's primary move. The proofs of distributed transactions,
+ * `bank_failover.ts` and `xatmi_bank.ts`, inflict them under load.
+ */
 import { assertNotEquals } from "@std/assert";
 import type { DatabaseLab, Roles } from "./database_lab.ts";
 
 interface Fault {
-  /** Beside which copy the master is, which coordinates the transactions. */
+  /** The database host on which to put the cluster's master, which coordinates transactions. */
   readonly master: keyof Roles;
-  /** Returns what ends the fault. */
+  /** Starts the fault, and returns a function that ends it. */
   inflict(lab: DatabaseLab, roles: Roles): Promise<() => unknown>;
 }
 
-/** By name. */
+/** The faults that cause a failover, by name. */
 export const FAILOVERS: Record<string, Fault> = {
   "power-off": { master: "primary", inflict: (lab, { primary }) => lab.powerOff(primary) },
   // Clients still reach the old primary, whose commits wait for a standby until it is demoted.
@@ -19,11 +22,14 @@ export const FAILOVERS: Record<string, Fault> = {
   },
   "switchover": {
     master: "primary",
-    inflict: (lab) => lab.type("muster postgres switchover db").then(() => () => {}),
+    inflict: (lab) => lab.run("muster postgres switchover db").then(() => () => {}),
   },
 };
 
-/** Inflicts and ends one. Work must resume while it lasts; returns after how many seconds. */
+/**
+ * Inflicts the fault `name`, and ends it only after the workload has resumed. `awaitWork` must
+ * resolve when the workload has made progress. Returns the seconds from the fault to that progress.
+ */
 export async function failOver(
   lab: DatabaseLab,
   name: string,
@@ -31,7 +37,7 @@ export async function failOver(
 ): Promise<number> {
   const { master, inflict } = FAILOVERS[name] as Fault;
   const roles = await lab.settled();
-  await lab.type(`muster transfer ${roles[master].name}`);
+  await lab.run(`muster transfer ${roles[master].name}`);
   await awaitWork();
   const startedAt = performance.now();
   const heal = await inflict(lab, roles);

@@ -1,4 +1,8 @@
-/** Faults after which three copies must return without a command. */
+/**
+ * The fault scenarios of the PostgreSQL proof. After each, the database's three copies (the primary
+ * and two standbys) must recover without an operator. "Master" means the leader of Muster's
+ * cluster.
+ */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals } from "@std/assert";
 import { typeOn, until } from "../support/host_nodes.ts";
@@ -7,7 +11,7 @@ import { type DatabaseLab, freeze, PATRONI, type Roles, type Scenario } from "./
 
 /** Longer than Patroni's TTL and its retries together. */
 const FAULT_MS = 35_000;
-/** Long enough for the others to give a host up. */
+/** Long enough for the other hosts to consider a host dead. */
 const ABSENCE_MS = 10_000;
 const NODE_PORT = 8001;
 
@@ -20,7 +24,7 @@ const HOST_FAULTS: Record<string, (lab: DatabaseLab, host: IsolatedHost) => Prom
     cut: (lab, host) => lab.cut(host),
   };
 
-/** Which copy fails, and beside which the master is. */
+/** Which copy's host fails, and which copy's host is the master at that time. */
 const VICTIMS: Record<string, { victim: keyof Roles; master: keyof Roles }> = {
   "primary": { victim: "primary", master: "asynchronous" },
   "synchronous": { victim: "synchronous", master: "primary" },
@@ -32,7 +36,7 @@ const hostFaults = Object.entries(HOST_FAULTS).flatMap(([verb, fault]) =>
   Object.entries(VICTIMS).map(([noun, { victim, master }]): [string, Scenario] => [
     `${verb}-${noun}`,
     async (lab, roles) => {
-      await lab.type(`muster transfer ${roles[master].name}`);
+      await lab.run(`muster transfer ${roles[master].name}`);
       const undo = await fault(lab, roles[victim]);
       await Promise.all([lab.writers.progress(lab.others(roles[victim])), delay(ABSENCE_MS)]);
       await undo();
@@ -40,11 +44,14 @@ const hostFaults = Object.entries(HOST_FAULTS).flatMap(([verb, fault]) =>
   ])
 );
 
-/** By name. */
+/** The scenarios, by the names that `--only` takes. */
 export const FAULTS: Record<string, Scenario> = {
   ...Object.fromEntries(hostFaults),
 
-  /** PostgreSQL goes on, and still reaches one standby. Only the node can end that. */
+  /**
+   * A frozen Patroni cannot demote its PostgreSQL, which keeps running as a primary and still
+   * reaches one standby. So Muster's node must kill it.
+   */
   async "freeze-patroni"(lab, { primary, synchronous }) {
     const [frozen] = primary.processes(PATRONI);
     const heal = lab.cut(primary, [synchronous]);
@@ -57,7 +64,7 @@ export const FAULTS: Record<string, Scenario> = {
     heal();
   },
 
-  /** Its proxy and its copy go on. */
+  /** Only Muster's node freezes. The proxy, Patroni and PostgreSQL on its host keep running. */
   async "freeze-node"(lab, { primary }) {
     const thaw = freeze(primary, "deno.* --isolat[e]");
     await delay(FAULT_MS);
@@ -65,9 +72,12 @@ export const FAULTS: Record<string, Scenario> = {
     thaw();
   },
 
-  /** This also hides a standby, so `failsafe_mode` cannot keep the primary. */
+  /**
+   * The primary must stay although it cannot reach the master. Patroni's `failsafe_mode` is no help
+   * here: it needs every standby to answer, and one is on the master's host.
+   */
   async "cut-link-to-master"(lab, { primary, synchronous }) {
-    await lab.type(`muster transfer ${synchronous.name}`);
+    await lab.run(`muster transfer ${synchronous.name}`);
     await lab.keepingPrimary(async () => {
       const heal = lab.cut(primary, [synchronous]);
       await delay(FAULT_MS);
@@ -76,9 +86,9 @@ export const FAULTS: Record<string, Scenario> = {
     });
   },
 
-  /** The standby that is behind must not win, even though it cannot ask the other. */
+  /** The lagging standby must not be promoted, even if it cannot ask the other for its position. */
   async "cut-links-then-kill"(lab, { primary, synchronous, asynchronous }) {
-    await lab.type(`muster transfer ${asynchronous.name}`);
+    await lab.run(`muster transfer ${asynchronous.name}`);
     const heal = lab.cut(primary, [asynchronous]);
     await lab.writers.progress([primary, synchronous]);
     const thaw = freeze(synchronous, PATRONI);
@@ -95,7 +105,7 @@ export const FAULTS: Record<string, Scenario> = {
       await delay(FAULT_MS);
       await lab.writers.progress(lab.hosts);
       const { address } = primary;
-      primary.write(".", { "admin.token": await lab.type("cat admin.token") });
+      primary.write(".", { "admin.token": await lab.run("cat admin.token") });
       const health = `muster health --json --clusterip ${address} --token @admin.token`;
       assertEquals(JSON.parse(await typeOn(primary, health, 1)).quorum, false);
       for (const heal of heals) heal();
@@ -112,7 +122,7 @@ export const FAULTS: Record<string, Scenario> = {
     await typeOn(primary, "rm filler");
   },
 
-  /** In each order, the first two must go on by themselves. */
+  /** All hosts lose power. Whichever two boot first must accept writes without the third. */
   async "restart-all"(lab) {
     for (const last of ["primary", "synchronous", "asynchronous"] as const) {
       const roles = await lab.settled();
@@ -127,21 +137,21 @@ export const FAULTS: Record<string, Scenario> = {
     }
   },
 
-  /** The primary discards the WAL that an absent copy needs. */
+  /** The primary discards the WAL that an absent standby needs, which must then be cloned again. */
   async "fall-behind"(lab, { asynchronous }) {
-    await lab.type("muster postgres set db max_slot_wal_keep_size=32MB wal_keep_size=16MB");
+    await lab.run("muster postgres set db max_slot_wal_keep_size=32MB wal_keep_size=16MB");
     const powerOn = await lab.powerOff(asynchronous);
     await delay(ABSENCE_MS);
     const rounds = "-c 'SELECT txid_current()' -c 'SELECT pg_switch_wal()' -c CHECKPOINT ".repeat(
       6,
     );
-    await lab.type(`muster postgres shell db -- ${rounds}`);
-    await lab.type("muster postgres set db max_slot_wal_keep_size= wal_keep_size=");
+    await lab.run(`muster postgres shell db -- ${rounds}`);
+    await lab.run("muster postgres set db max_slot_wal_keep_size= wal_keep_size=");
     await powerOn();
     await until(
       "it is cloned again",
       async () =>
-        (await lab.type("muster logs db --since 3m --lines 1000 || true")).includes("cloned again"),
+        (await lab.run("muster logs db --since 3m --lines 1000 || true")).includes("cloned again"),
       3_000,
     );
   },
@@ -155,20 +165,20 @@ export const FAULTS: Record<string, Scenario> = {
     }
     await lab.settled();
     const term = async (): Promise<number> =>
-      JSON.parse(await lab.type("muster health --json")).term;
+      JSON.parse(await lab.run("muster health --json")).term;
     const before = await term();
     await lab.keepingPrimary(() =>
-      lab.typeSlow(`muster volume move db/data ${name} --from ${name}`)
+      lab.runSlow(`muster volume move db/data ${name} --from ${name}`)
     );
     assertEquals(await term(), before, "There was an election");
     await lab.sql("DROP TABLE large");
-    await lab.type("muster volume delete db/data --previous");
+    await lab.run("muster volume delete db/data --previous");
   },
 };
 
-/** Shows that the check can fail: without synchronous mode, the same cut loses rows. */
+/** Shows that the check can fail: without synchronous mode, `cut-primary` loses rows. */
 export async function withoutSynchronousMode(lab: DatabaseLab, roles: Roles): Promise<void> {
-  await lab.type("muster exec db -- patronictl edit-config --force -q -s synchronous_mode=false");
+  await lab.run("muster exec db -- patronictl edit-config --force -q -s synchronous_mode=false");
   await until("commits do not wait", async () => !await lab.sql("SHOW synchronous_standby_names"));
   await FAULTS["cut-primary"]?.(lab, roles);
   await lab.writers.progress(lab.hosts);

@@ -1,29 +1,32 @@
-/** Planned work under writes, alone and with faults, and the mistakes that operators make. */
+/**
+ * Scenarios of the PostgreSQL proof in which an operator runs commands while clients write: planned
+ * maintenance, with and without a simultaneous fault, and mistakes that must be refused.
+ */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { typeOn, until } from "../support/host_nodes.ts";
 import { IsolatedHost } from "../support/isolated_host.ts";
 import type { Scenario } from "./database_lab.ts";
 
-/** By name. */
+/** The scenarios, by the names that `--only` takes. */
 export const OPERATIONS: Record<string, Scenario> = {
   async switchover(lab, { synchronous }) {
-    await lab.type("muster postgres switchover db");
+    await lab.run("muster postgres switchover db");
     assertEquals((await lab.settled()).primary.name, synchronous.name);
   },
 
   async link(lab) {
     const host = lab.hosts[0]!;
-    await lab.type("muster postgres shell db -- -c \"ALTER ROLE shop PASSWORD 'wrong'\"");
-    assertMatch(await lab.type("muster postgres link db shop --as OTHER", 1), /another password/);
-    await lab.type("muster postgres link db shop; muster postgres create db");
+    await lab.run("muster postgres shell db -- -c \"ALTER ROLE shop PASSWORD 'wrong'\"");
+    assertMatch(await lab.run("muster postgres link db shop --as OTHER", 1), /another password/);
+    await lab.run("muster postgres link db shop; muster postgres create db");
     await typeOn(host, `psql '${lab.url}' -c 'SELECT 1'`);
-    await lab.type("echo elsewhere | muster secret set my-blog DATABASE_URL");
-    assertMatch(await lab.type("muster postgres link db my-blog", 1), /--replace overwrites/);
-    await lab.type("muster postgres link db my-blog --replace");
+    await lab.run("echo elsewhere | muster secret set my-blog DATABASE_URL");
+    assertMatch(await lab.run("muster postgres link db my-blog", 1), /--replace overwrites/);
+    await lab.run("muster postgres link db my-blog --replace");
     const other = lab.url.replace("/shop?", "/my-blog?");
     assertMatch(await typeOn(host, `psql '${other}' -c 'SELECT 1'`, 2), /permission denied/);
-    assertMatch(await lab.type("muster postgres link db postgres", 1), /superuser/);
-    assertMatch(await lab.type("muster postgres create shop", 1), /Another application/);
+    assertMatch(await lab.run("muster postgres link db postgres", 1), /superuser/);
+    assertMatch(await lab.run("muster postgres create shop", 1), /Another application/);
   },
 
   async settings(lab) {
@@ -40,32 +43,32 @@ export const OPERATIONS: Record<string, Scenario> = {
       "shared_preload_libraries=absent": /previous settings are back/,
     };
     for (const [setting, reason] of Object.entries(refusals)) {
-      assertMatch(await lab.type(`muster postgres set db ${setting}`, 1), reason);
+      assertMatch(await lab.run(`muster postgres set db ${setting}`, 1), reason);
     }
     await lab.settled();
-    await lab.type("muster postgres set db max_connections=90 work_mem=5MB");
+    await lab.run("muster postgres set db max_connections=90 work_mem=5MB");
     assertEquals(await lab.sql("SHOW max_connections; SHOW work_mem"), "90\n5MB");
-    // Patroni or PostgreSQL writes each of these values in another form.
+    // Patroni or PostgreSQL normalizes each of these values, which must still count as applied.
     const tuned =
       "wal_buffers=-1 random_page_cost=1.10 DateStyle=iso jit=false wal_keep_size=1GB " +
       "log_file_mode=0640 checkpoint_timeout=15min track_commit_timestamp=true app.name=Shop " +
       "shared_preload_libraries=pg_stat_statements pg_stat_statements.max=1000 wal_compression=on";
-    await lab.type(`muster postgres set db ${tuned}`);
-    await lab.type(`muster postgres set db ${tuned.replace(/=\S+/g, "=")}`);
+    await lab.run(`muster postgres set db ${tuned}`);
+    await lab.run(`muster postgres set db ${tuned.replace(/=\S+/g, "=")}`);
     assertEquals(await lab.superuser("SHOW shared_preload_libraries", "SHOW jit"), "\non");
   },
 
   async update(lab, { primary }) {
-    const output = await lab.type("muster postgres update db --force");
+    const output = await lab.run("muster postgres update db --force");
     assertEquals([...output.matchAll(/(\w+): switched/g)].at(-1)?.[1], primary.name, output);
   },
 
   async restart(lab) {
-    await lab.type("muster restart db/postgres");
+    await lab.run("muster restart db/postgres");
   },
 
   async "update-and-kill"(lab, { primary, asynchronous }) {
-    await lab.type(`muster transfer ${primary.name}`);
+    await lab.run(`muster transfer ${primary.name}`);
     const update = lab.laptop.start("muster postgres update db --force");
     await until(
       "a copy has switched",
@@ -79,99 +82,109 @@ export const OPERATIONS: Record<string, Scenario> = {
   },
 
   async "drain-and-kill"(lab, { primary }) {
-    await lab.type(`muster drain ${primary.name}`);
+    await lab.run(`muster drain ${primary.name}`);
     const next = (await lab.settled()).primary;
     assertNotEquals(next.name, primary.name);
     const powerOn = await lab.powerOff(next);
     await lab.writers.progress(lab.others(next));
     await powerOn();
-    await lab.type(`muster drain ${primary.name} --undo`);
+    await lab.run(`muster drain ${primary.name} --undo`);
   },
 
-  /** The copy that is behind misses the undeploy, and starts alone on its old files. */
+  /**
+   * A standby is down during an undeploy, and then boots alone with stale data. When the database
+   * is created again, it must still have every row.
+   */
   async undeploy(lab, { asynchronous }) {
     const powerOn = await lab.powerOff(asynchronous);
     await lab.writers.progress(lab.others(asynchronous));
-    await lab.type("muster undeploy db");
+    await lab.run("muster undeploy db");
     await powerOn();
-    await lab.type("muster postgres create db --port 15432");
+    await lab.run("muster postgres create db --port 15432");
   },
 
   async "one-copy"(lab, { primary }) {
     for (const { name } of lab.others(primary)) {
-      await lab.type(`muster stop db/postgres --node ${name}`);
+      await lab.run(`muster stop db/postgres --node ${name}`);
     }
     await lab.untilProblem(/writes wait/);
-    assertMatch(await lab.type(`muster remove ${primary.name}`, 1), /no other copy can take over/);
-    await lab.type("muster postgres set db --accept-one-copy");
+    assertMatch(await lab.run(`muster remove ${primary.name}`, 1), /no other copy can take over/);
+    await lab.run("muster postgres set db --accept-one-copy");
     await lab.writers.progress(lab.hosts);
-    await lab.type("muster start db/postgres");
+    await lab.run("muster start db/postgres");
   },
 
-  /** A second database has one copy, moves there and back, and then grows to three. */
+  /** A second database has one copy, moves to another host and back, and then grows to three. */
   async single(lab) {
     const sql = (text: string): Promise<string> =>
-      lab.type(`muster postgres shell solo -- -XAtc "${text}"`);
+      lab.run(`muster postgres shell solo -- -XAtc "${text}"`);
     const created = JSON.parse(
-      await lab.type("muster postgres create solo --copies 1 --json 2>/dev/null"),
+      await lab.run("muster postgres create solo --copies 1 --json 2>/dev/null"),
     );
     const first = created.copies[0].member.name;
-    await lab.type("muster postgres status solo; muster health --copies");
-    await lab.type("muster postgres set solo max_connections=90");
-    assertMatch(await lab.type("muster postgres switchover solo", 1), /no copy can take over/);
+    await lab.run("muster postgres status solo; muster health --copies");
+    await lab.run("muster postgres set solo max_connections=90");
+    assertMatch(await lab.run("muster postgres switchover solo", 1), /no copy can take over/);
     await sql("CREATE TABLE moves (n int)");
     for (const name of [lab.hosts.find(({ name }) => name !== first)?.name, first]) {
-      await lab.typeSlow(`muster volume move solo/data ${name}`);
+      await lab.runSlow(`muster volume move solo/data ${name}`);
       await sql("INSERT INTO moves VALUES (1)");
     }
-    await lab.type("muster postgres update solo --copies 3; muster postgres switchover solo");
+    await lab.run("muster postgres update solo --copies 3; muster postgres switchover solo");
     assertEquals(await sql("SELECT count(*) FROM moves; SHOW max_connections"), "2\n90");
-    await lab.type("muster undeploy solo; muster volume delete solo/data");
+    await lab.run("muster undeploy solo; muster volume delete solo/data");
   },
 
-  /** The removed primary is only cut off, and its client goes on writing to it. */
+  /** Replaces two hosts. The primary's is removed while it is cut off but still has a client. */
   async replace(lab, { primary }) {
     const heal = lab.cut(primary);
     lab.hosts = lab.others(primary);
     await lab.writers.progress(lab.hosts);
-    await lab.type(`muster remove ${primary.name}`);
+    await lab.run(`muster remove ${primary.name}`);
     await lab.addHost();
     heal();
     const { synchronous } = await lab.settled();
     await lab.addHost();
-    await lab.type(`muster remove ${synchronous.name}`);
+    await lab.run(`muster remove ${synchronous.name}`);
     lab.hosts = lab.others(synchronous);
   },
 
-  /** The copy that was stopped first is behind, and is adopted only with `--force`. */
+  /**
+   * `volume adopt` chooses the copy whose data to keep. Without `--force` it must refuse the copy
+   * that was stopped first, which may lack writes.
+   */
   async adopt(lab, { primary, synchronous, asynchronous }) {
     const adopt = "muster volume adopt db/data";
-    assertMatch(await lab.type(`${adopt} ${primary.name}`, 1), /its primary runs/);
+    assertMatch(await lab.run(`${adopt} ${primary.name}`, 1), /its primary runs/);
     for (const { name } of [asynchronous, synchronous, primary]) {
-      await lab.type(`muster stop db/postgres --node ${name}`);
+      await lab.run(`muster stop db/postgres --node ${name}`);
     }
     await until(
       "all have stopped",
       async () => (await lab.status()).copies.every(({ role }) => role === "stopped"),
     );
-    assertMatch(await lab.type(`${adopt} ${asynchronous.name}`, 1), /may have later writes/);
-    await lab.type(`${adopt} ${primary.name}`);
-    assert((await lab.type("muster volume list db")).includes("previous"));
+    assertMatch(await lab.run(`${adopt} ${asynchronous.name}`, 1), /may have later writes/);
+    await lab.run(`${adopt} ${primary.name}`);
+    assert((await lab.run("muster volume list db")).includes("previous"));
   },
 
-  /** Only the synchronous standby is left, and it crashed just after a change of the timeline. */
+  /**
+   * Two hosts are lost for good. The cluster is rebuilt from the synchronous standby, which crashed
+   * just after a switchover began a new PostgreSQL timeline.
+   */
   async "lose-two"(lab) {
-    await lab.type("muster postgres switchover db");
-    const { synchronous: survivor, synchronous: { name, address } } = await lab.settled();
+    await lab.run("muster postgres switchover db");
+    const { synchronous: survivor } = await lab.settled();
+    const { name, address } = survivor;
     await lab.nodes.powerOff(...lab.hosts);
     lab.hosts = [survivor];
     const node =
       `muster --name ${name} --host ${address} --data /var/lib/muster --deploys --isolate`;
     await lab.nodes.powerOn(survivor, IsolatedHost.unprivileged(`${node} --force-new-cluster`));
-    await lab.type(`muster login --clusterip ${address} --token @admin.token`);
+    await lab.run(`muster login --clusterip ${address} --token @admin.token`);
     await lab.untilProblem(/which copy is the latest/);
-    assertMatch(await lab.type(`muster volume adopt db/data ${name}`, 1), /not seen/);
-    await lab.type(`muster volume adopt db/data ${name} --force`);
+    assertMatch(await lab.run(`muster volume adopt db/data ${name}`, 1), /not seen/);
+    await lab.run(`muster volume adopt db/data ${name} --force`);
     await lab.nodes.powerOff(survivor);
     await lab.nodes.powerOn(survivor, IsolatedHost.unprivileged(node));
     await lab.writers.progress(lab.hosts);
@@ -179,7 +192,10 @@ export const OPERATIONS: Record<string, Scenario> = {
     await lab.addHost();
   },
 
-  /** The manual's way from the recipe for one host, or to a new major version. */
+  /**
+   * Migrates from the single-host example with `pg_dump`, as the manual describes. An upgrade to a
+   * new major version takes the same steps.
+   */
   async "move-in"(lab) {
     const read = (name: string): string =>
       Deno.readTextFileSync(new URL(`../../examples/postgres/${name}`, import.meta.url));
@@ -194,32 +210,32 @@ export const OPERATIONS: Record<string, Scenario> = {
     lab.laptop.write("old", { "services.json": file, "start.sh": read("start.sh") });
     lab.laptop.write("wiki", { "services.json": JSON.stringify(wiki) });
     const sql = (text: string): Promise<string> =>
-      lab.type(`muster exec wiki -- sh -c 'psql $DATABASE_URL -Atc "${text}"'`);
-    await lab.type(`echo password | muster secret set old PGPASSWORD; muster deploy old
+      lab.run(`muster exec wiki -- sh -c 'psql $DATABASE_URL -Atc "${text}"'`);
+    await lab.run(`echo password | muster secret set old PGPASSWORD; muster deploy old
       echo postgres://postgres:password@127.0.0.1:15400/wiki | muster secret set wiki DATABASE_URL
       muster exec old -- createdb wiki; muster deploy wiki`);
     await sql("CREATE TABLE pages AS SELECT 42");
-    await lab.type(`muster postgres link db wiki --as NEW_DATABASE_URL
+    await lab.run(`muster postgres link db wiki --as NEW_DATABASE_URL
       muster maintenance wiki
       muster exec old -- pg_dump --no-owner --no-acl wiki > wiki.dump
       muster postgres shell db wiki -- -1 -f - < wiki.dump
       muster postgres link db wiki --replace
       muster maintenance wiki --off`);
     assertEquals(await sql("SELECT current_user, * FROM pages"), "wiki|42");
-    await lab.type("muster undeploy wiki; muster undeploy old");
+    await lab.run("muster undeploy wiki; muster undeploy old");
   },
 
-  /** It returns to the backup, so the rows after that are given up. */
+  /** Restores a backup. Only rows that were acknowledged before the backup must survive. */
   async restore(lab) {
     const repository = await Deno.makeTempDir({ prefix: "muster-backups-" });
     await using _ = { [Symbol.asyncDispose]: () => Deno.remove(repository, { recursive: true }) };
-    await lab.type(`muster backups setup ${repository}/repository`);
+    await lab.run(`muster backups setup ${repository}/repository`);
     const saved = lab.writers.rows.map(({ row }) => row);
-    await lab.typeSlow("muster backups run");
+    await lab.runSlow("muster backups run");
     await lab.sql("CREATE TABLE later ()");
-    await lab.typeSlow("muster volume restore db/data");
+    await lab.runSlow("muster volume restore db/data");
     assertEquals(await lab.sql("SELECT to_regclass('later')"), "");
     assertEquals(new Set(await lab.lostRows()).intersection(new Set(saved)), new Set());
-    await lab.write();
+    await lab.startWriters();
   },
 };

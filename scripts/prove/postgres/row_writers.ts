@@ -2,10 +2,14 @@ import { until } from "../support/host_nodes.ts";
 import type { HostCommand, IsolatedHost } from "../support/isolated_host.ts";
 
 const SCRIPT = new URL("write_rows.py", import.meta.url).pathname;
-/** More than can have been in flight when a fault began. */
+/** How many new rows prove progress: more than can have been in flight when a fault began. */
 const PROGRESS_ROWS = 10;
 
-/** One client on each host. None has a timeout, so the relays must close a dead connection. */
+/**
+ * Runs `write_rows.py` on each host and collects the rows that PostgreSQL acknowledged, to detect
+ * lost writes and measure outages. The clients have no timeout, so they recover only if their
+ * host's proxy closes its connections to a dead primary.
+ */
 export class RowWriters implements AsyncDisposable {
   readonly #running = new Map<IsolatedHost, HostCommand>();
   #started = 0;
@@ -26,7 +30,7 @@ export class RowWriters implements AsyncDisposable {
   async progress(hosts: readonly IsolatedHost[]): Promise<void> {
     await Promise.all(hosts.map((host) => {
       const { lines } = this.#running.get(host) as HostCommand;
-      // Earlier rows may still be in the pipe.
+      // Compare timestamps, not counts: lines about earlier rows may still be in the output pipe.
       const since = Date.now();
       const hasProgress = (): boolean => Number(lines.at(-PROGRESS_ROWS)?.split(" ")[1]) > since;
       return until(`rows are written through ${host.name}`, hasProgress);
@@ -37,8 +41,8 @@ export class RowWriters implements AsyncDisposable {
   longestPause(since: number): number {
     const all = this.rows.map(({ at }) => at);
     const times = all.slice(Math.max(0, all.findLastIndex((at) => at <= since)));
-    return times.reduce((most, at, index) => Math.max(most, at - (times[index - 1] ?? at)), 0) /
-      1e3;
+    const gapsMs = times.map((at, index) => at - (times[index - 1] ?? at));
+    return gapsMs.reduce((longest, gap) => Math.max(longest, gap), 0) / 1_000;
   }
 
   /** Stops the clients, and forgets their rows. */

@@ -1,4 +1,8 @@
-"""Inserts numbered rows through this host's private port, and prints each acknowledged one."""
+"""Inserts numbered rows into the PostgreSQL at DATABASE_URL, and reconnects after any error.
+
+The argument is a prefix that makes this client's rows unique. Each acknowledged row is printed with
+the time in milliseconds, so that row_writers.ts can detect lost writes and measure outages.
+"""
 
 import itertools
 import os

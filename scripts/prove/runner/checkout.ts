@@ -1,10 +1,11 @@
-/** Identifies the code that the proofs run. */
+/** Identifies the state of a Git checkout, so that a proof's result counts only for that code. */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 
 /**
- * The commit, followed by a hash of the changes if there are any. Untracked files count only among
- * the code, so the output may go to a file at the top.
+ * Returns the commit, followed by a hash of the uncommitted changes if there are any. Untracked
+ * files count only in `lib`, `scripts` and `tests`, so that redirecting the runner's output to a
+ * file in the repository's root does not change the id.
  */
 export function checkoutId(directory: string): string {
   const options = { cwd: directory, encoding: "utf8", maxBuffer: Infinity } as const;

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Installs what the proofs need besides Node.js and micromamba, as root on Debian 12. Use a container
-# or a throwaway machine: elsewhere, the packages start their servers.
+# Installs what `deno task prove` needs besides Node.js and micromamba, as root on Debian 12. Use a
+# container or a throwaway machine, because on an ordinary host these packages start their database
+# and web servers as system services.
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 export DEBIAN_FRONTEND=noninteractive

@@ -1,5 +1,6 @@
 /**
- * `deno task prove`: runs the long tests, and prints a table with the commit.
+ * `deno task prove`: runs the proofs, which are the long end-to-end tests in `scripts/prove`. It
+ * prints the tested commit and a Markdown table of the results.
  *
  * @module
  */
@@ -13,7 +14,10 @@ import { PROOFS } from "./proofs.ts";
 import { runProof } from "./run.ts";
 import { schedule } from "./schedule.ts";
 
-/** The time limits are several times what the longest proof takes, with its first downloads. */
+/**
+ * How many proofs run at once, and each proof's time limit, with and without `--short`. The limits
+ * are several times what the longest proof takes, including the downloads of its first run.
+ */
 const FORMS = {
   short: { jobs: 3, timeoutMs: 30 * 60_000 },
   full: { jobs: 1, timeoutMs: 180 * 60_000 },
@@ -34,7 +38,9 @@ function refuse(reason: string): never {
   Deno.exit(2);
 }
 
-/** As in the slow tests, nodes and commands start from bundles that are built once. */
+/**
+ * Bundles Muster once, so that the nodes and commands of all proofs start from the same bundles.
+ */
 async function shareBundles(): Promise<void> {
   const directory = Deno.makeTempDirSync({ prefix: "muster-prove-" });
   addEventListener("unload", () => Deno.removeSync(directory, { recursive: true }));

@@ -1,11 +1,11 @@
-/** Finds what the proofs need on this machine. */
+/** Checks and locates the prerequisites of the proofs that `deno task prove` runs. */
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { isInstalled } from "../../../tests/support/is_installed.ts";
 import { HAS_RELEASES, LAST_RELEASE, mainOf } from "../../../tests/support/release.ts";
 import type { Proof } from "./proofs.ts";
 
-/** Adds Debian's servers, and the tools that `.ci/run` has fetched, to the end of the `PATH`. */
+/** Appends to `PATH` the tools that `.ci/run` has fetched, and `/usr/sbin` for Debian's daemons. */
 export function extendPath(): void {
   const tools = ["unpacked/usr/bin", "conda/bin"].map((path) => resolve(".toolchain", path));
   Deno.env.set("PATH", [Deno.env.get("PATH"), "/usr/sbin", ...tools].join(":"));
@@ -23,7 +23,10 @@ function isAvailable(need: string): boolean {
   return need.startsWith("/") ? existsSync(need) : isInstalled(need);
 }
 
-/** Replaces `{release}` with the last release's sources, and `{chromium}` with the browser. */
+/**
+ * Expands a placeholder in a proof's arguments: `{release}` to the directory of the last release's
+ * sources, and `{chromium}` to the path of the browser.
+ */
 export async function expand(argument: string): Promise<string> {
   if (argument === "{release}") return dirname(await mainOf(LAST_RELEASE));
   return argument === "{chromium}" ? String(pathOf("chromium-headless-shell")) : argument;

@@ -4,13 +4,13 @@
 export interface Proof {
   /** Its file in `scripts/prove`. */
   readonly script: string;
-  /** See `isAvailable`. */
+  /** Its prerequisites, such as programs or `root`. See `isAvailable` in `needs.ts`. */
   readonly needs?: readonly string[];
-  /** The arguments of each run. Default: one run without any. See `expand` for placeholders. */
+  /** The arguments of each run. Default: one run without any. `needs.ts` expands `{…}`. */
   readonly runs?: readonly string[];
-  /** The same with `--short`. Default: `runs`. */
+  /** The arguments of each run under `--short`. Default: `runs`. */
   readonly short?: readonly string[];
-  /** Runs alone, since it limits latency, allows no election, or saturates the machine. */
+  /** Whether it runs alone, because it checks latency, forbids elections or saturates the host. */
   readonly isExclusive?: true;
 }
 
@@ -23,7 +23,10 @@ const CLIENTS = ["curl", "openssl", "pgrep", "ssh-keygen"];
 const SERVERS = [...LAB, ...CLIENTS, "releases", "debootstrap", "nsenter", "npm", "npx"];
 const REAL_APPS = [...LAB, ...CLIENTS, "git", "apt-get", "micromamba", "npm"];
 
-/** By name, in the order in which they start. Long proofs alternate with those that wait. */
+/**
+ * The proofs by name, in the order in which they start. Long proofs alternate with proofs that
+ * mostly wait, so that concurrent ones compete less for the CPU.
+ */
 export const PROOFS: Readonly<Record<string, Proof>> = {
   "real-apps": {
     script: "real_apps.ts",

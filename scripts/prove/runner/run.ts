@@ -1,27 +1,28 @@
-/** Runs one proof, and remembers that it passed. */
+/** Runs one proof (a long test) with a log and a time limit, and records a pass for `--resume`. */
 import { existsSync } from "node:fs";
 import { expand, missingNeeds } from "./needs.ts";
 import type { Proof } from "./proofs.ts";
 
 /** Runs a command with its output appended to the file in `$0`. */
 const LOGGED = 'exec "$@" >>"$0" 2>&1';
-/** `waiting_workflows.ts` measures its heap after a collection. */
+/** Exposes `gc()`, because `waiting_workflows.ts` collects garbage before it measures its heap. */
 const DENO_RUN = [Deno.execPath(), "run", "--allow-all", "--v8-flags=--expose-gc"];
 
 /** What all proofs of one invocation share. */
 export interface RunOptions {
   /** The directory of the scripts. */
   readonly scripts: string;
-  /** The directory for the logs and passes of one commit, in one form. */
+  /** The directory for the logs and `NAME.passed` files. Each commit and form has its own. */
   readonly results: string;
+  /** Whether to run the short form of each proof instead of the full one. */
   readonly isShort: boolean;
-  /** Whether an earlier pass counts. */
+  /** Whether to skip a proof that has already passed. */
   readonly resumes: boolean;
   /** A proof that takes longer is killed, and fails. */
   readonly timeoutMs: number;
   /** Interrupts the running proofs, and lets no other start. */
   readonly signal: AbortSignal;
-  /** If so, a result says nothing about the commit. */
+  /** Whether the code was edited since the runner started, which makes a result meaningless. */
   hasCheckoutChanged(): boolean;
 }
 
@@ -32,7 +33,7 @@ export interface Result {
   readonly detail: string;
 }
 
-/** Runs a proof if it can run and has to. */
+/** Runs a proof unless it is skipped as passed, lacks a prerequisite, or the runner must stop. */
 export async function runProof(name: string, proof: Proof, options: RunOptions): Promise<Result> {
   const pass = `${options.results}/${name}.passed`;
   if (options.resumes && existsSync(pass)) {
@@ -80,7 +81,7 @@ async function runUntilFailure(
   }
 }
 
-/** Runs a script in its own process group, so that the nodes that it leaves end with it. */
+/** Runs a script in its own process group, so that any processes it leaves behind can be killed. */
 async function runScript(
   path: string,
   run: string,

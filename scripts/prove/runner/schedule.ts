@@ -1,4 +1,4 @@
-/** Decides which proofs run at the same time. */
+/** Decides which proofs (the long tests of `deno task prove`) run at the same time. */
 import { Semaphore } from "../../../lib/base/core/semaphore.ts";
 import type { Proof } from "./proofs.ts";
 

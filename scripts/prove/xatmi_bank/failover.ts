@@ -1,4 +1,8 @@
-/** The XATMI bank on the PostgreSQL switch, through failovers of `muster postgres`. */
+/**
+ * `xatmi_bank.ts --failover`: XATMI servers transfer money through the XA switch (the two-phase
+ * commit driver) for PostgreSQL, while a `muster postgres` database fails over. Afterwards the
+ * ledger must match what the callers were told.
+ */
 import { connect } from "../../../lib/mod.ts";
 import { LEDGER_SCHEMA, untilFinished } from "../../../tests/xatmi/clerks.ts";
 import { until } from "../support/host_nodes.ts";
@@ -7,12 +11,14 @@ import { DatabaseLab } from "../postgres/database_lab.ts";
 import { failOver, FAILOVERS } from "../postgres/failovers.ts";
 import { audit, createQueues, programOf, SWITCH_BUILDS, Transfers } from "./transfers.ts";
 
-/** Runs the clerks that are built in `cwd` on all three hosts of the database. */
+/**
+ * Runs the test servers that `buildClerks` has built in `cwd` on all three hosts of the database.
+ */
 export async function proveFailover(cwd: string, network: NetworkLab): Promise<void> {
   await using lab = new DatabaseLab(network, false);
   await lab.nodes.scenario(() => lab.create(), "create");
   await lab.sql(LEDGER_SCHEMA);
-  await lab.write();
+  await lab.startWriters();
   const token = Deno.readTextFileSync(`${lab.laptop.disk}/home/admin.token`).trim();
   await using admin = await connect({ clusterip: lab.hosts.map(({ address }) => address), token });
   await createQueues(admin);
@@ -44,5 +50,5 @@ async function deploy(cwd: string, lab: DatabaseLab): Promise<void> {
   }
   const shop = { name: "shop", uses: ["db/postgres"], secrets: ["DATABASE_URL"], programs };
   lab.laptop.write("shop", { "services.json": JSON.stringify(shop) });
-  await lab.type("muster deploy shop");
+  await lab.run("muster deploy shop");
 }

@@ -1,4 +1,8 @@
-/** The XATMI bank on the PostgreSQL switch, with debits and credits on different servers. */
+/**
+ * `xatmi_bank.ts --postgresql`: XATMI servers transfer money between two PostgreSQL servers through
+ * the XA switch (the two-phase commit driver), while nodes, programs and databases fail. The
+ * `front` programs begin each transfer and book the debit, and the `back` programs book the credit.
+ */
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
@@ -13,7 +17,7 @@ import { audit, createQueues, programOf, SWITCH_BUILDS, Transfers } from "./tran
 const ROLES = ["front", "back", "back"] as const;
 /** Milliseconds of the longest freeze or cut: beyond every timeout of the switch. */
 const OUTAGE_MS = 18_000;
-/** A row in `slow` delays its branch's vote. */
+/** A transaction that inserts into `slow` takes 2 s to prepare, because of the deferred trigger. */
 const SCHEMA = `${LEDGER_SCHEMA}; create table slow (); create table orphan (state text);
   create function nap() returns trigger language plpgsql
     as 'begin perform pg_sleep(2); return null; end';
@@ -23,7 +27,10 @@ const SCHEMA = `${LEDGER_SCHEMA}; create table slow (); create table orphan (sta
 type Databases = Readonly<Record<"front" | "back", DatabaseServer>>;
 type Faults = Record<string, () => Promise<unknown>>;
 
-/** Inflicts each fault at least once, and at last loses a host for good. */
+/**
+ * Inflicts each fault at least once, and finally loses a host for good. With a `lab` the faults are
+ * network partitions; without one they are kills and freezes.
+ */
 export async function proveOnPostgresql(
   cwd: string,
   seconds: number,
@@ -80,7 +87,7 @@ function outage(heal: () => void): Promise<void> {
   return delay(randomInt(1_000, OUTAGE_MS)).finally(heal);
 }
 
-/** Ignores processes that have ended. */
+/** Sends a signal to the processes, and ignores any that have exited. */
 function signal(name: string, pids: readonly unknown[]): void {
   new Deno.Command("kill", { args: [`-${name}`, ...pids.map(String)] }).outputSync();
 }
@@ -105,7 +112,7 @@ function crashes(voters: SecuredVoters, databases: Databases): Faults {
       const pids = await Promise.all(
         SWITCH_BUILDS.map((build) => untilRuns(voters.admin, `${build}-${role}`, "pid")),
       );
-      // Those calls have run between two transfers.
+      // A server answers `pid` between two transfers. Wait, so that the fault hits in mid-transfer.
       return delay(randomInt(100), pids);
     };
     faults[`${role} servers are killed`] = async () => signal("KILL", await servers());
@@ -134,7 +141,10 @@ function cuts(voters: SecuredVoters, { back }: Databases, lab: NetworkLab): Faul
   };
 }
 
-/** A host vanishes with three branches: one that has voted, one that is voting, and an open one. */
+/**
+ * Kills a member for good while it has branches of three transactions: one prepared, one preparing
+ * and one still open. Only the first may commit, and all three must release their locks.
+ */
 async function loseHost(
   voters: SecuredVoters,
   { back }: Databases,

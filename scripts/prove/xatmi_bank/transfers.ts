@@ -1,4 +1,8 @@
-/** The XATMI bank's programs, load and audit, whatever its ledgers and faults. */
+/**
+ * The programs, load and audit that all modes of `xatmi_bank.ts` share. A transfer is one
+ * distributed transaction: it books a debit and a credit, dequeues an order and enqueues a receipt.
+ * The programs are the scripted test servers ("clerks") of `tests/xatmi/clerks.ts`.
+ */
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { assertEquals } from "@std/assert";
@@ -6,17 +10,26 @@ import { type ClusterClient, ClusterError, type ProgramOptions } from "../../../
 import { clerk, messagesIn, runScript } from "../../../tests/xatmi/clerks.ts";
 import { whenReady } from "../support/secured_voters.ts";
 
-/** The clerks that use the PostgreSQL switch. */
+/**
+ * The builds of the clerk that use the XA switch for PostgreSQL: through libpq, and through ECPG.
+ */
 export const SWITCH_BUILDS = ["pq", "ecpg"] as const;
 
+/**
+ * The forms of a transfer. It starts with `tpbegin` or by AUTOTRAN. It reaches the credit service
+ * by a call, a conversation, an event, or a conversation that is dropped, which must abort it.
+ */
 const FORMS = ["begin", "auto"].flatMap((start) =>
   ["call:CREDIT", "talk:CREDIT", "post:credit", "drop:CREDIT"].map((way) => ({ start, way }))
 );
 const TRANSACTION_SECONDS = 3;
-/** Milliseconds without a commit in some form after which the run has failed. */
+/** The run fails if any form of transfer does not complete for this many milliseconds. */
 const STALL_MS = 120_000;
 
-/** The program `BUILD-ROLE`, where `front` is the role of an initiator. */
+/**
+ * The options of the program `name`, which has the form `BUILD-ROLE`. The role `front` initiates
+ * transfers; any other serves credits. `ledger` holds the environment variables of its database.
+ */
 export function programOf(
   cwd: string,
   name: string,
@@ -29,18 +42,21 @@ export function programOf(
     XATMI_AUTOTRAN: `${language}-auto=${TRANSACTION_SECONDS}`,
     MUSTER_DEFER_LOG: language === "ecpg" ? "on" : "off",
   };
-  // Go's would be a second subscription, since it has no queue space.
+  // Only the C clerks subscribe to receipts. Go ignores the queue space that they name, so its
+  // subscription would count as a different one, and each receipt would be enqueued twice.
   const receipts = language !== "go" ? " subscribe:receipt(@receipts)" : "";
-  const [start, ...allow] = role === "front"
-    ? [`offer:${language}-auto`, "transact", "publish:credit", "enqueue:orders"]
-    : [
-      `offer:CREDIT subscribe:credit(CREDIT)${receipts}`,
-      "subscribe:receipt",
-      "publish:receipt",
-      "subscribe:credit",
-      "consume:orders",
-      "enqueue:receipts",
-    ];
+  const { start, allow } = role === "front"
+    ? { start: `offer:${language}-auto`, allow: ["transact", "publish:credit", "enqueue:orders"] }
+    : {
+      start: `offer:CREDIT subscribe:credit(CREDIT)${receipts}`,
+      allow: [
+        "subscribe:receipt",
+        "publish:receipt",
+        "subscribe:credit",
+        "consume:orders",
+        "enqueue:receipts",
+      ],
+    };
   return { ...clerk(cwd, language, name, start, env), allow: [...allow, "offer:*", "call:CREDIT"] };
 }
 
@@ -51,7 +67,7 @@ export async function createQueues(admin: ClusterClient): Promise<void> {
   }
 }
 
-/** Keeps each initiator busy. */
+/** Runs one transfer after another through each `front` program, and records the outcomes. */
 export class Transfers {
   /** The ids of the transfers whose orders were stored, by what their callers were told. */
   readonly outcomes: Record<"committed" | "aborted" | "unknown", string[]> = {
@@ -59,7 +75,7 @@ export class Transfers {
     aborted: [],
     unknown: [],
   };
-  /** Those that were acknowledged despite a disconnect. */
+  /** The ids of transfers that committed although their conversation was dropped. */
   readonly wronglyCommitted: string[] = [];
   readonly #client: ClusterClient;
   readonly #running: Promise<void>[];
@@ -73,6 +89,7 @@ export class Transfers {
     this.#running = languages.map((language) => this.#run(language));
   }
 
+  /** Waits until each `front` program has completed another transfer of every form. */
   async untilEachFormEnds(): Promise<void> {
     this.#endedForms.clear();
     const giveUpAt = performance.now() + STALL_MS;
@@ -101,7 +118,8 @@ export class Transfers {
   }
 
   async #transfer(language: string, { start, way }: typeof FORMS[number]): Promise<void> {
-    const [id, amount] = [String(++this.#lastId), randomInt(1, 100)];
+    const id = String(++this.#lastId);
+    const amount = randomInt(1, 100);
     const run = (role: string, script: string) =>
       runScript(this.#client, `${language}-${role}`, script);
     await run("front", `put:orders(${id})`);
@@ -117,9 +135,9 @@ export class Transfers {
       if (mustAbort) this.wronglyCommitted.push(id);
     } catch (error) {
       const { code, message, details } = ClusterError.from(error);
-      const isKnown = code.startsWith("TPE") && !message.includes("TPEHAZARD") &&
+      const isKnownAbort = code.startsWith("TPE") && !message.includes("TPEHAZARD") &&
         !details?.["tperrno"];
-      this.outcomes[isKnown || mustAbort ? "aborted" : "unknown"].push(id);
+      this.outcomes[isKnownAbort || mustAbort ? "aborted" : "unknown"].push(id);
       if (!mustAbort || !/TPEABORT|TX_ABORTED|was aborted/.test(message)) throw error;
     }
     this.#endedForms.add(`${language} ${start} ${way}`);
