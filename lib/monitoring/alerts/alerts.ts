@@ -20,11 +20,14 @@ import {
 } from "./protocol/mod.ts";
 import type { Sender } from "./sending/mod.ts";
 
-/** Alerts on a secured member. It sets no timer until the cluster has a channel. */
+/**
+ * The node component for alerts, in a secured cluster. It registers their services, and loads the
+ * sending code on demand, so a cluster without alert channels runs no timers for it.
+ */
 export class Alerts implements Part {
   /** The part's name. */
   readonly name = "alerts";
-  /** No reply has a URL. */
+  /** The services. No reply includes a channel's URL, which contains credentials. */
   readonly services: SystemServices = {
     [ALERTS_SERVICE]: {
       from: "anyone",
@@ -52,14 +55,14 @@ export class Alerts implements Part {
     },
     [ALERTS_VOTER_SERVICE]: {
       from: "member",
-      serve: async () => (await this.#sender)?.majority.standing ?? "connected",
+      serve: async () => (await this.#sender)?.majority.status ?? "connected",
     },
   };
   readonly #dependencies: AlertsDependencies;
-  readonly #over = new AbortController();
+  readonly #stopped = new AbortController();
   #sender: Promise<Sender> | undefined;
 
-  /** Secrets also report the channels that a restarted node finds. */
+  /** Starts sending when a channel appears. `onChange` also fires for those loaded at a restart. */
   constructor(node: NodeContext, below: AlertsParts) {
     this.#dependencies = { ...below, node, table: below.state.table(ALERTS_TABLE) };
     below.secrets.onChange.subscribe((owner) => {
@@ -71,14 +74,17 @@ export class Alerts implements Part {
     });
   }
 
-  /** Keeps out older versions, as adding a channel does. A restore calls this on the master. */
+  /**
+   * Puts the alerts table in use, which bars versions without alerts from the cluster. Adding a
+   * channel does the same; a restore, which brings channels back, calls this on the master.
+   */
   async enable(): Promise<void> {
     await this.#dependencies.table.propose({ type: "alerts-write", fields: {} });
   }
 
   /** Cancels deliveries, which the next master repeats. */
   stop(): void {
-    this.#over.abort();
+    this.#stopped.abort();
   }
 
   #relay(body: Json, { principal, signal }: ServedCall): Promise<Json> {
@@ -91,7 +97,10 @@ export class Alerts implements Part {
     return leaderCalls.call(ALERTS_MASTER_SERVICE, body, ALERTS_REQUEST_MS, signal, op === "list");
   }
 
-  /** A member that may not vote is not believed about its client's rights. */
+  /**
+   * Serves a relayed request on the master. The relaying member has checked the client's rights,
+   * and except for `list`, only members that may vote are trusted to do that.
+   */
   async #serve(body: Json, { from }: ServedCall): Promise<object> {
     const { keys } = this.#dependencies;
     const request = parseAlertRequest(body);
@@ -102,6 +111,7 @@ export class Alerts implements Part {
     return await (await this.#load()).serve(request);
   }
 
+  /** Builds the `ChannelsReport`. A member without a copy of the state asks the master for it. */
   async #report(signal: AbortSignal): Promise<Json> {
     const { consensus, state, secrets, table } = this.#dependencies;
     if (!consensus.hasCopyHere) {
@@ -131,6 +141,6 @@ export class Alerts implements Part {
 
   #load(): Promise<Sender> {
     return this.#sender ??= import("./sending/mod.ts")
-      .then(({ Sender }) => new Sender(this.#dependencies, this.#over.signal));
+      .then(({ Sender }) => new Sender(this.#dependencies, this.#stopped.signal));
   }
 }

@@ -1,3 +1,4 @@
+/** The replicated table in which the master saves its alerting state for the next master. */
 import { isJsonObject } from "../../base/core/mod.ts";
 import {
   bad,
@@ -10,7 +11,7 @@ import {
 import type { Ledger, Message, Recipient } from "./ledger/mod.ts";
 import type { Silence } from "./protocol/mod.ts";
 
-/** All that the cluster stores about alerts, except the channels. */
+/** All that the cluster stores about alerts, except the channels, which are secrets. */
 export interface AlertsRecord {
   readonly silences: readonly Silence[];
   readonly ledger: Ledger | null;
@@ -24,7 +25,7 @@ export interface AlertsWrite {
   readonly fields: Partial<AlertsRecord>;
 }
 
-/** The replicated table of alerts. A backup omits it: a restored cluster has other problems. */
+/** The table's definition. Backups omit it, since old alerts do not apply to a restored cluster. */
 export const ALERTS_TABLE: TableKind = {
   name: "alerts",
   isSecret: true,

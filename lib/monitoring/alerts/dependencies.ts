@@ -1,3 +1,4 @@
+/** The node components that alerting depends on, and the names of its internal services. */
 import type { Leadership } from "../../cluster/consensus/mod.ts";
 import type { MembershipService } from "../../cluster/membership/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
@@ -10,18 +11,18 @@ import type { AlertsTable, AlertsWrite } from "./alerts_table.ts";
 
 /** The service through which a member passes an operator's request to the master. */
 export const ALERTS_MASTER_SERVICE = "muster.alerts-master";
-/** The master's service that answers after a confirmed read. */
+/** The service that voters probe. The master answers only after a read that needs a quorum. */
 export const ALERTS_PROBE_SERVICE = "muster.alerts-probe";
 /** A member's service that says whether it reports a lost majority. */
 export const ALERTS_VOTER_SERVICE = "muster.alerts-voter";
-/** The service that gives the list of problems its `ChannelsReport`. */
+/** The service that returns a `ChannelsReport`, so that failing channels are listed as problems. */
 export const ALERTS_REPORT_SERVICE = "muster.alerts-report";
 
 /** The parts that alerts depend on. */
 export interface AlertsParts {
   /** The member list. */
   readonly membership: MembershipService;
-  /** The same as `muster members` shows it. */
+  /** The member list in the form that `muster members` shows. */
   readonly members: { all(): MembersView };
   /** The master and the voters. */
   readonly consensus: Leadership;
@@ -39,7 +40,7 @@ export interface AlertsParts {
   readonly secrets: Secrets;
 }
 
-/** What the lazily loaded code works with. */
+/** The dependencies of the code in `sending/`. */
 export interface AlertsDependencies extends AlertsParts {
   readonly node: NodeContext;
   readonly table: AgreedTable<AlertsTable, AlertsWrite>;

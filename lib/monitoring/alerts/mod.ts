@@ -5,16 +5,17 @@
  *     problems ─► the master's ledger ─► outbox ─► a courier ─► each channel
  *                         └─ the table, for the next master
  *
- * A channel is a secret of `ALERTS_OWNER`, so key rotation and backups cover it as they do others.
+ * Each channel is stored as a secret of `ALERTS_OWNER`, so key rotation and backups cover it.
  *
- * | owns                                       | file                      |
- * |--------------------------------------------|---------------------------|
- * | the part: services and lazy loading        | `alerts.ts`, `dependencies.ts`  |
- * | the replicated table                       | `alerts_table.ts`         |
- * | operators' requests and views              | `protocol/`               |
- * | what to send, and when                     | `ledger/`                 |
- * | the master's and the voters' work          | `sending/`                |
- * | the formats of the channels                | `channels/`               |
+ * | owns                                   | file              |
+ * |----------------------------------------|-------------------|
+ * | the part: services and lazy loading    | `alerts.ts`       |
+ * | its dependencies and service names     | `dependencies.ts` |
+ * | the replicated table                   | `alerts_table.ts` |
+ * | operators' requests and views          | `protocol/`       |
+ * | what to send, and when                 | `ledger/`         |
+ * | the loops on the master and the voters | `sending/`        |
+ * | the formats of the channels            | `channels/`       |
  *
  * @module
  */

@@ -1,3 +1,4 @@
+/** Tests alert channels: URL parsing, formats, and delivery to local HTTP and SMTP servers. */
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import fc from "fast-check";
 import { existsSync } from "node:fs";
@@ -18,6 +19,7 @@ import { ManualClock } from "../../support/manual_clock.ts";
 import { AIOSMTPD, MailServer } from "./mail_server.ts";
 import { SECRET, Webhook } from "./webhook.ts";
 
+/** An oversized alert whose text has mentions, markup and a mail header, all to be escaped. */
 const ITEM: Item = {
   state: "firing",
   id: "a",
@@ -106,7 +108,7 @@ Deno.test("a URL gives the channel's kind, and no refusal quotes it", () => {
   fc.assert(property, { seed: 1, numRuns: 1_000 });
 });
 
-Deno.test("each service gets a message within its limits, in which names are text", async () => {
+Deno.test("each service gets a message within its limits, with markup escaped", async () => {
   await using hook = new Webhook();
   for (const kind of ["slack", "discord", "ntfy", "webhook", "heartbeat"] as const) {
     await send({ kind, url: hook.url(kind).replace("//", "//:tk%2F1@") });
@@ -146,7 +148,7 @@ Deno.test("other chats get the whole text, also under the kinds that 0.6.0 store
   assertEquals([rocket.items, teams.items], [MESSAGE.items, MESSAGE.items]);
 });
 
-Deno.test("a 200 whose body reports a failure is one, but an endless body is not", async () => {
+Deno.test("a 200 whose body reports a failure fails, but one with an endless body succeeds", async () => {
   await using hook = new Webhook();
   const url = hook.url("check");
   const answers = {
@@ -171,14 +173,14 @@ Deno.test("a 200 whose body reports a failure is one, but an endless body is not
   await writer.close().catch(() => {});
 });
 
-Deno.test("receivers that may have worked with 0.6.0 are doubted, but not refused", async () => {
+Deno.test("receivers that may have worked with 0.6.0 get a warning, but are accepted", async () => {
   await using hook = new Webhook();
   assertEquals(parseChannel({ url: "https://hooks.slack.com/triggers/x" }).kind, "slack");
   const monitor = await send({ url: hook.url("api/push/0123456789?status=down") });
-  assertMatch(String(monitor.doubt), /--heartbeat/);
+  assertMatch(String(monitor.caveat), /--heartbeat/);
   const url = hook.url("own");
   hook.answers.set("own", '{"ok":false}');
-  assertMatch(String((await send({ url })).doubt), /reports a failure/);
+  assertMatch(String((await send({ url })).caveat), /reports a failure/);
   await assertRejects(() => send({ kind: "slack", url }), DeliveryError, "reports a failure");
 });
 
@@ -223,11 +225,11 @@ Deno.test("failing channels delay no other, and get their messages later", async
     "it answered 500",
     null,
   ]);
-  assert(!courier.reachesNobody);
+  assert(!courier.isEveryChannelFailing);
   outbox.failed("works", "it answered 500", 0);
-  assert(!courier.reachesNobody, "a failed test alone is never retried");
+  assert(!courier.isEveryChannelFailing, "a failed test alone is never retried");
   names.pop();
-  assert(courier.reachesNobody);
+  assert(courier.isEveryChannelFailing);
 
   hook.faults.clear();
   await advance(599_000, 10);

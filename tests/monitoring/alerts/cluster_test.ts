@@ -1,3 +1,4 @@
+/** End-to-end tests of alerts, in which real node processes deliver to a local webhook. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { BackupSite, NEEDS_RESTIC } from "../../hosting/backups/backup_site.ts";
 import { run } from "../../cli/harness.ts";
@@ -12,7 +13,7 @@ function until(what: string, condition: () => boolean): Promise<number> {
   return eventually(what, condition, [], 120_000);
 }
 
-async function refuses(
+async function assertRefused(
   site: SecuredCluster,
   typed: string,
   why: RegExp,
@@ -33,9 +34,9 @@ async function loseMembers(folder: string, etcd?: EtcdServer): Promise<void> {
   const backend = etcd ? ["--state", `etcd://${etcd.addresses.join()}/alerts`] : [];
   await using site = new SecuredCluster(folder, ...backend);
   for (const name of ["ada", "grace", "alan"]) {
-    site.cluster.mains.set(name, `${import.meta.dirname}/hurried_main.ts`);
+    site.cluster.mains.set(name, `${import.meta.dirname}/fast_clock_main.ts`);
   }
-  const about = (channel: string, code: string) =>
+  const alertsWith = (channel: string, code: string) =>
     hook.messages(channel).filter(({ items }) => items.some((item) => item.code === code));
   await site.found();
   await site.join("grace", "--voter");
@@ -44,22 +45,23 @@ async function loseMembers(folder: string, etcd?: EtcdServer): Promise<void> {
   await site.ok("transfer grace");
   for (const name of ["team", "late"]) await site.ok(`alerts add ${name}`, hook.url(name));
   hook.faults.set("late", { status: 429, headers: { "retry-after": "600" } });
+  // This signal speeds up the nodes' clocks; see `fast_clock_main.ts`.
   for (const node of site.nodes.values()) node.signal("SIGUSR2");
 
   site.nodes.get("alan")?.signal("SIGKILL");
-  await until("the member is reported", () => about("team", "MEMBER_DOWN").length > 0);
+  await until("the member is reported", () => alertsWith("team", "MEMBER_DOWN").length > 0);
   await site.until("status", /late.*429/);
   hook.faults.clear();
   await site.ok("transfer ada");
-  await until("the next master delivers", () => about("late", "MEMBER_DOWN").length > 0);
-  assertEquals(about("late", "MEMBER_DOWN")[0], about("team", "MEMBER_DOWN")[0]);
+  await until("the next master delivers", () => alertsWith("late", "MEMBER_DOWN").length > 0);
+  assertEquals(alertsWith("late", "MEMBER_DOWN")[0], alertsWith("team", "MEMBER_DOWN")[0]);
 
   if (etcd) {
     await site.ok("remove alan");
     await until(
       "the removal is reported",
       () =>
-        about("team", "MEMBER_DOWN").some(({ description }) =>
+        alertsWith("team", "MEMBER_DOWN").some(({ description }) =>
           /alan was removed/.test(description)
         ),
     );
@@ -67,12 +69,18 @@ async function loseMembers(folder: string, etcd?: EtcdServer): Promise<void> {
 
   if (etcd) etcd.signal(0, "SIGSTOP");
   else site.nodes.get("grace")?.signal("SIGSTOP");
-  await until("the loss is reported", () => about("team", "NO_MAJORITY").length > 0);
-  assertMatch(String(about("team", "NO_MAJORITY")[0]?.title), /cannot reach (etcd|a majority)/);
+  await until("the loss is reported", () => alertsWith("team", "NO_MAJORITY").length > 0);
+  assertMatch(
+    String(alertsWith("team", "NO_MAJORITY")[0]?.title),
+    /cannot reach (etcd|a majority)/,
+  );
   assertNoUrlShown(site);
 }
 
-/** Version 0.5.0 restores only format 1. */
+/**
+ * The format of the latest backup. Version 0.5.0 restores only format 1, so a backup should use
+ * format 2 only once it contains alert channels.
+ */
 function latestFormat(site: BackupSite): number {
   const manifest = site.snapshots().findLast(({ part }) => part === "manifest");
   return JSON.parse(site.restic("dump", "--no-lock", String(manifest?.id), "/manifest.json"))
@@ -99,7 +107,7 @@ async function restore(folder: string): Promise<void> {
   await copy.found();
   await copy.until("alerts", /pulse +heartbeat[^]*is held/);
   await copy.ok("resume wiki");
-  await refuses(copy, "alerts test", /held/);
+  await assertRefused(copy, "alerts test", /held/);
   assertEquals(hook.received, []);
   await copy.ok("resume");
   await until("the heartbeat resumes", () => hook.received.length > 0);
@@ -113,25 +121,25 @@ async function manageChannels(folder: string): Promise<void> {
   assertMatch(await site.ok("call muster.metrics"), /"muster_started_after_crash",\s*0/);
   const url = hook.url("team");
   hook.faults.set("team", { status: 404 });
-  await refuses(site, "alerts add team", /nothing was stored: it answered 404/, url);
-  await refuses(site, "alerts test", /no channels/);
-  await refuses(site, `alerts add ${url}`, /cannot be an argument/);
-  await refuses(site, `alerts add team ${url}`, /cannot be an argument/);
-  await refuses(site, `alerts ${url}`, /Unknown command/);
+  await assertRefused(site, "alerts add team", /nothing was stored: it answered 404/, url);
+  await assertRefused(site, "alerts test", /no channels/);
+  await assertRefused(site, `alerts add ${url}`, /cannot be an argument/);
+  await assertRefused(site, `alerts add team ${url}`, /cannot be an argument/);
+  await assertRefused(site, `alerts ${url}`, /Unknown command/);
   hook.faults.clear();
   hook.answers.set("team", "<!DOCTYPE html><title>Thanks</title>");
   const added = await site.run("alerts add team", `${url}\n`);
   assertEquals(added.code, 0);
   assertMatch(added.err, /web page: check that the test has arrived/);
-  await refuses(site, "alerts add team", /--replace/, url);
+  await assertRefused(site, "alerts add team", /--replace/, url);
   await site.ok("alerts add team --replace", hook.url("other"));
   await site.ok("alerts add pulse --heartbeat", hook.url("pulse"));
-  await refuses(site, "alerts silence 1h adda", /that name.*ada/);
+  await assertRefused(site, "alerts silence 1h adda", /that name.*ada/);
   await site.ok("alerts silence 1h ada");
   assertEquals(await site.ok("secret list"), "The cluster has no secrets");
   site.environment = { MUSTER_TOKEN: await site.ok("token create --role operator") };
-  await refuses(site, "alerts remove team", /admin/);
-  await refuses(site, "alerts add more", /admin/, url);
+  await assertRefused(site, "alerts remove team", /admin/);
+  await assertRefused(site, "alerts add more", /admin/, url);
   site.environment = {};
 
   site.admin = await site.ok("ca --rotate --stolen");
@@ -146,12 +154,12 @@ async function manageChannels(folder: string): Promise<void> {
   assertMatch(await site.ok("alerts"), /ada is silenced/);
   assertEquals(await site.ok("alerts silence 0 ada"), "Nothing is silenced");
   await site.ok("alerts remove team");
-  await refuses(site, "alerts test team", /no channel team/);
+  await assertRefused(site, "alerts test team", /no channel team/);
   assertNoUrlShown(site);
 }
 
 Deno.test("alerts on real nodes", async (test) => {
-  // They mostly wait, so they run together, which the sanitizers of steps do not allow.
+  // The steps mostly wait, so they run concurrently. Deno allows that only without sanitizers.
   const together = { sanitizeOps: false, sanitizeResources: false, sanitizeExit: false };
   const step = (name: string, check: (folder: string) => Promise<void>, ignore = false) =>
     test.step({ ...together, name, ignore, fn: () => inFolder(check) });

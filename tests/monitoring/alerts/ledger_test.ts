@@ -1,13 +1,14 @@
+/** Tests when alerts, reminders and resolutions are sent, by replaying problems in virtual time. */
 import { assert, assertEquals } from "@std/assert";
 import { OUTBOX_MESSAGES } from "../../../lib/monitoring/alerts/ledger/limits.ts";
 import {
   advance,
+  afterTakeover,
   emptyLedger,
   type Item,
   type KnownMember,
   type Message,
   Outbox,
-  takenOver,
 } from "../../../lib/monitoring/alerts/ledger/mod.ts";
 import type { Silence } from "../../../lib/monitoring/alerts/protocol/mod.ts";
 import type { Problem, ProblemList } from "../../../lib/monitoring/problems/mod.ts";
@@ -33,8 +34,9 @@ const HOST = problem("ada", { code: "MEMBER_DOWN", subject: { kind: "member", na
 const WEB = problem("web");
 const EFFECT = problem("web", { cause: "ada" });
 
-/** A ledger in virtual seconds. Each step reads it from JSON, as a new master does. */
+/** Drives a ledger in virtual seconds. Each step reloads it from JSON, as a new master does. */
 class Timeline {
+  /** A line for each message: `SECOND STATE ID EFFECTS…`, and `+N` if it omits N items. */
   readonly sent: string[] = [];
   readonly items: Item[] = [];
   members: KnownMember[] | undefined;
@@ -43,28 +45,30 @@ class Timeline {
   step = 5;
   now = 0;
 
+  /** Lets `seconds` pass, during which a survey finds these problems every `step` seconds. */
   pass(seconds: number, problems: Problem[] = [], rest: Partial<ProblemList> = {}): this {
     for (const end = this.now + seconds; this.now < end; this.now += this.step) {
       const time = this.now * 1_000;
       const list = { time, problems, events: [], missing: [], isHeld: false, ...rest };
-      const { ledger, news } = advance(JSON.parse(this.stored), list, this.silences, this.members);
+      const { ledger, batch } = advance(JSON.parse(this.stored), list, this.silences, this.members);
       this.stored = JSON.stringify(ledger);
-      if (news === undefined) continue;
-      assert(!JSON.stringify(news).includes("program output"));
-      this.items.push(...news.items);
-      const items = news.items.map(({ state, id, effects }) => [state, id, ...effects].join(" "));
-      this.sent.push(`${this.now} ${items.join(", ")}${news.omitted ? ` +${news.omitted}` : ""}`);
+      if (batch === undefined) continue;
+      assert(!JSON.stringify(batch).includes("program output"));
+      this.items.push(...batch.items);
+      const items = batch.items.map(({ state, id, effects }) => [state, id, ...effects].join(" "));
+      this.sent.push(`${this.now} ${items.join(", ")}${batch.omitted ? ` +${batch.omitted}` : ""}`);
     }
     return this;
   }
 }
 
-Deno.test("a cause and its effects give one message, a daily reminder and one end", () => {
+Deno.test("a cause and its effects give one message, a daily reminder and one resolution", () => {
   const timeline = new Timeline().pass(10, [WEB]).pass(90, [HOST, EFFECT]);
   timeline.step = 100;
   const { stored } = timeline;
   assertEquals(timeline.pass(DAY - 100, [HOST, EFFECT]).stored, stored);
-  timeline.pass(200, [HOST, EFFECT]).step = 5;
+  timeline.pass(200, [HOST, EFFECT]);
+  timeline.step = 5;
   assertEquals(timeline.pass(45, [WEB]).pass(300).sent, [
     "70 firing ada web",
     "86500 reminder ada web",
@@ -72,7 +76,7 @@ Deno.test("a cause and its effects give one message, a daily reminder and one en
   ]);
 });
 
-Deno.test("an effect that outlasts its cause is sent with that one's end", () => {
+Deno.test("an effect that outlasts its cause is sent with the cause's resolution", () => {
   const { sent } = new Timeline().pass(100, [HOST, EFFECT])
     .pass(10, [problem("db"), { ...WEB, cause: "db" }]).pass(300, [WEB]);
   assertEquals(sent, ["60 firing ada web", "290 firing web, resolved ada"]);
@@ -96,7 +100,7 @@ Deno.test("a new master continues a wait, but does not count a long time without
   for (const { at, sent } of [{ at: 50, sent: 60 }, { at: 600, sent: 630 }]) {
     const timeline = new Timeline().pass(10, [HOST]);
     timeline.now = at;
-    timeline.stored = JSON.stringify(takenOver(JSON.parse(timeline.stored), at * 1_000));
+    timeline.stored = JSON.stringify(afterTakeover(JSON.parse(timeline.stored), at * 1_000));
     assertEquals(timeline.pass(100, [HOST]).sent, [`${sent} firing ada`]);
   }
 });
@@ -115,6 +119,7 @@ Deno.test("a cause is sent again when it takes down another application, but not
   assert(timeline.sent.length <= 6);
 });
 
+/** An application that is down because the host ada is. */
 function victim(app: string): Problem {
   return problem(app, { cause: "ada", subject: { kind: "app", name: app, app } });
 }
@@ -138,9 +143,9 @@ Deno.test("rare missed surveys send nothing, and do not hide a death", () => {
   assertEquals(timeline.pass(100, [HOST]).sent, ["7260 firing ada"]);
 });
 
-Deno.test("an outage that has ended lends its start to no later one", () => {
+Deno.test("a new outage does not inherit the start time of an earlier one", () => {
   const timeline = new Timeline().pass(20, [WEB]).pass(100).pass(15, [], { missing: ["apps"] });
-  // `status` takes the start of every entry that is not gone.
+  // The entry must stay marked as gone, or `muster status` would reuse its start time.
   assertEquals(JSON.parse(timeline.stored).tracked[0].goneSince, 20_000);
   assertEquals(timeline.pass(100, [WEB]).items.map(({ since }) => since), [135_000]);
 });
@@ -159,7 +164,7 @@ Deno.test("the death of a flapping host is sent, although its alert is still ope
   assertEquals(timeline.items[1]?.message, "ada (again, for 3m0s)");
 });
 
-Deno.test("an end says that a member has not come back, and what is still wrong", () => {
+Deno.test("a resolution says that a member has not come back, and what is still wrong", () => {
   const removed = { name: "ada", state: "left", removed: true } as const;
   const planned = { ...WEB, planned: { kind: "deploy", subject: WEB.subject, since: 0 } } as const;
   const cases: { members: KnownMember[]; outcome?: string }[] = [

@@ -1,4 +1,6 @@
-"""SMTP servers on HOST. Prints their ports, then each mail, as JSON lines.
+"""Runs three SMTP servers for tests on HOST: plain, STARTTLS and implicit TLS.
+
+Prints their ports, then each received mail, as JSON lines. Exits when stdin closes.
 
     mail_server.py HOST CERTIFICATE KEY PASSWORD
 """

@@ -16,7 +16,10 @@ export interface Mail {
   readonly text: string;
 }
 
-/** aiosmtpd with a private CA. With TLS it requires a login. */
+/**
+ * Runs real SMTP servers (`mail_server.py`) for tests of mail alerts, and collects what they
+ * receive. The TLS modes use a certificate from a new private CA, and require a login.
+ */
 export class MailServer implements AsyncDisposable {
   readonly caFile: string;
   readonly mails: Mail[] = [];
@@ -49,9 +52,8 @@ export class MailServer implements AsyncDisposable {
     await eventually("the mail server listens", () => this.#ports !== undefined, [], 60_000);
     const rest = `${this.#host}:${this.#ports?.[mode]}?from=muster@shop.test&to=ops+a@shop.test`;
     if (mode === "plain") return `smtp://${rest}&tls=off`;
-    return `${mode === "tls" ? "smtps" : "smtp"}://ops@shop.test:${
-      encodeURIComponent(PASSWORD)
-    }@${rest}`;
+    const scheme = mode === "tls" ? "smtps" : "smtp";
+    return `${scheme}://ops@shop.test:${encodeURIComponent(PASSWORD)}@${rest}`;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

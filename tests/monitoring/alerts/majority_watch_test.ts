@@ -1,9 +1,10 @@
+/** Tests that when two voters lose the majority together, only one of them sends the alert. */
 import { assertEquals } from "@std/assert";
 import type { AlertsDependencies } from "../../../lib/monitoring/alerts/dependencies.ts";
 import { MajorityWatch } from "../../../lib/monitoring/alerts/sending/majority_watch.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
-/** The sender of each message that two voters write in ten minutes. */
+/** Runs two voters for ten virtual minutes, and returns the sender of each message. */
 async function sendersOf(isLostAt: (second: number) => boolean): Promise<string[]> {
   const clock = new ManualClock();
   const voters = ["ada", "grace"];
@@ -11,7 +12,7 @@ async function sendersOf(isLostAt: (second: number) => boolean): Promise<string[
   const senders: string[] = [];
   let isLost = true;
   for (const id of voters) {
-    // Only a new message draws an id.
+    // An id is generated once for each message, so this stub records who sends one.
     const ids = { next: () => senders.push(id) };
     const dependencies = {
       node: { id, self: { name: id }, store: {}, ports: { clock, ids } },
@@ -19,7 +20,7 @@ async function sendersOf(isLostAt: (second: number) => boolean): Promise<string[
       consensus: { view: { voters }, nameOf: String },
       membership: { member() {}, members: () => voters.map((id) => ({ id, state: "alive" })) },
       state: { leaderCalls: { call: () => isLost && Promise.reject(new Error("no answer")) } },
-      rpc: { client: { call: (to: string) => Promise.resolve(watches.get(to)?.standing) } },
+      rpc: { client: { call: (to: string) => Promise.resolve(watches.get(to)?.status) } },
       secrets: { own: () => [] },
     } as unknown as AlertsDependencies;
     watches.set(id, new MajorityWatch(dependencies, new AbortController().signal));
@@ -32,7 +33,7 @@ async function sendersOf(isLostAt: (second: number) => boolean): Promise<string[
   return senders;
 }
 
-Deno.test("one of two voters reports a loss and its end, also if the return is shaky", async () => {
+Deno.test("one of two voters reports a loss and its end, even if the majority flaps", async () => {
   assertEquals(await sendersOf((second) => second < 200 && second !== 100), ["ada", "ada"]);
 });
 

@@ -1,6 +1,6 @@
 import type { Message } from "../../../lib/monitoring/alerts/ledger/mod.ts";
 
-/** A part of every URL and password in these tests, which nothing may show. */
+/** A marker in every test URL and password. Tests assert that no output or log contains it. */
 export const SECRET = "s3cr3t";
 
 /** A request that a {@linkcode Webhook} has received. */
@@ -11,12 +11,12 @@ export interface Received {
   readonly body: string;
 }
 
-/** An HTTP server with one endpoint for each name. */
+/** A fake receiver of alerts: an HTTP server that records the requests to its named endpoints. */
 export class Webhook implements AsyncDisposable {
   readonly received: Received[] = [];
   /** How endpoints fail, by name. The others accept everything. */
   readonly faults = new Map<string, ResponseInit | "hang">();
-  /** The bodies of answers, by name. The others quote the URL. */
+  /** Response bodies, by endpoint. The default echoes the URL, to catch errors that leak a body. */
   readonly answers = new Map<string, string | ReadableStream<Uint8Array>>();
   readonly #accepted = new Set<Received>();
   readonly #closed = Promise.withResolvers<void>();

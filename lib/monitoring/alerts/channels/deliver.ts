@@ -6,7 +6,8 @@ import { type Receipt, sendRequest } from "./http.ts";
 import { DELIVERY_MS } from "./limits.ts";
 
 /**
- * Makes one attempt, and leaves no connection open.
+ * Makes one attempt, with a timeout, to deliver an alert message by HTTP or SMTP. It leaves no
+ * connection open.
  *
  * @throws {DeliveryError} unless the channel has accepted the message.
  */
@@ -14,24 +15,25 @@ export async function deliver(
   clock: Clock,
   channel: Channel,
   message: Message,
-  over: AbortSignal,
+  stopped: AbortSignal,
 ): Promise<Receipt> {
-  // On a terminal, Deno's prompt would block the node.
+  // The permission is checked first, because Deno's prompt for it would block the node.
   const url = new URL(channel.url);
   const host = `${url.hostname}:${portOf(url)}`;
   if (Deno.permissions.querySync({ name: "net", host }).state !== "granted") {
     throw new DeliveryError("the node needs --allow-net for its host");
   }
-  const late = new AbortController();
-  const timer = clock.setTimer(DELIVERY_MS, () => late.abort());
-  const signal = AbortSignal.any([over, late.signal]);
+  const timeout = new AbortController();
+  const timer = clock.setTimer(DELIVERY_MS, () => timeout.abort());
+  const signal = AbortSignal.any([stopped, timeout.signal]);
   try {
     if (channel.kind !== "mail") return await sendRequest(clock, channel, message, signal);
     await (await loadMail())(channel, message, signal);
     return {};
   } catch (error) {
-    if (!late.signal.aborted) throw DeliveryError.from(error);
-    // A server that expects TLS at once waits for the client, which waits for a greeting.
+    if (!timeout.signal.aborted) throw DeliveryError.from(error);
+    // With smtp:// on a TLS port, both sides wait: the server for a TLS handshake, and the client
+    // for an SMTP greeting.
     const hint = url.protocol === "smtp:" ? ": a TLS port, such as 465, needs smtps://" : "";
     throw new DeliveryError(`it did not answer within ${DELIVERY_MS / 1_000} s${hint}`);
   } finally {

@@ -1,14 +1,23 @@
 import { messageOf, type Millis } from "../../../base/core/mod.ts";
 
-const NETWORK_FAULTS: readonly (readonly [pattern: RegExp, reason: string])[] = [
-  [/refused/i, "the connection was refused"],
-  [/dns error|lookup|ENOTFOUND|EAI_AGAIN/i, "its host name does not resolve"],
-  [/certificate|UnknownIssuer/i, "its certificate is not trusted: for a private CA, give --ca"],
-  [/\btls\b|\bssl|corrupt message/i, "the TLS handshake failed: check the scheme and the port"],
-  [/unreach/i, "there is no route to its host"],
+const NETWORK_FAULTS: readonly { pattern: RegExp; reason: string }[] = [
+  { pattern: /refused/i, reason: "the connection was refused" },
+  { pattern: /dns error|lookup|ENOTFOUND|EAI_AGAIN/i, reason: "its host name does not resolve" },
+  {
+    pattern: /certificate|UnknownIssuer/i,
+    reason: "its certificate is not trusted: for a private CA, give --ca",
+  },
+  {
+    pattern: /\btls\b|\bssl|corrupt message/i,
+    reason: "the TLS handshake failed: check the scheme and the port",
+  },
+  { pattern: /unreach/i, reason: "there is no route to its host" },
 ];
 
-/** Why a channel did not accept a message. It has nothing of the URL, and no `cause`. */
+/**
+ * Why an alert could not be delivered to a channel. It is safe to log: it has neither the text of
+ * the original error nor a `cause`, since those may quote the URL with its credentials.
+ */
 export class DeliveryError extends Error {
   /** How long the server asked us to wait; 0 if it did not. */
   readonly retryAfterMs: Millis;
@@ -22,11 +31,11 @@ export class DeliveryError extends Error {
     this.isRejected = details.isRejected ?? false;
   }
 
-  /** Classifies any error. */
+  /** Converts any error, replacing its text with one of a few fixed reasons. */
   static from(error: unknown): DeliveryError {
     if (error instanceof DeliveryError) return error;
     const text = `${messageOf(error)} ${error instanceof Error ? messageOf(error.cause) : ""}`;
-    const known = NETWORK_FAULTS.find(([pattern]) => pattern.test(text));
-    return new DeliveryError(known?.[1] ?? "the connection failed");
+    const known = NETWORK_FAULTS.find(({ pattern }) => pattern.test(text));
+    return new DeliveryError(known?.reason ?? "the connection failed");
   }
 }

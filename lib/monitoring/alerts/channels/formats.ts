@@ -1,4 +1,7 @@
-/** The request that each kind of channel gets. */
+/**
+ * Formats an alert as the HTTP request that each kind of channel expects. Alerts contain names that
+ * users chose, so every format keeps them from being rendered as markup or mentions.
+ */
 import type { Message } from "../ledger/mod.ts";
 import { type Channel, formatOf } from "./channel.ts";
 import {
@@ -13,11 +16,12 @@ import { textOf, titleOf } from "./text.ts";
 const SUPPRESS_EMBEDS = 1 << 2;
 const NTFY_PRIORITY = { default: 3, high: 4 };
 
-/** Without a body, it is a `GET`. */
+/** The URL and the JSON body to post. A heartbeat has no body, and is sent as a `GET`. */
 export function requestOf(channel: Channel, message: Message): { url: URL; body?: object } {
   const url = new URL(channel.url);
   const title = titleOf(message);
-  // Chat servers would render a field named `text` or `content` as markup.
+  // These are the generic webhook's fields. The text is named `description`, because a chat server
+  // would render a field named `text` or `content` as markup.
   const fields = { ...message, title, description: textOf(message) };
   switch (formatOf(channel)) {
     case "slack": {
@@ -33,7 +37,8 @@ export function requestOf(channel: Channel, message: Message): { url: URL; body?
       return { url, body: { content, allowed_mentions: { parse: [] }, flags: SUPPRESS_EMBEDS } };
     }
     case "ntfy": {
-      // JSON goes to the server's root, and keeps names out of the headers.
+      // ntfy takes JSON at its root URL. Posting to the topic's URL instead would put the title,
+      // with arbitrary names in it, into an HTTP header.
       const topic = url.pathname.slice(url.pathname.lastIndexOf("/") + 1);
       url.pathname = url.pathname.slice(0, -topic.length);
       const isUrgent = message.items
@@ -42,18 +47,21 @@ export function requestOf(channel: Channel, message: Message): { url: URL; body?
       return { url, body: { topic, title, message: textOf(message, NTFY_TEXT_BYTES), priority } };
     }
     case "teams": {
-      // A workflow may be the user's own, and read a webhook's fields. A connector cannot.
+      // A Teams workflow can be customized to read the generic fields, so it gets them besides the
+      // card. An Office 365 connector cannot, and gets only the card.
       const isConnector = url.hostname.endsWith(".office.com");
       return { url, body: { ...!isConnector && fields, ...cardOf(message) } };
     }
     case "mattermost":
     case "rocketchat":
-      // These ignore a webhook's fields, which a script or a server with a similar URL may read.
+      // Both show only `text`. The generic fields are for an integration script, or for a custom
+      // webhook whose URL merely looks like theirs.
       return { url, body: { ...fields, text: codeBlockOf(message) } };
     case "googlechat":
       return { url, body: { text: codeBlockOf(message) } };
     case "telegram": {
-      // A URL from an example may bring its own text, or ask for markup.
+      // A URL copied from an example may have `text` or `parse_mode` in its query. The options move
+      // to the body, where the first is overwritten and the second is left out.
       const { parse_mode: _markup, ...options } = Object.fromEntries(url.searchParams);
       url.search = "";
       return { url, body: { ...options, text: textOf(message, CHAT_TEXT_BYTES) } };
@@ -69,14 +77,17 @@ function escapeForSlack(text: string): string {
   return text.replaceAll("&", "&amp;").replaceAll("<", "&lt;").replaceAll(">", "&gt;");
 }
 
-/** Some chats find mentions and links even in a code block. */
+/**
+ * The message as a code block. Some chats parse mentions and links even there, so `<` is replaced,
+ * and a zero-width space follows a leading `@`.
+ */
 function codeBlockOf(message: Message): string {
   const escape = (line: string): string =>
     line.replaceAll("`", "'").replaceAll("<", "‹").replace(/\B@/g, "@\u200b");
   return ["```", textOf(message, CHAT_TEXT_BYTES, escape), "```"].join("\n");
 }
 
-/** An Adaptive Card. Unlike a `TextBlock`, a `TextRun` is not Markdown. */
+/** An Adaptive Card for Teams. It uses `TextRun`, since a `TextBlock` is rendered as Markdown. */
 function cardOf(message: Message): object {
   const body = textOf(message, CHAT_TEXT_BYTES).split(/\n+/)
     .map((text) => ({ type: "RichTextBlock", inlines: [{ type: "TextRun", text }] }));

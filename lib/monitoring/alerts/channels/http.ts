@@ -1,3 +1,4 @@
+/** Delivers an alert over HTTP, and decides from the response whether it was accepted. */
 import { Buffer } from "node:buffer";
 import { type Clock, type Millis, VERSION } from "../../../base/core/mod.ts";
 import type { Message } from "../ledger/mod.ts";
@@ -5,24 +6,27 @@ import { type Channel, credentialsOf } from "./channel.ts";
 import { DeliveryError } from "./delivery_error.ts";
 import { requestOf } from "./formats.ts";
 import { ANSWER_BYTES, ANSWER_MS } from "./limits.ts";
-import { messageDoubt } from "./receivers.ts";
+import { deliveryCaveat } from "./receivers.ts";
 
 /** What is known about a message that a channel has accepted. */
 export interface Receipt {
-  /** Why it may still have reached nobody. */
-  readonly doubt?: string | undefined;
+  /** A warning for the operator, if there is reason to think that nobody will see the message. */
+  readonly caveat?: string | undefined;
 }
 
 /** The failures that Healthchecks, Teams connectors, DingTalk and WeCom report with a 2xx. */
-const FAILED_ANSWERS: readonly (readonly [pattern: RegExp, meaning: string])[] = [
-  [/^OK \(not found\)/, "it has no such check"],
-  [/^OK \(rate limited\)/, "it ignored the request, as there were too many"],
-  [/Microsoft Teams endpoint returned HTTP error/, "Teams did not take the message"],
-  [/^\{\s*"errcode"\s*:\s*-?[1-9]/, "its reply reports a failure"],
+const FAILED_ANSWERS: readonly { pattern: RegExp; meaning: string }[] = [
+  { pattern: /^OK \(not found\)/, meaning: "it has no such check" },
+  { pattern: /^OK \(rate limited\)/, meaning: "it ignored the request, as there were too many" },
+  {
+    pattern: /Microsoft Teams endpoint returned HTTP error/,
+    meaning: "Teams did not take the message",
+  },
+  { pattern: /^\{\s*"errcode"\s*:\s*-?[1-9]/, meaning: "its reply reports a failure" },
 ];
-/** From a chat, this is a failure. A user's own webhook may mean something else by it. */
+/** Matches `"ok": false`. That is a failure from a chat, but a custom webhook may not mean one. */
 const NEGATIVE_ANSWER = /^\{[^{]*"(?:ok|success)"\s*:\s*false/;
-/** A site may serve a page for any request, but so may a script that did take the message. */
+/** Matches HTML. It suggests a wrong URL, but only warns, since some webhooks reply with a page. */
 const WEB_PAGE = /^<(?:!doctype html|html)/i;
 
 const STATUS_MEANINGS: Readonly<Record<number, string>> = {
@@ -60,7 +64,8 @@ export async function sendRequest(
     headers,
     body: body ? JSON.stringify(body) : null,
     redirect: "manual",
-    // The console checks this file against the browser's types, which lack this option.
+    // The web console's type check reaches this file with the browser's types, whose `fetch` has no
+    // `client` option. A spread avoids the excess property error.
     ...{ client },
     signal,
   });
@@ -69,7 +74,7 @@ export async function sendRequest(
   await response.body?.cancel();
   const meaning = meaningOf(status, channel);
   throw new DeliveryError(`it answered ${status}${meaning ? ` (${meaning})` : ""}`, {
-    retryAfterMs: pauseOf(response.headers.get("retry-after") ?? "0", clock.wallTime()),
+    retryAfterMs: parseRetryAfter(response.headers.get("retry-after") ?? "0", clock.wallTime()),
     isRejected: [400, 413, 422].includes(status),
   });
 }
@@ -83,7 +88,7 @@ function meaningOf(status: number, { kind }: Channel): string | undefined {
   return STATUS_MEANINGS[status];
 }
 
-/** The start of an answer's body. If that is late or broken, the status alone decides. */
+/** Reads the start of a response body. After a timeout or an error, it returns what has arrived. */
 async function readAnswer(clock: Clock, { body }: Response): Promise<string> {
   if (body === null) return "";
   const reader = body.getReader();
@@ -100,19 +105,22 @@ async function readAnswer(clock: Clock, { body }: Response): Promise<string> {
   return bytes.toString("utf8", 0, ANSWER_BYTES).trim();
 }
 
+/** Interprets the body of a 2xx response, and throws if it reports a failure. */
 function receiptOf({ kind, url }: Channel, status: number, answer: string): Receipt {
-  const failure = FAILED_ANSWERS.find(([pattern]) => pattern.test(answer));
-  if (failure) throw new DeliveryError(`it answered ${status}, but ${failure[1]}`);
+  const failure = FAILED_ANSWERS.find(({ pattern }) => pattern.test(answer));
+  if (failure) throw new DeliveryError(`it answered ${status}, but ${failure.meaning}`);
   if (NEGATIVE_ANSWER.test(answer)) {
-    if (kind === "webhook" || kind === "heartbeat") return { doubt: "The reply reports a failure" };
+    if (kind === "webhook" || kind === "heartbeat") {
+      return { caveat: "The reply reports a failure" };
+    }
     throw new DeliveryError(`it answered ${status}, but its reply reports a failure`);
   }
-  if (WEB_PAGE.test(answer)) return { doubt: "The URL answered with a web page" };
-  return { doubt: messageDoubt(kind, new URL(url)) };
+  if (WEB_PAGE.test(answer)) return { caveat: "The URL answered with a web page" };
+  return { caveat: deliveryCaveat(kind, new URL(url)) };
 }
 
-/** `Retry-After` has seconds or a date. */
-function pauseOf(header: string, now: number): Millis {
+/** Converts a `Retry-After` header, which holds seconds or a date, to a delay. */
+function parseRetryAfter(header: string, now: number): Millis {
   const pauseMs = /^[\d.]+$/.test(header) ? Number(header) * 1_000 : Date.parse(header) - now;
   return Math.max(0, pauseMs || 0);
 }

@@ -1,3 +1,4 @@
+/** Delivers an alert by SMTP with nodemailer. This file is loaded only for mail channels. */
 import { once } from "node:events";
 import { connect } from "node:net";
 import MailComposer from "npm:nodemailer@11.4.1/lib/mail-composer";
@@ -8,7 +9,7 @@ import { type Channel, credentialsOf, mailOptionsOf, portOf } from "./channel.ts
 import { DeliveryError } from "./delivery_error.ts";
 import { textOf, titleOf } from "./text.ts";
 
-/** By the library's error code. */
+/** What the server refused, by nodemailer's error code. */
 const REFUSALS: Readonly<Record<string, string>> = {
   EAUTH: "the login",
   EENVELOPE: "the sender or a recipient",
@@ -38,7 +39,7 @@ export async function sendMail(
   const secure = url.protocol === "smtps:";
   const host = url.hostname.replace(/^\[|\]$/g, "");
   const port = portOf(url);
-  // With our own socket and name, the library needs no permission besides the network.
+  // Given a socket and a client name, nodemailer needs no Deno permission besides the network.
   const socket = connect({ host, port }).on("error", () => {});
   const smtp = new SMTPConnection({
     connection: socket,
@@ -54,6 +55,7 @@ export async function sendMail(
   failed.promise.catch(() => {});
   smtp.on("error", failed.reject).on("end", () => failed.reject(new Error("closed")));
   const stopListening = onAbort(signal, () => failed.reject(signal.reason));
+  // Awaits one callback-style SMTP command, and rejects early on a disconnect or an abort.
   const step = <Result>(start: (done: (error?: unknown, result?: Result) => void) => void) =>
     new Promise<Result | undefined>((resolve, reject) => {
       failed.promise.catch(reject);
@@ -68,12 +70,13 @@ export async function sendMail(
       smtp.send({ from, to }, content, done)
     );
     smtp.quit();
-    // A retry would flood the other recipients, so only a test fails for this.
+    // If only some recipients are refused, a real alert counts as delivered, because each retry
+    // would mail the others again. A test message fails, so that the operator finds out.
     if (sent?.rejected.length && message.isTest) {
       throw new DeliveryError(`it refused ${sent.rejected.length} of ${to.length} recipients`);
     }
   } catch (error) {
-    throw explained(error);
+    throw translateSmtpError(error);
   } finally {
     stopListening();
     smtp.close();
@@ -81,7 +84,8 @@ export async function sendMail(
   }
 }
 
-function explained(error: unknown): unknown {
+/** Converts an SMTP error reply to a `DeliveryError`. Other errors are returned unchanged. */
+function translateSmtpError(error: unknown): unknown {
   const { code = "", responseCode } = error as { code?: string; responseCode?: number };
   if (!responseCode || responseCode > 599) return error;
   return new DeliveryError(`it answered ${responseCode} to ${REFUSALS[code] ?? "the connection"}`, {

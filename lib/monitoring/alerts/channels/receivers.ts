@@ -1,4 +1,7 @@
-/** What a URL says about the service behind it. Patterns match its host name and path. */
+/**
+ * Recognizes the service behind an alert channel's URL, to choose the message format and to explain
+ * common mistakes. URL patterns are matched against the host name followed by the path.
+ */
 import type { ChannelKind } from "../protocol/mod.ts";
 
 /** The form of a mail channel's URL. */
@@ -8,9 +11,9 @@ interface Receiver {
   readonly kind: ChannelKind;
   /** The URLs that take messages. */
   readonly endpoint?: RegExp;
-  /** Its other URLs, such as those in a browser's address bar. */
+  /** The service's other URLs, which a user may copy from a browser by mistake. */
   readonly pages?: RegExp;
-  /** Its schemes in Apprise, shoutrrr and web frameworks. */
+  /** The URL schemes that other tools use for it: Apprise, shoutrrr and web frameworks. */
   readonly schemes: RegExp;
   /** Which URL to give instead. */
   readonly advice: string;
@@ -87,7 +90,7 @@ const MONITOR_PAGES = /\/checks\/[\da-f-]{36}\/(details|log)\b|^[^/]+\/dashboard
 /** The format that a URL's service expects. */
 export function kindOf(url: URL): ChannelKind {
   if (url.protocol.startsWith("smtp")) return "mail";
-  return RECEIVERS.find(({ endpoint }) => endpoint?.test(placeOf(url)))?.kind ?? "webhook";
+  return RECEIVERS.find(({ endpoint }) => endpoint?.test(hostAndPathOf(url)))?.kind ?? "webhook";
 }
 
 /** What to give instead of a URL with another tool's scheme. */
@@ -96,44 +99,45 @@ export function schemeAdvice(scheme: string): string | undefined {
 }
 
 /** Why nobody would see the messages that are sent to a URL. */
-export function messageObstacle(url: URL): string | undefined {
+export function whyUnusableForMessages(url: URL): string | undefined {
   if (kindOf(url) !== "webhook") return undefined;
-  const place = placeOf(url);
+  const address = hostAndPathOf(url);
   if (url.hostname === "hc-ping.com") {
     return "That URL expects regular requests: add it with --heartbeat";
   }
   if (Object.hasOwn(UNSUPPORTED, url.hostname)) {
-    return `${
-      UNSUPPORTED[url.hostname]
-    } is not supported: use mail, or a webhook that relays to it`;
+    const service = UNSUPPORTED[url.hostname];
+    return `${service} is not supported: use mail, or a webhook that relays to it`;
   }
-  return RECEIVERS.find(({ pages }) => pages?.test(place))?.advice;
+  return RECEIVERS.find(({ pages }) => pages?.test(address))?.advice;
 }
 
-/** Why a URL may show nobody the messages that it accepts. That depends on how it is set up. */
-export function messageDoubt(kind: ChannelKind, url: URL): string | undefined {
+/** A warning for a service that, depending on its setup, may accept messages and not show them. */
+export function deliveryCaveat(kind: ChannelKind, url: URL): string | undefined {
   if (kind === "heartbeat") return undefined;
   if (kind === "teams") return "Teams accepts a message before its workflow runs";
-  const place = placeOf(url);
-  if (SLACK_WORKFLOW.test(place)) return "A Slack workflow shows only the variables that it names";
-  const isMonitor = [HEALTHCHECKS, UPTIME_KUMA, OTHER_MONITORS].some((each) => each.test(place));
+  const address = hostAndPathOf(url);
+  if (SLACK_WORKFLOW.test(address)) {
+    return "A Slack workflow shows only the variables that it names";
+  }
+  const isMonitor = [HEALTHCHECKS, UPTIME_KUMA, OTHER_MONITORS].some((each) => each.test(address));
   return isMonitor ? "That looks like a monitor's URL, which usually needs --heartbeat" : undefined;
 }
 
-/** Why requests to a URL would not count as signs of life. */
-export function heartbeatObstacle(url: URL): string | undefined {
-  const place = placeOf(url);
-  if (RECEIVERS.some(({ pages }) => pages?.test(place))) {
+/** Why a URL cannot work as a heartbeat, whose monitor must raise an alarm when the pings stop. */
+export function whyUnusableForHeartbeats(url: URL): string | undefined {
+  const address = hostAndPathOf(url);
+  if (RECEIVERS.some(({ pages }) => pages?.test(address))) {
     return "A chat does not notice when requests stop: add it without --heartbeat";
   }
-  if (MONITOR_PAGES.test(place)) return "That is the monitor's page: give its ping or push URL";
-  if (HEALTHCHECKS.test(place) && /\/(fail|start|log)$/.test(place)) {
+  if (MONITOR_PAGES.test(address)) return "That is the monitor's page: give its ping or push URL";
+  if (HEALTHCHECKS.test(address) && /\/(fail|start|log)$/.test(address)) {
     return "That URL never reports success: remove /fail, /start or /log from its end";
   }
-  const isDown = UPTIME_KUMA.test(place) && (url.searchParams.get("status") || "up") !== "up";
+  const isDown = UPTIME_KUMA.test(address) && (url.searchParams.get("status") || "up") !== "up";
   return isDown ? "That URL never reports success: it needs status=up" : undefined;
 }
 
-function placeOf({ hostname, pathname }: URL): string {
+function hostAndPathOf({ hostname, pathname }: URL): string {
   return hostname + pathname;
 }

@@ -1,3 +1,4 @@
+/** Renders an alert message as plain text. */
 import { formatAge, sanitize, utf8Bytes } from "../../../base/core/mod.ts";
 import { type Item, type Message, shortened } from "../ledger/mod.ts";
 import { TITLE_CHARACTERS } from "./limits.ts";
@@ -11,7 +12,10 @@ export function titleOf({ items: [first, ...others], omitted, at }: Message): st
   return `[muster] ${headline}${more > 0 ? ` (and ${more} more)` : ""}`;
 }
 
-/** The whole message. To fit `limitBytes` after `escape`, it loses lines from the end. */
+/**
+ * The text of a message, with `escape` applied to each line. To fit `limitBytes`, it drops items
+ * from the end, and then lines of the only remaining item. The footer is always kept.
+ */
 export function textOf(
   message: Message,
   limitBytes = Infinity,

@@ -1,38 +1,43 @@
-/** Milliseconds that a problem must last to be sent: restarts and elections take less. */
+/** The delays, backoffs and size limits that decide when an alert is sent. */
+
+/** Milliseconds that a problem must last before it alerts: restarts and elections take less. */
 export const WAIT_MS = 60_000;
-/** Milliseconds of that wait once its cause is gone: a crash loop takes two minutes to clear. */
+/**
+ * Milliseconds that a problem must outlast its reported cause before it alerts by itself: a crash
+ * loop takes two minutes to clear.
+ */
 export const RECOVERY_WAIT_MS = 180_000;
-/** Milliseconds between outages that still add up to that wait, as in a reboot loop. */
+/** Milliseconds between short outages within which their durations add up, as in a reboot loop. */
 export const RELAPSE_MS = 300_000;
 /** Percent of the time between outages that is taken off their sum, so rare ones never add up. */
 export const DECAY_PERCENT = 10;
-/** Milliseconds that it must be gone to have ended, since a crashing program runs in between. */
+/** Milliseconds that a problem must be gone to be resolved: a program runs between its crashes. */
 export const CLEAR_MS = 30_000;
-/** Recent ends that are not yet flapping: a repair may take a few attempts. */
-export const TOLERATED_ENDS = 2;
-/** Factor on that wait for each further end, so that a flapping problem sends few messages. */
+/** Recent resolutions of a problem that do not count as flapping: a repair may take a few tries. */
+export const TOLERATED_RESOLUTIONS = 2;
+/** Factor on `CLEAR_MS` for each further resolution, so a flapping problem sends few messages. */
 export const FLAP_FACTOR = 8;
-/** Milliseconds of the longest such wait: at most four ends a day. */
+/** Milliseconds at which that backoff is capped: a flapping problem resolves four times a day. */
 export const LONGEST_CLEAR_MS = 6 * 3_600_000;
-/** Milliseconds for which an end counts as recent: a fault may return every night. */
+/** Milliseconds for which a resolution counts as recent: a fault may return every night. */
 export const FLAP_MEMORY_MS = 86_400_000;
 /** Milliseconds between reminders: more frequent ones get ignored. */
 export const REMINDER_MS = 86_400_000;
-/** Milliseconds that an open problem must be back to be sent again: longer than a reboot. */
+/** Milliseconds that an unresolved problem must be back to alert again: longer than a reboot. */
 export const REPEAT_WAIT_MS = 180_000;
-/** Milliseconds up to which that doubles with each message: such an outage is always news. */
+/** Milliseconds up to which `REPEAT_WAIT_MS` doubles: an hour's outage always deserves an alert. */
 export const LONGEST_REPEAT_WAIT_MS = 3_600_000;
-/** Messages that may follow each other closely: enough for a few incidents and their ends. */
+/** Messages that the rate limit allows in a burst: a few incidents and their resolutions. */
 export const MESSAGE_BURST = 6;
-/** Milliseconds between messages beyond those: 144 a day, and ntfy.sh allows 250. */
+/** Milliseconds between messages after a burst: that makes 144 a day, and ntfy.sh allows 250. */
 export const MESSAGE_INTERVAL_MS = 600_000;
-/** Problems that are tracked, and likewise ends and events: with etcd, the table is one key. */
+/** Entries in each of the ledger's lists: with the etcd backend, they must all fit in one key. */
 export const TRACKED = 384;
 /** Tracked problems with one code, so that failing programs leave room for a dead host. */
 export const TRACKED_PER_CODE = 64;
-/** Problems that one message describes. It counts the others. */
+/** Problems that one message describes. For the rest, it gives only their number. */
 export const MESSAGE_ITEMS = 10;
-/** Effects that it lists for each: `muster status` has the rest. */
+/** Effects that a message lists under each problem: `muster status` shows the rest. */
 export const ITEM_EFFECTS = 5;
 /** Characters of one line in a message, so that a problem with its effects fits any channel. */
 export const LINE_CHARACTERS = 240;

@@ -1,9 +1,10 @@
+/** The contents of an alert message, before it is formatted for a channel such as Slack or mail. */
 import type { Finding, Severity, Subject } from "../../problems/mod.ts";
 import { ITEM_EFFECTS, LINE_CHARACTERS } from "./limits.ts";
 
 /** What a message says about one problem or event. */
 export interface Item {
-  /** An `event` happens once, and has no end. */
+  /** Why the item is sent. An `event` happens once, and is never resolved. */
   readonly state: "firing" | "reminder" | "resolved" | "event";
   /** The problem's id. */
   readonly id: string;
@@ -11,7 +12,7 @@ export interface Item {
   readonly code: string;
   /** What it is about. */
   readonly subject: Subject;
-  /** The worst of it and its effects. */
+  /** The highest severity among the problem and the problems that it causes. */
   readonly severity: Severity;
   /** When it began. */
   readonly since: number;
@@ -19,7 +20,7 @@ export interface Item {
   readonly endedAt?: number;
   /** Set if it has ended only because its member is no longer in the cluster. */
   readonly outcome?: "removed" | "forgotten";
-  /** One line. */
+  /** A one-line description. */
   readonly message: string;
   /** The command to run next. */
   readonly next: string | null;
@@ -27,33 +28,36 @@ export interface Item {
   readonly effects: readonly string[];
 }
 
-/** All that is due at one time. */
-export interface News {
-  /** The most urgent first. */
+/** The alerts that are due at the same time, and so share a message. */
+export interface AlertBatch {
+  /** The alerts, most urgent first. */
   readonly items: readonly Item[];
-  /** How many more there are. */
+  /** The number of further alerts that did not fit. */
   readonly omitted: number;
 }
 
-/** What a channel gets. Webhooks get these fields. */
-export interface Message extends News {
-  /** The same in each attempt. */
+/** A complete alert message. Webhooks receive these fields as JSON. */
+export interface Message extends AlertBatch {
+  /** An id that stays the same across retries, so that a receiver can drop duplicates. */
   readonly id: string;
   /** The cluster's id. */
   readonly cluster: string;
-  /** The tag `cluster` of the sender, or else the end of the id. */
+  /** The sender's `cluster` tag, or else the last characters of the cluster's id. */
   readonly clusterName: string;
   /** The member that wrote it. */
   readonly from: string;
   /** When it was written. */
   readonly at: number;
-  /** Whether an operator asked for it. It has no items then. */
+  /** Whether this is a test message, which has no items. */
   readonly isTest: boolean;
-  /** How many messages this channel has missed since its last. */
+  /** How many messages for this channel were dropped since its last successful delivery. */
   readonly dropped: number;
 }
 
-/** It names each field, so that a problem's `detail` stays in the cluster. */
+/**
+ * Builds the item for a problem or event. Fields are copied one by one to leave out `detail`, which
+ * may quote a program's output and so must not leave the cluster.
+ */
 export function itemOf(
   state: Item["state"],
   finding: Finding,
@@ -73,7 +77,7 @@ export function itemOf(
   };
 }
 
-/** The first few messages, and the number of the others. */
+/** The messages of the first few effects, and a line that counts the rest. */
 export function effectLines(effects: readonly Finding[]): string[] {
   const lines = effects.slice(0, ITEM_EFFECTS).map(({ message }) => shortened(message));
   if (effects.length > ITEM_EFFECTS) lines.push(`and ${effects.length - ITEM_EFFECTS} more`);

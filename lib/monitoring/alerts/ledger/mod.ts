@@ -1,13 +1,15 @@
 /**
- * Decides what to send, and when. It is pure, and its state is JSON, which the next master reads.
- * Times are therefore Unix milliseconds.
+ * Decides which alerts to send, and when. The code is pure. Its state is JSON, which the next
+ * master reads, so times are Unix milliseconds instead of readings of a monotonic clock.
  *
- *     problem ─► waits a minute ─► sent ─► daily reminder ─► gone for a while ─► its end is sent
+ *     problem ─► waits a minute ─► sent ─► daily reminder ─► gone for a while ─► resolved
  *
  * | owns                                        | file          |
  * |---------------------------------------------|---------------|
  * | how long each problem has lasted            | `tracking.ts` |
- * | grouping, reminders, ends and the rate      | `ledger.ts`   |
+ * | silences, batching and the rate limit       | `ledger.ts`   |
+ * | when an alert or a reminder is due          | `firing.ts`   |
+ * | when a resolution is due                    | `resolved.ts` |
  * | the contents of a message                   | `message.ts`  |
  * | the messages that channels have yet to get  | `outbox.ts`   |
  * | bounds                                      | `limits.ts`   |
@@ -15,6 +17,7 @@
  * @module
  */
 export * from "./ledger.ts";
-export { type Item, type Message, type News, shortened } from "./message.ts";
+export { type AlertBatch, type Item, type Message, shortened } from "./message.ts";
 export * from "./outbox.ts";
+export type { KnownMember } from "./resolved.ts";
 export type { Sent, Tracked } from "./tracking.ts";

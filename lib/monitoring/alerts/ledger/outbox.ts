@@ -1,13 +1,13 @@
 import { OUTBOX_MESSAGES } from "./limits.ts";
 import type { Message } from "./message.ts";
 
-/** How deliveries to one channel stand. */
+/** The delivery queue and status of one alert channel. */
 export interface Recipient {
   /** The channel's name. */
   readonly name: string;
   /** The ids of the messages that it has yet to get, oldest first. */
   readonly waiting: readonly string[];
-  /** The messages that it will never get, and has not been told of. */
+  /** The number of messages dropped from its queue. The next delivered message reports it. */
   readonly dropped: number;
   /** When it last accepted something. */
   readonly deliveredAt: number | null;
@@ -17,11 +17,14 @@ export interface Recipient {
   readonly error: string | null;
 }
 
-/** The messages that some channel has yet to get. Its arrays are replaced, never changed. */
+/**
+ * The queues of undelivered alert messages, one for each channel. Its arrays are replaced instead
+ * of mutated, because the replicated table may hold the same arrays.
+ */
 export class Outbox {
-  /** Oldest first. */
+  /** The messages that are in at least one queue, oldest first. */
   messages: readonly Message[];
-  /** One for each channel. */
+  /** The queue and status of each channel. */
   recipients: readonly Recipient[];
 
   /** Continues with what an earlier master has stored. */
@@ -30,13 +33,13 @@ export class Outbox {
     this.recipients = recipients;
   }
 
-  /** How deliveries to a channel stand. */
+  /** A channel's queue and status, which are empty if the channel is new. */
   recipient(name: string): Recipient {
     return this.recipients.find((each) => each.name === name) ??
       { name, waiting: [], dropped: 0, deliveredAt: null, failingSince: null, error: null };
   }
 
-  /** Forgets all other channels. */
+  /** Keeps the queues of the named channels, and deletes the rest. */
   retain(names: readonly string[]): void {
     this.recipients = names.map((name) => this.recipient(name));
     this.#prune();
@@ -61,7 +64,7 @@ export class Outbox {
     return message && { ...message, dropped };
   }
 
-  /** Records a success, also for a message that was never queued. */
+  /** Records a delivery. Tests and heartbeats count too, although they are never queued. */
   delivered(name: string, message: Message, now: number): void {
     const { waiting, dropped } = this.recipient(name);
     this.#update(name, {
@@ -79,7 +82,7 @@ export class Outbox {
     this.#update(name, { failingSince: this.recipient(name).failingSince ?? now, error });
   }
 
-  /** Drops a message that the channel objects to, if it blocks a later one. */
+  /** Drops a message whose content the channel rejected, but only if it blocks a later message. */
   rejected(name: string, message: Message): void {
     const { waiting: [first, ...later], dropped } = this.recipient(name);
     if (first !== message.id || later.length === 0) return;

@@ -1,7 +1,14 @@
+/**
+ * Keeps the timers of each problem from one survey (a poll of the cluster) to the next: how long it
+ * has lasted, been critical, or been gone. `firing.ts` and `resolved.ts` decide from these timers.
+ */
 import type { Millis } from "../../../base/core/mod.ts";
 import { isOver, type Problem, type ProblemList } from "../../problems/mod.ts";
 import {
+  CLEAR_MS,
   DECAY_PERCENT,
+  FLAP_FACTOR,
+  LONGEST_CLEAR_MS,
   RECOVERY_WAIT_MS,
   RELAPSE_MS,
   TRACKED,
@@ -10,15 +17,21 @@ import {
 } from "./limits.ts";
 import { isCritical } from "./message.ts";
 
-/** A problem that is waiting, or has been sent. It changes only when the problem does. */
+/**
+ * A problem's timers and last alert. It holds start times instead of running totals, so that it
+ * needs to be stored again only when the problem changes.
+ */
 export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sources"> {
   /** When it began, or last came back. */
   readonly since: number;
-  /** Its latest cause among the problems that were sent. */
+  /** The id of its most recent cause for which an alert was sent. */
   readonly cause: string | null;
-  /** Since when it counts towards its wait: it is listed, unplanned, and without a cause. */
+  /**
+   * When it began to count towards its alert delay. It counts only while it is listed as a root
+   * cause, and no planned work, such as a deploy, explains it.
+   */
   readonly countsSince: number | null;
-  /** How long it had counted before that, less what has decayed while it was gone. */
+  /** The time counted in earlier periods, so that short outages add up. It decays between them. */
   readonly countedMs: Millis;
   /** Since when it is critical and unplanned. */
   readonly criticalSince: number | null;
@@ -30,15 +43,15 @@ export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sour
   readonly sent: Sent | null;
 }
 
-/** What the channels know of a problem. */
+/** The last alert that was sent about a problem. */
 export interface Sent extends Pick<Problem, "message" | "severity"> {
-  /** When they were told. */
+  /** When the alert was sent. */
   readonly at: number;
-  /** The start that they were told. Version 0.6.0 did not store it. */
+  /** The problem's start time, as the alert gave it. Version 0.6.0 did not store it. */
   readonly since?: number;
-  /** How many times it has fired since the last reminder, which counts as one. */
+  /** The number of alerts about the problem, for backoff. A reminder resets it to 1. */
   readonly count: number;
-  /** What it had taken down by then, and is still down. See `victimsOf`. */
+  /** The subjects that the problem had taken down by then, and that are still down. */
   readonly victims: readonly string[];
   /** The victims in all messages about it, including those that have recovered. */
   readonly reported: readonly string[];
@@ -49,11 +62,12 @@ export function victimsOf(findings: readonly Pick<Problem, "subject" | "severity
   return [...new Set(findings.filter(isCritical).map(victimOf))];
 }
 
+/** All programs and volumes of an application count as a single victim. */
 function victimOf({ subject: { app, kind, name } }: Pick<Problem, "subject">): string {
   return app ?? `${kind}:${name}`;
 }
 
-/** Updates the tracked problems from a list without advice. */
+/** Updates the timers from `list`, from which the caller has removed the severity `advice`. */
 export function track(
   before: readonly Tracked[],
   list: ProblemList,
@@ -63,24 +77,28 @@ export function track(
   const listed = new Map(list.problems.map((problem) => [problem.id, problem]));
   const kept = before.filter((entry) => !hasMoved(entry, listed.get(entry.id), now));
   const known = new Set(kept.map(({ id }) => id));
-  const added = list.problems.filter(({ id }) => !known.has(id)).map((each) => begun(each, now));
+  const added = list.problems.filter(({ id }) => !known.has(id)).map((each) => newEntry(each, now));
   const sentIds = new Set(before.filter(({ sent }) => sent).map(({ id }) => id));
   const all = [...kept, ...added].map((entry) => {
     const problem = listed.get(entry.id);
     const cause = problem?.cause && sentIds.has(problem.cause) ? problem.cause : entry.cause;
     return { ...updated(entry, problem, list), cause };
   });
+  // A problem that cleared before its alert is kept for a while, in case it comes back.
   const open = all.filter(({ sent, goneSince }) => sent || elapsed(goneSince, now) < RELAPSE_MS);
   return withoutRecovered(bounded(open, isMuted));
 }
 
-/** Whether a problem whose report has long been missing now comes from another member. */
+/**
+ * Whether a problem's member has long been unreachable, and another member now reports the same
+ * problem. That is a new failure, so its tracking starts again.
+ */
 function hasMoved(entry: Tracked, problem: Problem | undefined, now: number): boolean {
   return entry.goneSince === null && elapsed(entry.unlistedSince, now) >= RELAPSE_MS &&
     problem !== undefined && problem.sources.some((source) => !entry.sources.includes(source));
 }
 
-/** A victim that has recovered is news if it goes down again. */
+/** Removes recovered subjects from `sent.victims`, so that a second failure alerts again. */
 function withoutRecovered(all: readonly Tracked[]): Tracked[] {
   const mayBeDown = ({ criticalSince, unlistedSince }: Tracked) =>
     criticalSince !== null || unlistedSince !== null;
@@ -91,9 +109,14 @@ function withoutRecovered(all: readonly Tracked[]): Tracked[] {
   }));
 }
 
-/** How long a problem must count before it is sent. */
-export function waitOf({ cause }: Tracked): Millis {
+/** How long a problem must last to alert. The effect of an earlier alert gets time to recover. */
+export function alertDelayMs({ cause }: Tracked): Millis {
   return cause === null ? WAIT_MS : RECOVERY_WAIT_MS;
+}
+
+/** The exponential backoff for messages about a problem that has flapped `repeats` times. */
+export function flapBackoffMs(repeats: number): number {
+  return Math.min(CLEAR_MS * FLAP_FACTOR ** repeats, LONGEST_CLEAR_MS);
 }
 
 /** The time since `start`; 0 without one. */
@@ -101,7 +124,7 @@ export function elapsed(start: number | null | undefined, now: number): Millis {
   return Math.max(0, now - (start ?? now));
 }
 
-function begun({ id, code, subject, sources, since }: Problem, now: number): Tracked {
+function newEntry({ id, code, subject, sources, since }: Problem, now: number): Tracked {
   return {
     id,
     code,
@@ -120,21 +143,21 @@ function begun({ id, code, subject, sources, since }: Problem, now: number): Tra
 
 function updated(entry: Tracked, problem: Problem | undefined, list: ProblemList): Tracked {
   const now = list.time;
-  // An earlier master's clock may have been ahead.
-  const startOf = (holds: boolean, start: number | null) =>
-    holds ? Math.min(start ?? now, now) : null;
+  // Start times are capped at `now`, because an earlier master's clock may have been ahead.
+  const startOf = (isActive: boolean, start: number | null) =>
+    isActive ? Math.min(start ?? now, now) : null;
   const isUnplanned = problem !== undefined && problem.planned === undefined;
-  const counts = isUnplanned && problem.cause === undefined;
+  const isCounting = isUnplanned && problem.cause === undefined;
   const wasGone = entry.goneSince !== null;
   const isGone = problem === undefined && (wasGone || isOver(entry, list));
-  // A period is booked when it ends, so that the stored entry does not change at every survey.
-  const gainedMs = counts ? 0 : elapsed(entry.countsSince, now);
+  // `countedMs` is updated only when a period ends, so that it does not change at every survey.
+  const gainedMs = isCounting ? 0 : elapsed(entry.countsSince, now);
   const decayedMs = isGone ? 0 : elapsed(entry.goneSince, now) * DECAY_PERCENT / 100;
   return {
     ...entry,
     since: wasGone && !isGone ? problem?.since ?? now : entry.since,
     sources: problem?.sources ?? entry.sources,
-    countsSince: startOf(counts, entry.countsSince),
+    countsSince: startOf(isCounting, entry.countsSince),
     countedMs: Math.max(0, entry.countedMs + gainedMs - decayedMs),
     criticalSince: startOf(isUnplanned && problem.severity === "critical", entry.criticalSince),
     unlistedSince: startOf(problem === undefined, entry.unlistedSince),
@@ -142,7 +165,10 @@ function updated(entry: Tracked, problem: Problem | undefined, list: ProblemList
   };
 }
 
-/** Those that were sent stay, and then those that may be. */
+/**
+ * Enforces the limits on tracked problems. Problems that have alerted have priority, since their
+ * resolution must still be sent. Next come the problems that are counting towards an alert.
+ */
 function bounded(all: readonly Tracked[], isMuted: (entry: Tracked) => boolean): Tracked[] {
   const rank = (entry: Tracked) => {
     if (entry.sent) return 0;

@@ -1,3 +1,7 @@
+/**
+ * The requests of `muster alerts`, with their validation, replies and required rights. A channel is
+ * a destination for alerts, such as a Slack webhook or a mail server.
+ */
 import { ClusterError, type Need } from "../../../base/core/mod.ts";
 import {
   boolean,
@@ -19,7 +23,7 @@ import { CHANNEL_CA_CHARACTERS, CHANNEL_URL_CHARACTERS, LONGEST_SILENCE_MS } fro
 export const ALERTS_SERVICE = "muster.alerts";
 /** A channel's name. */
 export const CHANNEL_NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/;
-/** The formats in which a channel can get messages. A heartbeat gets none. */
+/** The kinds of channel. Each is a message format, except `heartbeat`, which gets only pings. */
 export const CHANNEL_KINDS = [
   "slack",
   "discord",
@@ -57,7 +61,7 @@ export interface ChannelView {
   readonly failingSince: number | null;
   /** Why the last attempt failed. */
   readonly error: string | null;
-  /** The messages that it has yet to get. */
+  /** The number of messages in its queue. */
   readonly waiting: number;
   /** Whether its URL was stored under a CA key that was then declared stolen. */
   readonly isExposed: boolean;
@@ -78,8 +82,8 @@ export type TestResult = Pick<ChannelView, "name" | "error">;
 
 const name = matching("a channel's name", CHANNEL_NAME);
 
-/** A string that no error quotes. */
-function unquoted(maxLength: number) {
+/** Validates a string that may contain credentials, so the error does not quote it. */
+function secretString(maxLength: number) {
   return shape<string>({ type: "string", maxLength }, (value, field) => {
     if (typeof value === "string" && value.length <= maxLength) return;
     throw new ClusterError("BAD_REQUEST", `${field} must have at most ${maxLength} characters`);
@@ -96,9 +100,9 @@ export const ALERT_OPERATIONS = {
   }),
   add: operation({
     description: "Sends a test message, and stores the channel if that is accepted.",
-    request: object({ name, url: unquoted(CHANNEL_URL_CHARACTERS) }, {
+    request: object({ name, url: secretString(CHANNEL_URL_CHARACTERS) }, {
       kind: oneOf(...CHANNEL_KINDS),
-      ca: unquoted(CHANNEL_CA_CHARACTERS),
+      ca: secretString(CHANNEL_CA_CHARACTERS),
       replace: boolean,
     }),
     reply: reply<{ name: string; kind: ChannelKind; warning?: string }>("`{name, kind, warning?}`"),
@@ -133,7 +137,7 @@ export const ALERT_OPERATIONS = {
 /** Every operation by name, as a pair of its arguments and its reply. */
 export type AlertOperations = Signatures<typeof ALERT_OPERATIONS>;
 
-/** A request, as it travels. */
+/** A request in its wire format. */
 export type AlertRequest<Op extends keyof AlertOperations = keyof AlertOperations> = {
   [Name in Op]: { op: Name } & AlertOperations[Name][0];
 }[Op];

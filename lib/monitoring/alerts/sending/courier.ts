@@ -1,41 +1,44 @@
 import { backoffMs, type Clock, sleep } from "../../../base/core/mod.ts";
 import { deliver, DeliveryError } from "../channels/mod.ts";
 import type { AlertsDependencies } from "../dependencies.ts";
-import type { Message, News, Outbox } from "../ledger/mod.ts";
+import type { AlertBatch, Message, Outbox } from "../ledger/mod.ts";
 import { FIRST_RETRY_MS, LONGEST_PAUSE_MS, LONGEST_RETRY_MS, MESSAGE_GAP_MS } from "./limits.ts";
 import { isHeartbeat, type StoredChannel, storedChannels } from "./stored_channels.ts";
 
-/** Empties an outbox. Each channel has its own loop, so none waits for another. */
+/**
+ * Delivers the alert messages in an outbox, and retries failures with backoff. Each channel has its
+ * own loop, so a slow or failing channel does not delay the others.
+ */
 export class Courier {
   readonly outbox: Outbox;
   readonly #dependencies: AlertsDependencies;
   readonly #clock: Clock;
-  readonly #over: AbortSignal;
+  readonly #stopped: AbortSignal;
   readonly #onAttempt: () => void;
-  /** The channels whose loop is running, each with a way to end its pause. */
+  /** The running loops, by channel name. Aborting a controller ends that loop's current pause. */
   readonly #loops = new Map<string, AbortController>();
 
   constructor(
     dependencies: AlertsDependencies,
     outbox: Outbox,
-    over: AbortSignal,
+    stopped: AbortSignal,
     onAttempt = () => {},
   ) {
     this.outbox = outbox;
     this.#dependencies = dependencies;
     this.#clock = dependencies.node.ports.clock;
-    this.#over = over;
+    this.#stopped = stopped;
     this.#onAttempt = onAttempt;
   }
 
-  /** Whether there are channels for messages, and all of them fail to take one that is waiting. */
-  get reachesNobody(): boolean {
+  /** Whether every channel, heartbeats aside, is failing with a message queued. False if none. */
+  get isEveryChannelFailing(): boolean {
     const all = this.#recipients().map((name) => this.outbox.recipient(name));
     return all.length > 0 && all.every(({ error, waiting }) => error && waiting.length > 0);
   }
 
-  /** Without news, it is a test message. */
-  compose(news?: News): Message {
+  /** Adds an id, the sender and the time to `batch`. Without `batch`, it makes a test message. */
+  compose(batch?: AlertBatch): Message {
     const { node, membership } = this.#dependencies;
     const cluster = String(membership.cluster);
     return {
@@ -44,15 +47,15 @@ export class Courier {
       clusterName: membership.member(node.id)?.tags["cluster"] ?? cluster.slice(-8),
       from: node.self.name,
       at: Math.floor(this.#clock.wallTime()),
-      isTest: news === undefined,
-      items: news?.items ?? [],
-      omitted: news?.omitted ?? 0,
+      isTest: batch === undefined,
+      items: batch?.items ?? [],
+      omitted: batch?.omitted ?? 0,
       dropped: 0,
     };
   }
 
-  enqueue(news: News): void {
-    this.outbox.add(this.compose(news), this.#recipients());
+  enqueue(batch: AlertBatch): void {
+    this.outbox.add(this.compose(batch), this.#recipients());
   }
 
   /** Starts to deliver what is waiting. */
@@ -75,26 +78,30 @@ export class Courier {
     const { node } = this.#dependencies;
     const error = channel === undefined
       ? new DeliveryError(`${node.self.name} cannot decrypt its URL`)
-      : await deliver(this.#clock, channel, message, this.#over)
+      : await deliver(this.#clock, channel, message, this.#stopped)
         .then(() => undefined, DeliveryError.from);
-    if (this.#over.aborted) return error;
+    if (this.#stopped.aborted) return error;
     const now = Math.floor(this.#clock.wallTime());
     if (error === undefined) this.outbox.delivered(name, message, now);
-    else {
-      if (this.outbox.recipient(name).error === null) {
-        const warning = `Cannot send to the alert channel ${name}: ${error.message}`;
-        node.events.emit({ event: "warning", code: "ALERT_FAILED", message: warning });
-      }
-      this.outbox.failed(name, error.message, now);
-      if (error.isRejected) this.outbox.rejected(name, message);
-    }
+    else this.#recordFailure(name, message, error, now);
     this.#onAttempt();
     return error;
   }
 
+  #recordFailure(name: string, message: Message, error: DeliveryError, now: number): void {
+    const { node } = this.#dependencies;
+    const isFirstFailure = this.outbox.recipient(name).error === null;
+    if (isFirstFailure) {
+      const warning = `Cannot send to the alert channel ${name}: ${error.message}`;
+      node.events.emit({ event: "warning", code: "ALERT_FAILED", message: warning });
+    }
+    this.outbox.failed(name, error.message, now);
+    if (error.isRejected) this.outbox.rejected(name, message);
+  }
+
   async #drain(name: string): Promise<void> {
     let failures = 0;
-    while (!this.#over.aborted) {
+    while (!this.#stopped.aborted) {
       const message = this.outbox.next(name);
       const stored = message &&
         storedChannels(this.#dependencies).find((each) => each.name === name);
@@ -107,14 +114,14 @@ export class Courier {
         Math.min(error.retryAfterMs, LONGEST_PAUSE_MS),
       );
       failures = error === undefined ? 0 : failures + 1;
-      await sleep(this.#clock, pauseMs, AbortSignal.any([this.#over, pause.signal]));
+      await sleep(this.#clock, pauseMs, AbortSignal.any([this.#stopped, pause.signal]));
     }
     this.#loops.delete(name);
   }
 
   #recipients(): string[] {
-    return storedChannels(this.#dependencies).filter((each) => !isHeartbeat(each)).map(({ name }) =>
-      name
-    );
+    return storedChannels(this.#dependencies)
+      .filter((each) => !isHeartbeat(each))
+      .map(({ name }) => name);
   }
 }

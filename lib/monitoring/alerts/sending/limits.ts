@@ -1,4 +1,6 @@
-/** Milliseconds between surveys: a dead host must be reported within 90 s. */
+/** Intervals, timeouts and size limits for sending alerts. */
+
+/** Milliseconds between polls for problems: a dead host must be reported within 90 s. */
 export const ALERTS_TICK_MS = 5_000;
 /** Milliseconds for a member's answer, so that a silent one does not delay the next survey. */
 export const MEMBER_CALL_MS = 3_000;
@@ -16,9 +18,9 @@ export const LONGEST_RETRY_MS = 300_000;
 export const LONGEST_PAUSE_MS = 3_600_000;
 /** Channels of a cluster: each gets every message. */
 export const CHANNELS = 16;
-/** Silences at one time: they are set by hand. */
+/** Silences that may be active at once: operators set them by hand, so there are few. */
 export const SILENCES = 64;
-/** Operators' requests that wait on the master, likewise. */
+/** Requests in flight on the master: operators send them by hand, so there are few. */
 export const REQUESTS_WAITING = 16;
-/** Bytes of the file about a lost majority: it has one problem. */
+/** Bytes that are read from the file that records a lost majority: it holds a single problem. */
 export const LOSS_FILE_BYTES = 8_192;

@@ -4,8 +4,9 @@ import type { Tracked } from "../ledger/mod.ts";
 import { LOSS_FILE_BYTES } from "./limits.ts";
 
 /**
- * Keeps a reported loss of the majority in the data directory, so that a restarted voter sends its
- * end. A disk that fails costs only that.
+ * A file in the data directory which records that this voter has alerted about a lost majority. The
+ * replicated state cannot be written then, and a voter that restarts must still send the
+ * resolution. Disk errors are ignored, since at worst that resolution is not sent.
  */
 export class LossFile {
   readonly #node: NodeContext;
@@ -16,7 +17,7 @@ export class LossFile {
   }
 
   read(): Promise<Tracked | undefined> {
-    return this.#use(async (files, path) => {
+    return this.#withFile(async (files, path) => {
       const bytes = new Uint8Array(LOSS_FILE_BYTES);
       const length = await files.readAt(path, 0, bytes);
       const loss: Tracked = JSON.parse(new TextDecoder().decode(bytes.subarray(0, length)));
@@ -25,17 +26,17 @@ export class LossFile {
     });
   }
 
-  /** Stores a loss once, or deletes it. */
+  /** Writes the file unless it is already written. Deletes it if `loss` is undefined. */
   async update(loss: Tracked | undefined): Promise<void> {
     if (this.#isStored === (loss !== undefined)) return;
-    await this.#use(async (files, path) => {
+    await this.#withFile(async (files, path) => {
       await files.remove(path);
       if (loss) await files.create(path, 0o600, [new TextEncoder().encode(JSON.stringify(loss))]);
       this.#isStored = loss !== undefined;
     });
   }
 
-  async #use<Result>(
+  async #withFile<Result>(
     act: (files: FileSystem, path: string) => Promise<Result>,
   ): Promise<Result | undefined> {
     const { store: { directory }, ports: { loadFileSystem } } = this.#node;

@@ -10,32 +10,40 @@ import { Courier } from "./courier.ts";
 import { MEMBER_CALL_MS } from "./limits.ts";
 import { LossFile } from "./loss_file.ts";
 
-/** What a voter tells the others, so that only one of those that reach each other sends. */
-export type Standing = "connected" | "waiting" | "reporting" | "unable";
+/**
+ * A voter's status, which voters exchange so that only one in each network partition alerts. It is
+ * `connected` to a majority, is `waiting` for its alert to become due, is `reporting` the loss, or
+ * is `unable` to report it because of a silence or failing channels.
+ */
+export type VoterStatus = "connected" | "waiting" | "reporting" | "unable";
 
-/** Reports that this voter reaches no majority, or no etcd. Nothing can be replicated then. */
+/**
+ * Alerts when this voter cannot reach a majority of the voters, or etcd with that backend. No
+ * master can send alerts or replicate state then, so each voter has a ledger and an outbox of its
+ * own.
+ */
 export class MajorityWatch {
   readonly #dependencies: AlertsDependencies;
-  readonly #over: AbortSignal;
+  readonly #stopped: AbortSignal;
   readonly #courier: Courier;
   readonly #file: LossFile;
   readonly #restored: Promise<void>;
   #ledger: Ledger = emptyLedger(0);
 
-  constructor(dependencies: AlertsDependencies, over: AbortSignal) {
+  constructor(dependencies: AlertsDependencies, stopped: AbortSignal) {
     this.#dependencies = dependencies;
-    this.#over = over;
-    this.#courier = new Courier(dependencies, new Outbox(), over);
+    this.#stopped = stopped;
+    this.#courier = new Courier(dependencies, new Outbox(), stopped);
     this.#file = new LossFile(dependencies.node);
     this.#restored = this.#file.read().then((loss) => {
       if (loss?.sent) this.#ledger = { ...this.#ledger, tracked: [loss] };
     });
   }
 
-  get standing(): Standing {
+  get status(): VoterStatus {
     const [loss] = this.#ledger.tracked;
     if (loss === undefined) return "connected";
-    if (loss.sent !== null) return this.#courier.reachesNobody ? "unable" : "reporting";
+    if (loss.sent !== null) return this.#courier.isEveryChannelFailing ? "unable" : "reporting";
     if (loss.goneSince !== null) return "connected";
     const { table, node: { ports: { clock } } } = this.#dependencies;
     const isMuted = isSilenced(table.copy.record.silences, loss.subject, clock.wallTime());
@@ -46,23 +54,22 @@ export class MajorityWatch {
     const { node, table } = this.#dependencies;
     await this.#restored;
     const isLost = this.#isVoter(node.id) && !await this.#reachesMajority();
-    const defers = isLost && !this.#ledger.tracked[0]?.sent && await this.#isLeftToAnother();
-    // A loss that another voter reports must not count towards this one's next.
-    if (defers) this.#ledger = { ...this.#ledger, tracked: [] };
+    const shouldDefer = isLost && !this.#ledger.tracked[0]?.sent &&
+      await this.#isReportedByAnother();
+    // Another voter reports this outage, so its duration must not count towards a later alert here.
+    if (shouldDefer) this.#ledger = { ...this.#ledger, tracked: [] };
     const time = Math.floor(node.ports.clock.wallTime());
     const problems = isLost ? [this.#problem()] : [];
     const list = { time, problems, events: [], missing: [], isHeld: false };
-    const { ledger, news } = advance(this.#ledger, list, table.copy.record.silences);
+    const { ledger, batch } = advance(this.#ledger, list, table.copy.record.silences);
     this.#ledger = ledger;
-    if (news !== undefined && news.items[0]?.state !== "reminder") this.#courier.enqueue(news);
+    if (batch !== undefined && batch.items[0]?.state !== "reminder") this.#courier.enqueue(batch);
     this.#courier.flush();
-    // A message that nobody has got must be written again after a restart.
-    const { recipients } = this.#courier.outbox;
-    if (
-      recipients.some(({ waiting, deliveredAt }) => waiting.length === 0 && deliveredAt !== null)
-    ) {
-      await this.#file.update(ledger.tracked.find(({ sent }) => sent));
-    }
+    // The outbox is lost in a restart. The file therefore changes only after a channel has
+    // received the message; until then, a restarted voter composes the message again.
+    const isDelivered = this.#courier.outbox.recipients
+      .some(({ waiting, deliveredAt }) => waiting.length === 0 && deliveredAt !== null);
+    if (isDelivered) await this.#file.update(ledger.tracked.find(({ sent }) => sent));
   }
 
   /** With the etcd backend, every member that may vote counts as a voter. */
@@ -74,27 +81,30 @@ export class MajorityWatch {
   async #reachesMajority(): Promise<boolean> {
     try {
       const { leaderCalls } = this.#dependencies.state;
-      await leaderCalls.call(ALERTS_PROBE_SERVICE, null, MEMBER_CALL_MS, this.#over, true);
+      await leaderCalls.call(ALERTS_PROBE_SERVICE, null, MEMBER_CALL_MS, this.#stopped, true);
       return true;
     } catch (error) {
-      // That is the answer of an older master.
+      // A master whose version lacks the probe service yields `NOT_READY`, so it is reachable.
       return ClusterError.from(error).code === "NOT_READY";
     }
   }
 
-  async #isLeftToAnother(): Promise<boolean> {
+  /**
+   * Whether another voter has sent the alert, or will. Among waiting voters, the lowest id does.
+   */
+  async #isReportedByAnother(): Promise<boolean> {
     const { node, membership, rpc } = this.#dependencies;
     const request = {
       service: ALERTS_VOTER_SERVICE,
       body: null,
       timeoutMs: MEMBER_CALL_MS,
-      signal: this.#over,
+      signal: this.#stopped,
     };
     const others = membership.members()
       .filter(({ id, state }) => id !== node.id && state === "alive" && this.#isVoter(id));
     const answers = await Promise.all(others.map(async ({ id }) => {
-      const standing = await rpc.client.call(id, request).catch(() => undefined);
-      return standing === "reporting" || (standing === "waiting" && id < node.id);
+      const status = await rpc.client.call(id, request).catch(() => undefined);
+      return status === "reporting" || (status === "waiting" && id < node.id);
     }));
     return answers.includes(true);
   }

@@ -9,19 +9,21 @@ import {
 import { ProblemSurvey } from "../../problems/mod.ts";
 import type { AlertsRecord } from "../alerts_table.ts";
 import type { AlertsDependencies } from "../dependencies.ts";
-import { advance, emptyLedger, type Ledger, Outbox, takenOver } from "../ledger/mod.ts";
+import { advance, afterTakeover, emptyLedger, type Ledger, Outbox } from "../ledger/mod.ts";
 import { Courier } from "./courier.ts";
 import { ALERTS_TICK_MS, HEARTBEAT_MS, MEMBER_CALL_MS, SAVE_WAIT_MS } from "./limits.ts";
 import { isHeartbeat, storedChannels } from "./stored_channels.ts";
 
 /**
- * One master's work. It decides from memory and stores what it can, so it also sends when the state
- * is full. The next master repeats what was sent but not stored.
+ * Polls the cluster for problems and sends alerts, while this node is the master.
+ *
+ * It works from memory and saves to the replicated table on a best-effort basis, so alerts still go
+ * out when the state is full. If a message was sent but not saved, the next master sends it again.
  */
 export class AlertsMaster {
   readonly courier: Courier;
   /** Aborts when this node is no longer the master. */
-  readonly over: AbortSignal;
+  readonly stopped: AbortSignal;
   readonly #dependencies: AlertsDependencies;
   readonly #clock: Clock;
   readonly #survey: ProblemSurvey;
@@ -29,37 +31,41 @@ export class AlertsMaster {
   #ledger: Ledger | null;
   #heartbeatAt: Millis = -Infinity;
 
-  /** `record` comes from a confirmed read. */
-  constructor(dependencies: AlertsDependencies, record: AlertsRecord, over: AbortSignal) {
+  /** `record` must come from a linearizable read, to include all that the last master saved. */
+  constructor(dependencies: AlertsDependencies, record: AlertsRecord, stopped: AbortSignal) {
     this.#dependencies = dependencies;
     this.#clock = dependencies.node.ports.clock;
     this.#survey = new ProblemSurvey(this.#clock);
-    this.#ledger = record.ledger && takenOver(record.ledger, Math.floor(this.#clock.wallTime()));
-    this.over = over;
+    this.#ledger = record.ledger &&
+      afterTakeover(record.ledger, Math.floor(this.#clock.wallTime()));
+    this.stopped = stopped;
     const outbox = new Outbox(record.messages, record.recipients);
-    this.courier = new Courier(dependencies, outbox, over, () => void this.save());
+    this.courier = new Courier(dependencies, outbox, stopped, () => void this.save());
   }
 
   /** Surveys the cluster, and sends what is due. */
   async tick(): Promise<void> {
     this.courier.flush();
-    const list = await this.#survey.look(surveyAccess(this.#dependencies, this.over));
-    // A master that has lost its majority sees problems that the others do not have.
+    const list = await this.#survey.look(surveyAccess(this.#dependencies, this.stopped));
+    // This read fails without a quorum. That keeps a partitioned master from reporting the healthy
+    // majority as down.
     const { silences } = (await this.#dependencies.table.read()).record;
-    if (this.over.aborted) return;
+    if (this.stopped.aborted) return;
     const { members } = this.#dependencies.members.all();
     const before = this.#ledger ?? emptyLedger(list.time);
-    const { ledger, news } = advance(before, list, silences, members);
+    const { ledger, batch } = advance(before, list, silences, members);
     this.#ledger = ledger;
-    if (news !== undefined) this.courier.enqueue(news);
+    if (batch !== undefined) this.courier.enqueue(batch);
+    // Saving comes before delivery, so that the next master knows of the message. The wait is
+    // bounded, because a stuck write must not block alerts.
     const saved = new AbortController();
     void this.save().then(() => saved.abort());
-    await sleep(this.#clock, SAVE_WAIT_MS, AbortSignal.any([saved.signal, this.over]));
+    await sleep(this.#clock, SAVE_WAIT_MS, AbortSignal.any([saved.signal, this.stopped]));
     this.courier.flush();
-    this.#beat();
+    this.#sendHeartbeats();
   }
 
-  /** Forgets what was sent, for when no channel has heard it. */
+  /** Forgets which alerts were sent, so that a first channel gets the problems that are open. */
   reset(): void {
     this.#ledger = null;
   }
@@ -74,15 +80,19 @@ export class AlertsMaster {
         .filter(([field, value]) =>
           JSON.stringify(value) !== JSON.stringify(table.copy.record[field as keyof AlertsRecord])
         );
-      if (changed.length === 0 || this.over.aborted) return;
+      if (changed.length === 0 || this.stopped.aborted) return;
       await table.propose({ type: "alerts-write", fields: Object.fromEntries(changed) });
     }).catch(() => {});
   }
 
-  #beat(): void {
+  /**
+   * Pings the heartbeat URLs, whose external monitors raise an alarm when the pings stop. The pings
+   * also stop while all alert channels are failing, so that somebody learns of that.
+   */
+  #sendHeartbeats(): void {
     const now = this.#clock.now();
     const isDue = now - this.#heartbeatAt > HEARTBEAT_MS - ALERTS_TICK_MS / 2;
-    if (!isDue || this.courier.reachesNobody) return;
+    if (!isDue || this.courier.isEveryChannelFailing) return;
     this.#heartbeatAt = now;
     for (const heartbeat of storedChannels(this.#dependencies).filter(isHeartbeat)) {
       void this.courier.attempt(heartbeat, this.courier.compose());
@@ -90,7 +100,10 @@ export class AlertsMaster {
   }
 }
 
-/** Members may see what a client with the right `see` does. */
+/**
+ * Lets the survey, which is written for clients, use this member's own connections. A member may
+ * call every service that a client with the `see` right may.
+ */
 function surveyAccess(dependencies: AlertsDependencies, signal: AbortSignal): SurveyAccess {
   const { node: { id }, members, rpc, consensus } = dependencies;
   const client: SurveyAccess["client"] = {

@@ -1,5 +1,5 @@
 /**
- * What members do once the cluster has a channel.
+ * Polls for problems and delivers alerts. Members load this code only when alerts are used.
  *
  * | owns                                         | file                 |
  * |----------------------------------------------|----------------------|
@@ -7,7 +7,7 @@
  * | the master's surveys and heartbeats          | `master.ts`          |
  * | operators' requests                          | `requests.ts`        |
  * | a voter's message about a lost majority      | `majority_watch.ts`  |
- * | its memory across a restart                  | `loss_file.ts`       |
+ * | that alert's record, for a restart           | `loss_file.ts`       |
  * | deliveries and retries                       | `courier.ts`         |
  * | the channels among the secrets               | `stored_channels.ts` |
  * | bounds                                       | `limits.ts`          |

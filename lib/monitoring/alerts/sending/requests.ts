@@ -15,7 +15,10 @@ import {
   storedChannels,
 } from "./stored_channels.ts";
 
-/** Serves `muster alerts` on the master. Changes take turns, but none waits for a channel. */
+/**
+ * Serves the `muster alerts` commands on the master. Changes run one at a time. Test messages are
+ * sent outside that lock, so that a slow channel does not block other requests.
+ */
 export class Requests {
   readonly #dependencies: AlertsDependencies;
   readonly #master: AlertsMaster;
@@ -62,21 +65,22 @@ export class Requests {
 
   async #add(request: AlertRequest<"add">): Promise<object> {
     const { node, hold, secrets, table } = this.#dependencies;
-    const { courier, over } = this.#master;
+    const { courier, stopped } = this.#master;
     const { name } = request;
     const channel = parseChannel(request);
     if (hold.isHeld) throw heldError("No test message is sent");
-    this.#checkRoom(request);
+    this.#checkCanAdd(request);
     await this.#checkVersions();
     const test = courier.compose();
-    const { doubt } = await deliver(node.ports.clock, channel, test, over).catch((error) => {
-      const why = over.aborted ? "the master changed" : messageOf(error);
+    const { caveat } = await deliver(node.ports.clock, channel, test, stopped).catch((error) => {
+      const why = stopped.aborted ? "the master changed" : messageOf(error);
       const what = `The test from ${node.self.name} failed, so nothing was stored`;
       throw new ClusterError("FAILED", `${what}: ${why}`);
     });
     await this.#changes.run(async () => {
-      this.#checkRoom(request);
-      // The first write keeps out older versions, which would send nothing as the master.
+      this.#checkCanAdd(request);
+      // This empty write puts the table in use, which bars versions without alerts from the
+      // cluster. If such a member became the master, it would send nothing.
       await table.propose({ type: "alerts-write", fields: {} });
       if (storedChannels(this.#dependencies).every(isHeartbeat)) this.#master.reset();
       await secrets.writer.set(ALERTS_OWNER, { [name]: encodeChannel(channel) });
@@ -84,23 +88,27 @@ export class Requests {
     courier.outbox.delivered(name, test, test.at);
     courier.retryNow(name);
     await this.#master.save();
-    const warning = doubt && `${doubt}: check that the test has arrived`;
+    const warning = caveat && `${caveat}: check that the test has arrived`;
     return { name, kind: channel.kind, ...warning && { warning } };
   }
 
-  #checkRoom({ name, replace, kind }: AlertRequest<"add">): void {
+  #checkCanAdd({ name, replace, kind }: AlertRequest<"add">): void {
     const all = storedChannels(this.#dependencies);
     const existing = all.find((each) => each.name === name);
     if (existing === undefined) {
       if (all.length < CHANNELS) return;
       throw new ClusterError("TOO_MANY", `A cluster can have ${CHANNELS} channels: remove one`);
     }
-    if (!replace) throw refusal(`The channel ${name} exists: give --replace, or another name`);
+    if (!replace) throw badRequest(`The channel ${name} exists: give --replace, or another name`);
     if (isHeartbeat(existing) === (kind === "heartbeat")) return;
-    throw refusal(`${isHeartbeat(existing) ? "Give" : "Omit"} --heartbeat to replace ${name}`);
+    throw badRequest(`${isHeartbeat(existing) ? "Give" : "Omit"} --heartbeat to replace ${name}`);
   }
 
-  /** With the etcd backend, an older member could not start again once the table exists. */
+  /**
+   * Throws if a member runs a version without alerts. The Raft log has its own check for that. With
+   * the etcd backend each member is asked, since an older one could not restart once the table
+   * exists.
+   */
   async #checkVersions(): Promise<void> {
     const { state: { log }, membership, rpc } = this.#dependencies;
     if (log !== undefined) return log.checkKnown(ALERTS_TABLE);
@@ -117,7 +125,7 @@ export class Requests {
   async #test(only: string | undefined): Promise<TestResult[]> {
     const { courier } = this.#master;
     if (this.#dependencies.hold.isHeld) throw heldError("No test message is sent");
-    const channels = only === undefined ? this.#allChannels() : [this.#channel(only)];
+    const channels = only === undefined ? this.#requireChannels() : [this.#channel(only)];
     return await Promise.all(channels.map(async (stored) => {
       const error = await courier.attempt(stored, courier.compose());
       if (error === undefined) courier.retryNow(stored.name);
@@ -139,7 +147,7 @@ export class Requests {
   async #silence(request: AlertRequest<"silence">): Promise<Silence[]> {
     const { table, node } = this.#dependencies;
     const { durationMs, subject = null } = request;
-    this.#allChannels();
+    this.#requireChannels();
     const before = this.#silences();
     const silences = before.filter((each) => each.subject !== subject);
     if (subject !== null && silences.length === before.length) this.#checkSubject(subject);
@@ -152,7 +160,7 @@ export class Requests {
     return silences;
   }
 
-  /** A misspelled subject would silence nothing. */
+  /** Rejects an unknown subject, because a misspelled name would silence nothing. */
   #checkSubject(subject: string): void {
     const { membership, apps, table } = this.#dependencies;
     const known = [
@@ -163,7 +171,7 @@ export class Requests {
     ];
     if (known.includes(subject) || apps.records.has(subject.replace(/\/.+/, ""))) return;
     const reason = "No member, application or current problem has that name";
-    throw refusal(reason + suggestion(subject, known));
+    throw badRequest(reason + suggestion(subject, known));
   }
 
   #silences(): Silence[] {
@@ -171,20 +179,20 @@ export class Requests {
     return this.#dependencies.table.copy.record.silences.filter(({ until }) => until > now);
   }
 
-  /** Throws if there are none. */
-  #allChannels(): StoredChannel[] {
+  /** Returns all channels, or throws `BAD_REQUEST` if there are none. */
+  #requireChannels(): StoredChannel[] {
     const all = storedChannels(this.#dependencies);
     if (all.length > 0) return all;
-    throw refusal("There are no channels: see muster alerts add --help");
+    throw badRequest("There are no channels: see muster alerts add --help");
   }
 
   #channel(name: string): StoredChannel {
-    const found = this.#allChannels().find((each) => each.name === name);
+    const found = this.#requireChannels().find((each) => each.name === name);
     if (found !== undefined) return found;
-    throw refusal(`There is no channel ${name}: see muster alerts list`);
+    throw badRequest(`There is no channel ${name}: see muster alerts list`);
   }
 }
 
-function refusal(reason: string): ClusterError {
+function badRequest(reason: string): ClusterError {
   return new ClusterError("BAD_REQUEST", reason);
 }

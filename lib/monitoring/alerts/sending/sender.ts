@@ -9,28 +9,31 @@ import { AlertsMaster } from "./master.ts";
 import { Requests } from "./requests.ts";
 import { storedChannels } from "./stored_channels.ts";
 
-/** One member's share of the alerts. */
+/**
+ * Runs the two alerting loops of a member. One sends the cluster's alerts while the member is the
+ * master. The other alerts if the member is a voter and cannot reach a majority.
+ */
 export class Sender {
-  /** Its work as a voter. */
-  readonly majority: { readonly standing: string; tick(): Promise<void> };
+  /** The watch for a lost majority. Other voters ask for its status. */
+  readonly majority: { readonly status: string; tick(): Promise<void> };
   readonly #dependencies: AlertsDependencies;
-  readonly #over: AbortSignal;
+  readonly #stopped: AbortSignal;
   readonly #role: MasterRole<{ master: AlertsMaster; requests: Requests }>;
-  /** They are separate, since a master's read may hang just when the majority is lost. */
+  /** The loops are separate, since the master's read may hang just when the majority is lost. */
   readonly #loops = [
     { isRunning: false, tick: () => this.#tickAsMaster() },
     { isRunning: false, tick: () => this.#tickAsVoter() },
   ];
   #lastWarning = "";
 
-  /** `over` aborts when the node stops. */
-  constructor(dependencies: AlertsDependencies, over: AbortSignal) {
+  /** `stopped` aborts when the node stops. */
+  constructor(dependencies: AlertsDependencies, stopped: AbortSignal) {
     this.#dependencies = dependencies;
-    this.#over = over;
-    this.majority = new MajorityWatch(dependencies, over);
+    this.#stopped = stopped;
+    this.majority = new MajorityWatch(dependencies, stopped);
     this.#role = new MasterRole(dependencies.consensus, async (deposed) => {
       const { record } = await dependencies.table.read();
-      const master = new AlertsMaster(dependencies, record, AbortSignal.any([over, deposed]));
+      const master = new AlertsMaster(dependencies, record, AbortSignal.any([stopped, deposed]));
       return { master, requests: new Requests(dependencies, master) };
     });
   }
@@ -49,12 +52,12 @@ export class Sender {
     const { node, hold } = this.#dependencies;
     const { clock } = node.ports;
     loop.isRunning = true;
-    while (!this.#over.aborted && storedChannels(this.#dependencies).length > 0) {
+    while (!this.#stopped.aborted && storedChannels(this.#dependencies).length > 0) {
       const nextAt = clock.now() + ALERTS_TICK_MS;
       if (node.phase === "member" && !hold.isHeld) {
         await loop.tick().catch((error) => this.#warn(error));
       }
-      await sleep(clock, Math.max(1, nextAt - clock.now()), this.#over);
+      await sleep(clock, Math.max(1, nextAt - clock.now()), this.#stopped);
     }
     loop.isRunning = false;
   }
@@ -64,7 +67,8 @@ export class Sender {
   }
 
   async #tickAsVoter(): Promise<void> {
-    // In an outage or after an upgrade, the library's files may be out of reach.
+    // The mail library is loaded ahead of need, because its files may be unavailable during an
+    // outage or after an upgrade.
     const hasMail = storedChannels(this.#dependencies).some(({ channel }) =>
       channel?.kind === "mail"
     );
@@ -72,11 +76,11 @@ export class Sender {
     await this.majority.tick();
   }
 
-  /** Elections are no news, and a lasting failure is logged once. */
+  /** Logs a failed tick, unless the error is transient, as in an election, or was just logged. */
   #warn(error: unknown): void {
     const message = `Cannot send alerts: ${messageOf(error)}`;
-    const isPassing = error instanceof ClusterError && error.retryable;
-    if (isPassing || this.#over.aborted || message === this.#lastWarning) return;
+    const isTransient = error instanceof ClusterError && error.retryable;
+    if (isTransient || this.#stopped.aborted || message === this.#lastWarning) return;
     this.#lastWarning = message;
     this.#dependencies.node.events.emit({ event: "warning", code: "ALERT_FAILED", message });
   }

@@ -1,4 +1,5 @@
-// The program, with a wall clock on which a minute takes four seconds after SIGUSR2.
+// Runs the `muster` CLI with a wall clock that goes 15 times as fast after SIGUSR2, so that a test
+// waits four seconds instead of a minute for an alert.
 import { main } from "../../../lib/cli/mod.ts";
 
 const realNow = Date.now;
