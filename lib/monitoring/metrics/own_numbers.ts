@@ -22,7 +22,7 @@ export class OwnNumbers {
   readonly #startTime: number;
   readonly #lag: LoopLag;
   readonly #meter: UsageMeter;
-  /** Reads nothing about processes, which costs more and can hang. */
+  /** Measures only the host. It skips the process table, which is slower to read and can hang. */
   readonly #hostMeter: UsageMeter;
 
   /** Starts measuring. `startedAt` is the node's start, on the monotonic clock. */
@@ -57,7 +57,8 @@ export class OwnNumbers {
       const workers = new Map(parts.flatMap((part) => part.processGroups?.() ?? []));
       const wasOverdue = this.#meter.isOverdue;
       const metrics = await this.#meter.metrics(workers);
-      // A reply has time to wait for only one of the meters.
+      // A reply has time to wait for only one meter. It falls back to the host's meter only if the
+      // full one was already overdue, and so has returned without waiting.
       if (metrics.length > 0 || !wasOverdue) return metrics;
     }
     return await this.#hostMeter.metrics(new Map());

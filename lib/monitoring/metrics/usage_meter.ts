@@ -5,7 +5,7 @@ import { USAGE_REUSE_MS, USAGE_SHORTEST_MS, USAGE_STALE_MS, USAGE_WAIT_MS } from
 type Workers = ReadonlyMap<number, string>;
 
 interface ProgramUsage {
-  /** Never decreases, also when a worker is replaced. */
+  /** The program's total CPU time. It never decreases, even when a worker is replaced. */
   cpuMs: Millis;
   memoryBytes: number;
 }
@@ -13,17 +13,17 @@ interface ProgramUsage {
 interface Measurement extends MachineUsage {
   readonly at: Millis;
   readonly programs: ReadonlyMap<string, ProgramUsage>;
-  /** The CPU time of each tree that has been counted already, by process id. */
+  /** The CPU time already added to `programs` for each worker's process tree, by process id. */
   readonly countedMs: ReadonlyMap<number, Millis>;
 }
 
-/** The CPU and memory of the host and its programs. It measures only when it is asked. */
+/** Measures the CPU and memory use of the host and its programs on demand, with a short cache. */
 export class UsageMeter {
   readonly #ports: Pick<Ports, "clock" | "measureUsage">;
   #latest: Measurement | undefined;
-  /** The one before the latest, if it was recent enough for rates. */
+  /** The measurement before `#latest`, if it was recent enough to compute rates from. */
   #previous: Measurement | undefined;
-  /** Set until the measurement ends, even after the wait for it has, so that none pile up. */
+  /** The measurement in flight. It stays set after a timeout, so that hung ones do not pile up. */
   #measuring: Promise<void> | undefined;
   #isOverdue = false;
 
@@ -31,20 +31,22 @@ export class UsageMeter {
     this.#ports = ports;
   }
 
-  /** Whether a measurement has outlasted the wait for it. */
+  /** Whether the measurement in flight has taken longer than `USAGE_WAIT_MS`. */
   get isOverdue(): boolean {
     return this.#isOverdue;
   }
 
-  /** Recent figures; none where nothing can be measured. */
+  /** The metrics of a recent measurement, or an empty array if none is available. */
   async metrics(workers: Workers): Promise<Metric[]> {
     const reuseMs = this.#previous === undefined ? USAGE_SHORTEST_MS : USAGE_REUSE_MS;
-    if (this.#within(reuseMs) === undefined) await (this.#measuring ?? this.#measure(workers));
-    const latest = this.#within(USAGE_STALE_MS);
+    if (this.#latestWithin(reuseMs) === undefined) {
+      await (this.#measuring ?? this.#measure(workers));
+    }
+    const latest = this.#latestWithin(USAGE_STALE_MS);
     return latest === undefined ? [] : [...metricsOf(latest, this.#previous)];
   }
 
-  #within(ageMs: Millis): Measurement | undefined {
+  #latestWithin(ageMs: Millis): Measurement | undefined {
     const latest = this.#latest;
     return latest && this.#ports.clock.now() - latest.at < ageMs ? latest : undefined;
   }
@@ -61,7 +63,7 @@ export class UsageMeter {
     measureUsage([...workers.keys()], (usage) => {
       const programs = programsOf(workers, usage, this.#latest);
       const countedMs = countedOf(usage, this.#latest);
-      this.#previous = this.#within(USAGE_STALE_MS);
+      this.#previous = this.#latestWithin(USAGE_STALE_MS);
       this.#latest = { ...usage, programs, countedMs, at: clock.now() };
       this.#isOverdue = false;
       this.#measuring = undefined;
@@ -73,8 +75,10 @@ export class UsageMeter {
 }
 
 /**
- * An exited child's time leaves its tree until the parent reaps it, and must not count again then.
- * An orphan's time never returns, so a decrease is accepted when the next measurement confirms it.
+ * The baseline from which each process tree's next CPU increase is counted: the higher of its last
+ * two readings. A tree's total dips between a child's exit and its reaping, and the rebound must
+ * not count as new work. If a child is orphaned, the drop is permanent, so a second low reading
+ * lowers the baseline.
  */
 function countedOf({ trees }: MachineUsage, before: Measurement | undefined): Map<number, Millis> {
   const countedMs = new Map<number, Millis>();
@@ -113,7 +117,7 @@ function* metricsOf(
   if (cpu !== undefined) {
     yield ["muster_host_cpu_cores", cpu.cores];
     yield ["muster_host_cpu_seconds_total", cpu.busyMs / 1_000];
-    // With another quota, the time may be that of another cgroup.
+    // If the core count has changed, the readings may be from different cgroups, and give no rate.
     if (before?.cpu?.cores === cpu.cores) {
       const used = Math.max(0, cpu.busyMs - before.cpu.busyMs) / (at - before.at);
       yield ["muster_host_cpu_used_cores", Math.min(used, cpu.cores)];

@@ -1,16 +1,16 @@
-/** Problems of deployed applications, from the master's views of them. */
-import type { AppMemberView, AppView, VolumeView } from "../../hosting/apps/protocol/mod.ts";
+/**
+ * Finds the problems of a deployed application in the master's view of it: failed rollouts, missing
+ * replicas, dependencies that are down, cron runs and certificates.
+ */
+import type { AppMemberView, AppView } from "../../hosting/apps/protocol/mod.ts";
 import type { Subject } from "./problem.ts";
 import { programSubject } from "./program_rules.ts";
 import { CLUSTER, command, downIds, namesText, problemId, type Symptom } from "./symptom.ts";
+import { type DownMembers, unavailableId, volumeFaults } from "./volume_rules.ts";
 
-/** What the rules know beside one application's view. */
-export interface Surroundings {
+/** The state of the rest of the cluster, which the rules for one application consult. */
+export interface ClusterContext extends DownMembers {
   readonly apps: readonly AppView[];
-  /** The names of the members that are down. */
-  readonly down: readonly string[];
-  /** Those of them for which a failover may still be in progress. */
-  readonly justDown: readonly string[];
   /** What the members report about programs, by application. */
   readonly programs: ReadonlyMap<string | undefined, readonly Symptom[]>;
 }
@@ -18,15 +18,15 @@ export interface Surroundings {
 type Fault = Omit<Symptom, "sources">;
 
 /** What is wrong with one application. */
-export function appSymptoms(app: AppView, around: Surroundings): Symptom[] {
+export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
   const faults = [
     ...failedRollout(app),
-    ...(app.volumes ?? []).flatMap((volume) => [...volumeFaults(app, volume, around)]),
+    ...(app.volumes ?? []).flatMap((volume) => [...volumeFaults(app, volume, context)]),
     ...adviceFor(app),
     ...app.isHeld ? [] : [
-      ...memberFaults(app, around),
-      ...missingReplicas(app, around),
-      ...lostDependencies(app, around),
+      ...memberFaults(app, context),
+      ...missingReplicas(app, context),
+      ...lostDependencies(app, context),
       ...cronFaults(app),
       ...certificateFaults(app),
     ],
@@ -35,9 +35,9 @@ export function appSymptoms(app: AppView, around: Surroundings): Symptom[] {
 }
 
 /** The ids of the problems that would explain the failure of any program of an application. */
-export function foundationsOf({ name, volumes = [] }: AppView): string[] {
+export function appWideCauseIds({ name, volumes = [] }: AppView): string[] {
   return [
-    // A volume with copies depends on its program, and not the other way round.
+    // A replicated volume is run by its program, so its outage is an effect and not a cause.
     ...volumes.filter(({ kind }) => kind !== "copies").map(unavailableId),
     problemId("DEPENDENCY_DOWN", name),
   ];
@@ -48,16 +48,10 @@ export function appSubject({ name }: AppView): Subject {
   return { kind: "app", name, app: name };
 }
 
-/** The subject for a volume. */
-export function volumeSubject({ app, name }: VolumeView): Subject {
-  return { kind: "volume", name: `${app}/${name}`, app };
-}
-
-function unavailableId(volume: VolumeView): string {
-  return problemId("VOLUME_UNAVAILABLE", volumeSubject(volume).name);
-}
-
-/** Only the master knows the rollouts before the latest, so it says which failures still count. */
+/**
+ * Reports failed rollouts. The view describes only the latest rollout, so this relies on the
+ * master, which knows the earlier ones, to list the failures that still matter.
+ */
 function* failedRollout(app: AppView): Iterable<Fault> {
   const failures = app.problems?.filter(({ kind }) => kind === "rollout") ?? [];
   if (failures.length === 0) return;
@@ -71,56 +65,7 @@ function* failedRollout(app: AppView): Iterable<Fault> {
   };
 }
 
-function* volumeFaults(app: AppView, volume: VolumeView, around: Surroundings): Iterable<Fault> {
-  const { down, justDown } = around;
-  const { replication, problem } = volume;
-  const subject = volumeSubject(volume);
-  const lacking = replication?.copies.filter(({ isReady }) => !isReady) ??
-    volume.copies.filter(({ state }) => state === "away" || state === "missing");
-  const members = lacking.map(({ member }) => member.name);
-  const keepers = (app.placement ?? []).filter(({ mode }) => mode === "copies")
-    .map(({ program }) => problemId("PROGRAM_FAILING", `${app.name}/${program}`));
-  const lost = down.filter((name) => members.includes(name));
-  const suspects = [...downIds(lost), ...keepers];
-  const about = { subject, members, suspects, next: command("volume", "list", app.name) };
-  if (problem !== undefined) {
-    const lacksPrimary = replication?.copies.every(({ role }) => role !== "primary");
-    // A majority of the copies should find a primary without the others.
-    const hasMajority = 2 * lost.length < (replication?.copies.length ?? 0);
-    const blamed = hasMajority ? lost.filter((name) => justDown.includes(name)) : lost;
-    yield {
-      ...about,
-      code: "VOLUME_UNAVAILABLE",
-      message: `The volume ${subject.name} ${lacksPrimary ? "has no primary" : "is unavailable"}`,
-      suspects: [...downIds(blamed), ...keepers],
-      detail: problem,
-    };
-  }
-  if (replication === undefined || volume.path === null || app.isHeld) return;
-  const { wanted, copies, warnings } = replication;
-  const ready = copies.length - lacking.length;
-  const primary = copies.find(({ role }) => role === "primary");
-  if (problem === undefined && primary?.isFailing) {
-    const message = `The primary of the volume ${subject.name} is failing`;
-    const detail = primary.note;
-    // A standby that is down does not explain this.
-    yield { ...about, code: "VOLUME_UNAVAILABLE", message, detail, suspects: keepers };
-  }
-  const lacksSuccessor = ready > 1 && !copies.some(({ canTakeOver }) => canTakeOver);
-  const isDegraded = ready < wanted || lacksSuccessor;
-  if (!isDegraded && warnings.length === 0) return;
-  const count = `The volume ${subject.name} has ${ready} of its ${wanted} copies ready`;
-  yield {
-    ...about,
-    code: isDegraded ? "COPY_MISSING" : "APP_NOTE",
-    message: lacksSuccessor ? `${count}, but none can take over` : count,
-    detail: warnings.join("; ") || undefined,
-    // The copy of a member that was forgotten is no longer placed.
-    suspects: [...suspects, unavailableId(volume), ...copies.length < wanted ? downIds(down) : []],
-  };
-}
-
-function* memberFaults(app: AppView, { programs }: Surroundings): Iterable<Fault> {
+function* memberFaults(app: AppView, { programs }: ClusterContext): Iterable<Fault> {
   const own = programs.get(app.name) ?? [];
   const fault = (code: Fault["code"], text: string, some: AppMemberView[]): Fault => {
     const members = some.map(({ name }) => name);
@@ -131,15 +76,15 @@ function* memberFaults(app: AppView, { programs }: Surroundings): Iterable<Fault
       detail: some.find(({ problem }) => problem)?.problem,
       next: command("releases", app.name),
       members,
-      suspects: [...downIds(members), ...foundationsOf(app)],
+      possibleCauses: [...downIds(members), ...appWideCauseIds(app)],
     };
   };
-  // Members differ for as long as a rollout is in progress.
+  // A member is expected to be behind during a rollout, unless it reports a problem.
   const behind = app.members.filter(({ state, problem }) =>
     state === "behind" && (problem !== undefined || app.rollout?.endedAt !== null)
   );
   if (behind.length > 0) yield fault("RELEASE_BEHIND", "does not run its live release", behind);
-  // A member also tells the master of its failing programs, which are listed already.
+  // If a member's problem is a failing program, `program_rules.ts` has already reported it.
   const failing = app.members.filter(({ state, problem }) =>
     state === "current" && problem &&
     !own.some(({ subject }) => problem.startsWith(`${subject.name} `))
@@ -147,7 +92,7 @@ function* memberFaults(app: AppView, { programs }: Surroundings): Iterable<Fault
   if (failing.length > 0) yield fault("APP_FAILING", "is failing", failing);
 }
 
-function* missingReplicas(app: AppView, { down }: Surroundings): Iterable<Fault> {
+function* missingReplicas(app: AppView, { down }: ClusterContext): Iterable<Fault> {
   for (const { program, mode, wanted, missing } of app.placement ?? []) {
     if (missing === 0 || mode === "copies") continue;
     const name = `${app.name}/${program}`;
@@ -162,14 +107,14 @@ function* missingReplicas(app: AppView, { down }: Surroundings): Iterable<Fault>
         : `${name} is missing ${missing} of its ${wanted} ${noun}`,
       next: command("why", name),
       members,
-      suspects: [
+      possibleCauses: [
         ...downIds(down.filter((each) => members.includes(each))),
         problemId("PROGRAM_FAILING", name),
         problemId("RELEASE_BEHIND", app.name),
         problemId("APP_FAILING", app.name),
-        // A member that is down may have lost its place, with no other to take it.
+        // If too few replicas are placed, a dead member may have had one that fits nowhere else.
         ...members.length < wanted ? downIds(down) : [],
-        // The master takes a program that only answers with 5xx to be missing.
+        // The master counts a replica as missing if it answers every request with a 5xx.
         problemId("WEB_ERRORS", name),
       ],
     };
@@ -180,10 +125,10 @@ function placedOn({ members }: AppView, program: string): string[] {
   return members.filter(({ programs }) => programs.includes(program)).map(({ name }) => name);
 }
 
-function* lostDependencies(app: AppView, around: Surroundings): Iterable<Fault> {
+function* lostDependencies(app: AppView, context: ClusterContext): Iterable<Fault> {
   const outages = (app.privatePorts ?? [])
     .filter(({ program }) => programSubject(program).app !== app.name)
-    .flatMap(({ program }) => outageOf(program, around) ?? []);
+    .flatMap(({ program }) => outageOf(program, context) ?? []);
   const [first] = outages;
   if (first === undefined) return;
   const names = namesText(outages.map(({ program }) => program));
@@ -192,15 +137,15 @@ function* lostDependencies(app: AppView, around: Surroundings): Iterable<Fault> 
     subject: appSubject(app),
     message: `${app.name} uses ${names}, which ${outages.length === 1 ? "is" : "are"} down`,
     next: command("why", first.program),
-    suspects: outages.flatMap(({ suspects }) => suspects),
+    possibleCauses: outages.flatMap(({ possibleCauses }) => possibleCauses),
   };
 }
 
-/** Returns `undefined` while `APP/PROGRAM` serves. */
+/** The possible causes if the program `APP/PROGRAM` is down, or `undefined` if it is serving. */
 function outageOf(
   program: string,
-  { apps, programs }: Surroundings,
-): { program: string; suspects: string[] } | undefined {
+  { apps, programs }: ClusterContext,
+): { program: string; possibleCauses: string[] } | undefined {
   const owner = apps.find(({ name }) => program.startsWith(`${name}/`));
   const count = owner?.placement?.find((each) => `${owner.name}/${each.program}` === program);
   if (owner === undefined || count === undefined) return undefined;
@@ -209,7 +154,7 @@ function outageOf(
     ?.some(({ subject, severity }) => subject.name === program && severity === "critical");
   if (volumes.length === 0 && !failsEverywhere && count.missing < count.wanted) return undefined;
   const own = [problemId("PROGRAM_FAILING", program), problemId("REPLICAS_MISSING", program)];
-  return { program, suspects: [...volumes.map(unavailableId), ...own] };
+  return { program, possibleCauses: [...volumes.map(unavailableId), ...own] };
 }
 
 function* cronFaults(app: AppView): Iterable<Fault> {
@@ -226,7 +171,7 @@ function* cronFaults(app: AppView): Iterable<Fault> {
         message: `The last run of ${subject.name}${where} ${outcome}`,
         detail: last.reason,
         since: last.startedAt,
-        suspects: last.state === "unknown" && last.member ? downIds([last.member]) : [],
+        possibleCauses: last.state === "unknown" && last.member ? downIds([last.member]) : [],
       };
     }
     if (problem === undefined) continue;
@@ -237,7 +182,7 @@ function* cronFaults(app: AppView): Iterable<Fault> {
       message: `${subject.name} cannot run on its schedule`,
       detail: problem,
       members,
-      suspects: [problemId("QUEUE_DATABASE_DOWN", CLUSTER.name), ...downIds(members)],
+      possibleCauses: [problemId("QUEUE_DATABASE_DOWN", CLUSTER.name), ...downIds(members)],
     };
   }
 }
@@ -267,15 +212,14 @@ function* adviceFor(app: AppView): Iterable<Fault> {
   const risks = app.risks?.filter(({ effect }) => effect === "stops") ?? [];
   const [first] = risks;
   if (first === undefined || app.members.length < 2) return;
-  // While a member is down, the others are needed more, and that is no news.
+  // A dead member makes others single points of failure, but its own problem already covers that.
   if (app.members.some(({ state }) => state === "away")) return;
   const names = namesText(risks.map(({ member }) => member.name));
+  const who = risks.length > 1 ? `one of ${names}` : names;
   yield {
     code: "SINGLE_POINT_OF_FAILURE",
     subject,
-    message: `All or part of ${app.name} stops if ${
-      risks.length > 1 ? "one of " : ""
-    }${names} fails`,
+    message: `All or part of ${app.name} stops if ${who} fails`,
     next: command("why", first.uses[0] ?? `${app.name}/${first.programs[0]}`),
   };
 }

@@ -1,15 +1,18 @@
-/** Problems of backups. */
+/** Turns the master's backup status into problems, such as a failed or overdue backup. */
 import type { BackupFault } from "../../hosting/backups/protocol/mod.ts";
 import type { ProblemCode } from "./codes.ts";
 import { hasLiveApps, type Reports } from "./reports.ts";
 import { downIds, namesText, problemId, type Symptom } from "./symptom.ts";
 
-/** What is said of applications in a cluster that cannot make backups. */
+/** The message for a cluster that has applications, but is unsecured and so cannot back them up. */
 export const UNSECURED_BACKUPS =
   "The applications have no backups: muster backups needs a secured cluster";
 
-const ABOUT = { subject: { kind: "backups", name: "backups" }, sources: ["backups"] } as const;
-const FAILED = problemId("BACKUP_FAILED", ABOUT.subject.name);
+const COMMON_FIELDS = {
+  subject: { kind: "backups", name: "backups" },
+  sources: ["backups"],
+} as const;
+const BACKUP_FAILED_ID = problemId("BACKUP_FAILED", COMMON_FIELDS.subject.name);
 const SET_UP = "muster backups setup --help";
 
 const KINDS: Readonly<Record<BackupFault["kind"], { code: ProblemCode; next: string }>> = {
@@ -26,25 +29,26 @@ const KINDS: Readonly<Record<BackupFault["kind"], { code: ProblemCode; next: str
 /** One problem for each note, and for each other kind of fault that the master reports. */
 export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
   if (!reports.status["security"] && hasLiveApps(reports)) {
-    yield { ...ABOUT, code: "NO_BACKUPS", message: UNSECURED_BACKUPS, next: SET_UP };
+    yield { ...COMMON_FIELDS, code: "NO_BACKUPS", message: UNSECURED_BACKUPS, next: SET_UP };
   }
   const status = reports.backups.value;
   if (status === undefined) return;
+  // An older master reports only strings, and a newer one may add kinds. Both become notes.
   const faults = status.faults ??
     status.problems.map((reason): BackupFault => ({ kind: "note", text: "Backups", reason }));
   const isNote = ({ kind }: BackupFault): boolean => kind === "note" || !(kind in KINDS);
   for (const [index, { text, reason }] of faults.filter(isNote).entries()) {
-    yield { ...ABOUT, ...KINDS.note, key: String(index), message: text, detail: reason };
+    yield { ...COMMON_FIELDS, ...KINDS.note, key: String(index), message: text, detail: reason };
   }
   const failures = faults.filter((fault) => !isNote(fault));
   for (const [kind, group] of Map.groupBy(failures, ({ kind }) => kind)) {
     const reasons = new Set(group.flatMap(({ reason }) => reason ?? []));
     const symptom: Symptom = {
-      ...ABOUT,
+      ...COMMON_FIELDS,
       ...KINDS[kind],
       message: [...new Set(group.map(({ text }) => text))].join(". "),
       detail: [...reasons].join("; ") || undefined,
-      suspects: kind === "none" || kind === "overdue" ? [FAILED] : [],
+      possibleCauses: kind === "none" || kind === "overdue" ? [BACKUP_FAILED_ID] : [],
     };
     if (kind !== "failed") {
       yield symptom;
@@ -57,13 +61,15 @@ export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
       ...symptom,
       ...missed.length > 0 && { message: `The last backup lacks ${namesText(missed)}` },
       since: status.last?.endedAt,
-      suspects: missed.flatMap((part) => suspectsOf(part, reports)),
+      possibleCauses: missed.flatMap((part) => possibleCausesOf(part, reports)),
     };
   }
 }
 
-/** What would explain that a run lacks `volume:APP/NAME` or `release:APP`. */
-function suspectsOf(part: string, { apps }: Reports): string[] {
+/**
+ * The possible causes of a backup's missing `part`, which is `volume:APP/NAME` or `release:APP`.
+ */
+function possibleCausesOf(part: string, { apps }: Reports): string[] {
   const [kind, name = ""] = part.split(":");
   if (kind === "volume") {
     return [problemId("VOLUME_UNAVAILABLE", name), problemId("COPY_MISSING", name)];

@@ -1,27 +1,30 @@
-/** Which problem explains which. */
-import { foundationsOf } from "./app_rules.ts";
+/**
+ * Root cause analysis. Each symptom names its possible causes, and is linked to the first one that
+ * is actually present. That way a dead host is shown as one problem with many effects.
+ */
+import { appWideCauseIds } from "./app_rules.ts";
 import { FULL_DISK_BYTES } from "./limits.ts";
 import { gaugeOf, type Reports } from "./reports.ts";
 import { problemId, type Symptom } from "./symptom.ts";
 
-/** For each symptom's id, that of its root cause: its own, if nothing explains it. */
+/** Maps each symptom's id to the id of its root cause, or to itself if nothing explains it. */
 export function rootsOf(
   symptoms: ReadonlyMap<string, Symptom>,
   reports: Reports,
 ): Map<string, string> {
-  const foundations = new Map(
-    reports.apps.value?.apps.map((app) => [app.name, foundationsOf(app)]),
+  const appWideCauses = new Map(
+    reports.apps.value?.apps.map((app) => [app.name, appWideCauseIds(app)]),
   );
-  const full = reports.members.filter((member) =>
+  const membersWithFullDisk = reports.members.filter((member) =>
     gaugeOf(member, "muster_disk_free_bytes") < FULL_DISK_BYTES ||
     gaugeOf(member, "muster_disk_free_inodes") / gaugeOf(member, "muster_disk_inodes") === 0
   );
-  const suspectsOf = (
-    { subject: { kind, app = "" }, members, suspects = [] }: Symptom,
+  const possibleCausesOf = (
+    { subject: { kind, app = "" }, members, possibleCauses = [] }: Symptom,
   ): string[] => [
-    ...kind === "program" ? foundations.get(app) ?? [] : [],
-    ...suspects,
-    ...full.filter(({ name }) => members?.includes(name)).map(({ name }) =>
+    ...kind === "program" ? appWideCauses.get(app) ?? [] : [],
+    ...possibleCauses,
+    ...membersWithFullDisk.filter(({ name }) => members?.includes(name)).map(({ name }) =>
       problemId("DISK_LOW", name)
     ),
   ];
@@ -32,8 +35,10 @@ export function rootsOf(
     return cause === undefined ? id : rootOf(cause);
   };
   for (const [id, symptom] of symptoms) {
-    // Applications may use each other, so a suspect that would close a cycle is passed over.
-    const cause = suspectsOf(symptom).find((each) => symptoms.has(each) && rootOf(each) !== id);
+    // Applications may depend on each other, so a cause that would close a cycle is skipped.
+    const cause = possibleCausesOf(symptom).find((each) =>
+      symptoms.has(each) && rootOf(each) !== id
+    );
     if (cause !== undefined) causes.set(id, cause);
   }
   return new Map(symptoms.keys().map((id) => [id, rootOf(id)]));

@@ -4,12 +4,15 @@ import { CLUSTER, command, downIds, namesText, problemId, type Symptom } from ".
 
 const HELD = "The cluster is held after a restore";
 
-/** Whether the cluster is held. Without deploys, only a note in the status says so. */
+/**
+ * Whether the cluster is held: restored from a backup, and waiting for `muster resume`. If there is
+ * no report on applications, only a note in the member's status shows this.
+ */
 export function isHeld(reports: Reports): boolean {
   return reports.apps.value?.isHeld ?? notesOf(reports).some((note) => note.startsWith(HELD));
 }
 
-/** `down` are the names of the members that are down. */
+/** Reports a missing master, a hold, and failed checks. `down` names the members that are down. */
 export function* clusterSymptoms(reports: Reports, down: readonly string[]): Iterable<Symptom> {
   const { view: { master, members, stateIn }, apps, backups } = reports;
   const about = { subject: CLUSTER, sources: ["members"] } as const;
@@ -21,7 +24,7 @@ export function* clusterSymptoms(reports: Reports, down: readonly string[]): Ite
       code: "NO_MASTER",
       message: `There is no master: nothing can be written${without}`,
       next: command("why", "master"),
-      suspects: lost.length === 1 ? downIds(lost) : [],
+      possibleCauses: lost.length === 1 ? downIds(lost) : [],
     };
   }
   if (isHeld(reports)) {
@@ -37,7 +40,7 @@ export function* clusterSymptoms(reports: Reports, down: readonly string[]): Ite
       message: `Cannot check ${key}`,
       detail: error,
       next: command("status", "--cluster"),
-      suspects: [
+      possibleCauses: [
         problemId("NO_MASTER", CLUSTER.name),
         problemId("MEMBER_DOWN", masterName),
         problemId("NO_QUORUM", masterName),
@@ -46,11 +49,12 @@ export function* clusterSymptoms(reports: Reports, down: readonly string[]): Ite
   }
 }
 
-/** The channels that fail, or that there is none. */
+/** Reports alert channels that fail or are exposed, and applications without any channel. */
 export function* channelSymptoms(reports: Reports): Iterable<Symptom> {
   const { channels } = reports.channels.value ?? {};
   const isSecured = Boolean(reports.status["security"]);
-  if ((channels?.every(({ isHeartbeat }) => isHeartbeat) || !isSecured) && hasLiveApps(reports)) {
+  const lacksChannel = channels?.every(({ isHeartbeat }) => isHeartbeat) || !isSecured;
+  if (lacksChannel && hasLiveApps(reports)) {
     yield {
       code: "NO_CHANNEL",
       subject: CLUSTER,
@@ -84,7 +88,10 @@ export function* channelSymptoms(reports: Reports): Iterable<Symptom> {
   }
 }
 
-/** The contacted member's notes, except those that begin like a problem that was `found`. */
+/**
+ * Turns the free-text notes in the contacted member's status into advice. A note is skipped as a
+ * duplicate if it matches the message of a `found` symptom up to the first colon.
+ */
 export function noteSymptoms(reports: Reports, found: readonly Symptom[]): Symptom[] {
   const headOf = (text: string): string | undefined => text.split(": ")[0];
   const said = new Set(found.map(({ message }) => headOf(message)));
@@ -95,7 +102,8 @@ export function noteSymptoms(reports: Reports, found: readonly Symptom[]): Sympt
     message,
     next: command("status", "--cluster"),
     sources: ["members"],
-    suspects: downIds(message.split(/[,:;]? /)),
+    // Any word of the note may be the name of a member that is down.
+    possibleCauses: downIds(message.split(/[,:;]? /)),
   }));
 }
 

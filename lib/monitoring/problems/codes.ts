@@ -1,12 +1,17 @@
+/** The catalog of the kinds of problem that `muster status` and alerts report. */
 import type { Severity } from "./problem.ts";
 
 /** What all problems with one code have in common. */
 export interface CodeTraits {
-  /** Unless the problem says otherwise, or explains a worse one. */
+  /** The default severity. A rule may override it, and a root cause inherits its worst effect's. */
   readonly severity: Severity;
-  /** The Prometheus rules that it covers, without their prefix. */
+  /** The equivalent Prometheus alerting rules, without their `Muster` prefix. */
   readonly rules?: readonly string[];
-  /** Set if planned work may bring it about. `lag` also follows any start of a member. */
+  /**
+   * Set if the problem is expected during planned work, such as a deploy, and then does not alert.
+   * An `outage` is expected only during the work. A `lag` is also expected while a member catches
+   * up after a clean restart.
+   */
   readonly inPlannedWork?: "outage" | "lag";
 }
 

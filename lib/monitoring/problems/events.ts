@@ -1,13 +1,17 @@
-/** What has happened once. The master's records have it, so it survives a change of master. */
+/**
+ * Finds one-time events that deserve an alert: failovers, a cron program's first failure, and
+ * rollouts that need repair. They come from stored records, so a new master finds them too.
+ */
 import type { AppView } from "../../hosting/apps/protocol/mod.ts";
-import { appSubject, volumeSubject } from "./app_rules.ts";
+import { appSubject } from "./app_rules.ts";
 import type { ProblemEvent } from "./problem.ts";
 import { programSubject } from "./program_rules.ts";
 import { command, problemId } from "./symptom.ts";
+import { volumeSubject } from "./volume_rules.ts";
 
 /** An application's events, however old. A `cause` may name a problem that is not listed. */
 export function eventsOf(app: AppView, now: number): ProblemEvent[] {
-  return [...failovers(app), ...firstCronFailures(app), ...rolloutMishaps(app, now)];
+  return [...failovers(app), ...firstCronFailures(app), ...rolloutFailures(app, now)];
 }
 
 function* failovers({ name, volumes = [] }: AppView): Iterable<ProblemEvent> {
@@ -46,7 +50,7 @@ function* firstCronFailures({ name, cron = [] }: AppView): Iterable<ProblemEvent
   }
 }
 
-function* rolloutMishaps(app: AppView, now: number): Iterable<ProblemEvent> {
+function* rolloutFailures(app: AppView, now: number): Iterable<ProblemEvent> {
   const { name, rollout } = app;
   if (!rollout) return;
   const event = (code: string, message: string): ProblemEvent => ({

@@ -11,21 +11,27 @@ import {
   NEW_MASTER_MS,
 } from "./limits.ts";
 import { downMembers, memberSymptoms } from "./member_rules.ts";
-import { plansOf, workBehind } from "./planned_work.ts";
+import { plannedWorkFor, plansOf } from "./planned_work.ts";
 import type { Problem, ProblemEvent, ProblemList, Severity, Source } from "./problem.ts";
 import { failingPrograms, webErrors } from "./program_rules.ts";
 import { queueSymptoms, transactionSymptoms } from "./queue_rules.ts";
-import type { Earlier, Reports } from "./reports.ts";
+import type { Reports, SurveyHistory } from "./reports.ts";
 import { problemId, type Symptom } from "./symptom.ts";
 
 const WORST_FIRST: readonly Severity[] = ["critical", "warning", "advice"];
 
-/** Decides what is wrong. Without earlier looks, rates are those of the last ten seconds. */
+/**
+ * Computes the cluster's list of problems from its reports. It applies every rule, groups the
+ * symptoms under their root causes, and marks the groups that planned work explains.
+ *
+ * @param seen the history of earlier surveys. Without it, error rates cover only ten seconds.
+ */
 export function findProblems(
   reports: Reports,
-  seen: Earlier = { since: new Map(), counters: [] },
+  seen: SurveyHistory = { since: new Map(), counters: [] },
 ): ProblemList {
   const { time } = reports;
+  // The master stores start times for its alerts, so even a one-off `muster status` can show them.
   const stored = Object.entries(reports.channels.value?.since ?? {});
   const earlier = { ...seen, since: new Map([...seen.since, ...stored]) };
   const symptoms = symptomsOf(reports, earlier);
@@ -36,7 +42,7 @@ export function findProblems(
   const families = Map.groupBy(all, ({ id }) => roots.get(id));
   const groups = all.filter(({ id }) => families.has(id)).map((root) => {
     const family = (families.get(root.id) ?? []).sort(bySeverity);
-    const planned = workBehind(
+    const planned = plannedWorkFor(
       symptoms.get(root.id) as Symptom,
       time - (root.since ?? time),
       plans,
@@ -58,11 +64,11 @@ export function findProblems(
   };
 }
 
-/** Applies every rule. The order decides which of two that explain each other is the cause. */
-function symptomsOf(reports: Reports, earlier: Earlier): Map<string, Symptom> {
+/** Applies every rule. If two symptoms explain each other, the later one becomes the cause. */
+function symptomsOf(reports: Reports, earlier: SurveyHistory): Map<string, Symptom> {
   const lost = downMembers(reports);
   const drained = new Set(reports.apps.value?.drained?.map(({ name }) => name));
-  // Of several members that would explain a problem, one that was not meant to stop is blamed.
+  // Drained members sort last, so that a member that was not meant to stop is blamed first.
   const down = lost.map(({ subject }) => subject.name)
     .sort((a, b) => Number(drained.has(a)) - Number(drained.has(b)));
   const justDown = lost.filter(({ code, subject, since }) => {
@@ -71,7 +77,7 @@ function symptomsOf(reports: Reports, earlier: Earlier): Map<string, Symptom> {
   }).map(({ subject }) => subject.name);
   const programs = [...failingPrograms(reports), ...webErrors(reports, earlier)];
   const apps = reports.apps.value?.apps ?? [];
-  const around = {
+  const context = {
     apps,
     down,
     justDown,
@@ -82,7 +88,7 @@ function symptomsOf(reports: Reports, earlier: Earlier): Map<string, Symptom> {
     ...clusterSymptoms(reports, down),
     ...lost,
     ...memberSymptoms(reports, earlier),
-    ...apps.flatMap((app) => appSymptoms(app, around)),
+    ...apps.flatMap((app) => appSymptoms(app, context)),
     ...programs,
     ...transactionSymptoms(master),
     ...queueSymptoms(master),
@@ -95,7 +101,7 @@ function symptomsOf(reports: Reports, earlier: Earlier): Map<string, Symptom> {
   );
 }
 
-function problemOf(id: string, symptom: Symptom, earlier: Earlier): Problem {
+function problemOf(id: string, symptom: Symptom, earlier: SurveyHistory): Problem {
   const { code, subject, message, detail, next, sources } = symptom;
   const since = Math.min(symptom.since ?? Infinity, earlier.since.get(id) ?? Infinity);
   return {
@@ -124,7 +130,8 @@ function recentEvents({ time, apps }: Reports, roots: ReadonlyMap<string, string
     });
 }
 
-function missingReports(reports: Reports, { counters }: Earlier): Source[] {
+/** The sources whose data is absent or incomplete, so that their problems cannot count as over. */
+function missingReports(reports: Reports, { counters }: SurveyHistory): Source[] {
   const { time, view, members } = reports;
   const missing = new Set<Source>();
   for (const source of ["apps", "backups", "channels"] as const) {

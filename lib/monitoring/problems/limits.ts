@@ -2,34 +2,39 @@
 
 /** Milliseconds for one report of the master: a status must not wait long for it. */
 export const MASTER_REPORT_MS = 2_000;
-/** Milliseconds for all members' reports: two rounds of silent ones. */
+/** Milliseconds for all members' reports: enough for two batches of calls to time out. */
 export const MEMBER_REPORTS_MS = 4_000;
 /** Milliseconds for which a new master's reports are incomplete: it has to hear from everybody. */
 export const NEW_MASTER_MS = 15_000;
-/** Milliseconds between two kept samples of counters: a quiet site has a few requests in it. */
+/** Milliseconds between samples of counters: long enough for a quiet site to get some requests. */
 export const COUNTER_SAMPLE_MS = 60_000;
 /** Samples of counters that are kept: five minutes, as in the Prometheus rules. */
 export const COUNTER_SAMPLES = 5;
-/** Milliseconds without a look until earlier ones are forgotten: much may have changed. */
+/** Milliseconds without a survey after which the history is discarded as out of date. */
 export const SURVEY_MEMORY_MS = 120_000;
 /** Milliseconds for which an event is listed: it outlasts an election, or a lost quorum. */
 export const EVENT_LISTED_MS = 3_600_000;
-/** Names in one message, after which they are counted: it stays one line. */
+/** Names that a message lists before it says "and N more", so that it fits on one line. */
 export const NAMES_IN_MESSAGE = 5;
 
-/** Milliseconds for which one lost copy explains that there is no primary: a slow failover. */
+/** Milliseconds for which a dead member explains a volume's missing primary: a slow failover. */
 export const EXPLAINED_FAILOVER_MS = 120_000;
 
-/** Milliseconds for which a clean stop, or catching up after a start, is planned: a slow reboot. */
+/**
+ * Milliseconds for which a clean stop or start counts as planned work: enough for a slow reboot.
+ */
 export const PLANNED_RESTART_MS = 600_000;
-/** Milliseconds for which any work accounts for a problem: after that, it has been forgotten. */
+/** Milliseconds for which planned work excuses a problem: longer work was probably forgotten. */
 export const PLANNED_WORK_MS = 3_600_000;
 
 /** Percent of a disk, or of memory, below which too little is free: as in the Prometheus rules. */
 export const SHORTAGE_PERCENT = 10;
 /** Percent that must be free to end a shortage, so that it does not flap. */
 export const SHORTAGE_END_PERCENT = 12;
-/** Percent of a disk from which a writable layer is named: freeing it would end most shortages. */
+/**
+ * Percent of a disk that a container's writable layer must use to be blamed for low disk space:
+ * freeing that much would end most shortages.
+ */
 export const LARGE_LAYER_PERCENT = 5;
 /** Bytes free below which a disk explains other failures: a database's log segment may not fit. */
 export const FULL_DISK_BYTES = 16_777_216;
@@ -41,9 +46,9 @@ export const CERTIFICATE_WARNING_MS = 604_800_000;
 export const TOLERATED_PROXY_RESTARTS = 3;
 /** Percent of requests that may get a 5xx: as in the Prometheus rules. */
 export const WEB_ERROR_PERCENT = 5;
-/** Responses with a 5xx in ten seconds that count at once: one or two may be chance. */
+/** Responses with a 5xx in ten seconds that are a problem at once: one or two may be chance. */
 export const RECENT_WEB_ERRORS = 3;
-/** Samples over which rarer errors must last: one burst falls into two at most. */
+/** Samples over which rarer errors must persist: a single burst spans at most two intervals. */
 export const WEB_ERROR_SAMPLES = 4;
 /** Milliseconds until a decided transaction is stuck: recovery has had several tries by then. */
 export const STUCK_TRANSACTION_MS = 30_000;

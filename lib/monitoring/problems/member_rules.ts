@@ -1,4 +1,4 @@
-/** Problems of members and their hosts. */
+/** Finds members that are down, short of disk or memory, overloaded or otherwise unhealthy. */
 import { DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
 import { BLOCKED_TAG, formatAge } from "../../base/core/mod.ts";
 import type { MemberView } from "../../base/wire/mod.ts";
@@ -13,10 +13,19 @@ import {
   TOLERATED_PROXY_RESTARTS,
 } from "./limits.ts";
 import type { Source } from "./problem.ts";
-import { type Earlier, gaugeOf, type MemberReport, type Reports, samplesOf } from "./reports.ts";
+import {
+  gaugeOf,
+  type MemberReport,
+  type Reports,
+  samplesOf,
+  type SurveyHistory,
+} from "./reports.ts";
 import { command, namesText, problemId, type Symptom } from "./symptom.ts";
 
-/** The members that are dead, silent, forgotten or stopped. The stopped ones come last. */
+/**
+ * The members that are dead, do not answer, have expired from the member list, or were stopped.
+ * Stopped members come last, so that a crashed one is blamed first for other problems.
+ */
 export function downMembers(reports: Reports): Symptom[] {
   const down = (name: string, text: string): Symptom => ({
     code: "MEMBER_DOWN",
@@ -45,11 +54,11 @@ export function downMembers(reports: Reports): Symptom[] {
       next: command(...reports.apps.value ? ["volume", "list"] : ["why", "master"]),
       sources: ["members", "apps"],
     })),
-    ...listed.filter(isMissed).map((each) => gone(each, "is stopped")),
+    ...listed.filter(isStoppedButNeeded).map((each) => gone(each, "is stopped")),
   ];
 }
 
-/** Visitors keep trying a dead host for as long as DNS names it. */
+/** Advises removing a dead host from DNS, since browsers keep trying it while it is listed. */
 function dnsAdvice({ tags }: MemberView, { apps }: Reports): string | undefined {
   const sites = apps.value?.apps.flatMap(({ sites = [] }) => sites) ?? [];
   const hosts = [...new Set(sites.flatMap(({ hosts }) => hosts))];
@@ -57,12 +66,18 @@ function dnsAdvice({ tags }: MemberView, { apps }: Reports): string | undefined 
   return `remove any DNS record of ${namesText(hosts)} that leads to it`;
 }
 
-/** Other members come and go, as with each `muster serve`. */
-function isMissed({ state, role, tags }: MemberView): boolean {
+/**
+ * Whether a member has left although the cluster needs it to vote or to run applications. Other
+ * members, such as a `muster serve` process, join and leave routinely.
+ */
+function isStoppedButNeeded({ state, role, tags }: MemberView): boolean {
   return state === "left" && (role === "voter" || DEPLOYS_TAG in tags);
 }
 
-/** Membership forgets the dead after a day or a restart, but votes and volumes still name them. */
+/**
+ * The voters and volume holders that are missing from the member list. That list drops a dead
+ * member after a day or a restart, although the cluster still depends on it.
+ */
 function forgottenMembers({ view, status: { voters }, apps }: Reports): string[] {
   const holders = (apps.value?.apps ?? [])
     .flatMap(({ volumes = [] }) => volumes)
@@ -73,7 +88,7 @@ function forgottenMembers({ view, status: { voters }, apps }: Reports): string[]
 }
 
 /** What is wrong with the members that are up, and which are drained. */
-export function* memberSymptoms(reports: Reports, earlier: Earlier): Iterable<Symptom> {
+export function* memberSymptoms(reports: Reports, earlier: SurveyHistory): Iterable<Symptom> {
   for (const member of reports.members) {
     const { name } = member;
     for (const fault of [...shortagesOf(member, earlier), ...faultsOf(member, reports, earlier)]) {
@@ -105,10 +120,11 @@ export function* memberSymptoms(reports: Reports, earlier: Earlier): Iterable<Sy
 
 type Fault = Omit<Symptom, "subject" | "sources">;
 
-function* shortagesOf(member: MemberReport, { since }: Earlier): Iterable<Fault> {
+function* shortagesOf(member: MemberReport, { since }: SurveyHistory): Iterable<Fault> {
   const { name } = member;
   const percent = (free: string, all: string): number =>
     Math.floor(100 * gaugeOf(member, free) / gaugeOf(member, all));
+  // An ongoing shortage needs more free space to end than it needed to begin, so it does not flap.
   const enough = (code: Fault["code"]): number =>
     since.has(problemId(code, name)) ? SHORTAGE_END_PERCENT : SHORTAGE_PERCENT;
   const disk = [
@@ -127,7 +143,7 @@ function* shortagesOf(member: MemberReport, { since }: Earlier): Iterable<Fault>
         ? command("restart", layer.program, "--node", name)
         : command("volume", "list"),
     };
-  } else yield* smallLayersOf(member);
+  } else yield* inMemoryLayerFaults(member);
   const memory = percent("muster_host_memory_available_bytes", "muster_host_memory_bytes");
   if (memory < enough("MEMORY_LOW")) {
     yield {
@@ -138,7 +154,10 @@ function* shortagesOf(member: MemberReport, { since }: Earlier): Iterable<Fault>
   }
 }
 
-/** The program whose layers take most of a member's `space` or `inodes`, if that is much. */
+/**
+ * The program whose containers' writable layers use the most `space` or `inodes` on a member, if
+ * that is at least `LARGE_LAYER_PERCENT` of the disk.
+ */
 function largeLayerOf(
   member: MemberReport,
   what: string,
@@ -153,8 +172,11 @@ function largeLayerOf(
   return { program, percent, isSupervised: isSupervised(member, program) };
 }
 
-/** A shortage is not over while workers still have the layers in memory that it gave them. */
-function* smallLayersOf(member: MemberReport): Iterable<Fault> {
+/**
+ * A container that starts on a full disk gets a small writable layer in memory. `DISK_LOW` stays
+ * open until its program is restarted, even if the disk has space again.
+ */
+function* inMemoryLayerFaults(member: MemberReport): Iterable<Fault> {
   const program = samplesOf(member, "muster_program_layer_in_memory")
     .flatMap(({ labels }) => labels["program"] ?? []).find((each) => isSupervised(member, each));
   if (program === undefined) return;
@@ -166,6 +188,7 @@ function* smallLayersOf(member: MemberReport): Iterable<Fault> {
   };
 }
 
+/** Whether `muster restart` applies to a program. Only supervised programs have this metric. */
 function isSupervised(member: MemberReport, program: string): boolean {
   return samplesOf(member, "muster_program_unready")
     .some(({ labels }) => labels["program"] === program);
@@ -174,7 +197,7 @@ function isSupervised(member: MemberReport, program: string): boolean {
 function* faultsOf(
   member: MemberReport,
   { time, view }: Reports,
-  earlier: Earlier,
+  earlier: SurveyHistory,
 ): Iterable<Fault> {
   const { name } = member;
   if (view.master !== null && gaugeOf(member, "muster_quorum") === 0) {
@@ -190,7 +213,7 @@ function* faultsOf(
       code: "LOOP_LAG",
       message: `${name} is overloaded: its event loop lags by ${Math.round(lagMs)} ms`,
       next: command("top"),
-      suspects: [problemId("MEMORY_LOW", name)],
+      possibleCauses: [problemId("MEMORY_LOW", name)],
     };
   }
   const leftMs = gaugeOf(member, "muster_certificate_expiry_timestamp_seconds") * 1_000 - time;
@@ -213,7 +236,7 @@ function* faultsOf(
   }
 }
 
-function recentProxyRestarts(member: MemberReport, { counters }: Earlier): number {
+function recentProxyRestarts(member: MemberReport, { counters }: SurveyHistory): number {
   const metric = "muster_http_proxy_restarts_total";
   if (member.uptimeMs < COUNTER_SAMPLES * COUNTER_SAMPLE_MS) return gaugeOf(member, metric);
   const before = counters[0]?.find(({ id }) => id === member.id);

@@ -12,9 +12,10 @@
  * | what a rule finds           | `symptom.ts`                          |
  * | rules for the cluster       | `cluster_rules.ts`, `member_rules.ts` |
  * | rules for what runs on it   | `app_rules.ts`, `program_rules.ts`    |
- * | rules for what it stores    | `backup_rules.ts`, `queue_rules.ts`   |
+ * | rules for volumes           | `volume_rules.ts`                     |
+ * | rules for backups, queues   | `backup_rules.ts`, `queue_rules.ts`   |
  * | what explains a problem     | `causes.ts`, `planned_work.ts`        |
- * | what has happened once      | `events.ts`                           |
+ * | one-time events             | `events.ts`                           |
  * | thresholds                  | `limits.ts`                           |
  *
  * @module
@@ -23,10 +24,10 @@ export { UNSECURED_BACKUPS } from "./backup_rules.ts";
 export { findProblems } from "./find_problems.ts";
 export * from "./problem.ts";
 export {
-  type Earlier,
   hasLiveApps,
   type MemberReport,
   type Report,
   type Reports,
+  type SurveyHistory,
 } from "./reports.ts";
 export * from "./survey.ts";

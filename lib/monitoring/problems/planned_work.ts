@@ -1,12 +1,15 @@
-/** Which problems an operator's own work accounts for. */
+/**
+ * Decides which problems are expected side effects of planned work: a deploy, maintenance mode, a
+ * drain or a clean restart. Such problems are listed, but do not alert for a limited time.
+ */
 import { appSubject } from "./app_rules.ts";
 import { PROBLEM_CODES } from "./codes.ts";
 import { PLANNED_RESTART_MS, PLANNED_WORK_MS } from "./limits.ts";
 import type { PlannedWork } from "./problem.ts";
-import { type Earlier, gaugeOf, type Reports } from "./reports.ts";
+import { gaugeOf, type Reports, type SurveyHistory } from "./reports.ts";
 import { problemId, type Symptom } from "./symptom.ts";
 
-/** The work in progress that has not run out of time. */
+/** The planned work that is recent enough to excuse problems. */
 export interface Plans {
   readonly work: readonly PlannedWork[];
   /** The members that have just started, not after a crash, and may still be catching up. */
@@ -16,7 +19,7 @@ export interface Plans {
 /** Finds the deploys, maintenance, drains and restarts in the reports. */
 export function plansOf(
   { time, view, stateSince, members, apps }: Reports,
-  earlier: Earlier,
+  earlier: SurveyHistory,
 ): Plans {
   const onMember = (kind: PlannedWork["kind"], name: string, since: number): PlannedWork => (
     { kind, subject: { kind: "member", name }, since }
@@ -44,16 +47,21 @@ export function plansOf(
   return { work: work.filter(isInTime), starts: starts.filter(isInTime) };
 }
 
-/** The work that accounts for a problem without a cause, which has lasted `ageMs`. */
-export function workBehind(symptom: Symptom, ageMs: number, plans: Plans): PlannedWork | undefined {
+/** The planned work, if any, that explains a root problem which has lasted `ageMs`. */
+export function plannedWorkFor(
+  symptom: Symptom,
+  ageMs: number,
+  plans: Plans,
+): PlannedWork | undefined {
   const { code, subject: { app }, members = [] } = symptom;
   const { inPlannedWork } = PROBLEM_CODES[code];
-  // One piece of work after another must not hide a problem for good.
+  // The problem's own age is limited too, or back-to-back deploys could hide it forever.
   if (inPlannedWork === undefined || ageMs >= PLANNED_WORK_MS) return undefined;
   const isLag = inPlannedWork === "lag";
+  // Work on one member does not explain an outage that affects other members too.
   const isAbout = ({ subject: { kind, name } }: PlannedWork): boolean =>
     kind === "app" ? name === app : members.includes(name) && (isLag || members.length === 1);
-  // A member that is up again may lag, but that does not account for an outage.
+  // A member that has just restarted may still lag, but that does not excuse a critical problem.
   const isCatchingUp = isLag && symptom.severity !== "critical";
   return plans.work.find(isAbout) ?? (isCatchingUp ? plans.starts.find(isAbout) : undefined);
 }

@@ -1,4 +1,7 @@
-/** What a problem is, and what a list of them says. Times are in Unix milliseconds. */
+/**
+ * The types of the list of problems that `muster status`, the console and alerts share. Each
+ * survey, a poll of the whole cluster, produces one list. Times are in Unix milliseconds.
+ */
 
 /** `critical`: something is down. `warning`: somebody should look. `advice`: nothing has failed. */
 export type Severity = "critical" | "warning" | "advice";
@@ -18,13 +21,18 @@ export interface Subject {
     | "schedule"
     | "transactions"
     | "channel";
-  /** As commands take it, such as `ada` or `shop/web`. The kind, if there is only one of it. */
+  /**
+   * The name as commands accept it, such as `shop/web`. A singleton, like `cluster`, uses its kind.
+   */
   readonly name: string;
   /** The application that it is, or belongs to. */
   readonly app?: string;
 }
 
-/** A report that shows problems. `member:NAME` is a member's own; `counters` are earlier looks. */
+/**
+ * The data in which a problem was found. `member:NAME` is that member's metrics, and `counters` are
+ * the samples kept from earlier surveys.
+ */
 export type Source =
   | "members"
   | "master"
@@ -48,19 +56,22 @@ export interface Finding {
   readonly message: string;
   /** The command to run next. */
   readonly next: string;
-  /** The id of the listed problem that explains it, which has no cause itself. */
+  /** The id of its root cause, which is a problem in the same list. */
   readonly cause?: string;
 }
 
 /** Something that is wrong now. */
 export interface Problem extends Finding {
-  /** When it began, or else when it was first seen; `null` if this is the first sight of it. */
+  /**
+   * When it began or was first seen. It is `null` if that is unknown and this survey is the first
+   * to find it.
+   */
   readonly since: number | null;
-  /** More about it, which may quote a program. It must not leave the cluster. */
+  /** Details, which may quote a program's output. Alerts must therefore never include them. */
   readonly detail?: string;
   /** The reports that show it. */
   readonly sources: readonly Source[];
-  /** Set while planned work accounts for it, which is for a bounded time. */
+  /** Set, for a limited time, while planned work explains the problem. It does not alert then. */
   readonly planned?: PlannedWork;
 }
 
@@ -84,17 +95,17 @@ export interface ProblemEvent extends Finding {
 export interface ProblemList {
   /** When the reports were gathered, by the contacted member's clock. */
   readonly time: number;
-  /** The worst first, and each cause directly before what it explains. */
+  /** The root causes by descending severity, each followed by its effects. */
   readonly problems: readonly Problem[];
   /** The recent events. */
   readonly events: readonly ProblemEvent[];
-  /** The reports that could not be had, or are incomplete. */
+  /** The reports that could not be fetched, or are incomplete. */
   readonly missing: readonly Source[];
   /** Whether the cluster is held after a restore. */
   readonly isHeld: boolean;
 }
 
-/** What the sender of alerts reports. */
+/** The state of alerting, as an input to the list of problems. */
 export interface ChannelsReport {
   /** `error` is set while deliveries fail, and contains no part of the URL. */
   readonly channels: readonly {
@@ -102,14 +113,14 @@ export interface ChannelsReport {
     readonly isHeartbeat?: boolean | undefined;
     readonly failingSince?: number | undefined;
     readonly error?: string | undefined;
-    /** Set if the thief of the CA key may have its URL. */
+    /** Set if its URL was stored under a CA key that was later declared stolen. */
     readonly isExposed?: boolean | undefined;
   }[];
-  /** When it first saw each open problem, by id. */
+  /** When the master first saw each open problem, by id. */
   readonly since: Readonly<Record<string, number>>;
 }
 
-/** Whether an earlier problem is known to have ended. A missing report resolves nothing. */
+/** Whether a problem is known to be over: it is not listed, and none of its sources is missing. */
 export function isOver(
   { id, sources }: Pick<Problem, "id" | "sources">,
   list: ProblemList,

@@ -1,11 +1,14 @@
-/** Problems of running programs, deployed or not: one for a program, on however many members. */
+/**
+ * Finds failing programs and 5xx errors in the members' metrics, whether or not the programs were
+ * deployed. A program that fails on several members is reported as one problem.
+ */
 import { ROLLING_WINDOW_MS } from "../../base/core/mod.ts";
 import { RECENT_WEB_ERRORS, WEB_ERROR_PERCENT, WEB_ERROR_SAMPLES } from "./limits.ts";
 import type { Subject } from "./problem.ts";
-import { type Earlier, type MemberReport, type Reports, samplesOf } from "./reports.ts";
+import { type MemberReport, type Reports, samplesOf, type SurveyHistory } from "./reports.ts";
 import { command, namesText, problemId, type Symptom } from "./symptom.ts";
 
-/** A failing program goes back and forth between these, so they are one problem. Worst first. */
+/** The failure states, worst first. A program alternates among them, so they are one problem. */
 const FAILURES = [
   { metric: "muster_program_crash_looping", text: "is crash-looping" },
   { metric: "muster_program_check_failing", text: "fails its check" },
@@ -32,27 +35,35 @@ export function* failingPrograms({ members }: Reports): Iterable<Symptom> {
   }
 }
 
-/** The web programs that answer with 5xx. */
+/**
+ * The web programs that answer with 5xx: to all of their latest requests, to many in the last ten
+ * seconds, or to a steady share over several minutes.
+ */
 export function* webErrors(
   { members, apps }: Reports,
-  { counters, since }: Earlier,
+  { counters, since }: SurveyHistory,
 ): Iterable<Symptom> {
   const streaks = membersByProgram(members, "muster_http_failing", 1);
   const rates = requestsByProgram(members, "muster_http_requests_per_second");
   const totals = [...counters.slice(-WEB_ERROR_SAMPLES), members]
     .map((sample) => requestsByProgram(sample, "muster_http_requests_total"));
-  // The maintenance page is a 503.
-  const closed = apps.value?.apps.filter(({ maintenance }) => maintenance).map(({ name }) => name);
+  // Applications in maintenance mode are skipped, because their maintenance page is a 503.
+  const inMaintenance = apps.value?.apps.filter(({ maintenance }) => maintenance).map(({ name }) =>
+    name
+  );
   for (const [program, serving] of membersByProgram(members, "muster_http_port", 0)) {
     const streak = streaks.get(program);
     const rate = rates.get(program) ?? NO_REQUESTS;
-    const isAcute = isTooMany(rate) &&
+    const isAcute = hasHighErrorRate(rate) &&
       Math.round(rate.failed * ROLLING_WINDOW_MS / 1_000) >= RECENT_WEB_ERRORS;
     const isOpen = since.has(problemId("WEB_ERRORS", program));
-    const isLasting = hasLasted(totals.map((each) => each.get(program) ?? NO_REQUESTS), isOpen);
+    const isLasting = hasSustainedErrors(
+      totals.map((each) => each.get(program) ?? NO_REQUESTS),
+      isOpen,
+    );
     if (!streak && !isAcute && !isLasting) continue;
     const about = aboutProgram(program, streak ?? serving);
-    if (closed?.includes(about.subject.app ?? "")) continue;
+    if (inMaintenance?.includes(about.subject.app ?? "")) continue;
     yield {
       ...about,
       code: "WEB_ERRORS",
@@ -60,7 +71,10 @@ export function* webErrors(
       message: streak
         ? `${program} has failed its latest requests with 5xx on ${namesText(streak)}`
         : `Over ${WEB_ERROR_PERCENT}% of the requests to ${program} fail with 5xx`,
-      suspects: [problemId("PROGRAM_FAILING", program), problemId("REPLICAS_MISSING", program)],
+      possibleCauses: [
+        problemId("PROGRAM_FAILING", program),
+        problemId("REPLICAS_MISSING", program),
+      ],
     };
   }
 }
@@ -119,19 +133,23 @@ function requestsByProgram(
   return found;
 }
 
-function isTooMany({ all, failed }: Requests): boolean {
+function hasHighErrorRate({ all, failed }: Requests): boolean {
   return all > 0 && 100 * failed > WEB_ERROR_PERCENT * all;
 }
 
-/** Whether too many failed in each interval. The last is unfinished, so it joins the one before. */
-function hasLasted(totals: readonly Requests[], isOpen: boolean): boolean {
+/**
+ * Whether the error rate was too high in every interval between the cumulative `totals`. The last
+ * interval is incomplete, so it is merged into the one before it.
+ */
+function hasSustainedErrors(totals: readonly Requests[], isOpen: boolean): boolean {
   if (totals.length <= WEB_ERROR_SAMPLES) return false;
   const ends = totals.toSpliced(-2, 1);
   const busy = ends.slice(1).map(({ all, failed }, index): Requests => {
     const before = ends[index] as Requests;
     return { all: all - before.all, failed: failed - before.failed };
   }).filter(({ all }) => all !== 0);
-  // One interval without requests does not end it.
+  // A new problem needs traffic in every interval. An open one survives one idle interval.
   const idle = ends.length - 1 - busy.length;
-  return idle <= Number(isOpen) && busy.every(isTooMany);
+  const toleratedIdle = isOpen ? 1 : 0;
+  return idle <= toleratedIdle && busy.every(hasHighErrorRate);
 }

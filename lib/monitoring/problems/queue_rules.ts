@@ -4,7 +4,7 @@ import { QUEUE_FILLING_PERCENT, QUEUE_STALLED_MS, STUCK_TRANSACTION_MS } from ".
 import { gaugeOf, type MemberReport, samplesOf } from "./reports.ts";
 import { CLUSTER, command, problemId, type Symptom } from "./symptom.ts";
 
-/** The queue and schedule of a cron program, whose problems are its application's. */
+/** Marks the queues and schedules of cron programs, whose problems `app_rules.ts` reports. */
 const CRON_PREFIX = "muster.cron:";
 const QUEUE_METRICS = [
   "jobs",
@@ -15,7 +15,7 @@ const QUEUE_METRICS = [
   "oldest_age_seconds",
 ];
 
-/** A queue's metrics without their prefix, and its jobs by state. */
+/** A queue's metrics by name without `muster_queue_`, and its job counts by state, like `dead`. */
 type QueueValues = Record<string, number>;
 
 /** What is wrong with queues and schedules. */
@@ -91,18 +91,28 @@ function* faultsOf(
     };
   } else if (paused || (ready > 0 && consumers === 0)) {
     const text = paused ? "is paused" : `has ${jobsText(ready, "ready")} and no consumer`;
-    const suspects = [problemId("QUEUE_STALLED", name)];
-    yield { code: "QUEUE_IDLE", message: `${title} ${text}`, next, suspects };
+    const possibleCauses = [problemId("QUEUE_STALLED", name)];
+    yield { code: "QUEUE_IDLE", message: `${title} ${text}`, next, possibleCauses };
   }
   const waitedMs = (values["oldest_age_seconds"] ?? 0) * 1_000;
   if (waitedMs > QUEUE_STALLED_MS) {
     const message = `${title} has a job that has waited ${formatAge(waitedMs)}`;
-    yield { code: "QUEUE_STALLED", message, next, suspects: [problemId("QUEUE_BLOCKED", name)] };
+    yield {
+      code: "QUEUE_STALLED",
+      message,
+      next,
+      possibleCauses: [problemId("QUEUE_BLOCKED", name)],
+    };
   }
   const percent = (values["usage_ratio"] ?? 0) * 100;
   if (percent > QUEUE_FILLING_PERCENT) {
     const message = `${title} is ${Math.floor(percent)}% full`;
-    yield { code: "QUEUE_FILLING", message, next, suspects: [problemId("QUEUE_STALLED", name)] };
+    yield {
+      code: "QUEUE_FILLING",
+      message,
+      next,
+      possibleCauses: [problemId("QUEUE_STALLED", name)],
+    };
   }
   if (dead > 0) {
     const message = `${title} has ${jobsText(dead, "dead")}`;

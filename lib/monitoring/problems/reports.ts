@@ -1,4 +1,4 @@
-/** What the parts report: the input of `findProblems`. */
+/** The data that a survey (one poll of the cluster) collects: the input of `findProblems`. */
 import type { AppList } from "../../hosting/apps/protocol/mod.ts";
 import type { BackupStatus } from "../../hosting/backups/protocol/mod.ts";
 import type { JsonObject } from "../../base/core/mod.ts";
@@ -21,7 +21,7 @@ export interface MemberReport {
   readonly name: string;
   /** How long its process has run. */
   readonly uptimeMs: number;
-  /** By metric. */
+  /** Its samples, by metric name. */
   readonly samples: ReadonlyMap<string, readonly MetricSample[]>;
 }
 
@@ -39,7 +39,7 @@ export interface Reports {
   readonly status: JsonObject;
   /** The members that have answered. */
   readonly members: readonly MemberReport[];
-  /** Why the other live members have not, by name. */
+  /** The error for each live member that did not answer, by name. */
   readonly silent: ReadonlyMap<string, string>;
   /** The master's list of applications. */
   readonly apps: Report<AppList>;
@@ -49,9 +49,9 @@ export interface Reports {
   readonly channels: Report<ChannelsReport>;
 }
 
-/** What earlier looks have seen. */
-export interface Earlier {
-  /** When the problems of the last look began, or were first seen, by id. */
+/** The state that is carried from one survey to the next. */
+export interface SurveyHistory {
+  /** When each problem of the previous survey began, or was first seen, by id. */
   readonly since: ReadonlyMap<string, number>;
   /** The members' counters, `COUNTER_SAMPLE_MS` apart and oldest first. */
   readonly counters: readonly (readonly MemberReport[])[];
@@ -65,7 +65,7 @@ export function samplesOf(
   return member?.samples.get(metric) ?? [];
 }
 
-/** The value of a metric without labels. It is `NaN`, which passes no threshold, if unreported. */
+/** The value of a metric without labels, or `NaN` if it is absent, which triggers no threshold. */
 export function gaugeOf(member: MemberReport | undefined, metric: string): number {
   return Number(samplesOf(member, metric)[0]?.value);
 }

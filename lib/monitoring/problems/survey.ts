@@ -1,4 +1,7 @@
-/** Gathers the reports, with the caller's rights and within a few seconds. */
+/**
+ * Surveys a cluster: fetches the reports of the master and all members, in which `findProblems`
+ * looks for problems. It uses the caller's rights, and gives up on a report after a few seconds.
+ */
 import { type AppList, APPS_SERVICE, DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
 import { BACKUPS_SERVICE, type BackupStatus } from "../../hosting/backups/protocol/mod.ts";
 import { askEach, type SurveyAccess, timeOfView } from "../../messaging/client/surveys/mod.ts";
@@ -17,22 +20,22 @@ import { hasLiveApps, type MemberReport, type Report, type Reports, samplesOf } 
 
 const COUNTERS = ["muster_http_requests_total", "muster_http_proxy_restarts_total"];
 
-/** Looks at a cluster repeatedly, and remembers start times and counters in between. */
+/** Surveys a cluster repeatedly, and keeps problems' start times and counters between surveys. */
 export class ProblemSurvey {
   readonly #clock: Clock;
   /** The problems that are not known to be over, by id. */
   readonly #open = new Map<string, { since: number; sources: ProblemList["missing"] }>();
   #counters: MemberReport[][] = [];
   #sampledAt = -Infinity;
-  /** Applications outlive the members that ran them. */
+  /** Once set, applications are still checked even if no member that can run them is listed. */
   #hasSeenApps = false;
 
-  /** Asks nothing until the first look. */
+  /** Sends no requests until `look` is called. */
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** Throws a `ClusterError` only if the contacted member does not answer, or refuses. */
+  /** Runs one survey. Throws a `ClusterError` only if the contacted member is silent or refuses. */
   async look(access: SurveyAccess): Promise<ProblemList> {
     const reports = await gatherReports(
       access,
@@ -41,15 +44,15 @@ export class ProblemSurvey {
       this.#hasSeenApps,
     );
     this.#hasSeenApps ||= hasLiveApps(reports);
-    const restedMs = this.#clock.now() - this.#sampledAt;
-    if (restedMs > COUNTER_SAMPLE_MS + SURVEY_MEMORY_MS) {
+    const sinceSampleMs = this.#clock.now() - this.#sampledAt;
+    if (sinceSampleMs > COUNTER_SAMPLE_MS + SURVEY_MEMORY_MS) {
       this.#open.clear();
       this.#counters = [];
     }
     const since = new Map(this.#open.entries().map(([id, open]) => [id, open.since]));
     const list = findProblems(reports, { since, counters: this.#counters });
     this.#remember(list);
-    if (restedMs >= COUNTER_SAMPLE_MS) {
+    if (sinceSampleMs >= COUNTER_SAMPLE_MS) {
       this.#counters = [...this.#counters, reports.members.map(countersOf)].slice(-COUNTER_SAMPLES);
       this.#sampledAt = this.#clock.now();
     }
@@ -66,16 +69,18 @@ export class ProblemSurvey {
   }
 }
 
-/** What the contacted member says by itself. */
+/** The reports that the contacted member gives without asking other members. */
 export type OwnReports = Pick<Reports, "view" | "status">;
 
-/** Throws a `ClusterError` if the contacted member does not answer, or refuses. */
+/**
+ * Fetches the contacted member's own reports. Throws a `ClusterError` if it is silent or refuses.
+ */
 export async function ownReports(access: SurveyAccess): Promise<OwnReports> {
   const view = readMembersView(await access.ask({ type: "members" }));
   return { view, status: await access.ask({ type: "status" }) };
 }
 
-/** Adds the reports of the master and all members, which are asked at once. */
+/** Adds the reports of the master and all members, which are fetched concurrently. */
 export async function gatherReports(
   access: SurveyAccess,
   clock: Clock,
@@ -102,7 +107,8 @@ export async function gatherReports(
     status,
     ...members,
     apps,
-    // An older member lacks the service, although its master may make backups.
+    // An older member lacks the backup service, although its master may make backups. That counts
+    // as a failed check only if there are applications to back up.
     backups: backups.isUnsupported && !hasLiveApps({ apps }) ? {} : backups,
     channels: channels.isUnsupported ? {} : channels,
   };
@@ -135,7 +141,7 @@ async function askMembers(
   clock: Clock,
 ): Promise<Pick<Reports, "members" | "silent">> {
   const giveUpAt = clock.now() + MEMBER_REPORTS_MS;
-  // Suspects come last, so that they use up nobody else's time.
+  // Suspected members are asked last, so that their timeouts do not use up the shared deadline.
   const living = ["alive", "suspect"]
     .flatMap((wanted) => view.members.filter(({ state }) => state === wanted));
   const { answers, silent } = await askEach(access, living, async ({ id, name }, limitMs) => {

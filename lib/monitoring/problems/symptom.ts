@@ -1,4 +1,7 @@
-/** What a rule finds, before causes and planned work are known. */
+/**
+ * A symptom is the raw result of one of the health checks in `*_rules.ts`. `findProblems` turns it
+ * into a problem by adding its root cause and any planned work that explains it.
+ */
 import type { ProblemCode } from "./codes.ts";
 import { NAMES_IN_MESSAGE } from "./limits.ts";
 import type { Problem, Severity, Subject } from "./problem.ts";
@@ -6,15 +9,15 @@ import type { Problem, Severity, Subject } from "./problem.ts";
 /** A problem as one rule sees it. */
 export interface Symptom extends Pick<Problem, "subject" | "message" | "next" | "sources"> {
   readonly code: ProblemCode;
-  /** Takes the place of the subject's name in the id, if a subject can have several. */
+  /** Replaces the subject's name in the id, if one subject can have several problems of a code. */
   readonly key?: string;
   readonly severity?: Severity | undefined;
   readonly since?: number | undefined;
   readonly detail?: string | undefined;
-  /** The names of the members on which it shows. */
+  /** The names of the affected members. */
   readonly members?: readonly string[];
   /** The ids of the problems that would explain it, the likeliest first. They need not exist. */
-  readonly suspects?: readonly string[];
+  readonly possibleCauses?: readonly string[];
 }
 
 /** The cluster as a whole. */
@@ -25,7 +28,7 @@ export function problemId(code: ProblemCode, name: string): string {
   return `${code}:${name}`;
 }
 
-/** The ids of the problems that these members are down. */
+/** The ids of the `MEMBER_DOWN` problems for these members. */
 export function downIds(members: readonly string[]): string[] {
   return members.map((name) => problemId("MEMBER_DOWN", name));
 }

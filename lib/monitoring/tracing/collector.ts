@@ -28,7 +28,7 @@ export type PostJson = (
 ) => Promise<CollectorResponse>;
 
 /** Retryable statuses (OTLP, "Retryable Response Codes"). */
-const PASSING_STATUSES: ReadonlySet<number> = new Set([429, 502, 503, 504]);
+const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([429, 502, 503, 504]);
 
 /** Options for exporting spans. */
 export interface CollectorOptions {
@@ -109,7 +109,7 @@ export class Collector {
         failure = partial?.reason;
       } else {
         failure = `it answers ${status}`;
-        if (!PASSING_STATUSES.has(status)) fate = "refused";
+        if (!RETRYABLE_STATUSES.has(status)) fate = "refused";
         else pauseMs = retryDelay(retryAfter ?? "", this.#clock.wallTime());
       }
     } catch (error) {

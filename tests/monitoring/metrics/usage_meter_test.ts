@@ -1,3 +1,4 @@
+/** Tests how `UsageMeter` turns fake CPU readings into counters and rates, in virtual time. */
 import { assertEquals } from "@std/assert";
 import type { MachineUsage } from "../../../lib/base/core/mod.ts";
 import { USAGE_WAIT_MS } from "../../../lib/monitoring/metrics/limits.ts";
@@ -7,7 +8,7 @@ import { ManualClock } from "../../support/manual_clock.ts";
 Deno.test("a program's CPU time outlasts its workers, and a measurement is reused", async () => {
   const clock = new ManualClock();
   let usage: MachineUsage;
-  const meter = new UsageMeter({ clock, measureUsage: (_, told) => told(usage) });
+  const meter = new UsageMeter({ clock, measureUsage: (_, callback) => callback(usage) });
   const steps = [
     { at: 0, pid: 1, cpuMs: 4_000, seconds: 4, cores: undefined },
     { at: 10_000, pid: 1, cpuMs: 9_000, seconds: 9, cores: 0.5 },
@@ -36,13 +37,13 @@ Deno.test("a measurement that hangs delays one reply, and no other starts", asyn
 Deno.test("an exited child's CPU time counts once, and no rate exceeds the host's cores", async () => {
   const clock = new ManualClock();
   let usage: MachineUsage;
-  const meter = new UsageMeter({ clock, measureUsage: (_, told) => told(usage) });
+  const meter = new UsageMeter({ clock, measureUsage: (_, callback) => callback(usage) });
   const steps = [
     { tree: 900, total: 900, cores: undefined },
-    // A zombie, which is then reaped.
+    // A child exits: its time is missing from the process tree until the parent reaps it.
     { tree: 100, total: 900, cores: 0 },
     { tree: 905, total: 905, cores: 1 },
-    // An orphan, whose time never returns.
+    // A child is orphaned: its time leaves the process tree for good.
     { tree: 100, total: 905, cores: 0 },
     { tree: 105, total: 905, cores: 0 },
     { tree: 110, total: 910, cores: 1 },

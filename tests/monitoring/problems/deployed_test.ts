@@ -1,9 +1,12 @@
+/**
+ * Tests the problems and events that `muster status` lists for a simulated cluster with deploys.
+ */
 import { assertEquals } from "@std/assert";
 import { LocalApp } from "../../../lib/hosting/apps/agent/local_app.ts";
 import type { ProblemList } from "../../../lib/monitoring/problems/mod.ts";
 import { assertRun, DAEMON, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
 
-const THREE = Array(3).fill(["--deploys"]);
+const THREE_NODES = Array(3).fill(["--deploys"]);
 
 async function listOf(world: DeployWorld): Promise<ProblemList> {
   return JSON.parse(await world.succeed("status", "--json")).attention;
@@ -17,8 +20,8 @@ async function alarmsOf(world: DeployWorld): Promise<string[]> {
 }
 
 Deno.test("a crash loop and a dead master are one steady problem each, until they end", async () => {
-  using world = await DeployWorld.of(THREE);
-  const staysAt = async (...expected: string[]) => {
+  using world = await DeployWorld.of(THREE_NODES);
+  const assertSteadyAlarms = async (...expected: string[]) => {
     await world.machines.pass(20_000);
     for (let look = 0; look < 15; look++) {
       await world.machines.pass(3_100);
@@ -31,22 +34,22 @@ Deno.test("a crash loop and a dead master are one steady problem each, until the
   );
   world.broken.add(2);
   await world.run("restart", "shop/app", "--node", "node2");
-  await staysAt("PROGRAM_FAILING:shop/app");
+  await assertSteadyAlarms("PROGRAM_FAILING:shop/app");
   await world.reboot(2);
-  await staysAt("PROGRAM_FAILING:shop/app");
+  await assertSteadyAlarms("PROGRAM_FAILING:shop/app");
   world.broken.clear();
   await world.machines.pass(100_000);
   assertEquals(await alarmsOf(world), []);
 
   const master = await world.master();
   world.process(master).kill();
-  await staysAt(`MEMBER_DOWN:node${master}`);
+  await assertSteadyAlarms(`MEMBER_DOWN:node${master}`);
   await world.boot(master);
-  await staysAt();
+  await assertSteadyAlarms();
 });
 
 Deno.test("only a cron program's first failure is an event, and so is a failed revert", async () => {
-  using world = await DeployWorld.of(THREE);
+  using world = await DeployWorld.of(THREE_NODES);
   const codes = async () => (await listOf(world)).events.map(({ code }) => code);
   const file = { programs: { app: DAEMON, sum: { command: "sum", cron: "0 0 29 2 *" } } };
   const fails = { sum: [1, 2, 3], app: [] };
@@ -70,7 +73,7 @@ Deno.test("only a cron program's first failure is an event, and so is a failed r
 });
 
 Deno.test("a cron run that ends with a clean stop of its node is only advice", async () => {
-  using world = await DeployWorld.of(THREE);
+  using world = await DeployWorld.of(THREE_NODES);
   const file = { programs: { sum: { command: "sum", cron: "0 0 29 2 *" } } };
   assertRun(await world.deploy({ version: "v1", hangs: "sum" }, file), 0);
   await world.succeed("schedule", "run", "shop/sum");
@@ -82,8 +85,6 @@ Deno.test("a cron run that ends with a clean stop of its node is only advice", a
   await world.boot(machine);
   await world.machines.pass(60_000);
   const { problems, events } = await listOf(world);
-  assertEquals([problems.find(({ code }) => code === "CRON_FAILED")?.severity, events], [
-    "advice",
-    [],
-  ]);
+  assertEquals(problems.find(({ code }) => code === "CRON_FAILED")?.severity, "advice");
+  assertEquals(events, []);
 });

@@ -1,3 +1,4 @@
+/** Tests the rules, root causes and planned work of `findProblems` on fabricated reports. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { DEPLOYS_TAG } from "../../../lib/hosting/apps/protocol/mod.ts";
 import { problemLines } from "../../../lib/cli/output/problem_lines.ts";
@@ -13,15 +14,15 @@ import { readMemberMetrics } from "../../../lib/base/wire/mod.ts";
 import { ALERT_RULES } from "../../../scripts/dev/monitoring/alert_rules.ts";
 
 const NOW = 1e12;
-/** What a program might print. */
+/** Sensitive output of a program, which may appear only in a problem's `detail`. */
 const OUTPUT = "password=hunter2";
 
-/** How a secured cluster of the master ada and bob differs from a healthy one. */
-interface Scene {
-  /** Those of ada. */
+/** How a secured cluster of two members, ada (the master) and bob, differs from a healthy one. */
+interface Scenario {
+  /** The metrics that ada reports. */
   readonly metrics?: Metric[];
   readonly bob?: "dead" | "left" | "forgotten";
-  /** Since bob's state changed. */
+  /** How long ago bob's state changed. */
   readonly agoMs?: number;
   readonly master?: null;
   readonly apps?: object[];
@@ -30,12 +31,12 @@ interface Scene {
   readonly channels?: object[];
 }
 
-function reportsOf(scene: Scene): Reports {
-  const { master = "ada", bob = "alive", agoMs = 0, channels = [{ name: "ops" }] } = scene;
+function reportsOf(scenario: Scenario): Reports {
+  const { master = "ada", bob = "alive", agoMs = 0, channels = [{ name: "ops" }] } = scenario;
   const members = Object.entries({ ada: "alive", bob }).filter(([, state]) => state !== "forgotten")
     .map(([name, state]) => ({ id: name, name, state, tags: { [DEPLOYS_TAG]: "true" } }));
-  const samples = Map.groupBy(readMemberMetrics(scene).samples, ({ name }) => name);
-  const apps = scene.apps?.map((app) => ({ name: "shop", live: 1, members: [], ...app })) ?? [];
+  const samples = Map.groupBy(readMemberMetrics(scenario).samples, ({ name }) => name);
+  const apps = scenario.apps?.map((app) => ({ name: "shop", live: 1, members: [], ...app })) ?? [];
   return {
     time: NOW,
     view: { master, members },
@@ -44,14 +45,14 @@ function reportsOf(scene: Scene): Reports {
     status: { security: {} },
     members: [{ id: "ada", name: "ada", uptimeMs: 1_000, samples }],
     silent: new Map(),
-    apps: { value: { apps, drained: scene.drained } },
-    backups: { value: scene.backups },
+    apps: { value: { apps, drained: scenario.drained } },
+    backups: { value: scenario.backups },
     channels: { value: { channels, since: { "MEMBER_DRAINED:bob": NOW } } },
   } as unknown as Reports;
 }
 
-function rootsIn(scene: Scene): string[] {
-  return findProblems(reportsOf(scene)).problems.flatMap(({ id, cause }) => cause ? [] : id);
+function rootsIn(scenario: Scenario): string[] {
+  return findProblems(reportsOf(scenario)).problems.flatMap(({ id, cause }) => cause ? [] : id);
 }
 
 const WEB = { program: "shop/web" };
@@ -71,12 +72,12 @@ function disk(freeBytes: number): Metric[] {
   return [["muster_disk_size_bytes", 1e11], ["muster_disk_free_bytes", freeBytes]];
 }
 
-function backupFault(kind: string): Scene {
+function backupFault(kind: string): Scenario {
   return { backups: { faults: [{ kind, text: kind, reason: OUTPUT }] } };
 }
 
 /** For each Prometheus rule, a cluster in which it would fire. */
-const FIRING: Record<string, Scene> = {
+const FIRING: Record<string, Scenario> = {
   NoMaster: { master: null },
   NoQuorum: { metrics: [["muster_quorum", 0]] },
   MemberDown: { bob: "dead" },
@@ -116,10 +117,10 @@ Deno.test("each Prometheus rule has a problem, which quotes output only in its d
   assertEquals(rootsIn({ apps: [{}], metrics: [RUNNING, PORT, ...disk(1e10)] }), []);
   const names = ALERT_RULES.map(({ name }) => name.replace(/^Muster/, ""));
   assertEquals(Object.keys(FIRING).sort(), names.sort());
-  for (const [rule, scene] of Object.entries(FIRING)) {
+  for (const [rule, scenario] of Object.entries(FIRING)) {
     const [code] = Object.entries(PROBLEM_CODES).find(([, { rules }]) => rules?.includes(rule))!;
-    assertEquals(rootsIn(scene).map((id) => id.split(":")[0]), [code], rule);
-    for (const { detail: _detail, ...sent } of findProblems(reportsOf(scene)).problems) {
+    assertEquals(rootsIn(scenario).map((id) => id.split(":")[0]), [code], rule);
+    for (const { detail: _detail, ...sent } of findProblems(reportsOf(scenario)).problems) {
       assert(!JSON.stringify(sent).includes(OUTPUT), rule);
     }
   }
@@ -127,8 +128,11 @@ Deno.test("each Prometheus rule has a problem, which quotes output only in its d
 
 Deno.test("an unreachable queue database is a problem, which explains blocked cron programs", () => {
   assertEquals(rootsIn({ metrics: [["muster_queue_database_up", 1]] }), []);
-  const scene: Scene = { ...FIRING["CronBlocked"], metrics: [["muster_queue_database_up", 0]] };
-  assertEquals(rootsIn(scene), ["QUEUE_DATABASE_DOWN:cluster"]);
+  const scenario: Scenario = {
+    ...FIRING["CronBlocked"],
+    metrics: [["muster_queue_database_up", 0]],
+  };
+  assertEquals(rootsIn(scenario), ["QUEUE_DATABASE_DOWN:cluster"]);
 });
 
 Deno.test("the reference has every code", () => {
@@ -138,7 +142,7 @@ Deno.test("the reference has every code", () => {
   for (const code of Object.keys(PROBLEM_CODES)) assertStringIncludes(page, `\`${code}\``);
 });
 
-const DATABASE_ON_BOB: Scene = {
+const DATABASE_ON_BOB: Scenario = {
   metrics: [LOOPING, PORT, ["muster_http_failing", 1, WEB]],
   apps: [{ privatePorts: [{ program: "db/main" }] }, {
     name: "db",
@@ -183,26 +187,31 @@ Deno.test("applications that use each other still have a root cause", () => {
 });
 
 Deno.test("planned work accounts for its own subject, for a bounded time", () => {
-  const stopped: Scene = { ...DATABASE_ON_BOB, bob: "left" };
-  const drained: Scene = { bob: "dead", drained: [{ name: "bob" }] };
+  const stopped: Scenario = { ...DATABASE_ON_BOB, bob: "left" };
+  const drained: Scenario = { bob: "dead", drained: [{ name: "bob" }] };
   const rollout = { startedAt: NOW, endedAt: null, members: [] };
-  const cases: { scene: Scene; kind?: string }[] = [
-    { scene: stopped, kind: "restart" },
-    { scene: { ...stopped, agoMs: PLANNED_RESTART_MS } },
-    { scene: drained, kind: "drain" },
-    { scene: { ...drained, agoMs: PLANNED_WORK_MS } },
-    { scene: { metrics: disk(0), drained: [ADA] } },
-    { scene: { metrics: [LOOPING], drained: [ADA] } },
+  const cases: { scenario: Scenario; kind?: string }[] = [
+    { scenario: stopped, kind: "restart" },
+    { scenario: { ...stopped, agoMs: PLANNED_RESTART_MS } },
+    { scenario: drained, kind: "drain" },
+    { scenario: { ...drained, agoMs: PLANNED_WORK_MS } },
+    { scenario: { metrics: disk(0), drained: [ADA] } },
+    { scenario: { metrics: [LOOPING], drained: [ADA] } },
     {
-      scene: { apps: [{ members: [ADA], placement: [{ program: "web", wanted: 1, missing: 1 }] }] },
+      scenario: {
+        apps: [{ members: [ADA], placement: [{ program: "web", wanted: 1, missing: 1 }] }],
+      },
     },
-    { scene: { metrics: [LOOPING], apps: [{ rollout }] }, kind: "deploy" },
-    { scene: { metrics: [LOOPING], apps: [{ name: "blog", rollout }] } },
-    { scene: { metrics: [LOOPING], apps: [{ maintenance: { since: NOW } }] }, kind: "maintenance" },
-    { scene: { metrics: [LOOPING], apps: [{ maintenance: { since: NOW - PLANNED_WORK_MS } }] } },
+    { scenario: { metrics: [LOOPING], apps: [{ rollout }] }, kind: "deploy" },
+    { scenario: { metrics: [LOOPING], apps: [{ name: "blog", rollout }] } },
+    {
+      scenario: { metrics: [LOOPING], apps: [{ maintenance: { since: NOW } }] },
+      kind: "maintenance",
+    },
+    { scenario: { metrics: [LOOPING], apps: [{ maintenance: { since: NOW - PLANNED_WORK_MS } }] } },
   ];
-  for (const [index, { scene, kind }] of cases.entries()) {
-    const found = findProblems(reportsOf(scene)).problems.filter((each) =>
+  for (const [index, { scenario, kind }] of cases.entries()) {
+    const found = findProblems(reportsOf(scenario)).problems.filter((each) =>
       each.severity !== "advice"
     );
     assertEquals([...new Set(found.map(({ planned }) => planned?.kind))], [kind], `case ${index}`);
@@ -211,7 +220,7 @@ Deno.test("planned work accounts for its own subject, for a bounded time", () =>
 
 Deno.test("a missing report resolves nothing", () => {
   const healthy = reportsOf({});
-  const blind = {
+  const timedOut = {
     ...healthy,
     members: [],
     silent: new Map([["ada", "timeout"]]),
@@ -220,33 +229,29 @@ Deno.test("a missing report resolves nothing", () => {
   };
   for (const rule of ["CrashLoop", "DeadJobs", "CronFailed", "BackupOverdue"]) {
     const problem = findProblems(reportsOf(FIRING[rule]!)).problems[0]!;
-    assertEquals([blind, healthy].map((each) => isOver(problem, findProblems(each))), [
-      false,
-      true,
-    ]);
+    assertEquals(isOver(problem, findProblems(timedOut)), false);
+    assertEquals(isOver(problem, findProblems(healthy)), true);
   }
 });
 
 Deno.test("a shortage of memory keeps its start time, and ends with a margin", () => {
   const earlier = { since: new Map([["MEMORY_LOW:ada", 7]]), counters: [] };
   const starts = (available: number, seen?: typeof earlier) => {
-    const metrics: Metric[] = [["muster_host_memory_bytes", 100], [
-      "muster_host_memory_available_bytes",
-      available,
-    ]];
+    const metrics: Metric[] = [
+      ["muster_host_memory_bytes", 100],
+      ["muster_host_memory_available_bytes", available],
+    ];
     return findProblems(reportsOf({ metrics }), seen).problems.map(({ since }) => since);
   };
-  assertEquals([starts(11), starts(9), starts(11, earlier), starts(12, earlier)], [
-    [],
-    [null],
-    [7],
-    [],
-  ]);
+  assertEquals(starts(11), []);
+  assertEquals(starts(9), [null]);
+  assertEquals(starts(11, earlier), [7]);
+  assertEquals(starts(12, earlier), []);
 });
 
 Deno.test("a quiet site's errors count if they last, but not after one burst", () => {
   const countAfter = (...errors: number[]): number => {
-    const looks = errors.map((total, minute) =>
+    const surveys = errors.map((total, minute) =>
       reportsOf({
         metrics: [
           PORT,
@@ -255,8 +260,8 @@ Deno.test("a quiet site's errors count if they last, but not after one burst", (
         ],
       })
     );
-    const counters = looks.slice(0, -1).map(({ members }) => members);
-    return findProblems(looks.at(-1)!, { since: new Map(), counters }).problems.length;
+    const counters = surveys.slice(0, -1).map(({ members }) => members);
+    return findProblems(surveys.at(-1)!, { since: new Map(), counters }).problems.length;
   };
   assertEquals([countAfter(0, 1, 2, 3, 3), countAfter(0, 0, 50, 99, 99)], [1, 0]);
 });
@@ -290,12 +295,12 @@ Deno.test("status shows a screen of 1,000 failing programs, whose names stay tex
 Deno.test("one stopped copy of three explains a missing primary only during a failover", () => {
   const copies = ["ada", "bob", "cat"].map((name) => ({ member: { name }, isReady: false }));
   const replication = { wanted: 3, copies, warnings: [] };
-  const scene: Scene = {
+  const scenario: Scenario = {
     bob: "left",
     apps: [{ volumes: [{ ...DATA, problem: "", replication }] }],
   };
-  assertEquals(rootsIn(scene), ["MEMBER_DOWN:bob"]);
-  const [first] = findProblems(reportsOf({ ...scene, agoMs: 300_000 })).problems;
+  assertEquals(rootsIn(scenario), ["MEMBER_DOWN:bob"]);
+  const [first] = findProblems(reportsOf({ ...scenario, agoMs: 300_000 })).problems;
   assertEquals([first?.id, first?.planned], ["VOLUME_UNAVAILABLE:shop/data", undefined]);
 });
 

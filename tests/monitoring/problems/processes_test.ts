@@ -1,3 +1,7 @@
+/**
+ * Freezes the real processes of a database's host, and checks that the list of problems shows that
+ * member as the single root cause, with the failing site that uses the database as an effect.
+ */
 import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { ProblemList } from "../../../lib/monitoring/problems/mod.ts";
 import { installedMain } from "../../../scripts/package/installed.ts";
@@ -10,8 +14,8 @@ import { freePort } from "../../support/free_ports.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { ProcessCluster, type ProcessNode } from "../../support/process_cluster.ts";
 
-/** The machine that runs the test may really have these. */
-const OF_THIS_HOST = ["LOOP_LAG", "MEMORY_LOW", "DISK_LOW"];
+/** Problems that the test ignores, because the machine that runs it may really have them. */
+const IGNORED_CODES = ["LOOP_LAG", "MEMORY_LOW", "DISK_LOW"];
 
 /** A site that is healthy only while its database answers. */
 const WEB = `Deno.serve({ hostname: "127.0.0.1", port: +process.env.PORT }, async () => {
@@ -66,12 +70,12 @@ Deno.test("a database's silent host is one problem, on the etcd backend if there
       return muster("deploy", `${folder}/app`);
     };
     const headers = { authorization: `Bearer ${await newToken("--role", "read-only")}` };
-    const until = async (roots: string[], effect?: string): Promise<void> => {
+    const waitForRootCauses = async (roots: string[], effect?: string): Promise<void> => {
       let list!: ProblemList;
       await secondsUntil(`${roots}`, async () => {
         list = await (await fetch(`http://${http}/api/v1/problems`, { headers })).json();
         const found = list.problems.filter(({ code, severity, cause }) =>
-          !cause && severity !== "advice" && !OF_THIS_HOST.includes(code)
+          !cause && severity !== "advice" && !IGNORED_CODES.includes(code)
         );
         return found.map(({ id }) => id).join() === roots.join() &&
           (effect === undefined || list.problems.some(({ id }) => id === effect));
@@ -94,10 +98,10 @@ Deno.test("a database's silent host is one problem, on the etcd backend if there
       on,
       minHealthyMs: 0,
     };
-    const signalHost = (pid: number, signal: Deno.Signal): void => {
+    const signalProcessTree = (pid: number, signal: Deno.Signal): void => {
       try {
         Deno.kill(pid, signal);
-        for (const child of childrenOf(pid)) signalHost(child, signal);
+        for (const child of childrenOf(pid)) signalProcessTree(child, signal);
       } catch {
         // A short-lived child has ended meanwhile.
       }
@@ -105,15 +109,15 @@ Deno.test("a database's silent host is one problem, on the etcd backend if there
     try {
       await deploy({ name: "db", volumes: { data: { path: "data" } }, programs: { main } });
       await deploy({ name: "shop", uses: ["db/main"], programs: { web } });
-      await until([]);
+      await waitForRootCauses([]);
 
-      signalHost(bob.pid, "SIGSTOP");
-      await until(["MEMBER_DOWN:bob"], "PROGRAM_FAILING:shop/web");
+      signalProcessTree(bob.pid, "SIGSTOP");
+      await waitForRootCauses(["MEMBER_DOWN:bob"], "PROGRAM_FAILING:shop/web");
       assertStringIncludes((await muster("status")).err, "    - shop uses db/main, which is down");
-      signalHost(bob.pid, "SIGCONT");
-      await until([]);
+      signalProcessTree(bob.pid, "SIGCONT");
+      await waitForRootCauses([]);
     } finally {
-      signalHost(bob.pid, "SIGCONT");
+      signalProcessTree(bob.pid, "SIGCONT");
       for (const node of [bob, ada]) await cluster.leave(node);
     }
   }));
