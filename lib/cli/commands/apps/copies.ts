@@ -67,7 +67,7 @@ export async function awaitCopies(
     const failing = copies.find((copy) => isFailing(copy, needed));
     const awaited = { ...replication, copies, wanted: replication.wanted - ignored.length };
     const { reason, limitMs } = failing
-      ? briefWait(copyText(failing))
+      ? briefWait(copyText(failing) ?? "")
       : pendingCondition(view, awaited, problem);
     if (reason !== last.reason) last = { reason, since: clock.now() };
     const waitedMs = clock.now() - last.since;
@@ -104,9 +104,9 @@ function pendingCondition(
 ): Pending {
   const unready = copies.filter(({ isReady, role }) => !isReady && role !== "away");
   const working = unready.find(({ role }) => role !== "stopped");
-  if (working !== undefined) return { reason: copyText(working), limitMs: Infinity };
+  if (working !== undefined) return { reason: copyText(working) ?? "", limitMs: Infinity };
   if (problem !== undefined) return briefWait(problem);
-  if (unready[0]?.note) return briefWait(copyText(unready[0]));
+  if (unready[0]?.note) return briefWait(copyText(unready[0]) ?? "");
   const members = placement.find(({ mode }) => mode === "copies")?.members ?? [];
   // A member that is excluded only because it lacks the volume can still get a missing copy.
   if (copies.length < wanted && members.some(({ reason }) => reason === "volume")) {
