@@ -46,7 +46,7 @@ export async function create(args: ParsedArguments, context: CommandContext): Pr
       checkSameOptions(existing, { copies, port, on });
       session.say(`${name} exists already${major === undefined ? "" : ", and keeps its version"}`);
     } else {
-      // `muster undeploy` keeps a database's volume, so this may restart existing data.
+      // `muster undeploy` keeps a database's volume, so its copies may still exist.
       const { volumes } = await session.ask({ op: "volumes", app: name });
       const wasUndeployed = volumes[0]?.replication && !apps.some((app) => app.name === name);
       if (wasUndeployed && port === undefined) {

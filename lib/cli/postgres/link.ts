@@ -64,8 +64,8 @@ export async function link(args: ParsedArguments, context: CommandContext): Prom
           "--replace overwrites that, and --as sets another secret",
       );
     });
-  // If the role rejects the password, the application's secret already held this URL, or a check
-  // above would have thrown. So it is safe to reset the role's password to match.
+  // If the role rejects the password, the checks above pass only with `--replace`, or if the secret
+  // already held this URL. So it is safe to reset the role's password to match.
   const { refusal } = works ? linked : await run("relink");
   if (refusal !== undefined) session.warn([`${app} cannot connect now: ${refusal}`]);
   const rolled = await rollSecrets(args, context, app, set, `with the new ${secret}`);

@@ -1,4 +1,4 @@
-/** Loads the bulk of the transaction code on first use, so that other nodes do not pay for it. */
+/** Loads most of the transaction code on first use, so that nodes without transactions skip it. */
 import { loadFailure, messageOf } from "../../base/core/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
 import { type TransactionHost, travelled } from "../../base/rpc/mod.ts";
@@ -21,7 +21,7 @@ export interface LoadedRoles {
   readonly initiator: Roles.Initiator;
   /** Runs the jobs that commit in one phase, in a single database. */
   readonly attempts: Roles.JobAttempts;
-  /** By database name: these look up whether such jobs have committed. */
+  /** By resource name: these look up, fence and recover such jobs in their database. */
   readonly finishers: ReadonlyMap<string, JobDatabase>;
 }
 

@@ -22,7 +22,8 @@ export interface Subject {
     | "transactions"
     | "channel";
   /**
-   * The name as commands accept it, such as `shop/web`. A singleton, like `cluster`, uses its kind.
+   * The name as commands accept it, such as `shop/web`. If a kind has only one subject, like
+   * `cluster`, the name is the kind.
    */
   readonly name: string;
   /** The application that it is, or belongs to. */

@@ -17,7 +17,7 @@ export const CLEAR_MS = 30_000;
 export const TOLERATED_RESOLUTIONS = 2;
 /** Factor on `CLEAR_MS` for each further resolution, so a flapping problem sends few messages. */
 export const FLAP_FACTOR = 8;
-/** Milliseconds at which that backoff is capped: a flapping problem resolves four times a day. */
+/** Milliseconds at which that backoff is capped: that allows at most four resolutions a day. */
 export const LONGEST_CLEAR_MS = 6 * 3_600_000;
 /** Milliseconds for which a resolution counts as recent: a fault may return every night. */
 export const FLAP_MEMORY_MS = 86_400_000;

@@ -109,7 +109,7 @@ function withoutRecovered(all: readonly Tracked[]): Tracked[] {
   }));
 }
 
-/** How long a problem must last to alert. The effect of an earlier alert gets time to recover. */
+/** How long a problem must last to alert. If its cause has alerted, it gets time to recover. */
 export function alertDelayMs({ cause }: Tracked): Millis {
   return cause === null ? WAIT_MS : RECOVERY_WAIT_MS;
 }

@@ -18,8 +18,8 @@ import { LossFile } from "./loss_file.ts";
 export type VoterStatus = "connected" | "waiting" | "reporting" | "unable";
 
 /**
- * Alerts when this voter cannot reach a majority of the voters, or etcd with that backend. No
- * master can send alerts or replicate state then, so each voter has a ledger and an outbox of its
+ * Alerts when this voter cannot reach a majority of the voters, or etcd with that backend. It
+ * cannot rely on a master or write replicated state then, so it has a ledger and an outbox of its
  * own.
  */
 export class MajorityWatch {
