@@ -67,8 +67,8 @@ def finish_swap() -> None:
 def begin_history(major: str, password: str) -> None:
     """Prepares the first copy of a generation to start as the primary.
 
-    Generation 0 is a new database. A later one begins when an operator restores a backup, or adopts
-    a surviving copy with `muster volume adopt`.
+    Generation 0 is a new database. A later one begins when an operator restores a backup, moves the
+    only copy, or adopts a surviving one with `muster volume adopt`.
     """
     if not DATA.exists():
         if os.environ["MUSTER_GENERATION"] != "0":

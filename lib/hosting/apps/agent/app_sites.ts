@@ -47,7 +47,7 @@ export class AppSites {
     this.updateProxy();
   }
 
-  /** Records a failed start. Requests are then refused at once instead of waiting for a retry. */
+  /** Records a failed start. From then on, requests no longer wait for the application. */
   recordFailure(): void {
     this.#hasStartFailed = true;
     this.updateProxy();
@@ -77,7 +77,10 @@ export class AppSites {
     this.#reservedJson = json;
   }
 
-  /** The proxy holds the requests for a site that is marked `starting`, and refuses the others. */
+  /**
+   * The proxy holds the requests for a site that is marked `starting`. Without that mark, it only
+   * keeps them from going to a shorter path prefix, or from getting the wrong certificate.
+   */
   #sitesToReserve(): ReservedSite[] {
     const { name: app, state, isStarted } = this.#app;
     const { running, liveSites = [] } = state;

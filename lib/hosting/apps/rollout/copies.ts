@@ -2,7 +2,7 @@
  * Orders the rollout of a replicated program, such as a database, so that it stays available.
  *
  * The program runs beside each copy of a volume with `copies`. The copies switch to the new release
- * one at a time: the unready ones first, then the standbys, and the primary last. Before a working
+ * one at a time: unready standbys first, then ready ones, and the primary last. Before a working
  * copy is stopped, those that have switched must be ready again. A failed rollout reverts in the
  * same order.
  */
@@ -117,7 +117,8 @@ function turnWithoutHealthCheck(progress: Progress): CopiesTurn | undefined {
 }
 
 /**
- * Waits for a possible failover. Without one, no client is served, so all copies switch at once.
+ * Waits for a possible failover. If there is still no primary, no client is being served, so all
+ * remaining copies switch at once.
  */
 function turnWithoutPrimary({ rollout, copies, waiting, waitedMs }: Progress): CopiesTurn {
   const mayFailOver = rollout.from !== null && copies.length > 1;

@@ -3,8 +3,8 @@
  *
  * A run is one backup of the cluster. It has a restic snapshot for each part (the state, a volume,
  * or an application's releases), and a manifest snapshot whose tags list those parts. If an expired
- * run has the last backup of a part, it is trimmed: that part stays, under a new manifest.
- * `planExpiry` decides what expires, and this file carries that out.
+ * run has the last backup of a volume or of releases, it is trimmed: that part stays, under a new
+ * manifest. `planExpiry` decides what expires, and this file carries that out.
  */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { PRUNE_INTERVAL_MS } from "../limits.ts";

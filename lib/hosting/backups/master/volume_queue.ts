@@ -21,7 +21,7 @@ export interface QueuedVolume {
  * hang, so the volumes with one come last. When a command is slow, the next volume starts without
  * waiting for it, until `concurrency` are running.
  *
- * @param onSlow called at least every `SLOW_COMMAND_MS` while a slow command holds up the run.
+ * @param onSlow called repeatedly while slow commands run and no further volume can start.
  */
 export async function saveInTurn(
   clock: Clock,

@@ -97,8 +97,9 @@ function bestOfEach(newestFirst: readonly Run[], periodMs: number): Run[] {
 }
 
 /**
- * The newest snapshot of each generation of each part, grouped by run. A volume's generation ends
- * when it is restored, adopted or deleted.
+ * The newest snapshot of each of a part's last `KEPT_GENERATIONS` generations, grouped by run. The
+ * state and forgotten snapshots are skipped. A volume's generation ends when it is restored,
+ * adopted, moved or deleted.
  */
 function lastOfEachGeneration(
   newestFirst: readonly Run[],

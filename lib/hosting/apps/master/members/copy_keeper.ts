@@ -203,7 +203,8 @@ export class CopyKeeper {
     this.#additions.set(record.name, addition);
     if (addition.created) return withCopy(volume, addition.created.member, addition.created.epoch);
     if (clock.now() < addition.retryAt) return undefined;
-    // The target of a move is not a candidate until it has reported, so another would be chosen.
+    // The target of a move is not a candidate until it has reported. Without this wait, the copy
+    // could go to another member.
     if (volume.copies.next !== undefined && !this.#roster.hasAllReports()) return undefined;
     const candidates = this.candidates(record).filter(({ id }) => !copyOf(volume, id));
     const member = candidates.find(({ id }) => id === volume.copies.next) ??
