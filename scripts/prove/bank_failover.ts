@@ -1,8 +1,8 @@
 /**
  * Proves that distributed transactions and queues survive PostgreSQL failovers. As in `bank.ts`,
- * clients transfer money between the databases `orders` and `stock`. Here `orders` is a `muster
- * postgres` database, whose primary is powered off, cut off and switched over under load. `stock`
- * stays in MariaDB, so the two ledgers differ if a failover loses a commit.
+ * clients transfer money between the databases `orders` and `stock`. Here `orders` is a
+ * `muster postgres` database, whose primary is powered off, cut off and switched over under load.
+ * `stock` stays in MariaDB, so the two ledgers differ if a failover loses a commit.
  *
  *     deno run -A scripts/prove/bank_failover.ts [--only jobs|queues] [--faults NAME,…]
  *

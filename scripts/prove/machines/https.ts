@@ -1,6 +1,6 @@
 /**
- * Sets up a test certificate authority and DNS records for sites with automatic HTTPS (`"tls":
- * "auto"`). All scenarios share one ACME and DNS server, so each needs its own host names.
+ * Sets up a test certificate authority and DNS records for sites with automatic HTTPS
+ * (`"tls": "auto"`). All scenarios share one ACME and DNS server, so each needs its own names.
  *
  * @module
  */
