@@ -13,7 +13,7 @@ import {
   kindOf,
   markSetupPending,
   named,
-  needsWholeSetup,
+  requiresFinishedSetup,
   setupStateOf,
   unfinishedRefusal,
   unfinishedWarning,
@@ -113,7 +113,7 @@ export class AppSetup {
    */
   #reportUnfinished({ application, number }: ReleaseContents, place: VolumePlace): void {
     const here = this.#dependencies.node.self.name;
-    if (needsWholeSetup(application) && !named(application.volumes, place.name)?.perMember) {
+    if (requiresFinishedSetup(application) && !named(application.volumes, place.name)?.perMember) {
       throw new ClusterError("UNAVAILABLE", unfinishedRefusal(place, here), { retryable: false });
     }
     const { app } = place;

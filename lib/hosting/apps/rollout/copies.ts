@@ -169,7 +169,7 @@ function healthTimeoutMs({ isReverting, waiting }: Progress, program: AppProgram
  * Adjusts a rollout that has just `failed`, which would revert all members at once. The members
  * whose copies may be in use stay `switched`, so that `copiesTurn` reverts them one at a time.
  */
-export function sparingCopies(
+export function withStaggeredRevert(
   record: AppRecord,
   before: Rollout,
   failed: Rollout,

@@ -21,7 +21,7 @@ import {
   rolloutOf,
 } from "../records.ts";
 import { type AppReport, type Outcome, strayTask, taskKey } from "./assignments.ts";
-import { copiesTurn, sparingCopies } from "./copies.ts";
+import { copiesTurn, withStaggeredRevert } from "./copies.ts";
 import { groupObstacle, type GroupsObserved, namingUntried } from "./groups.ts";
 import { nextToSwitch, replicaObstacle } from "./replicas.ts";
 
@@ -72,7 +72,7 @@ export function advance(record: AppRecord, observed: Observed): AppRecord {
   const next = advanceRollout(record, before, observed);
   const after = rolloutOf(next);
   if (before.step !== "switch" || after?.step !== "revert") return next;
-  return replace(next, sparingCopies(record, before, after, observed));
+  return replace(next, withStaggeredRevert(record, before, after, observed));
 }
 
 function advanceRollout(record: AppRecord, before: Rollout, observed: Observed): AppRecord {
@@ -388,7 +388,7 @@ function switchNext(record: AppRecord, rollout: Rollout, observed: Observed): Ap
 
 /**
  * Starts the revert. The previous release has proven itself, so all members revert at once, except
- * those that `sparingCopies` then holds back.
+ * those that `withStaggeredRevert` then holds back.
  */
 function fail(
   rollout: Rollout,

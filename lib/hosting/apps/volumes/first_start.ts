@@ -49,7 +49,7 @@ export async function beginSetup(disk: VolumeDisk, place: VolumePlace): Promise<
  * image. Other applications only get a warning: the user wrote their start scripts, and many such
  * scripts repeat their setup on every start.
  */
-export function needsWholeSetup({ image, programs }: Application): boolean {
+export function requiresFinishedSetup({ image, programs }: Application): boolean {
   return image !== undefined && Object.values(programs).some(({ tcp }) => tcp !== undefined);
 }
 

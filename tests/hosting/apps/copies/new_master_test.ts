@@ -6,7 +6,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import { copyId, copyViews, lossObstacle } from "../../../../lib/hosting/apps/copies/mod.ts";
 import { CopyKeeper } from "../../../../lib/hosting/apps/master/members/copy_keeper.ts";
 import { newRecord } from "../../../../lib/hosting/apps/master/starts.ts";
-import { sparingCopies } from "../../../../lib/hosting/apps/rollout/copies.ts";
+import { withStaggeredRevert } from "../../../../lib/hosting/apps/rollout/copies.ts";
 
 const ADA = { id: "1", name: "ada" };
 const BOB = { id: "2", name: "bob" };
@@ -75,7 +75,7 @@ Deno.test("a failed rollout does not revert an unreported copy together with the
   const before = rolloutWith("switched", "switching");
   const failed = rolloutWith("reverting", "reverting");
   const observed = { waitedMs: 0, member: () => ({ isPresent: true, report: undefined }) };
-  const { members } = sparingCopies(record, before, failed, observed);
+  const { members } = withStaggeredRevert(record, before, failed, observed);
   assertEquals(members.map(({ state }) => state), ["switched", "reverting"]);
 });
 

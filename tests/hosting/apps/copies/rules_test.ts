@@ -17,7 +17,7 @@ import { movesWithFiles } from "../../../../lib/hosting/apps/master/volumes/copy
 import { newRecord } from "../../../../lib/hosting/apps/master/starts.ts";
 import type { CopyView } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import type { Release, Rollout } from "../../../../lib/hosting/apps/records.ts";
-import { copiesTurn, sparingCopies } from "../../../../lib/hosting/apps/rollout/copies.ts";
+import { copiesTurn, withStaggeredRevert } from "../../../../lib/hosting/apps/rollout/copies.ts";
 import type { MemberStatus } from "../../../../lib/hosting/apps/rollout/mod.ts";
 import { PrimaryRoutes } from "../../../../lib/hosting/web/proxy/primary_routes.ts";
 import type { RelayEnd } from "../../../../lib/hosting/web/proxy/splice.ts";
@@ -169,7 +169,10 @@ Deno.test("a rollout is not blamed when the next primary is as unready as the la
 Deno.test("an unready primary waits for its turn to go back", () => {
   const { record, rollout, member } = scenarioOf("unready-primary+ successor+ unready+");
   const members = rollout.members.map((each) => ({ ...each, state: "reverting" as const }));
-  const spared = sparingCopies(record, rollout, { ...rollout, members }, { member, waitedMs: 0 });
+  const spared = withStaggeredRevert(record, rollout, { ...rollout, members }, {
+    member,
+    waitedMs: 0,
+  });
   assertEquals(spared.members.map(({ state }) => state), ["switched", "switched", "reverting"]);
   // A broken primary may be what keeps the standbys from catching up, so its revert waits no longer
   // than a failover takes.

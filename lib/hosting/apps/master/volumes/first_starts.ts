@@ -12,7 +12,7 @@ import {
   askMember,
   copyOn,
   named,
-  needsWholeSetup,
+  requiresFinishedSetup,
   type SetupState,
   unfinishedRefusal,
   unfinishedWarning,
@@ -58,7 +58,7 @@ export async function firstStartNotes(
       const state = await setupStateOn(calls, host, place);
       needsSetup ||= state !== "done";
       if (state !== "unfinished") continue;
-      if (needsWholeSetup(application) && !perMember) {
+      if (requiresFinishedSetup(application) && !perMember) {
         throw new ClusterError("BAD_REQUEST", unfinishedRefusal(place, host.name));
       }
       notes.push(unfinishedWarning(place, host.name));

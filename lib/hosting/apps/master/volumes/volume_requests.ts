@@ -19,11 +19,11 @@ import {
   isCopyOf,
   KEPT_VOLUMES,
   named,
-  needsWholeSetup,
   planVolumes,
   PREVIOUS_COPIES,
   type PreviousCopy,
   previousOn,
+  requiresFinishedSetup,
   surveyVolumes,
   unfinishedRefusal,
   VOLUME_VIEW_MS,
@@ -154,7 +154,9 @@ export class VolumeRequests {
     }
     if (copy?.hasCommands) throw refuse(`a command or cron run is using it on ${holder.name}`);
     // The new member would not know that the files are incomplete.
-    const needsSetup = record.releases.some(({ application }) => needsWholeSetup(application));
+    const needsSetup = record.releases.some(({ application }) =>
+      requiresFinishedSetup(application)
+    );
     if (needsSetup && await this.#isUnfinished(holder, { app, name })) {
       throw refusal(unfinishedRefusal({ app, name }, holder.name));
     }
