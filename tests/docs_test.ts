@@ -65,7 +65,7 @@ Deno.test("examples import Muster by its package name, as a user's project does"
 });
 
 Deno.test("the architecture names only files that exist", () => {
-  const named = read("docs/architecture.md").match(/(?<=`)[\w/]+\.ts(?=`)/g) ?? [];
+  const named = read("docs/architecture.md").match(/(?<=`)[\w./]+\.(?:ts|py|sh)(?=`)/g) ?? [];
   assertEquals(named.filter((path) => !leads("lib/README.md", path, undefined)), []);
 });
 

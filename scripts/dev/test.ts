@@ -62,6 +62,9 @@ interface BackgroundRun {
 const suite = findTests("tests").filter((file) => isAmong(file, SLOW_TESTS) === isSlow);
 const files = shardOf(suite, shard);
 if (!isVerbose) console.log(`Running ${files.length} test files; --verbose lists each test`);
+// After Ctrl-C this process stays, to print the runs' lists of pending tests.
+const interruption = new AbortController();
+Deno.addSignalListener("SIGINT", () => interruption.abort());
 const directory = await Deno.makeTempDir({ prefix: "muster-tests-" });
 try {
   Deno.exitCode = await (isSlow ? runSlow() : runQuick()) ? 0 : 1;
@@ -132,15 +135,18 @@ async function runTests(
 ): Promise<boolean> {
   // A shard may have no file of a set, and without paths Deno would run every test.
   if (paths.length === 0) return true;
+  if (interruption.signal.aborted) return false;
   const nice = options.isLowPriority ? ["nice", "-n", "19"] : [];
   const [program = "", ...args] = [...nice, ...DENO_TEST, ...paths];
   const env = { ...options.env, DENO_JOBS: String(options.jobs) };
   const run = new Deno.Command(program, { args, env, stdout: "piped" }).spawn();
   const deadline = AbortSignal.timeout(RUN_TIMEOUT_MS);
-  const ended = enforceDeadline(run, deadline);
+  const ended = enforceDeadline(run, AbortSignal.any([deadline, interruption.signal]));
   const lines = run.stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
   for await (const line of isVerbose ? lines : failuresAndSummary(lines)) print(line);
   await ended;
   if (deadline.aborted) console.error("A test run was interrupted at its time limit");
-  return (await run.status).success;
+  const { success, signal } = await run.status;
+  if (signal !== null) console.error(`A test run was ended by ${signal}`);
+  return success;
 }

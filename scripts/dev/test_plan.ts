@@ -112,7 +112,7 @@ export function groupTests(
   const groups = new Map<string, string[]>();
   while (grouped.length > 0) {
     const members = grouped.splice(0, GROUP_FILES);
-    const [, directory] = members[0]?.split("/") ?? [];
+    const directory = members[0]?.split("/").slice(1, -1).join("_");
     groups.set(`${directory}_${groups.size + 1}`, members);
   }
   return { alone, groups };

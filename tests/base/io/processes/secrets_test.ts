@@ -2,7 +2,7 @@ import { assertEquals } from "@std/assert";
 
 /** Starts a program in both ways that there are, and prints what it finds in its environment. */
 const STARTS = `
-import { startChildProgram, SystemProcesses } from "./lib/io/processes/mod.ts";
+import { startChildProgram, SystemProcesses } from "./lib/base/io/processes/mod.ts";
 import { systemContext } from "./lib/cli/compose.ts";
 const context = systemContext();
 context.environment("OTEL_EXPORTER_OTLP_HEADERS");
