@@ -1,4 +1,5 @@
 import { assert, assertArrayIncludes, assertEquals } from "@std/assert";
+import manifest from "../deno.json" with { type: "json" };
 import { CRITICAL_DIRECTORIES } from "../scripts/dev/mutate/folders.ts";
 import {
   allLoadedWith,
@@ -67,9 +68,15 @@ Deno.test("the tree is there to be read", () => {
   assertEquals(PROGRAM.some(({ path }) => path === "lib/base/core/limits.ts"), true);
 });
 
-Deno.test("each file keeps the linter's rules of the tree, with no exception", () => {
-  const ours = OUR_CODE.filter(({ path }) => !path.startsWith("lib/base/std/"));
-  assertEquals(ours.flatMap(lintFaults), []);
+Deno.test("`deno lint` applies our rules, and no file is exempt from them", () => {
+  assertEquals(manifest.lint.plugins, ["./tests/tidy/lint_plugin.ts"]);
+  assertEquals(manifest.lint.rules.exclude.filter((rule) => rule.startsWith("muster")), []);
+  const excluded = [...manifest.exclude, ...manifest.lint.exclude];
+  // `deno lint` checks all other files.
+  const mayBeSkipped = OUR_CODE.filter(({ path, text }) =>
+    text.includes("deno-lint-ignore") || excluded.some((prefix) => path.startsWith(prefix))
+  );
+  assertEquals(mayBeSkipped.flatMap(lintFaults), []);
 });
 
 Deno.test("every path that a rule names matches a file", () => {

@@ -49,6 +49,7 @@ const REGISTRY_HOST = /\b(?:registry|deb)\.[a-z]+\.(?:org|com)\b/;
 
 /** Words of unfinished work, paths of one machine, hosts of a registry. */
 export function wordFaults(file: SourceFile): string[] {
+  if (![UNFINISHED, MACHINE_PATH, REGISTRY_HOST].some((words) => words.test(file.text))) return [];
   return file.text.split("\n").flatMap((line, index) => {
     const where = `${file.path}:${index + 1}: `;
     const faults: string[] = [];

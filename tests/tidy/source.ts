@@ -27,61 +27,53 @@ function statOrUndefined(url: URL): Deno.FileInfo | undefined {
   }
 }
 
+/** An import or a re-export. */
+interface Import {
+  readonly specifier: string;
+  /** Whether it loads with the file: it is neither dynamic nor type-only. */
+  readonly isEager: boolean;
+}
+
+/** Several tests walk the same imports, and parsing a file is their main cost. */
+const IMPORTS = new WeakMap<SourceFile, readonly Import[]>();
+
 /**
  * The specifiers of a file's imports and re-exports: static, of types, or dynamic, in their order.
  */
 export function importsOf(file: SourceFile): string[] {
-  const specifiers: string[] = [];
-  const rules = { imports: { create: () => visitImports((source) => specifiers.push(source)) } };
-  Deno.lint.runPlugin({ name: "read", rules }, file.path, file.text);
-  return specifiers;
+  return IMPORTS.getOrInsertComputed(file, parseImports).map(({ specifier }) => specifier);
 }
-
-/** Several tests walk the same imports, and parsing a file is their main cost. */
-const LOADS = new WeakMap<SourceFile, readonly string[]>();
 
 /** The specifiers that are loaded with a file: neither those of types, nor what it loads later. */
 export function loadsOf(file: SourceFile): readonly string[] {
-  return LOADS.getOrInsertComputed(file, parseLoads);
+  const imports = IMPORTS.getOrInsertComputed(file, parseImports);
+  return imports.filter(({ isEager }) => isEager).map(({ specifier }) => specifier);
 }
 
-function parseLoads(file: SourceFile): string[] {
-  const specifiers: string[] = [];
-  const visit = (kind: string, source: Deno.lint.Expression | null) => {
-    if (kind === "type" || source?.type !== "Literal") return;
-    if (typeof source.value === "string") specifiers.push(source.value);
-  };
-  const rules = {
-    loads: {
-      create: (): Deno.lint.LintVisitor => ({
-        ImportDeclaration: ({ importKind, source }) => visit(importKind, source),
-        ExportNamedDeclaration: ({ exportKind, source }) => visit(exportKind, source),
-        ExportAllDeclaration: ({ exportKind, source }) => visit(exportKind, source),
-      }),
-    },
-  };
+function parseImports(file: SourceFile): Import[] {
+  const imports: Import[] = [];
+  const visitor = visitImports((specifier, _, isEager) => imports.push({ specifier, isEager }));
+  const rules = { imports: { create: () => visitor } };
   Deno.lint.runPlugin({ name: "read", rules }, file.path, file.text);
-  return specifiers;
+  return imports;
 }
 
 /** Visits the specifier of each import and re-export, and where it stands. */
 export function visitImports(
-  visit: (specifier: string, node: Deno.lint.Node) => void,
+  visit: (specifier: string, node: Deno.lint.Node, isEager: boolean) => void,
 ): Deno.lint.LintVisitor {
-  const visitSource = ({ source }: { source: Deno.lint.Expression | null }) => {
+  const visitSource = (source: Deno.lint.Expression | null, isEager: boolean) => {
     if (source?.type === "Literal" && typeof source.value === "string") {
-      visit(source.value, source);
+      visit(source.value, source, isEager);
     }
   };
   return {
-    ImportDeclaration: visitSource,
-    ExportNamedDeclaration: visitSource,
-    ExportAllDeclaration: visitSource,
-    ImportExpression: visitSource,
+    ImportDeclaration: ({ source, importKind }) => visitSource(source, importKind !== "type"),
+    ExportNamedDeclaration: ({ source, exportKind }) => visitSource(source, exportKind !== "type"),
+    ExportAllDeclaration: ({ source, exportKind }) => visitSource(source, exportKind !== "type"),
+    ImportExpression: ({ source }) => visitSource(source, false),
     TSImportType({ argument }) {
-      if (argument.type === "TSLiteralType") {
-        visitSource({ source: argument.literal });
-      }
+      if (argument.type === "TSLiteralType") visitSource(argument.literal, false);
     },
   };
 }
