@@ -2,6 +2,8 @@ import { assertEquals } from "@std/assert";
 import { ClusterError, type ErrorCode, VERSION } from "../../lib/base/core/mod.ts";
 import { exitCodeOf, UsageError } from "../../lib/cli/exit_code.ts";
 import manifest from "../../deno.json" with { type: "json" };
+import { systemPorts } from "../../lib/base/io/mod.ts";
+import { SteadyClock } from "../support/steady_clock.ts";
 import { found, NOBODY, run } from "./harness.ts";
 import { errorData } from "../../lib/cli/output/error_report.ts";
 
@@ -128,11 +130,13 @@ Deno.test("--timeout bounds a command past any number of silent addresses", asyn
   const silent = Array.from({ length: 6 }, () => Deno.listen({ hostname: "127.0.0.1", port: 0 }));
   const addresses = silent.map(({ addr }) => `127.0.0.1:${(addr as Deno.NetAddr).port}`).join();
   await using node = await found();
+  const clock = new SteadyClock();
+  const ports = { ...systemPorts(), clock };
   for (const command of [["members"], ["kv", "watch"], ["watch"], ["kv", "get", "k"]]) {
-    const startedAt = performance.now();
+    const startedAt = clock.now();
     const given = [...command, "--timeout", "600ms", "--clusterip", addresses];
-    const { code, err } = await run(given);
-    const tookMs = performance.now() - startedAt;
+    const { code, err } = await clock.fastForward(run(given, { ports }));
+    const tookMs = clock.now() - startedAt;
     assertEquals(
       [code, tookMs < silent.length * 600],
       [3, true],

@@ -1,6 +1,8 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { systemPorts } from "../../lib/base/io/mod.ts";
 import { deadAddress, failureOf } from "../support/local_cluster.ts";
 import { eventually } from "../support/eventually.ts";
+import { SteadyClock } from "../support/steady_clock.ts";
 import { found, run, startProgram } from "./harness.ts";
 
 const WORKER = new URL("../hosting/workers/odd_worker.ts", import.meta.url).pathname;
@@ -35,11 +37,14 @@ Deno.test("serve with a token says once why a member does not admit it", async (
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   const token = `muster-1-${"0".repeat(64)}-j${"0".repeat(10)}-${"0".repeat(40)}`;
   const at = ["--clusterip", deadAddress(), "--clusterip", `127.0.0.1:${listener.addr.port}`];
-  const serving = startProgram(["serve", "odd", ...at, "--token", token, "--", ...COMMAND]);
+  const clock = new SteadyClock();
+  const serving = startProgram(["serve", "odd", ...at, "--token", token, "--", ...COMMAND], {
+    machine: { ports: () => ({ ...systemPorts(), clock }) },
+  });
   // An attempt connects twice, and the member answers neither. The fifth starts the third attempt.
   using connections = new DisposableStack();
   for (let count = 0; count < 5; count++) {
-    const next = await Promise.race([listener.accept(), serving.done]);
+    const next = await clock.fastForward(Promise.race([listener.accept(), serving.done]));
     if ("code" in next) throw new Error(`It has exited: ${next.out}${next.err}`);
     connections.use(next);
   }

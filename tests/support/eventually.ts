@@ -1,12 +1,16 @@
-import type { Node } from "../../lib/mod.ts";
+/** Calls a listener at each event, until the returned function is called. */
+interface Emitter {
+  on(listener: () => void): () => void;
+}
 
 /** How often a condition that no event announces is looked at, in milliseconds. */
 const LOOK_MS = 10;
 
 /**
- * Waits until a condition holds, looking at every event of the nodes and now and then besides.
+ * Waits until a condition holds, looking at every event of the sources and now and then besides.
  *
  * @param what the condition in words, for the error.
+ * @param sources nodes, or anything else whose events may make the condition true.
  * @param timeoutMs when it is given up. Default 20,000: a machine may be busy.
  * @returns how long it took, in milliseconds.
  * @throws {Error} when it does not hold in time.
@@ -14,7 +18,7 @@ const LOOK_MS = 10;
 export function eventually(
   what: string,
   condition: () => boolean,
-  nodes: readonly Node[] = [],
+  sources: readonly Emitter[] = [],
   timeoutMs = 20_000,
 ): Promise<number> {
   const startedAt = performance.now();
@@ -33,7 +37,7 @@ export function eventually(
     const timeout = setTimeout(() => {
       end(() => reject(new Error(`Not within ${timeoutMs} ms: ${what}`)));
     }, timeoutMs);
-    for (const node of nodes) stops.push(node.on(look));
+    for (const source of sources) stops.push(source.on(look));
     look();
   });
 }

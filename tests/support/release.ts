@@ -18,14 +18,16 @@ export type Release = typeof RELEASES[number];
 export const LAST_RELEASE = RELEASES.at(-1) as Release;
 
 /** Whether git's history has the releases. A shallow clone or a source archive does not. */
-export const HAS_RELEASES: boolean = RELEASES.every((commit) => {
+export const HAS_RELEASES: boolean = hasCommits(RELEASES);
+
+function hasCommits(commits: readonly string[]): boolean {
+  const args = ["rev-list", "--no-walk", ...commits, "--"];
   try {
-    return new Deno.Command("git", { args: ["cat-file", "-e", commit], cwd: TOP }).outputSync()
-      .success;
+    return new Deno.Command("git", { args, cwd: TOP }).outputSync().success;
   } catch {
     return false;
   }
-});
+}
 
 /**
  * The path of a release's `main.ts`, for `deno run --quiet`. The sources are unpacked

@@ -56,7 +56,8 @@ class Repository {
     for (const tags of manifests) this.store(tags);
     // The deletion may be interrupted or refused. A second plan must not store the manifests again.
     assertEquals(plan(), { manifests: [], expired });
-    this.snapshots = this.snapshots.filter(({ id }) => !expired.includes(id));
+    const deleted = new Set(expired);
+    this.snapshots = this.snapshots.filter(({ id }) => !deleted.has(id));
     return runsOf(this.snapshots).filter(({ cluster }) => cluster === "own");
   }
 }

@@ -66,7 +66,11 @@ export class RawClient implements Disposable {
 
   /** Waits for the connection to close, and returns all that has arrived. */
   async closed(): Promise<string> {
-    await eventually("the connection closes", () => this.isClosed);
+    const on = (listener: () => void) => {
+      this.socket.on("close", listener);
+      return () => this.socket.off("close", listener);
+    };
+    await eventually("the connection closes", () => this.isClosed, [{ on }]);
     return this.received;
   }
 

@@ -9,6 +9,8 @@ import { engineOnEtcd } from "../../../lib/messaging/etcd/mod.ts";
 import { DurableNode } from "../../support/durable_node.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOf } from "../../support/local_cluster.ts";
+import { SteadyClock } from "../../support/steady_clock.ts";
+import { FalseEtcd } from "./engine/false_etcd.ts";
 import { EtcdNodes } from "./etcd_nodes.ts";
 
 Deno.test("a cluster on etcd has a master, no voters, and the shared features", async () => {
@@ -107,11 +109,11 @@ Deno.test("an unsecured node cannot open a secured cluster's state", async () =>
 });
 
 Deno.test("a silent or refusing etcd is reported before the node starts", async () => {
-  await using cluster = new EtcdNodes();
-  const ports = systemPorts();
-  const { etcd } = cluster;
+  const clock = new SteadyClock();
+  const ports = { ...systemPorts(), clock };
+  using etcd = new FalseEtcd({ clock });
   etcd.kill();
-  const silent = await failureOf(engineOnEtcd(etcd.client(), ports, "/muster/"));
+  const silent = await failureOf(clock.fastForward(engineOnEtcd(etcd.client(), ports, "/muster/")));
   assertEquals(silent.code, "NO_CLUSTER");
   assertStringIncludes(silent.message, "10.0.0.5:2379 (");
   assert(silent instanceof ClusterError);

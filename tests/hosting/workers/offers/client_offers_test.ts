@@ -3,6 +3,7 @@ import { type JsonObject, parseAddress } from "../../../../lib/base/core/mod.ts"
 import type { Node } from "../../../../lib/mod.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { failureOf, LocalCluster } from "../../../support/local_cluster.ts";
+import { SteadyClock } from "../../../support/steady_clock.ts";
 import { WireClient } from "../../../base/wire/wire_client.ts";
 
 /** A client of a node that offers services. */
@@ -90,7 +91,8 @@ Deno.test("an offer that makes no sense is refused whole", async () => {
 });
 
 Deno.test("a silent client gets no calls while another offers its service", async () => {
-  await using cluster = new LocalCluster();
+  const clock = new SteadyClock();
+  await using cluster = new LocalCluster(clock);
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
   using moving = await WireClient.greet(parseAddress(a.address).port, {
     capabilities: ["streams"],
@@ -102,7 +104,9 @@ Deno.test("a silent client gets no calls while another offers its service", asyn
   const offers = (service: string) =>
     b.members.some(({ id, services }) => id === a.id && services.includes(service));
   await eventually("b knows of the offers", () => offers("both") && offers("only"), [b]);
-  await eventually("the silent client is passed over", () => !offers("both"), [b]);
+  await clock.fastForward(
+    eventually("the silent client is passed over", () => !offers("both"), [b]),
+  );
   assertEquals(await a.call("both"), "from b");
   // A library that lost its connection offers again elsewhere, and the call waits for that.
   const moved = a.call("moved", null, { timeoutMs: 15_000 });
