@@ -10,7 +10,7 @@ export const NEW_MASTER_MS = 15_000;
 export const COUNTER_SAMPLE_MS = 60_000;
 /** Samples of counters that are kept: five minutes, as in the Prometheus rules. */
 export const COUNTER_SAMPLES = 5;
-/** Milliseconds without a survey after which the history is discarded as out of date. */
+/** Milliseconds without a survey after which the history is discarded: it is out of date. */
 export const SURVEY_MEMORY_MS = 120_000;
 /** Milliseconds for which an event is listed: it outlasts an election, or a lost quorum. */
 export const EVENT_LISTED_MS = 3_600_000;

@@ -4,7 +4,7 @@
 export const BUSY_MS = 60_000;
 /** Milliseconds within which the clock of a file system advances: two kernel ticks at 100 Hz. */
 export const FILE_TICK_MS = 20;
-/** Milliseconds to wait for that clock on a file system whose timestamps are whole seconds. */
+/** Milliseconds to wait for that clock if timestamps are whole seconds: FAT counts in twos. */
 export const COARSE_TICK_MS = 2_000;
 /** Bytes of one read: larger ones are no faster. */
 export const COPY_BYTES = 1_048_576;
