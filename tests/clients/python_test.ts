@@ -1,5 +1,6 @@
 import { assert } from "@std/assert";
 import { LocalCluster } from "../support/local_cluster.ts";
+import { outputOf } from "../support/npm_package.ts";
 import { isThere, testLanguage } from "./conformance.ts";
 import { CLIENTS, PROGRAMS } from "./language.ts";
 
@@ -8,7 +9,12 @@ testLanguage({
   interpreter: "python3",
   worker: ["python3", "-B", `${PROGRAMS}worker.py`],
   client: ["python3", "-B", `${PROGRAMS}client.py`],
-  env: { PYTHONPATH: CLIENTS },
+  // Otherwise each of some twenty processes would compile the library.
+  async build(folder) {
+    const compile = "import py_compile, sys; py_compile.compile(*sys.argv[1:], doraise=True)";
+    await outputOf(["python3", "-c", compile, `${CLIENTS}muster.py`, "muster.pyc"], folder);
+  },
+  env: { PYTHONPATH: "." },
 });
 
 Deno.test({
