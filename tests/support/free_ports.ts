@@ -7,6 +7,13 @@ const COUNT = 21_900;
 
 /** A listening socket in `/proc/net/tcp`, with its port. */
 const LISTENER = /:([\dA-F]{4}) 0+:0000 0A /g;
+/**
+ * Milliseconds for which `freePorts` reuses the list of listeners, which takes the kernel over 10
+ * ms to build. It only has to show other programs' servers: the counter keeps the tests apart.
+ */
+const LISTING_MS = 5_000;
+
+let listing: { readonly at: number; readonly ports: readonly number[] } | undefined;
 
 /**
  * Ports where nothing listens, for servers that must know theirs before they start. No other test
@@ -16,7 +23,7 @@ export function freePorts(count: number): number[] {
   const ports: number[] = [];
   while (ports.length < count) {
     const port = nextPort();
-    if (isFree(port)) ports.push(port);
+    if (wasRecentlyFree(port)) ports.push(port);
   }
   return ports;
 }
@@ -45,7 +52,7 @@ function nextPort(): number {
  * meanwhile, the child keeps the socket open until its `exec`.
  */
 export function isFree(port: number): boolean {
-  if (Deno.build.os === "linux") return !["tcp", "tcp6"].flatMap(listeningPorts).includes(port);
+  if (Deno.build.os === "linux") return !allListeningPorts().includes(port);
   try {
     Deno.listen({ hostname: "127.0.0.1", port }).close();
     return true;
@@ -53,6 +60,18 @@ export function isFree(port: number): boolean {
     if (error instanceof Deno.errors.AddrInUse) return false;
     throw error;
   }
+}
+
+function wasRecentlyFree(port: number): boolean {
+  if (Deno.build.os !== "linux") return isFree(port);
+  if (listing === undefined || Date.now() - listing.at > LISTING_MS) {
+    listing = { at: Date.now(), ports: allListeningPorts() };
+  }
+  return !listing.ports.includes(port);
+}
+
+function allListeningPorts(): number[] {
+  return ["tcp", "tcp6"].flatMap(listeningPorts);
 }
 
 function listeningPorts(protocol: string): number[] {
