@@ -8,6 +8,7 @@ import {
   schemaOf,
 } from "../../../lib/base/etcd_protocol/protobuf.ts";
 import { METHODS } from "../../../lib/base/etcd_protocol/schemas.ts";
+import { anyCodePoint } from "../../support/any_code_point.ts";
 
 const HEADER_BYTES = 5;
 
@@ -50,7 +51,7 @@ function anyValue(type: Field["type"], depth: number): fc.Arbitrary<unknown> {
     case "bytes":
       return fc.uint8Array({ maxLength: 700 });
     case "text":
-      return fc.string({ unit: "binary" });
+      return fc.string({ unit: anyCodePoint });
     case "flag":
       return fc.boolean();
     case "whole":

@@ -10,10 +10,11 @@ import {
   WireError,
 } from "../../../lib/base/wire/mod.ts";
 import { feed, frame, join, messagesOf, takeAll } from "./feed.ts";
+import { anyCodePoint } from "../../support/any_code_point.ts";
 
 /** Any message that may cross the wire: JSON has no -0, and `__proto__` is not let in. */
 const anyMessage: fc.Arbitrary<Message> = fc.record({
-  type: fc.string({ minLength: 1, maxLength: 20, unit: "binary" }),
+  type: fc.string({ minLength: 1, maxLength: 20, unit: anyCodePoint }),
   body: fc.jsonValue({ maxDepth: 6 }),
 }).filter((message) => !JSON.stringify(message).includes("__proto__"))
   .map((message) => JSON.parse(JSON.stringify(message)) as Message);
@@ -89,7 +90,7 @@ Deno.test("a header that announces a megabyte costs nothing until the bytes come
 
 Deno.test("garbage throws nothing but a wire error with a reason", () => {
   const anyText = fc.oneof(
-    fc.string({ unit: "binary" }),
+    fc.string({ unit: anyCodePoint }),
     fc.json(),
     fc.constantFrom("[]", "[[]]", "null", "1", '""', '{"type":1}', '{"__proto__":1}', "{"),
   );

@@ -2,13 +2,14 @@ import { assertEquals } from "@std/assert";
 import fc from "fast-check";
 import { VALUE_DEPTH } from "../../../../lib/cluster/state/store/limits.ts";
 import { jsonBytes } from "../../../../lib/cluster/state/store/json_value.ts";
+import { anyCodePoint } from "../../../support/any_code_point.ts";
 
 function written(value: unknown): number {
   return new TextEncoder().encode(JSON.stringify(value)).length;
 }
 
 Deno.test("the bytes of any value are those that JSON.stringify writes", () => {
-  const value = fc.jsonValue({ maxDepth: 6, stringUnit: "binary" });
+  const value = fc.jsonValue({ maxDepth: 6, stringUnit: anyCodePoint });
   fc.assert(fc.property(value, (value) => assertEquals(jsonBytes(value), written(value))), {
     numRuns: 2_000,
   });
