@@ -39,18 +39,24 @@ function door(clock: ManualClock): Acceptor {
 Deno.test("thousands of silent links are refused in batches, each with the reason", () => {
   const clock = new ManualClock();
   const front = door(clock);
-  const links = Array.from({ length: 4_096 }, () => new FakeLink());
+  const refused = new Set<FakeLink>();
+  class CountedLink extends FakeLink {
+    override close(reason?: string): void {
+      refused.add(this);
+      super.close(reason);
+    }
+  }
+  const links = Array.from({ length: 4_096 }, () => new CountedLink());
   for (const link of links) front.receive(link);
-  const refused = () => links.filter(({ isClosed }) => isClosed).length;
   clock.advance(HANDSHAKE_MS);
-  let [before, worst] = [refused(), 0];
+  let worst = 0;
   for (let ms = 1; ms <= 4_000; ms++) {
+    const before = refused.size;
     clock.advance(HANDSHAKE_MS + ms);
-    worst = Math.max(worst, refused() - before);
-    before = refused();
+    worst = Math.max(worst, refused.size - before);
   }
   assert(worst <= 8, `${worst} within a millisecond`);
-  assertEquals(refused(), links.length);
+  assertEquals(refused.size, links.length);
   for (const link of links) assertEquals(link.sent.map(({ code }) => code), ["TIMEOUT"]);
 });
 

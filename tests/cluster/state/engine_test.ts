@@ -32,6 +32,7 @@ import {
 import { LocalCluster } from "../../support/local_cluster.ts";
 import { engineConformance } from "./engine_conformance.ts";
 import { EMBEDDED_LIMITS, type EnginesUnderTest } from "./engines_under_test.ts";
+import { LeapingClock } from "../../messaging/etcd/engine/leaping_clock.ts";
 
 /**
  * A way to a copy in this process, which loses the answer to every third command that it has done.
@@ -40,11 +41,12 @@ class LossyRoute implements StateRoute {
   readonly isStopped = false;
   readonly isMajorityDead = false;
   readonly leader = "n1";
+  readonly clock = new LeapingClock();
   readonly #state = new State();
   readonly #watches = new Watches(this.#state);
   readonly #wakers = new Map<string, () => void>();
   readonly #lessor = new MachineRunner<LessorInput, ProposeExpire>(
-    systemPorts().clock,
+    this.clock,
     new Lessor(),
     { type: "tick" },
     ({ command }) => void this.#apply(command),
@@ -127,7 +129,7 @@ class LossyRoute implements StateRoute {
     if (!added.ok) return { ok: false, revision, error: added.error };
     if (!added.isReady) {
       this.#wakers.set(id, () => ending.abort());
-      await sleep(systemPorts().clock, Math.min(question.waitMs ?? 100, 100), ending.signal);
+      await sleep(this.clock, Math.min(question.waitMs ?? 100, 100), ending.signal);
     }
     const news = this.#watches.take(id);
     this.#watches.remove(id);
@@ -138,7 +140,7 @@ class LossyRoute implements StateRoute {
 
 engineConformance("embedded, over a way that loses answers", () => {
   const route = new LossyRoute();
-  const engine = new EmbeddedEngine(systemPorts().clock, route);
+  const engine = new EmbeddedEngine(route.clock, route);
   return Promise.resolve({
     first: engine,
     second: engine,

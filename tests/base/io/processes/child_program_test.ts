@@ -50,8 +50,9 @@ Deno.test({
   ignore,
   fn: () =>
     inFolder(async (folder) => {
-      const script = `exec 2>/dev/null; trap 'exit 5' TERM
-        (trap 'exit 0' TERM; while :; do sleep 0.01; done) & echo $! > "$SAID"; wait; wait`;
+      // The child reports its id after it has set its trap: an earlier signal can be lost.
+      const child = 'trap "exit 0" TERM; echo $$ > "$SAID"; while :; do sleep 0.01; done';
+      const script = `exec 2>/dev/null; trap 'exit 5' TERM; sh -c '${child}' & wait; wait`;
       const { program, ended, pid } = await shell(folder, script);
       program.signal("SIGTERM");
       assertEquals(await ended, 5);
