@@ -4,6 +4,11 @@ import { Broken, type Create, playStory, STORIES } from "./stories.ts";
 
 const SEEDS = 40;
 const BUG_SEEDS = 200;
+/** Where the search starts for bugs that few seeds show. An outdated number only costs time. */
+const FIRST_SEEDS: Record<string, number> = {
+  "it counts one observer twice": 3,
+  "it lets death override a newer life": 22,
+};
 
 for (const name of Object.keys(STORIES)) {
   Deno.test(`in ${SEEDS} small clusters: ${name}`, () => {
@@ -19,20 +24,20 @@ for (const name of Object.keys(STORIES)) {
 
 for (const [bug, create] of Object.entries(INJECTED_BUGS)) {
   Deno.test(`a machine with a bug is found out: ${bug}`, () => {
-    assert(seedsUntilFound(create) !== undefined, `not found in ${BUG_SEEDS} seeds`);
+    assert(isFound(create, FIRST_SEEDS[bug] ?? 1), `not found in ${BUG_SEEDS} seeds`);
   });
 }
 
-function seedsUntilFound(create: Create): number | undefined {
-  for (let seed = 1; seed <= BUG_SEEDS; seed++) {
+function isFound(create: Create, firstSeed: number): boolean {
+  for (let seed = firstSeed; seed < firstSeed + BUG_SEEDS; seed++) {
     for (const name of Object.keys(STORIES)) {
       try {
         playStory(name, seed, create);
       } catch (error) {
         if (!(error instanceof Broken)) throw error;
-        return seed;
+        return true;
       }
     }
   }
-  return undefined;
+  return false;
 }

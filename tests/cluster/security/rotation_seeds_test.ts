@@ -27,11 +27,16 @@ const SEEDS = 1_000;
 /** Milliseconds between two turns of the world. */
 const TURN_MS = 500;
 const CLUSTER = "0193f3a0-0000-7000-8000-000000000000";
+/** Shared by all crashes: the default reason of an abort is a new error, with a stack trace. */
+const CRASH = new DOMException("The voter crashed", "AbortError");
 
 /** Texts that stand for certificates and sealed keys: what counts is who has what. */
 function fakeCryptography(random: SeededRandom): Cryptography {
-  const hex = (bytes: number) =>
-    Array.from({ length: 2 * bytes }, () => Math.floor(16 * random.next()).toString(16)).join("");
+  const hex = (bytes: number) => {
+    let digits = "";
+    while (digits.length < 2 * bytes) digits += "0123456789abcdef".charAt(16 * random.next());
+    return digits;
+  };
   const cryptography = {
     randomHex: hex,
     digest: (text: string) => text,
@@ -94,7 +99,7 @@ class Voter {
 
   crash(): void {
     this.isUp = false;
-    this.#life.abort();
+    this.#life.abort(CRASH);
   }
 
   /** The table as this voter uses it: only the leader proposes, and it may die in doing so. */
@@ -198,7 +203,8 @@ class World {
 
 /** Lets everything happen that waits for no time. */
 async function settle(): Promise<void> {
-  for (let turn = 0; turn < 60; turn++) await Promise.resolve();
+  const settled = Promise.resolve();
+  for (let turn = 0; turn < 60; turn++) await settled;
 }
 
 async function play(seed: number): Promise<{ rotations: number; crashes: number }> {

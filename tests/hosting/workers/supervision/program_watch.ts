@@ -205,7 +205,7 @@ export class ProgramWatch {
     if (ready.length > 0) this.#unreadySince = Infinity;
     else if (this.#unreadySince === Infinity) this.#unreadySince = now;
     const free = ready.find((worker) => hasRoom(worker));
-    const waiting = [...this.#calls].find(([, { worker }]) => worker === undefined);
+    const waiting = this.#calls.entries().find(([, { worker }]) => worker === undefined);
     if (free !== undefined && waiting !== undefined) {
       fail(`call ${waiting[0]} waits, and worker ${free.id} is free`);
     }

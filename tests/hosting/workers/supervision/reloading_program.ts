@@ -27,7 +27,10 @@ export class ReloadingProgram {
   /** A second reload takes the place of the first, and they share one outcome. */
   handle(now: Millis, input: Input): Effect[] {
     if (input.type !== "reload") {
-      return this.program.handle(now, input).flatMap((effect) => {
+      const effects = this.program.handle(now, input);
+      // `flatMap` is slow, and a simulation gets here millions of times.
+      if (!effects.some(({ type }) => type === "done")) return effects;
+      return effects.flatMap((effect) => {
         if (effect.type !== "done" || effect.of !== "replace") return [effect];
         const failure = effect.error === undefined ? undefined : { reason: effect.error };
         return this.#switch(now, { type: "done", step: this.#reload!.step!, failure });

@@ -22,13 +22,19 @@ Deno.test("one seed is one run", () => {
   assertEquals(runSeed(7), runSeed(7));
 });
 
+/** Where the search starts for bugs that few seeds show. An outdated number only costs time. */
+const FIRST_SEEDS: Record<string, number> = {
+  "a call is sent after its deadline": 24,
+  "a busy worker is given up where another is idle": 9,
+};
+
 for (const [name, alter] of Object.entries(INJECTED_BUGS)) {
   Deno.test(`the simulation finds that ${name}`, () => {
     const undo = alter();
     try {
-      let seed = 1;
-      while (seed <= 200 && runSeed(seed).violation === undefined) seed++;
-      assert(seed <= 200, `200 seeds did not show that ${name}`);
+      const seeds = Array.from({ length: 200 }, (_, at) => at + (FIRST_SEEDS[name] ?? 1));
+      const isFound = seeds.some((seed) => runSeed(seed).violation !== undefined);
+      assert(isFound, `200 seeds did not show that ${name}`);
     } finally {
       undo();
     }
