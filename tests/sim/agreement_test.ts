@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertNotEquals } from "@std/assert";
+import type { SimDisk } from "../support/simulation/mod.ts";
 import { AGREEMENT_SCENARIOS, playAgreement } from "./agreement_scenarios.ts";
 
 /** Enough to notice what is broken; `main.ts` runs as many as one likes. */
@@ -16,12 +17,30 @@ const RARE_SEEDS: Readonly<Record<string, readonly number[]>> = {
   "sessions end": [5, 11],
 };
 
+/** Checks that the faults of a scenario hit what they aim at, given the disks of all its seeds. */
+const DISK_CHECKS: Readonly<Record<string, (disks: readonly SimDisk[]) => void>> = {
+  "restarts with disks"(disks) {
+    for (const fate of ["whole", "torn", "lost"] as const) {
+      assert(
+        disks.some(({ fates }) => fates[fate] > 0),
+        `no crash in a sync left a record ${fate}`,
+      );
+    }
+  },
+  "crashes in snapshots"(disks) {
+    assert(disks.some(({ unfinished }) => unfinished > 0), "no crash interrupted a snapshot");
+  },
+};
+for (const name of Object.keys(DISK_CHECKS)) assert(name in AGREEMENT_SCENARIOS, name);
+
 for (const name of Object.keys(AGREEMENT_SCENARIOS)) {
   Deno.test(`real nodes agree, and clients see one history: ${name}`, async () => {
     const seeds = Array.from({ length: SEEDS }, (_, at) => at + 1);
+    const disks: SimDisk[] = [];
     for (const seed of [...seeds, ...RARE_SEEDS[name] ?? []]) {
       try {
-        await playAgreement(name, seed, 3);
+        const cluster = await playAgreement(name, seed, 3);
+        disks.push(...cluster.disks?.values() ?? []);
       } catch (error) {
         throw new Error(
           `deno run -A tests/sim/main.ts --seeds 1 --seed ${seed} --nodes 3 --scenario "${name}"`,
@@ -29,6 +48,7 @@ for (const name of Object.keys(AGREEMENT_SCENARIOS)) {
         );
       }
     }
+    DISK_CHECKS[name]?.(disks);
   });
 }
 
@@ -47,26 +67,6 @@ Deno.test("every step of the real nodes' machines is held against Raft's promise
       assert((seen[type] ?? 0) > 0, `${name}: ${JSON.stringify(seen)}`);
     }
   }
-});
-
-Deno.test("crashes land in the middle of syncs, and records are then whole, torn or lost", async () => {
-  const total = { whole: 0, torn: 0, lost: 0 };
-  for (let seed = 1; seed <= 2; seed++) {
-    const { disks } = await playAgreement("restarts with disks", seed, 3);
-    for (const { fates } of disks?.values() ?? []) {
-      for (const fate of ["whole", "torn", "lost"] as const) total[fate] += fates[fate];
-    }
-  }
-  assert(Math.min(total.whole, total.torn, total.lost) > 0, JSON.stringify(total));
-});
-
-Deno.test("crashes land in the middle of a snapshot that is taken, and it counts for nothing then", async () => {
-  let unfinished = 0;
-  for (let seed = 1; seed <= 2; seed++) {
-    const { disks } = await playAgreement("crashes in snapshots", seed, 3);
-    for (const disk of disks?.values() ?? []) unfinished += disk.unfinished;
-  }
-  assert(unfinished > 0);
 });
 
 Deno.test("a run is the same whether messages are handed over or read from their text", async () => {
