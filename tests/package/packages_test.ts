@@ -6,6 +6,7 @@ import { type ParsedArguments, parseFlags, variableOf } from "../../lib/cli/argu
 import { formulaOf } from "../../scripts/package/formula.ts";
 import { binaryName, TARGETS } from "../../scripts/package/targets.ts";
 import { tryProgram } from "../../scripts/package/try_binary.ts";
+import { MAIN } from "../support/main_module.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { outputOf } from "../support/npm_package.ts";
 
@@ -60,9 +61,8 @@ async function inContainer(...args: string[]): Promise<string> {
   return new TextDecoder().decode(stdout);
 }
 
-Deno.test("the release's smoke test passes on the source tree", async () => {
-  const main = new URL("../../main.ts", import.meta.url).href;
-  assertMatch(await tryProgram([Deno.execPath(), "run", "--allow-all", main]), /^muster /);
+Deno.test("the release's smoke test passes", async () => {
+  assertMatch(await tryProgram([Deno.execPath(), "run", "--allow-all", MAIN]), /^muster /);
 });
 
 Deno.test("the Dockerfile copies binaries that are built, and runs flags and commands that exist", async () => {

@@ -1,11 +1,10 @@
 // Each release's own program writes the data, so no private key is committed and none expires.
 import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { connect } from "../../lib/mod.ts";
-import { Child } from "../cli/child.ts";
+import { Child, MAIN } from "../cli/child.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 
-const CURRENT = new URL("../../main.ts", import.meta.url).pathname;
 const FOUND = ["--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
 const VALUES = { text: "grüße \u0000", list: [1, 2.5, null], nested: { a: { b: true } } };
 
@@ -64,13 +63,13 @@ for (
         await node.run("backup", `${dir}/old.backup`);
       }
       {
-        await using node = await start(CURRENT, "data");
+        await using node = await start(MAIN, "data");
         await node.expectValues();
         await node.run("backup", `${dir}/new.backup`);
       }
       await refuses(muster(first, dir, "--myport", "0", "--data", `${dir}/data`), /its format/);
       if (isSecured) await refuses(restore(first, "new.backup", "open"), /unknown chunk/);
-      await succeeds(restore(CURRENT, "old.backup", "deep/restored"));
+      await succeeds(restore(MAIN, "old.backup", "deep/restored"));
       // That release lists every ancestor of the directory that it restores into.
       await succeeds(
         muster(previous, "/", "restore", `${dir}/new.backup`, "--data", `${dir}/back`),
@@ -78,7 +77,7 @@ for (
       for (
         const [main, data, flags] of [
           [previous, "data", []],
-          [CURRENT, "deep/restored", secure],
+          [MAIN, "deep/restored", secure],
           [previous, "back", secure],
         ] as const
       ) {

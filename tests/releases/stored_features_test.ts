@@ -4,17 +4,11 @@ import type { ClusterClient } from "../../lib/mod.ts";
 import { Child, MAIN } from "../cli/child.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { muster } from "./versioned_node.ts";
 
 const FOUND = ["--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
 const ROUTE = { by: "/count", rules: [{ range: [100, null], to: "sale" }], else: "" };
 const LARGE = "grüße ".repeat(20_000);
-
-async function muster(main: string, ...args: string[]): Promise<string> {
-  const child = new Child([Deno.execPath(), "run", "--quiet", "-A", main, ...args]);
-  const { code, out, err } = await child.ended();
-  assertEquals(code, 0, err);
-  return out;
-}
 
 /** Stores a job in each state, a schedule and an outcome. Returns the ids of the jobs. */
 async function write(client: ClusterClient): Promise<string[]> {

@@ -6,6 +6,7 @@ import { NEEDS_BUBBLEWRAP } from "../support/bubblewrap.ts";
 import { DatabaseServer, needing } from "../support/database_server.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { untilPasses } from "./versioned_cluster.ts";
 import { FOUND, muster, start, type VersionedNode } from "./versioned_node.ts";
 
 const SOON = { timeoutMs: 60_000 };
@@ -56,10 +57,12 @@ Deno.test("volumes, logs, cron runs and grants of 5bc46062 open whole, and roll 
       await node.run("schedule", "run", "shop/report");
       const runs = node.client.queue("muster.cron:shop:report");
       await until(async () => (await runs.show()).counts.done === round + 1);
-      const logs = await node.run("logs", "shop", "--grep", "report of");
-      for (let each = 0; each <= round; each++) {
-        assertStringIncludes(logs, `report of ${"x".repeat(each + 1)}.`);
-      }
+      await untilPasses(async () => {
+        const logs = await node.run("logs", "shop", "--grep", "report of");
+        for (let each = 0; each <= round; each++) {
+          assertStringIncludes(logs, `report of ${"x".repeat(each + 1)}.`);
+        }
+      });
     }
   }));
 

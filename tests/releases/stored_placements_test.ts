@@ -5,6 +5,7 @@ import { MAIN } from "../cli/child.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { ProcessCluster } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { untilPasses } from "./versioned_cluster.ts";
 import { FOUND, start, type VersionedNode } from "./versioned_node.ts";
 
 /** An application whose only replica answers with its directory. That path names its member. */
@@ -28,6 +29,11 @@ async function assertRunsOnGrace(node: VersionedNode): Promise<void> {
   assertNotMatch(await node.run("ps"), /orders#1 +ada/);
 }
 
+/** Waits until `muster why` gives this reason for the replica's placement. */
+function untilExplains(node: VersionedNode, reason: RegExp): Promise<void> {
+  return untilPasses(async () => assertMatch(await node.run("why", "shop/orders"), reason));
+}
+
 Deno.test("placements, drains and maintenance of e6320a33 survive an upgrade and a rollback", {
   ignore: !HAS_RELEASES,
 }, () =>
@@ -42,6 +48,8 @@ Deno.test("placements, drains and maintenance of e6320a33 survive an upgrade and
       await ada.run("deploy", `${dir}/shop`);
       const [token] = /muster-1-\S+/.exec(await ada.run("token", "create", "--voter"))!;
       await others.start("grace", ada, ...graceFlags, "--token", token);
+      // The replica cannot move until the master knows that grace could run it.
+      await untilExplains(ada, /grace .*enough replicas/);
       await ada.run("drain", "ada");
       await ada.run("maintenance", "shop");
       await assertRunsOnGrace(ada);
@@ -54,7 +62,7 @@ Deno.test("placements, drains and maintenance of e6320a33 survive an upgrade and
       await others.start("grace", ada, ...graceFlags);
       await assertRunsOnGrace(ada);
       const reason = round < 2 ? /ada .*drained/ : /ada .*enough replicas/;
-      assertMatch(await ada.run("why", "shop/orders"), reason);
+      await untilExplains(ada, reason);
       assertMatch(await ada.run("releases", "shop", "--json"), /"maintenance":\{/);
       if (round === 1) await ada.run("drain", "ada", "--undo");
     }

@@ -1,4 +1,3 @@
-import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Run } from "../cli/harness.ts";
@@ -7,9 +6,7 @@ import { freePort } from "../support/free_ports.ts";
 import { MAIN } from "../support/main_module.ts";
 import type { ProcessNode } from "../support/process_cluster.ts";
 import { SecuredCluster } from "../support/secured_cluster.ts";
-import { PASSWORD } from "./versioned_node.ts";
-
-const COMMAND_TIMEOUT_MS = 120_000;
+import { PASSWORD, runCommand } from "./versioned_node.ts";
 
 /**
  * A secured cluster of real processes for upgrade tests. Its members can restart with another
@@ -50,21 +47,11 @@ export class VersionedCluster extends SecuredCluster {
     return super.start(name, through, ...addressFlags, ...flags);
   }
 
-  /** Runs a CLI command of the version `main`. An older release needs a child process. */
+  /** Runs a CLI command of the version `main`. */
   override run(typed: string, input = ""): Promise<Run> {
     if (this.main === MAIN) return super.run(typed, input);
     const access = ["--clusterip", this.first.address, "--token", this.admin];
-    const args = ["run", "-q", "-A", this.main, ...typed.split(" "), ...access];
-    const options = {
-      env: { ...Deno.env.toObject(), ...this.environment },
-      timeout: COMMAND_TIMEOUT_MS,
-    };
-    return new Promise((resolve) => {
-      const child = execFile(Deno.execPath(), args, options, (_error, out, err) => {
-        resolve({ code: child.exitCode ?? 1, out: out.trimEnd(), err: err.trimEnd() });
-      });
-      child.stdin?.end(input);
-    });
+    return runCommand(this.main, [...typed.split(" "), ...access], input);
   }
 
   /** Founds a cluster of the voters ada, grace and alan. */

@@ -1,6 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { Child, MAIN } from "../cli/child.ts";
+import * as currentHarness from "../cli/harness.ts";
+import { harnessOf } from "../support/release.ts";
 
 /** The flags that found a secured cluster. */
 export const FOUND = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
@@ -15,13 +17,27 @@ export interface VersionedNode extends AsyncDisposable {
   run(...args: string[]): Promise<string>;
 }
 
+/**
+ * Runs a command of the version whose entry point is `main`. It runs in this process, because
+ * starting a release from its sources costs far more than most commands.
+ */
+export async function runCommand(
+  main: string,
+  args: readonly string[],
+  input = "",
+): Promise<currentHarness.Run> {
+  const harness: typeof currentHarness = main === MAIN
+    ? currentHarness
+    : await import(await harnessOf(main));
+  return await harness.run(args, { environment: { RESTIC_PASSWORD: PASSWORD }, input });
+}
+
 /** Runs a command that must succeed, and returns its output. */
 export async function muster(main: string, ...args: string[]): Promise<string> {
-  const env = ["env", `RESTIC_PASSWORD=${PASSWORD}`];
-  const child = new Child([...env, Deno.execPath(), "run", "--quiet", "-A", main, ...args]);
-  const { code, out, err } = await child.ended();
-  assertEquals(code, 0, out + err);
-  return out + err;
+  const { code, out, err } = await runCommand(main, args);
+  const output = `${out}\n${err}`;
+  assertEquals(code, 0, output);
+  return output;
 }
 
 /** Starts a secured node, and connects the client of the same version. */

@@ -1,4 +1,7 @@
+import { basename, dirname } from "node:path";
+
 const TOP = new URL("../../", import.meta.url).pathname;
+const UNPACKED = `${TOP}.toolchain/releases`;
 
 /** The commits that were released: their programs and their data must keep working. */
 export const RELEASES = [
@@ -34,18 +37,32 @@ function hasCommits(commits: readonly string[]): boolean {
  * once, so that Deno's cache of them serves every test.
  */
 export async function mainOf(commit: Release): Promise<string> {
-  const parent = `${TOP}.toolchain/releases`;
-  const main = `${parent}/${commit}/main.ts`;
-  const exists = () => Deno.stat(main).then(() => true, () => false);
-  if (await exists()) return main;
-  await Deno.mkdir(parent, { recursive: true });
-  const dir = await Deno.makeTempDir({ dir: parent });
-  const script = 'git archive "$0" main.ts lib deno.json deno.lock | tar -x -C "$1"';
-  const { success } = await new Deno.Command("sh", { args: ["-c", script, commit, dir], cwd: TOP })
-    .output();
+  const directory = `${UNPACKED}/${commit}`;
+  await unpack(commit, ["main.ts", "lib", "deno.json", "deno.lock"], directory);
+  return `${directory}/main.ts`;
+}
+
+/**
+ * The path of a release's own `tests/cli/harness.ts`, which runs its commands in this process.
+ *
+ * @param main the result of {@linkcode mainOf}.
+ */
+export async function harnessOf(main: string): Promise<string> {
+  const directory = dirname(main);
+  await unpack(`${basename(directory)}:tests`, ["cli/harness.ts", "support"], `${directory}/tests`);
+  return `${directory}/tests/cli/harness.ts`;
+}
+
+/** Extracts paths of a git tree as the directory `target`, unless that exists. */
+async function unpack(tree: string, paths: readonly string[], target: string): Promise<void> {
+  const exists = () => Deno.stat(target).then(() => true, () => false);
+  if (await exists()) return;
+  await Deno.mkdir(UNPACKED, { recursive: true });
+  const staging = await Deno.makeTempDir({ dir: UNPACKED });
+  const args = ["-c", 'git archive "$@" | tar -x -C "$0"', staging, tree, ...paths];
+  const { success } = await new Deno.Command("sh", { args, cwd: TOP }).output();
   // Another test file may be unpacking the same release: the first rename wins.
-  if (success) await Deno.rename(dir, `${parent}/${commit}`).catch(() => {});
-  await Deno.remove(dir, { recursive: true }).catch(() => {});
-  if (!await exists()) throw new Error(`Cannot unpack release ${commit} from git`);
-  return main;
+  if (success) await Deno.rename(staging, target).catch(() => {});
+  await Deno.remove(staging, { recursive: true }).catch(() => {});
+  if (!await exists()) throw new Error(`Cannot unpack release ${tree} from git`);
 }
