@@ -116,13 +116,25 @@ async function checksumLine(folder: string, name: string): Promise<string> {
   return `${new Uint8Array(digest).toHex()}  ${name}\n`;
 }
 
+/** Writes the program to compile into a new directory. `modules` is the value of `--modules`. */
+export type Bundler = (directory: string, modules?: string) => Promise<void>;
+
+async function bundleWithTemplates(directory: string, modules?: string): Promise<void> {
+  await bundleProgram(directory, await commitOfTree());
+  await embedProjects(directory, modules);
+}
+
 /**
  * Builds all targets in a folder of their own, and moves them to the others when all are there:
  * what a compile that fails would have replaced stays as it was.
  *
  * @returns the exit code.
  */
-async function build({ targets, modules, output }: Plan, signal: AbortSignal): Promise<number> {
+async function build(
+  { targets, modules, output }: Plan,
+  bundle: Bundler,
+  signal: AbortSignal,
+): Promise<number> {
   using progress = new ProgressLine(progressTerminal(), performance, "compile");
   const names: string[] = [];
   const next = () => targets[Math.min(names.length, targets.length - 1)] as Target;
@@ -130,8 +142,7 @@ async function build({ targets, modules, output }: Plan, signal: AbortSignal): P
   const timer = setInterval(tell, PROGRESS_MS);
   const folder = await Deno.makeTempDir({ dir: output, prefix: ".compile-" });
   try {
-    await bundleProgram(`${folder}/${BUNDLE}`, await commitOfTree());
-    await embedProjects(`${folder}/${BUNDLE}`, modules);
+    await bundle(`${folder}/${BUNDLE}`, modules);
     let checksums = "";
     for (const target of targets) {
       const built = await compile(target, folder, signal, progress);
@@ -158,7 +169,11 @@ async function build({ targets, modules, output }: Plan, signal: AbortSignal): P
   }
 }
 
-async function main(args: readonly string[]): Promise<void> {
+/** Runs the command. Bundling takes seconds, so tests of the later stages replace `bundle`. */
+export async function main(
+  args: readonly string[],
+  bundle: Bundler = bundleWithTemplates,
+): Promise<void> {
   if (args.includes("--help") || args.includes("-h")) return console.log(HELP);
   const plan = planOf(args, Deno.env.get("DENORT_BIN") !== undefined);
   if (typeof plan === "string") {
@@ -170,7 +185,7 @@ async function main(args: readonly string[]): Promise<void> {
   const stopping = new AbortController();
   const signals: Deno.Signal[] = Deno.build.os === "windows" ? ["SIGINT"] : ["SIGINT", "SIGTERM"];
   for (const signal of signals) Deno.addSignalListener(signal, () => stopping.abort());
-  Deno.exit(await build({ ...plan, output }, stopping.signal));
+  Deno.exit(await build({ ...plan, output }, bundle, stopping.signal));
 }
 
 if (import.meta.main) await main(Deno.args);

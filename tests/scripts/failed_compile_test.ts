@@ -1,6 +1,11 @@
 import { assertEquals } from "@std/assert";
 
 const TOP = new URL("../../", import.meta.url);
+const SCRIPT = new URL("scripts/package/compile.ts", TOP).href;
+
+/** The same command with an empty bundle, which the fake compilers do not read. */
+const WITHOUT_BUNDLING = `import { main } from ${JSON.stringify(SCRIPT)};
+await main(Deno.args, (directory) => Deno.mkdir(directory));`;
 
 /**
  * A compiler that writes what it is told and ends as it is told, in the place of `deno compile`.
@@ -16,9 +21,9 @@ exit ${code}
   return path;
 }
 
-async function compile(output: string, deno: string, ...flags: string[]): Promise<number> {
+async function compile(output: string, deno: string, script = SCRIPT): Promise<number> {
   const { code } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "--allow-all", "scripts/package/compile.ts", "--output", output, ...flags],
+    args: ["run", "--allow-all", "--config", "deno.json", script, "--output", output],
     cwd: TOP,
     env: { COMPILE_DENO: deno },
     stdin: "null",
@@ -37,9 +42,9 @@ Deno.test({
     const binary = `muster-${Deno.build.target}`;
     const read = (name: string) => Deno.readTextFileSync(`${output}/${name}`);
     try {
-      // Building the library takes longer than all the rest, so only the first compile does it.
-      await Deno.mkdir(`${folder}/modules/nodejs`, { recursive: true });
-      const recompile = (deno: string) => compile(output, deno, "--modules", `${folder}/modules`);
+      // Bundling takes longer than all the rest, so only the first compile does it.
+      await Deno.writeTextFile(`${folder}/recompile.ts`, WITHOUT_BUNDLING);
+      const recompile = (deno: string) => compile(output, deno, `${folder}/recompile.ts`);
       assertEquals(await compile(output, await compiler(folder, "first", 0)), 0);
       const sums = read("SHA256SUMS");
       assertEquals([read(binary), sums.slice(64)], ["first", `  ${binary}\n`]);
