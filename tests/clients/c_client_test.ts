@@ -7,12 +7,12 @@ import { handleAll } from "../base/streams/stream_cases.ts";
 import { failureOf, LocalCluster } from "../support/local_cluster.ts";
 import { outputOf } from "../support/npm_package.ts";
 import { until } from "../messaging/transactions/support.ts";
+import { buildWithSanitizers } from "./c_build.ts";
 import { C_CASES, codeOf, hold, type Run } from "./c_client_cases.ts";
 import { CLIENT_CASES, FAILOVER_CASES } from "./client_cases.ts";
 import { ClientProgram } from "./client_program.ts";
 import { testWith } from "./conformance.ts";
 import { HungMember } from "./hung_member.ts";
-import { CLIENTS, LIBRARY } from "./language.ts";
 import { LIBRARY_CASES } from "./library_cases.ts";
 import { lossyProxy } from "./lossy_proxy.ts";
 import { tokenFor } from "./secured_node.ts";
@@ -20,20 +20,15 @@ import { tokenFor } from "./secured_node.ts";
 /** The shared cases that need U+0000, or offers, watches, keys or locks, which C does not have. */
 const LACKS = /whatever text|offers|shared state|numbered|the members|watches/;
 const LIBRARY_HAS = /^calls return|^a silent member|^a token reaches|^MUSTER_TIMEOUT/;
-const SANITIZERS = Deno.env.get("MUSTER_TEST_SANITIZERS") ?? "address,undefined";
+const SANITIZERS = Deno.env.get("MUSTER_TEST_SANITIZERS");
 
 testWith(["cc", "cJSON"], "the C library's parsers hold their properties", async (folder) => {
-  const compile = 'cc -g -no-pie -fsanitize=address,undefined -fno-sanitize-recover=all -I"$0" ' +
-    '"$0"/buffer.c "$0"/codec.c "$0"/config.c "$0"/error.c "$0"/json.c "$0"/link.c ' +
-    '"$1" -o parsers -lcjson';
-  await outputOf(["sh", "-c", compile, `${CLIENTS}c`, `${LIBRARY}parsers.c`], folder);
+  await buildWithSanitizers("parsers.c", `${folder}/parsers`);
   assertStringIncludes(await outputOf(["./parsers"], folder), "held");
 });
 
 testWith(["cc", "cJSON"], "a C client conforms under sanitizers", async (folder, test) => {
-  const compile = `cc -g -no-pie -fsanitize=${SANITIZERS} -fno-sanitize-recover=all -I"$0" ` +
-    '"$0"/*.c "$1" -o driver -pthread -lcjson';
-  await outputOf(["sh", "-c", compile, `${CLIENTS}c`, `${LIBRARY}driver.c`], folder);
+  await buildWithSanitizers("driver.c", `${folder}/driver`, { sanitizers: SANITIZERS });
   const log = `log_path=${folder}/report`;
   const env = { ASAN_OPTIONS: log, UBSAN_OPTIONS: log, TSAN_OPTIONS: log };
   const language = { name: "C", interpreter: "cc", worker: [], client: [`${folder}/driver`], env };

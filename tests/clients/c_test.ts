@@ -3,10 +3,10 @@ import { assertEquals, assertStringIncludes } from "@std/assert";
 import fc from "fast-check";
 import type { Json } from "../../lib/mod.ts";
 import { failureOf } from "../support/local_cluster.ts";
-import { outputOf } from "../support/npm_package.ts";
 import { watchForcedPath } from "../hosting/workers/direct/forced_path.ts";
+import { buildWithSanitizers } from "./c_build.ts";
 import { testWith } from "./conformance.ts";
-import { type Ability, CLIENTS, LIBRARY } from "./language.ts";
+import type { Ability } from "./language.ts";
 import { NEEDS, WORKER_CASES } from "./worker_cases.ts";
 import { WorkerHost } from "./worker_host.ts";
 
@@ -15,10 +15,7 @@ const LACKS: (Ability | undefined)[] = ["NUL", "half pairs", "advertising"];
 const SEEDED = { seed: 1, numRuns: 200 };
 
 testWith(["cc", "cJSON"], "a C worker conforms under ASan and UBSan", async (folder, test) => {
-  // Without -no-pie, older ASan runtimes crash at random on kernels with more ASLR entropy.
-  const compile = 'cc -g -no-pie -fsanitize=address,undefined -fno-sanitize-recover=all -I"$0" ' +
-    '"$0"/*.c "$1" -o worker -pthread -lcjson';
-  await outputOf(["sh", "-c", compile, `${CLIENTS}c`, `${LIBRARY}worker.c`], folder);
+  await buildWithSanitizers("worker.c", `${folder}/worker`);
   const worker = [`${folder}/worker`];
   const env = { ASAN_OPTIONS: `detect_stack_use_after_return=1:log_path=${folder}/report` };
   const language = { name: "C", interpreter: "cc", worker, env, hasDirectPath: true };

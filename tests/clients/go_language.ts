@@ -1,28 +1,36 @@
+import { outputOf } from "../support/npm_package.ts";
+import { sharedDirectory } from "../support/shared_directory.ts";
 import { CLIENTS, type Language, PROGRAMS } from "./language.ts";
 
 /** The Go library, as its single files. */
 export const GO: Language = {
   name: "Go",
   interpreter: "go",
-  build: makeModule,
+  build: buildPrograms,
   worker: ["./worker"],
   client: ["./client"],
   hasDirectPath: true,
 };
 
-/** As a person would: the files in a folder of their own, in the module of two programs. */
-async function makeModule(folder: string): Promise<void> {
-  await Deno.mkdir(`${folder}/muster`);
-  for (const file of ["muster.go", "muster_client.go"]) {
-    await Deno.copyFile(`${CLIENTS}${file}`, `${folder}/muster/${file}`);
-  }
-  await Deno.writeTextFile(`${folder}/go.mod`, "module conformance\n\ngo 1.18\n");
-  for (const program of ["worker", "client"]) {
-    await Deno.copyFile(`${PROGRAMS}${program}.go`, `${folder}/${program}.go`);
-    const { success, stderr } = await new Deno.Command("go", {
-      args: ["build", `${program}.go`],
-      cwd: folder,
-    }).output();
-    if (!success) throw new Error(new TextDecoder().decode(stderr));
+/**
+ * Builds the programs into `folder`, from a module into which the single files are copied as a user
+ * would. Go's build cache is keyed by path, so all tests share the module's directory.
+ */
+async function buildPrograms(folder: string): Promise<void> {
+  const files = {
+    "go.mod": "module conformance\n\ngo 1.18\n",
+    "muster/muster.go": Deno.readTextFileSync(`${CLIENTS}muster.go`),
+    "muster/muster_client.go": Deno.readTextFileSync(`${CLIENTS}muster_client.go`),
+    "worker.go": Deno.readTextFileSync(`${PROGRAMS}worker.go`),
+    "client.go": Deno.readTextFileSync(`${PROGRAMS}client.go`),
+  };
+  const module = await sharedDirectory("go-files", files, async (directory) => {
+    await Deno.mkdir(`${directory}/muster`);
+    for (const [path, source] of Object.entries(files)) {
+      await Deno.writeTextFile(`${directory}/${path}`, source);
+    }
+  });
+  for (const program of ["worker.go", "client.go"]) {
+    await outputOf(["go", "build", "-ldflags=-s -w", "-o", folder, program], module);
   }
 }

@@ -1,8 +1,7 @@
-import { createHash } from "node:crypto";
-import { tmpdir } from "node:os";
 import { VERSION } from "../../lib/base/core/mod.ts";
 import { packForNpm } from "../../scripts/package/npm.ts";
 import { readTree } from "../tidy/source.ts";
+import { sharedDirectory } from "./shared_directory.ts";
 
 const TOP = new URL("../../", import.meta.url);
 const SOURCES = [
@@ -19,26 +18,12 @@ export const NPM_INSTALL: readonly string[] = [
   ...["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline"],
 ];
 
-let sourcesHash: string | undefined;
+let installed: Promise<string> | undefined;
 
-/**
- * A directory that all test files share. `make` fills it again only when the stamp has changed.
- */
-async function shared(
-  name: string,
-  stamp: string,
-  make: (directory: string) => Promise<unknown>,
-): Promise<string> {
-  const directory = `${tmpdir()}/muster-${name}-${hashOf([TOP.href, Deno.uid()])}`;
-  using lock = await Deno.open(`${directory}.lock`, { create: true, write: true });
-  await lock.lock(true);
-  if (await Deno.readTextFile(`${directory}/stamp`).catch(() => "") === stamp) return directory;
-  await Deno.remove(directory, { recursive: true }).catch(() => {});
-  await Deno.mkdir(directory);
-  await Deno.writeTextFile(`${directory}/package.json`, "{}");
-  await make(directory);
-  await Deno.writeTextFile(`${directory}/stamp`, stamp);
-  return directory;
+/** Makes a directory an npm project, and installs packages in it. */
+async function installInto(project: string, packages: readonly string[]): Promise<void> {
+  await Deno.writeTextFile(`${project}/package.json`, "{}");
+  await outputOf([...NPM_INSTALL, ...packages], project);
 }
 
 /**
@@ -47,13 +32,12 @@ async function shared(
  * subdirectory of your own: `Deno.makeTempDir({ dir: await installedPackage() })`.
  */
 export function installedPackage(): Promise<string> {
-  sourcesHash ??= hashOf(
-    readTree(TOP, [...SOURCES, ...EMBEDDED]).filter(({ path }) => !path.includes("__pycache__")),
-  );
-  return shared("npm", sourcesHash, async (project) => {
+  const readSources = () =>
+    readTree(TOP, [...SOURCES, ...EMBEDDED]).filter(({ path }) => !path.includes("__pycache__"));
+  return installed ??= sharedDirectory("npm", readSources(), async (project) => {
     const modules = `${project}/modules`;
     await outputOf([Deno.execPath(), "run", "-A", "scripts/package/modules.ts", modules], TOP);
-    await outputOf([...NPM_INSTALL, ...await packForNpm(project, project, modules)], project);
+    await installInto(project, await packForNpm(project, project, modules));
   });
 }
 
@@ -69,8 +53,8 @@ export async function builtModules(): Promise<string> {
 
 /** A directory with the commands `esbuild`, `pnpm` and `yarn`. */
 export async function packageTools(): Promise<string> {
-  const install = (project: string) => outputOf([...NPM_INSTALL, ...TOOLS], project);
-  return `${await shared("tools", TOOLS.join(), install)}/node_modules/.bin`;
+  const install = (project: string) => installInto(project, TOOLS);
+  return `${await sharedDirectory("tools", TOOLS, install)}/node_modules/.bin`;
 }
 
 /** Runs a program and returns its trimmed output; throws with all that it printed if it fails. */
@@ -83,8 +67,4 @@ export async function outputOf(
   const [out = "", err] = [ran.stdout, ran.stderr].map((bytes) => new TextDecoder().decode(bytes));
   if (!ran.success) throw new Error(`${program} ${args.join(" ")} failed:\n${out}${err}`);
   return out.trim();
-}
-
-function hashOf(value: unknown): string {
-  return createHash("sha256").update(JSON.stringify(value)).digest("hex").slice(0, 16);
 }

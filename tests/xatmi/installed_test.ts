@@ -11,6 +11,7 @@ import {
   type ProgramOptions,
 } from "../../lib/mod.ts";
 import { proveXatmiBank } from "../../scripts/prove/xatmi_bank.ts";
+import { libraryObjects } from "../clients/c_build.ts";
 import { testWith } from "../clients/conformance.ts";
 import { tokenFor } from "../clients/secured_node.ts";
 import { DatabaseServer } from "../support/database_server.ts";
@@ -456,6 +457,9 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
       return tpadvertise("LINKED", run);
     }`,
   );
+  // With these objects in place, make compiles only the XATMI sources.
+  Deno.mkdirSync(`${cwd}/build`);
+  await outputOf(["cp", ...await libraryObjects(), "build"], cwd);
   await shell(
     cwd,
     `make -j2 -C "$CLIENTS/c" install PREFIX="$PWD/prefix" BUILD="$PWD/build"

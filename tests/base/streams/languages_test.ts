@@ -1,4 +1,5 @@
 import { assertEquals } from "@std/assert";
+import { buildWithSanitizers } from "../../clients/c_build.ts";
 import { testWith } from "../../clients/conformance.ts";
 import { CLIENTS, LIBRARY } from "../../clients/language.ts";
 import { eventually } from "../../support/eventually.ts";
@@ -71,8 +72,7 @@ testWith(["go"], "streams in Go", async (folder, test) => {
 });
 
 testWith(["cc", "cJSON"], "streams in C, under ASan", async (folder, test) => {
-  const compile = 'cc -no-pie -fsanitize=address -I"$0" "$0"/*.c "$1" -o worker -pthread -lcjson';
-  await outputOf(["sh", "-c", compile, `${CLIENTS}c`, `${LIBRARY}streams.c`], folder);
+  await buildWithSanitizers("streams.c", `${folder}/worker`);
   await check(test, [`${folder}/worker`], { ASAN_OPTIONS: `log_path=${folder}/report` }, false);
   assertEquals([...Deno.readDirSync(folder)].map(({ name }) => name), ["worker"]);
 });

@@ -12,6 +12,7 @@
  *
  * @module
  */
+import { buildWithSanitizers } from "../../clients/c_build.ts";
 import { CLIENTS, LIBRARY } from "../../clients/language.ts";
 import { outputOf } from "../../support/npm_package.ts";
 
@@ -33,8 +34,7 @@ export async function buildGoProgram(folder: string): Promise<string[]> {
 
 /** Its sanitizers write to files whose names start with `report`. */
 export async function buildCProgram(folder: string): Promise<string[]> {
-  const compile = 'cc -g -no-pie -fsanitize=address,undefined -fno-sanitize-recover=all -I"$0" ' +
-    '"$0"/*.c "$1" -o worker -pthread -lcjson -lpq -lmariadb';
-  await outputOf(["sh", "-c", compile, `${CLIENTS}c`, `${LIBRARY}transactions.c`], folder);
+  const libraries = ["-lpq", "-lmariadb"];
+  await buildWithSanitizers("transactions.c", `${folder}/worker`, { libraries });
   return ["env", `ASAN_OPTIONS=log_path=${folder}/report`, `${folder}/worker`];
 }

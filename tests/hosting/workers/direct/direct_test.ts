@@ -1,14 +1,14 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { startProgram } from "../../../cli/harness.ts";
+import { buildWithSanitizers } from "../../../clients/c_build.ts";
 import { testWith } from "../../../clients/conformance.ts";
-import { CLIENTS, LIBRARY } from "../../../clients/language.ts";
+import { LIBRARY } from "../../../clients/language.ts";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
 import { isAlive } from "../../../support/is_alive.ts";
 import { LocalCluster } from "../../../support/local_cluster.ts";
 import { outputOf } from "../../../support/npm_package.ts";
 import { ProcessCluster } from "../../../support/process_cluster.ts";
 import { until } from "../../../messaging/transactions/support.ts";
-import { STRICT } from "../../../xatmi/programs.ts";
 import { LIBRARY_CASES, NODE_CASES, type Scene } from "./cases.ts";
 import { type Built, Peer } from "./peers.ts";
 import { checkProtocol } from "./protocol_checks.ts";
@@ -96,9 +96,8 @@ async function checkCancellation({ lines, serve, connect }: Scene): Promise<void
 }
 
 testWith(["cc", "cJSON", "go"], "clients call workers directly", async (folder, test) => {
-  const compile = `cc ${STRICT} -no-pie -I"$0" "$0"/*.c "$1" -o c -pthread -lcjson`;
   await Promise.all([
-    outputOf(["sh", "-c", compile, `${CLIENTS}c`, `${LIBRARY}direct.c`], folder),
+    buildWithSanitizers("direct.c", `${folder}/c`),
     outputOf(
       ["go", "build", "-buildvcs=false", "-race", "-o", `${folder}/go`, "./direct"],
       `${LIBRARY}go`,
