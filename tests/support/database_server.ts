@@ -1,3 +1,6 @@
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { fileURLToPath } from "node:url";
 import mysql from "mysql2/promise";
 import postgres from "postgres";
 import { freePort } from "./free_ports.ts";
@@ -13,6 +16,8 @@ const POLL_MS = 25;
 const GUARD = 'exec 3<&0; "$@" 2>&1 & pid=$!; (read _ <&3; kill -"$0" $pid) & wait $pid';
 /** PostgreSQL refuses to run as root. */
 const NOBODY = 65_534;
+/** Holds archives of new data directories: unpacking one costs far less than `initdb`. */
+const TEMPLATES = fileURLToPath(new URL("../../.toolchain/databases", import.meta.url));
 
 /** The path of a MySQL server that takes the place of MariaDB. */
 export const MYSQLD = Deno.env.get("MUSTER_TEST_MYSQLD");
@@ -42,15 +47,20 @@ export class DatabaseServer implements AsyncDisposable {
     this.#user = kind === "postgres" && Deno.uid() === 0 ? { uid: NOBODY, gid: NOBODY } : {};
   }
 
-  /** Starts a server with those settings, such as `{ fsync: "on" }`. */
+  /**
+   * Starts a server with those settings, such as `{ fsync: "on" }`. Servers are copies of one
+   * template, so they share PostgreSQL's `system_identifier`, unless `hasOwnIdentifier` is set.
+   */
   static async start(
     kind: DatabaseKind,
     settings: Record<string, string> = {},
+    { hasOwnIdentifier = false }: { hasOwnIdentifier?: boolean } = {},
   ): Promise<DatabaseServer> {
     if (PROGRAMS[kind] === undefined) throw new Error(`Install the ${kind} server`);
     const server = new DatabaseServer(kind);
     try {
-      await server.#initialize();
+      if (hasOwnIdentifier) await server.#initialize();
+      else await server.#initializeFromTemplate();
       await server.restart(settings);
       const statements = kind === "postgres"
         ? [`create user app password '${DATABASE_PASSWORD}'`, "create database app owner app"]
@@ -215,6 +225,18 @@ export class DatabaseServer implements AsyncDisposable {
     }));
   }
 
+  /** Unpacks the template, or creates it if this is the first server of its kind. */
+  async #initializeFromTemplate(): Promise<void> {
+    const template = templatePath(this.kind);
+    if (existsSync(template)) return await tar("-xf", template, "-C", this.directory);
+    await this.#initialize();
+    await Deno.mkdir(TEMPLATES, { recursive: true });
+    // Other test processes may do the same meanwhile, and must never see half an archive.
+    const partial = await Deno.makeTempFile({ dir: TEMPLATES });
+    await tar("-cf", partial, "-C", this.directory, ".");
+    await Deno.rename(partial, template);
+  }
+
   async #initialize(): Promise<void> {
     const { directory, kind } = this;
     if (this.#user.uid !== undefined) await Deno.chown(directory, NOBODY, NOBODY);
@@ -248,6 +270,23 @@ export class DatabaseServer implements AsyncDisposable {
       "host all,replication postgres 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n",
     );
   }
+}
+
+/**
+ * The template's name is a hash of its inputs: the server, the user, the time zone and this code.
+ */
+function templatePath(kind: DatabaseKind): string {
+  const program = PROGRAMS[kind] as string;
+  const { size, mtime } = Deno.statSync(program);
+  const source = Deno.readTextFileSync(new URL(import.meta.url));
+  const inputs = JSON.stringify([program, size, mtime, Deno.uid(), Deno.env.get("TZ"), source]);
+  const hash = createHash("sha256").update(inputs).digest("hex");
+  return `${TEMPLATES}/${kind}-${hash.slice(0, 16)}.tar`;
+}
+
+async function tar(...args: string[]): Promise<void> {
+  const { success, stderr } = await new Deno.Command("tar", { args }).output();
+  if (!success) throw new Error(`tar failed:\n${new TextDecoder().decode(stderr)}`);
 }
 
 /** Looks on the PATH, and then where Debian puts servers. */

@@ -37,7 +37,8 @@ export async function proveOnPostgresql(
   lab?: NetworkLab,
 ): Promise<void> {
   await using front = await DatabaseServer.start("postgres");
-  await using back = await DatabaseServer.start("postgres");
+  // The XA switch tells servers apart by their identifiers.
+  await using back = await DatabaseServer.start("postgres", {}, { hasOwnIdentifier: true });
   const databases = { front, back };
   const directory = Deno.makeTempDirSync({ dir: cwd });
   for (const [role, db] of Object.entries(databases)) {
