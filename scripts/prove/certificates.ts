@@ -12,14 +12,13 @@
  * @module
  */
 import { assert, assertEquals, assertMatch } from "@std/assert";
-import { fileURLToPath } from "node:url";
 import type { CertificateView } from "../../lib/hosting/certificates/mod.ts";
+import { MAIN } from "../../tests/support/main_module.ts";
 import { CLIENT_HOST, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
 import { TestCa } from "./support/test_ca.ts";
 
 const NAME = "shop.example.com";
 const [ADA, GRACE, ALAN] = MEMBER_HOSTS;
-const MAIN = fileURLToPath(new URL("../../main.ts", import.meta.url));
 const [mode = "faults", ...given] = Deno.args;
 const MUSTER = given.length > 0 ? given : [Deno.execPath(), "run", "-A", "--cached-only", MAIN];
 const prove = {

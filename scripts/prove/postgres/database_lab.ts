@@ -4,6 +4,7 @@
  */
 import { assertEquals } from "@std/assert";
 import type { CopyView } from "../../../lib/hosting/apps/protocol/mod.ts";
+import { MAIN } from "../../../tests/support/main_module.ts";
 import { outputOf } from "../../../tests/support/npm_package.ts";
 import { HostNodes, typeOn, until, untilHealthy } from "../support/host_nodes.ts";
 import { IsolatedHost } from "../support/isolated_host.ts";
@@ -54,6 +55,7 @@ export class DatabaseLab implements AsyncDisposable {
     this.#hasDisks = hasDisks;
     network.add(LAPTOP);
     this.laptop = new IsolatedHost(network, this.#directory, "laptop", LAPTOP);
+    this.laptop.install(MAIN);
   }
 
   /** Starts the cluster, with more `flags` for each node, and creates and links the database. */
@@ -216,7 +218,9 @@ export class DatabaseLab implements AsyncDisposable {
       await outputOf(["sh", "-ec", script, name], this.#directory);
       this.#mounts.push(`${this.#directory}/${name}`);
     }
-    return new IsolatedHost(this.network, this.#directory, name, address);
+    const host = new IsolatedHost(this.network, this.#directory, name, address);
+    host.install(MAIN);
+    return host;
   }
 }
 

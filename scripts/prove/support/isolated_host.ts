@@ -50,6 +50,8 @@ export class IsolatedHost {
   readonly disk: string;
   readonly #lab: NetworkLab;
   readonly #directory: string;
+  /** The directory of its `muster` command. */
+  #commands = `${ROOT}scripts/bin`;
 
   /** @param directory holds the disks of all machines, and is hidden from them. */
   constructor(lab: NetworkLab, directory: string, name: string, address: string) {
@@ -70,6 +72,13 @@ export class IsolatedHost {
       Deno.mkdirSync(dirname(path), { recursive: true });
       Deno.writeTextFileSync(path, text);
     }
+  }
+
+  /** Makes `muster` run this module, such as a bundle, which starts faster than the source. */
+  install(main: string): void {
+    this.write("bin", { muster: `#!/bin/sh\nexec deno run -A '${main}' "$@"\n` });
+    Deno.chmodSync(`${this.disk}/home/bin/muster`, 0o755);
+    this.#commands = `${HOME}/bin`;
   }
 
   /** Whether a process whose command line matches runs here. */
@@ -112,7 +121,7 @@ export class IsolatedHost {
     const [program = "", ...args] = this.#lab.on(this.address);
     args.push("unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-ec", script);
     const env = {
-      PATH: `${ROOT}scripts/bin:${dirname(Deno.execPath())}:${Deno.env.get("PATH")}`,
+      PATH: `${this.#commands}:${dirname(Deno.execPath())}:${Deno.env.get("PATH")}`,
       HOME,
       USER: "operator",
       TMPDIR: "/var/lib/tmp",
