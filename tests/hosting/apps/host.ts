@@ -23,8 +23,11 @@ export class Host {
       await using cluster = new ProcessCluster(main);
       const isRoot = Deno.uid() === 0;
       if (isRoot) Deno.chownSync(folder, 65_534, 65_534);
-      // That user may not be able to reach our runtime.
-      Deno.copyFileSync(Deno.execPath(), `${folder}/deno`);
+      // That user may not be able to reach our runtime. A hard link saves writing 100 MB.
+      const runtime = `${folder}/deno`;
+      await Deno.link(Deno.execPath(), runtime).catch(() =>
+        Deno.copyFile(Deno.execPath(), runtime)
+      );
       cluster.prefixes.set("ada", [
         ...isRoot ? ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] : [],
         ...["env", "-iC", folder, `HOME=${folder}`, "PATH=/usr/bin:/bin", "NODE_CANARY=1"],
