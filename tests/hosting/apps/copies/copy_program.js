@@ -3,21 +3,19 @@
 //
 //   primary   the numbers of the copies that claim to be the primary
 //   unready   the numbers of the copies that report that they are not ready
-//   slow      if this exists, a start takes a second, and then appends "up" to `starts`
+//   held      the numbers of the copies that pause in their start, until the test removes them
 //   starts    each start appends its copy's number, with "!" if MUSTER_FIRST_COPY is set
-import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import http from "node:http";
 import net from "node:net";
 import process from "node:process";
+import { setTimeout as delay } from "node:timers/promises";
 
 const { CONTROL, MUSTER_COPY, MUSTER_COPY_ID, MUSTER_FIRST_COPY, PORT, API_PORT } = process.env;
 const read = (name) => readFileSync(`${CONTROL}/${name}`, "utf8");
 
 appendFileSync(`${CONTROL}/starts`, `${MUSTER_COPY}${MUSTER_FIRST_COPY ? "!" : ""} `);
-if (existsSync(`${CONTROL}/slow`)) {
-  await new Promise((resolve) => setTimeout(resolve, 1_000));
-  appendFileSync(`${CONTROL}/starts`, "up ");
-}
+while (read("held").includes(MUSTER_COPY)) await delay(20);
 // The copy with the highest number appears to have the latest writes.
 writeFileSync("data/.muster-position", `byte ${MUSTER_COPY}`);
 // Muster polls this endpoint for the copy's role. Status 200 means primary.

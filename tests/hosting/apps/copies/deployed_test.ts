@@ -108,6 +108,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
     Deno.mkdirSync(`${folder}/db`);
     write("primary", "");
     write("unready", "");
+    write("held", "");
     const http = `127.0.0.1:${freePort()}`;
     await start("ada", "--http", http);
     await start("bob");
@@ -184,13 +185,26 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       await retried(async () =>
         assertMatch(await muster("ps"), /unready/)
       );
-      write("slow", "");
-      await muster("restart db/main");
-      assertMatch(takeStarts(), /^1 up 3 up 2/);
-      Deno.removeSync(`${folder}/slow`);
+      const pids = async () => new Set((await muster("ps --json")).match(/"pid":\d+/g));
+      const before = await pids();
+      const assertWaitsFor = async (copy: string, untouchedCopies: number) => {
+        await secondsUntil(`only copy ${copy} starts`, () => takeStarts() === copy, 60);
+        await untilStatus(new RegExp(`copy ${copy} on \\w+ is`));
+        await retried(async () =>
+          assertEquals(before.intersection(await pids()).size, untouchedCopies)
+        );
+      };
+      const releaseInTurn = async () => {
+        await assertWaitsFor("1", 2);
+        write("held", "3");
+        await assertWaitsFor("3", 1);
+        write("held", "");
+      };
+      write("held", "13");
+      await Promise.all([muster("restart db/main"), releaseInTurn()]);
+      await secondsUntil("the primary starts", () => takeStarts() === "2", 60);
       write("unready", "");
       await untilStatus(/3 of 3 copies ready/);
-      takeStarts();
     });
 
     await test.step("a failover is reported, also if the master was on the primary's host", async () => {
