@@ -1,10 +1,13 @@
 import { assert, assertEquals } from "@std/assert";
 import { existsSync } from "node:fs";
+import { setTimeout as delay } from "node:timers/promises";
 import { type Run, run } from "../cli/harness.ts";
 import { eventually } from "./eventually.ts";
 import { ProcessCluster, type ProcessNode } from "./process_cluster.ts";
 
 const WAIT_MS = 60_000;
+/** The pause between polls. Each costs a TLS handshake here and in the node. */
+const POLL_MS = 100;
 
 /** Real nodes of a secured cluster, with everything that they and the commands have shown. */
 export class SecuredCluster implements AsyncDisposable {
@@ -71,6 +74,7 @@ export class SecuredCluster implements AsyncDisposable {
       const { out, err } = await this.run(typed, input);
       if (wanted.test(out + err)) return;
       assert(performance.now() < deadline, `Expected ${wanted} in: ${out}${err}`);
+      await delay(POLL_MS);
     }
   }
 

@@ -1,4 +1,5 @@
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { setTimeout as delay } from "node:timers/promises";
 import { hashOf } from "../../../lib/hosting/apps/files/manifest.ts";
 import { secondsUntil } from "../../../scripts/prove/support/deployed_shop.ts";
 import { Child } from "../../cli/child.ts";
@@ -12,6 +13,8 @@ import { isAlive } from "../../support/is_alive.ts";
 import { ProcessCluster, type ProcessNode } from "../../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../../support/release.ts";
 import { ask } from "../web/http_peers.ts";
+
+const POLL_MS = 100;
 
 /** A filter that answers every call with its version and what its hooks have written. */
 const ANSWER = 'while read -r _; do echo "\\"$(cat version built | tr -d \'\\n\')\\""; done';
@@ -78,6 +81,7 @@ class Hosts implements AsyncDisposable {
       const { code, out, err } = await this.muster("transfer", name);
       if (code === 0) return;
       assert(performance.now() < end, `${name}: ${out}${err}`);
+      await delay(POLL_MS);
     }
   }
 
@@ -89,6 +93,7 @@ class Hosts implements AsyncDisposable {
         const { out, err } = await this.muster("call", name, "answer", "1");
         if (out.includes(`${version}+`)) break;
         assert(performance.now() < end, `${name}: ${out}${err}`);
+        await delay(POLL_MS);
       }
     }
   }
@@ -471,10 +476,8 @@ Deno.test("a web program that only causes 502 goes live, but needs attention", (
     };
     const mute = `const port = Number(Deno.env.get("PORT"));
       for await (const each of Deno.listen({ hostname: "127.0.0.1", port })) each.close();`;
-    const until = async (isDone: (problems: string) => boolean) => {
-      const end = performance.now() + 60_000;
-      while (!isDone((await hosts.muster("status")).err)) assert(performance.now() < end);
-    };
+    const until = (isDone: (problems: string) => boolean) =>
+      secondsUntil(`${isDone}`, async () => isDone((await hosts.muster("status")).err), 60);
     const failing = "On ada: shop/web has failed its latest requests";
     assertStringIncludes(assertDone(await hosts.deploy("v1", fileOf(mute))), 'no "health" path');
     for (let count = 0; count < 3; count++) assertStringIncludes(await ask(port, "POST /"), "502");

@@ -2,6 +2,7 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { once } from "node:events";
 import { request } from "node:https";
 import { text } from "node:stream/consumers";
+import { setTimeout as delay } from "node:timers/promises";
 import { installedMain } from "../../../scripts/package/installed.ts";
 import { secondsUntil } from "../../../scripts/prove/support/deployed_shop.ts";
 import { startProgram } from "../../cli/harness.ts";
@@ -135,6 +136,7 @@ test("a drained member serves until load balancers have noticed", () =>
       while (await passes("GET /")) {
         const now = performance.now();
         if (await passes("GET /.muster/up")) upAt = now;
+        await delay(10);
       }
       hasStopped = true;
       return performance.now() - upAt;

@@ -5,6 +5,7 @@ import * as http from "node:http";
 import * as net from "node:net";
 import type { Readable, Writable } from "node:stream";
 import * as tls from "node:tls";
+import { setTimeout as delay } from "node:timers/promises";
 import { ClusterError, type RunningProcess } from "../../../lib/base/core/mod.ts";
 import { SystemClock } from "../../../lib/base/io/mod.ts";
 import { SystemProcesses } from "../../../lib/base/io/processes/mod.ts";
@@ -53,7 +54,10 @@ function test(
 
 async function untilServed(port: number): Promise<void> {
   const deadline = performance.now() + 30_000;
-  while (await ask(port) !== "200 ok") assert(performance.now() < deadline, "it is not served");
+  while (await ask(port) !== "200 ok") {
+    assert(performance.now() < deadline, "it is not served");
+    await delay(10);
+  }
 }
 
 async function certificateAt(port: number, servername: string): Promise<unknown> {
