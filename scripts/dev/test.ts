@@ -8,145 +8,96 @@
  *
  * @module
  */
-import { TextLineStream } from "@std/streams/text-line-stream";
 import { SLOW_TESTS } from "../../tests/slow_tests.ts";
 import { bundleProgram } from "../package/bundle.ts";
 import { installedMain } from "../package/installed.ts";
-import { enforceDeadline } from "./test_deadline.ts";
-import { failuresAndSummary } from "./test_output.ts";
-import {
-  findTests,
-  groupTests,
-  isAmong,
-  LATER_WAITING_TESTS,
-  PAUSE_TESTS,
-  SERIAL_TESTS,
-  shardOf,
-  SIMULATED_TESTS,
-  WAITING_TESTS,
-} from "./test_plan.ts";
+import { type BatchResult, runBatch } from "./test_batch.ts";
+import { failuresIn, totalOf } from "./test_output.ts";
+import { dealOut, findTests, isAmong, planSlowTests, shardOf } from "./test_plan.ts";
 
 const isSlow = Deno.args.includes("--slow");
-// The filter of the output knows only Deno's default reporter.
-const isVerbose = Deno.args.some((flag) => /^--(verbose|reporter|junit-path)/.test(flag));
+// Only the output of Deno's default reporter can be shortened.
+const isVerbose = Deno.args.some((flag) => /^--(verbose|reporter)/.test(flag));
 const shard = Deno.args.find((flag) => flag.startsWith("--shard="))?.split("=")[1] ?? "1/1";
-const flags = Deno.args.filter((flag) => !/^--(slow$|verbose$|shard=)/.test(flag));
+const denoFlags = Deno.args.filter((flag) => !/^--(slow$|verbose$|shard=)/.test(flag));
 
-/**
- * Test files per core: many tests wait for a clock or another process. Slow tests get fewer, since
- * they start more processes, and other sets run beside them.
- */
-const JOBS_PER_CORE = isSlow ? 1.5 : 2;
-/** The time limit of each `deno test`: about three times its duration on two cores, or more. */
-const RUN_TIMEOUT_MS = (isSlow ? 60 : 15) * 60_000;
+/** Batches that run at once, per core: many tests wait for a clock or another process. */
+const JOBS_PER_CORE = 2;
+const JOBS = Number(Deno.env.get("DENO_JOBS") ?? navigator.hardwareConcurrency * JOBS_PER_CORE);
+/** The time limit of a suite: over three times its duration on two cores. */
+const SUITE_TIMEOUT_MS = (isSlow ? 60 : 15) * 60_000;
+/** Only simulations run the same code long enough for V8's top-tier compiler to pay off. */
+const SHORT_RUN_FLAGS = ["--v8-flags=--no-turbofan"];
 
-const CORES = navigator.hardwareConcurrency;
-const JOBS = Deno.env.get("DENO_JOBS") ?? String(Math.ceil(CORES * JOBS_PER_CORE));
-const DENO_TEST = [Deno.execPath(), "test", "-A", "--no-check", "--parallel", ...flags];
-
-/** How one `deno test` runs. */
-interface RunOptions {
-  /** How many files run at once. */
-  readonly jobs: number | string;
-  readonly env?: Readonly<Record<string, string>>;
-  /** Whether it takes only the CPU time that the other runs leave. */
-  readonly isLowPriority?: boolean;
-}
-
-/** The outcome of a `deno test` whose output was held back. */
-interface BackgroundRun {
-  readonly success: boolean;
-  readonly lines: readonly string[];
-}
-
+if (!Number.isInteger(JOBS) || JOBS < 1) throw new RangeError("DENO_JOBS takes a positive integer");
 const suite = findTests("tests").filter((file) => isAmong(file, SLOW_TESTS) === isSlow);
 const files = shardOf(suite, shard);
-if (!isVerbose) console.log(`Running ${files.length} test files; --verbose lists each test`);
-// After Ctrl-C this process stays, to print the runs' lists of pending tests.
+console.log(`Running ${files.length} test files${isVerbose ? "" : "; --verbose lists each test"}`);
+
+// After Ctrl-C this process stays, to print the lists of pending tests.
 const interruption = new AbortController();
 Deno.addSignalListener("SIGINT", () => interruption.abort());
+const deadline = AbortSignal.timeout(SUITE_TIMEOUT_MS);
+const signal = AbortSignal.any([deadline, interruption.signal]);
+
+const results: BatchResult[] = [];
 const directory = await Deno.makeTempDir({ prefix: "muster-tests-" });
 try {
-  Deno.exitCode = await (isSlow ? runSlow() : runQuick()) ? 0 : 1;
+  await (isSlow ? runSlow() : runBatches(dealOut(files, JOBS), { jobs: JOBS }));
 } finally {
   await Deno.remove(directory, { recursive: true });
 }
-
-async function runQuick(): Promise<boolean> {
-  const serial = files.filter((file) => isAmong(file, SERIAL_TESTS));
-  const others = files.filter((file) => !serial.includes(file));
-  const { alone, groups } = groupTests(others, Deno.readTextFileSync);
-  const root = new URL("../../", import.meta.url);
-  for (const [name, members] of groups) {
-    const imports = members.map((file) => `import ${JSON.stringify(new URL(file, root))};\n`);
-    await Deno.writeTextFile(`${directory}/${name}_test.js`, imports.join(""));
-  }
-  const beside = runInBackground(serial, { jobs: 1 });
-  const success = await runTests([...alone, directory], { jobs: JOBS }, console.log);
-  return report(await beside) && success;
-}
+printTotal();
 
 /** Runs three sets of tests side by side, so that no core idles while tests wait. */
-async function runSlow(): Promise<boolean> {
+async function runSlow(): Promise<void> {
   // One at a time: with an empty cache, concurrent bundlers race to install esbuild.
   await bundleProgram(directory, "");
   const installed = await installedMain();
   const env = { MUSTER_TEST_MAIN: `${directory}/main.js`, MUSTER_TEST_INSTALLED: installed };
-  const among = (paths: readonly string[]): string[] =>
-    files.filter((file) => isAmong(file, paths));
-  const waiting = among([...WAITING_TESTS, ...SERIAL_TESTS]);
-  const simulated = among(SIMULATED_TESTS);
-  const planned = [...waiting, ...LATER_WAITING_TESTS, ...simulated, ...PAUSE_TESTS];
-  const others = files.filter((file) => !planned.includes(file));
-  const waited = runInBackground(waiting, { jobs: 1, env });
-  const beside = [
-    waited,
-    waited.then(() => runInBackground(among(LATER_WAITING_TESTS), { jobs: 1, env })),
-    runInBackground(simulated, { jobs: CORES, isLowPriority: true }),
-  ];
-  let success = true;
-  for (const set of [among(PAUSE_TESTS), others]) {
-    if (!await runTests(set, { jobs: JOBS, env }, console.log)) success = false;
-  }
-  return (await Promise.all(beside)).map(report).every(Boolean) && success;
+  const { first, main, waiting, simulated } = planSlowTests(files);
+  await Promise.all([
+    runBatches(first, { jobs: 1, env }).then(() => runBatches(main, { jobs: JOBS, env })),
+    runBatches(waiting, { jobs: 1, env }),
+    runBatches(simulated, { jobs: JOBS, isSimulation: true }),
+  ]);
 }
 
-/** Runs tests without printing, so that the reports of concurrent runs do not mix. */
-async function runInBackground(
-  paths: readonly string[],
-  options: RunOptions,
-): Promise<BackgroundRun> {
-  const lines: string[] = [];
-  const success = await runTests(paths, options, (line) => lines.push(line));
-  return { success, lines };
+/** Starts the batches in their order, `jobs` at a time, and prints each one's outcome. */
+async function runBatches(
+  batches: readonly (readonly string[])[],
+  { jobs, env = {}, isSimulation = false }: {
+    jobs: number;
+    env?: Record<string, string>;
+    isSimulation?: boolean;
+  },
+): Promise<void> {
+  const flags = isSimulation ? denoFlags : [...SHORT_RUN_FLAGS, ...denoFlags];
+  const options = { directory, flags, env, isLowPriority: isSimulation, signal };
+  // The jobs share this iterator, so each takes the next batch that none has started.
+  const unstarted = batches.filter((batch) => batch.length > 0).values();
+  await Promise.all(Array.from({ length: jobs }, async () => {
+    for (const batch of unstarted) {
+      if (signal.aborted) return;
+      const result = await runBatch(batch, options);
+      results.push(result);
+      printBatch(batch, result);
+    }
+  }));
 }
 
-/** Prints the output of a run, and returns whether it passed. */
-function report({ lines, success }: BackgroundRun): boolean {
-  for (const line of lines) console.log(line);
-  return success;
+function printBatch(batch: readonly string[], { status, lines }: BatchResult): void {
+  if (isVerbose) console.log([`Batch: ${batch.join(" ")}`, ...lines].join("\n"));
+  else if (!status.success) console.log(failuresIn(lines).join("\n"));
+  if (status.signal !== null) console.log(`The batch with ${batch[0]} ended by ${status.signal}`);
 }
 
-/** Runs one `deno test`, and returns whether it passed. */
-async function runTests(
-  paths: readonly string[],
-  options: RunOptions,
-  print: (line: string) => void,
-): Promise<boolean> {
-  // A shard may have no file of a set, and without paths Deno would run every test.
-  if (paths.length === 0) return true;
-  if (interruption.signal.aborted) return false;
-  const nice = options.isLowPriority ? ["nice", "-n", "19"] : [];
-  const [program = "", ...args] = [...nice, ...DENO_TEST, ...paths];
-  const env = { ...options.env, DENO_JOBS: String(options.jobs) };
-  const run = new Deno.Command(program, { args, env, stdout: "piped" }).spawn();
-  const deadline = AbortSignal.timeout(RUN_TIMEOUT_MS);
-  const ended = enforceDeadline(run, AbortSignal.any([deadline, interruption.signal]));
-  const lines = run.stdout.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
-  for await (const line of isVerbose ? lines : failuresAndSummary(lines)) print(line);
-  await ended;
-  if (deadline.aborted) console.error("A test run was interrupted at its time limit");
-  const { success, signal } = await run.status;
-  if (signal !== null) console.error(`A test run was ended by ${signal}`);
-  return success;
+/** Prints the line that `.ci/run` counts, and sets the exit code. */
+function printTotal(): void {
+  if (deadline.aborted) console.log("The tests were interrupted at their time limit");
+  const hasPassed = !signal.aborted && results.every(({ status }) => status.success);
+  const total = totalOf(results.map(({ lines }) => lines));
+  const seconds = Math.round(performance.now() / 1000);
+  console.log(`Tests ${hasPassed ? "ok" : "FAILED"}: ${total} (${seconds} s)`);
+  Deno.exitCode = hasPassed ? 0 : 1;
 }

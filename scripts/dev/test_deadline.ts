@@ -17,7 +17,8 @@ export async function enforceDeadline(
     run.kill("SIGINT");
     killTimer = setTimeout(() => run.kill("SIGKILL"), EXIT_MS);
   };
-  deadline.addEventListener("abort", interrupt);
+  if (deadline.aborted) interrupt();
+  else deadline.addEventListener("abort", interrupt);
   await run.status;
   deadline.removeEventListener("abort", interrupt);
   clearTimeout(killTimer);

@@ -1,26 +1,39 @@
 /**
- * Shortens the output of `deno test` to its failures and its summary. Deno's own `dot` reporter
- * prints a line for each test unless it writes to a terminal.
+ * Reads the output of `deno test`, so that only failures and one summary need to be printed.
  *
  * @module
  */
 import { stripVTControlCharacters } from "node:util";
 
-/** The first line of what Deno prints after the tests: errors, pending tests or the summary. */
-const FINAL_REPORT =
-  /^ ERRORS $|SIGINT The following tests were pending|^(ok|FAILED) \| \d+ passed/;
+/** The first line of what Deno prints after a failed or interrupted run. */
+const FAILURE_REPORT = /^ ERRORS $|SIGINT The following tests were pending/;
 
-/** A test or step that has failed, or a test file that has thrown outside any test. */
-const FAILURE = /(\.\.\. |^Uncaught error from .* )FAILED\b/;
+/** A test or step that has failed. An interrupted run lists these nowhere else. */
+const FAILED_TEST = /\.\.\. FAILED\b/;
 
-/** Yields each failure as it happens, and then the whole final report. */
-export async function* failuresAndSummary(
-  lines: AsyncIterable<string> | Iterable<string>,
-): AsyncGenerator<string> {
-  let isInReport = false;
-  for await (const line of lines) {
-    const plain = stripVTControlCharacters(line);
-    isInReport ||= FINAL_REPORT.test(plain);
-    if (isInReport || FAILURE.test(plain)) yield line;
-  }
+/** Deno's last line, as in `ok | 24 passed (44 steps) | 0 failed | 1 ignored (536ms)`. */
+const SUMMARY = /^(ok|FAILED) \| \d+ passed/;
+
+/** Lines that are shown of a run that crashed: enough to name its last test. */
+const CRASH_LINES = 10;
+
+/** The lines that explain why a run failed. */
+export function failuresIn(lines: readonly string[]): string[] {
+  const plain = lines.map((line) => stripVTControlCharacters(line));
+  const report = plain.findIndex((line) => FAILURE_REPORT.test(line));
+  const start = report === -1 ? lines.length - CRASH_LINES : report;
+  return lines.filter((_, index) => index >= start || FAILED_TEST.test(plain[index] ?? ""));
+}
+
+/** Adds up the summaries of several runs, as in `24 passed, 0 failed, 1 ignored`. */
+export function totalOf(outputs: readonly (readonly string[])[]): string {
+  const summaries = outputs.map((lines) =>
+    lines.map((line) => stripVTControlCharacters(line)).findLast((line) => SUMMARY.test(line))
+  );
+  return ["passed", "failed", "ignored"].map((outcome) => {
+    const counts = summaries.map((summary) =>
+      Number(summary?.match(`(\\d+) ${outcome}`)?.[1] ?? 0)
+    );
+    return `${counts.reduce((sum, count) => sum + count, 0)} ${outcome}`;
+  }).join(", ");
 }

@@ -1,11 +1,11 @@
 /**
- * Decides which test files share an isolate, and which run beside the others.
+ * Divides the test files into batches, each of which runs in one process, and orders the batches.
  *
  * @module
  */
 
-/** Files in a group: enough to make loading cheap, and few enough to keep every core busy. */
-const GROUP_FILES = 25;
+/** Slow files in a batch: enough to make loading cheap, and few enough to end at similar times. */
+const BATCH_FILES = 8;
 
 /** Marks a file that changes or measures its isolate, or may leave work running in it. */
 const NEEDS_OWN_ISOLATE = /globalThis|sanitize(Ops|Resources)|memoryUsage|collectGarbage|env\.set/;
@@ -30,28 +30,13 @@ export const WAITING_TESTS: readonly string[] = [
   "hosting/workers/unreadable_replies_test.ts",
 ].map((path) => `tests/${path}`);
 
-/** These follow them. They also wait, but start too many processes to run beside `PAUSE_TESTS`. */
-export const LATER_WAITING_TESTS: readonly string[] = [
-  "hosting/apps/deploy_processes_test.ts",
-  "faults/certificates_test.ts",
-  "messaging/transactions/bank_test.ts",
-  "messaging/transactions/crash_test.ts",
-  "hosting/workers/direct/direct_test.ts",
+/** Slow tests that take minutes. Each is a batch that starts early, so that none runs on alone. */
+export const LONG_TESTS: readonly string[] = [
+  "hosting/postgres/postgres_test.ts",
   "xatmi/installed_test.ts",
-].map((path) => `tests/${path}`);
-
-/**
- * Tests that need a close to take effect at once: they dial or bind a port that was just closed, or
- * run a file that was just written. Parallel tests are threads, and a child that one of them forks
- * holds the descriptors of all until its `exec`. So these run one at a time, in another process.
- */
-export const SERIAL_TESTS: readonly string[] = [
-  "base/io/tcp_network_life_test.ts",
-  "base/io/tcp_network_test.ts",
-  "base/io/tls/tls_network_test.ts",
-  "node/start_test.ts",
-  "hosting/web/proxy_server_test.ts",
-  "hosting/workers/ordinary_programs_test.ts",
+  "hosting/apps/deploy_processes_test.ts",
+  "hosting/workers/direct/direct_test.ts",
+  "manual/examples_test.ts",
 ].map((path) => `tests/${path}`);
 
 /** Slow tests that limit real pauses. They run first, before the tests that keep the cores busy. */
@@ -86,34 +71,52 @@ export function isAmong(file: string, paths: readonly string[]): boolean {
   return paths.some((path) => file.startsWith(path));
 }
 
-/**
- * The files of a shard, such as `2/4`. They are dealt out in turn, because the slowest files are
- * neighbors in a few directories.
- */
+/** Deals files out in turn into `count` parts, since the slowest are neighbors in a few directories. */
+export function dealOut(files: readonly string[], count: number): string[][] {
+  return Array.from(
+    { length: count },
+    (_, part) => files.filter((_, position) => position % count === part),
+  );
+}
+
+/** The files of a shard, such as `2/4`. */
 export function shardOf(files: readonly string[], shard: string): string[] {
   const [, index = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(shard)?.map(Number) ?? [];
   if (index < 1 || index > count) {
     throw new RangeError(`--shard takes INDEX/COUNT, such as 2/4, not "${shard}"`);
   }
-  return files.filter((_, position) => position % count === index - 1);
+  return dealOut(files, count)[index - 1] ?? [];
+}
+
+/** The batches of the slow tests. `main` follows `first`, and the other sets run beside both. */
+export function planSlowTests(
+  files: readonly string[],
+): Record<"first" | "main" | "waiting" | "simulated", string[][]> {
+  const among = (paths: readonly string[]): string[] =>
+    files.filter((file) => isAmong(file, paths));
+  const listed = [...PAUSE_TESTS, ...LONG_TESTS, ...WAITING_TESTS, ...SIMULATED_TESTS];
+  const others = files.filter((file) => !isAmong(file, listed));
+  // The tests in `tests/sim` patch prototypes for good, so they share an isolate with no others.
+  const simulated = Map.groupBy(among(SIMULATED_TESTS), (file) => file.startsWith("tests/sim/"));
+  return {
+    first: [among(PAUSE_TESTS)],
+    main: [
+      ...LONG_TESTS.map((file) => among([file])),
+      ...dealOut(others, Math.ceil(others.length / BATCH_FILES)),
+    ],
+    waiting: [among(WAITING_TESTS)],
+    simulated: [...simulated.values()],
+  };
 }
 
 /**
- * Splits quick test files into those that run alone, and groups, because `deno test` loads the
- * library again for each file, which takes longer than most files' tests. A group is named after
- * the directory in which it starts, as in `cli_7`.
+ * Splits a batch into the files that need an isolate each, and those that can share one. Deno loads
+ * and compiles the library again for each isolate, which takes longer than most files' tests.
  */
-export function groupTests(
+export function splitByIsolate(
   files: readonly string[],
   read: (file: string) => string,
-): { alone: string[]; groups: Map<string, string[]> } {
+): { alone: string[]; shared: string[] } {
   const alone = files.filter((file) => NEEDS_OWN_ISOLATE.test(read(file)));
-  const grouped = files.filter((file) => !alone.includes(file));
-  const groups = new Map<string, string[]>();
-  while (grouped.length > 0) {
-    const members = grouped.splice(0, GROUP_FILES);
-    const directory = members[0]?.split("/").slice(1, -1).join("_");
-    groups.set(`${directory}_${groups.size + 1}`, members);
-  }
-  return { alone, groups };
+  return { alone, shared: files.filter((file) => !alone.includes(file)) };
 }

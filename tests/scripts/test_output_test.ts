@@ -1,5 +1,5 @@
-import { assertMatch, assertNotMatch } from "@std/assert";
-import { failuresAndSummary } from "../../scripts/dev/test_output.ts";
+import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { failuresIn, totalOf } from "../../scripts/dev/test_output.ts";
 import { inFolder } from "../support/in_folder.ts";
 
 const TESTS = `
@@ -15,9 +15,10 @@ Deno.test("the short output has each failure with its cause, and the summary", (
       const options = { args: ["test", "--no-config"], cwd, env: { FORCE_COLOR } };
       const { stdout } = await new Deno.Command(Deno.execPath(), options).output();
       const lines = new TextDecoder().decode(stdout).split("\n");
-      const short = (await Array.fromAsync(failuresAndSummary(lines))).join("\n");
-      assertMatch(short, /^breaks .*FAILED.*\nUncaught error from .*b_test/);
+      const short = failuresIn(lines).join("\n");
+      assertMatch(short, /^breaks .*FAILED/);
       assertMatch(short, /the cause[^]*while loading[^]*1 passed \| 2 failed/);
       assertNotMatch(short, /passes|noise/);
+      assertEquals(totalOf([lines, [], lines]), "2 passed, 4 failed, 0 ignored");
     }
   }));

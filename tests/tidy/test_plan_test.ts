@@ -1,13 +1,13 @@
 import { assert, assertEquals, assertThrows } from "@std/assert";
 import {
   findTests,
-  groupTests,
   isAmong,
-  LATER_WAITING_TESTS,
+  LONG_TESTS,
   PAUSE_TESTS,
-  SERIAL_TESTS,
+  planSlowTests,
   shardOf,
   SIMULATED_TESTS,
+  splitByIsolate,
   WAITING_TESTS,
 } from "../../scripts/dev/test_plan.ts";
 import { SLOW_TESTS } from "../slow_tests.ts";
@@ -17,24 +17,25 @@ const FILES = findTests("tests");
 Deno.test("every test file runs once, alone or in one group", () => {
   assert(FILES.includes("tests/tidy/test_plan_test.ts"));
   const patches = "tests/base/core/limits_test.ts";
-  const { alone, groups } = groupTests(FILES, (file) => file === patches ? "globalThis.a = 1" : "");
-  assertEquals([...alone, ...[...groups.values()].flat()].sort(), FILES);
+  const { alone, shared } = splitByIsolate(
+    FILES,
+    (file) => file === patches ? "globalThis.a = 1" : "",
+  );
+  assertEquals([...alone, ...shared].sort(), FILES);
   assertEquals(alone.filter((file) => file.startsWith("tests/base/core/")), [patches]);
 });
 
-Deno.test("each listed path names a slow test, and none is both waiting and simulated", () => {
+Deno.test("each listed path names a slow test, and each slow test is in one batch", () => {
   const slow = FILES.filter((file) => isAmong(file, SLOW_TESTS));
-  assertEquals(SERIAL_TESTS.filter((file) => !FILES.includes(file)), []);
   const listed = [
     ...PAUSE_TESTS,
     ...WAITING_TESTS,
-    ...LATER_WAITING_TESTS,
+    ...LONG_TESTS,
     ...SIMULATED_TESTS,
     ...SLOW_TESTS,
   ];
   assertEquals(listed.filter((path) => !slow.some((file) => isAmong(file, [path]))), []);
-  const waiting = slow.filter((file) => isAmong(file, WAITING_TESTS));
-  assertEquals(waiting.filter((file) => isAmong(file, SIMULATED_TESTS)), []);
+  assertEquals(Object.values(planSlowTests(slow)).flat(2).sort(), slow);
 });
 
 Deno.test("the shards of the CI workflow run every file once", () => {
