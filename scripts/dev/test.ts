@@ -26,8 +26,11 @@ const JOBS_PER_CORE = 2;
 const JOBS = Number(Deno.env.get("DENO_JOBS") ?? navigator.hardwareConcurrency * JOBS_PER_CORE);
 /** The time limit of a suite: over three times its duration on two cores. */
 const SUITE_TIMEOUT_MS = (isSlow ? 60 : 15) * 60_000;
-/** Only simulations run the same code long enough for V8's top-tier compiler to pay off. */
-const SHORT_RUN_FLAGS = ["--v8-flags=--no-turbofan"];
+/**
+ * Only simulations run the same code long enough for V8's top-tier compiler to pay off. A larger
+ * young generation saves collections of the tests' short-lived objects.
+ */
+const SHORT_RUN_FLAGS = ["--v8-flags=--no-turbofan,--min-semi-space-size=32"];
 
 if (!Number.isInteger(JOBS) || JOBS < 1) throw new RangeError("DENO_JOBS takes a positive integer");
 const suite = findTests("tests").filter((file) => isAmong(file, SLOW_TESTS) === isSlow);

@@ -71,7 +71,9 @@ export function isAmong(file: string, paths: readonly string[]): boolean {
   return paths.some((path) => file.startsWith(path));
 }
 
-/** Deals files out in turn into `count` parts, since the slowest are neighbors in a few directories. */
+/**
+ * Deals files out in turn into `count` parts, since the slowest are neighbors in a few directories.
+ */
 export function dealOut(files: readonly string[], count: number): string[][] {
   return Array.from(
     { length: count },
@@ -96,7 +98,7 @@ export function planSlowTests(
     files.filter((file) => isAmong(file, paths));
   const listed = [...PAUSE_TESTS, ...LONG_TESTS, ...WAITING_TESTS, ...SIMULATED_TESTS];
   const others = files.filter((file) => !isAmong(file, listed));
-  // The tests in `tests/sim` patch prototypes for good, so they share an isolate with no others.
+  // The tests in `tests/sim` all run the same code, which V8 then compiles only once.
   const simulated = Map.groupBy(among(SIMULATED_TESTS), (file) => file.startsWith("tests/sim/"));
   return {
     first: [among(PAUSE_TESTS)],

@@ -262,3 +262,6 @@ function isWatched(effect: ConsensusEffect): boolean {
       return WATCHED.has(effect.type);
   }
 }
+
+// Test files share an isolate, so a watch must not see the nodes of a later test.
+Deno.test.afterEach(() => AgreementWatch.endAll());

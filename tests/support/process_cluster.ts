@@ -1,7 +1,7 @@
 import type { JsonObject } from "../../lib/base/core/mod.ts";
 import { installedCommand } from "../../scripts/package/installed.ts";
 import { killProcess } from "./kill_process.ts";
-import { MAIN } from "./main_module.ts";
+import { INSTALLED_MAIN, MAIN } from "./main_module.ts";
 
 /** A line that a node printed with `--log json`, and when it came here. */
 export interface LoggedEvent {
@@ -274,7 +274,7 @@ function command(
 ): Deno.Command {
   const permissions = hasAll ? ["--allow-all"] : ["--allow-net", ...permissionsFor(flags)];
   const muster = main.endsWith(".js")
-    ? installedCommand(main)
+    ? installedCommand(main === MAIN ? INSTALLED_MAIN : main)
     : [Deno.execPath(), "run", "--quiet", ...permissions, main];
   const [program = "", ...args] = [...prefix, ...muster, ...flags];
   return new Deno.Command(program, {
