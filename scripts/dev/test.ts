@@ -4,7 +4,7 @@
  *     deno run -A scripts/dev/test.ts [--slow] [--verbose] [--shard=INDEX/COUNT] [FLAGS]
  *
  * `--verbose` also prints each test, with its time and output. `--shard=2/4` runs the second of
- * four parts of the files. Further flags go to `deno test`.
+ * four parts of the files. Further flags go to each batch's `deno test`.
  *
  * @module
  */
@@ -13,7 +13,7 @@ import { bundleProgram } from "../package/bundle.ts";
 import { installedMain } from "../package/installed.ts";
 import { type BatchResult, runBatch } from "./test_batch.ts";
 import { failuresIn, totalOf } from "./test_output.ts";
-import { dealOut, findTests, isAmong, planSlowTests, shardOf } from "./test_plan.ts";
+import { findTests, isAmong, planSlowTests, shardOf, splitRoundRobin } from "./test_plan.ts";
 
 const isSlow = Deno.args.includes("--slow");
 // Only the output of Deno's default reporter can be shortened.
@@ -24,8 +24,10 @@ const denoFlags = Deno.args.filter((flag) => !/^--(slow$|verbose$|shard=)/.test(
 /** Batches that run at once, per core: many tests wait for a clock or another process. */
 const JOBS_PER_CORE = 2;
 const JOBS = Number(Deno.env.get("DENO_JOBS") ?? navigator.hardwareConcurrency * JOBS_PER_CORE);
-/** The time limit of a suite: over three times its duration on two cores. */
+/** The time limit of a suite: over twice its duration on two cores. */
 const SUITE_TIMEOUT_MS = (isSlow ? 60 : 15) * 60_000;
+/** How long an interrupted suite waits for its batches: longer than they get to exit. */
+const INTERRUPTED_EXIT_MS = 15_000;
 /**
  * Only simulations run the same code long enough for V8's top-tier compiler to pay off. A larger
  * young generation saves collections of the tests' short-lived objects.
@@ -39,18 +41,24 @@ console.log(`Running ${files.length} test files${isVerbose ? "" : "; --verbose l
 
 // After Ctrl-C this process stays, to print the lists of pending tests.
 const interruption = new AbortController();
-Deno.addSignalListener("SIGINT", () => interruption.abort());
+for (const name of ["SIGINT", "SIGTERM"] as const) {
+  Deno.addSignalListener(name, () => interruption.abort());
+}
 const deadline = AbortSignal.timeout(SUITE_TIMEOUT_MS);
 const signal = AbortSignal.any([deadline, interruption.signal]);
+signal.addEventListener("abort", () => {
+  // A bundler may hang, or an orphan may keep a batch's output open.
+  Deno.unrefTimer(setTimeout(() => Deno.exit(printTotal()), INTERRUPTED_EXIT_MS));
+});
 
 const results: BatchResult[] = [];
 const directory = await Deno.makeTempDir({ prefix: "muster-tests-" });
 try {
-  await (isSlow ? runSlow() : runBatches(dealOut(files, JOBS), { jobs: JOBS }));
+  await (isSlow ? runSlow() : runBatches(splitRoundRobin(files, JOBS), { jobs: JOBS }));
 } finally {
   await Deno.remove(directory, { recursive: true });
 }
-printTotal();
+Deno.exitCode = printTotal();
 
 /** Runs three sets of tests side by side, so that no core idles while tests wait. */
 async function runSlow(): Promise<void> {
@@ -89,18 +97,20 @@ async function runBatches(
   }));
 }
 
-function printBatch(batch: readonly string[], { status, lines }: BatchResult): void {
+function printBatch(batch: readonly string[], { hasPassed, status, lines }: BatchResult): void {
   if (isVerbose) console.log([`Batch: ${batch.join(" ")}`, ...lines].join("\n"));
-  else if (!status.success) console.log(failuresIn(lines).join("\n"));
-  if (status.signal !== null) console.log(`The batch with ${batch[0]} ended by ${status.signal}`);
+  else if (!hasPassed) console.log(failuresIn(lines).join("\n"));
+  if (hasPassed) return;
+  const ending = status.signal ?? `exit code ${status.code}`;
+  console.log(`FAILED: the batch that starts with ${batch[0]} (${ending}, DENO_JOBS=${JOBS})`);
 }
 
-/** Prints the line that `.ci/run` counts, and sets the exit code. */
-function printTotal(): void {
+/** Prints the line that `.ci/run` counts, and returns the exit code. */
+function printTotal(): number {
   if (deadline.aborted) console.log("The tests were interrupted at their time limit");
-  const hasPassed = !signal.aborted && results.every(({ status }) => status.success);
+  const hasPassed = !signal.aborted && results.every((result) => result.hasPassed);
   const total = totalOf(results.map(({ lines }) => lines));
   const seconds = Math.round(performance.now() / 1000);
   console.log(`Tests ${hasPassed ? "ok" : "FAILED"}: ${total} (${seconds} s)`);
-  Deno.exitCode = hasPassed ? 0 : 1;
+  return hasPassed ? 0 : 1;
 }

@@ -10,6 +10,7 @@
 import { TextLineStream } from "@std/streams/text-line-stream";
 import { pathToFileURL } from "node:url";
 import { enforceDeadline } from "./test_deadline.ts";
+import { hasFinished } from "./test_output.ts";
 import { splitByIsolate } from "./test_plan.ts";
 
 /** How a batch runs. */
@@ -27,11 +28,12 @@ export interface BatchOptions {
 
 /** How a batch ended, and what it printed. */
 export interface BatchResult {
+  readonly hasPassed: boolean;
   readonly status: Deno.CommandStatus;
   readonly lines: readonly string[];
 }
 
-/** Runs the files one after another. Their output is held back, so that batches do not mix. */
+/** Runs the files one after another. Their output is buffered, so that batches do not mix. */
 export async function runBatch(
   files: readonly string[],
   options: BatchOptions,
@@ -46,7 +48,9 @@ export async function runBatch(
   const text = run.stdout.pipeThrough(new TextDecoderStream());
   const lines = await Array.fromAsync(text.pipeThrough(new TextLineStream()));
   await ended;
-  return { status: await run.status, lines };
+  const status = await run.status;
+  const hasOtherReporter = options.flags.some((flag) => flag.startsWith("--reporter"));
+  return { hasPassed: status.success && (hasOtherReporter || hasFinished(lines)), status, lines };
 }
 
 /** Writes a module that imports all the files, so that they share an isolate. Returns its path. */

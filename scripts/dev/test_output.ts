@@ -14,8 +14,19 @@ const FAILED_TEST = /\.\.\. FAILED\b/;
 /** Deno's last line, as in `ok | 24 passed (44 steps) | 0 failed | 1 ignored (536ms)`. */
 const SUMMARY = /^(ok|FAILED) \| \d+ passed/;
 
+/** Deno's note that a module called `Deno.exit`, which skips the tests of its isolate. */
+const EARLY_EXIT = /from outside any test/;
+
 /** Lines that are shown of a run that crashed: enough to name its last test. */
 const CRASH_LINES = 10;
+
+/**
+ * Whether a run reached its end. A test file that exits while it loads still leaves exit code 0.
+ */
+export function hasFinished(lines: readonly string[]): boolean {
+  const plain = lines.map((line) => stripVTControlCharacters(line));
+  return plain.some((line) => SUMMARY.test(line)) && !plain.some((line) => EARLY_EXIT.test(line));
+}
 
 /** The lines that explain why a run failed. */
 export function failuresIn(lines: readonly string[]): string[] {

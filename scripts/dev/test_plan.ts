@@ -8,7 +8,8 @@
 const BATCH_FILES = 8;
 
 /** Marks a file that changes or measures its isolate, or may leave work running in it. */
-const NEEDS_OWN_ISOLATE = /globalThis|sanitize(Ops|Resources)|memoryUsage|collectGarbage|env\.set/;
+const NEEDS_OWN_ISOLATE =
+  /globalThis|sanitize(Ops|Resources)|memoryUsage|collectGarbage|env\.set|local_proxy\.ts/;
 
 /** Slow tests that mostly wait for real timeouts. They run one at a time, beside the others. */
 export const WAITING_TESTS: readonly string[] = [
@@ -30,7 +31,10 @@ export const WAITING_TESTS: readonly string[] = [
   "hosting/workers/unreadable_replies_test.ts",
 ].map((path) => `tests/${path}`);
 
-/** Slow tests that take minutes. Each is a batch that starts early, so that none runs on alone. */
+/**
+ * Slow tests that take minutes. Each is a batch that starts early, so that it does not delay the
+ * end.
+ */
 export const LONG_TESTS: readonly string[] = [
   "hosting/postgres/postgres_test.ts",
   "xatmi/installed_test.ts",
@@ -71,10 +75,8 @@ export function isAmong(file: string, paths: readonly string[]): boolean {
   return paths.some((path) => file.startsWith(path));
 }
 
-/**
- * Deals files out in turn into `count` parts, since the slowest are neighbors in a few directories.
- */
-export function dealOut(files: readonly string[], count: number): string[][] {
+/** Splits files round-robin, because slow files cluster in a few directories. */
+export function splitRoundRobin(files: readonly string[], count: number): string[][] {
   return Array.from(
     { length: count },
     (_, part) => files.filter((_, position) => position % count === part),
@@ -87,7 +89,7 @@ export function shardOf(files: readonly string[], shard: string): string[] {
   if (index < 1 || index > count) {
     throw new RangeError(`--shard takes INDEX/COUNT, such as 2/4, not "${shard}"`);
   }
-  return dealOut(files, count)[index - 1] ?? [];
+  return splitRoundRobin(files, count)[index - 1] ?? [];
 }
 
 /** The batches of the slow tests. `main` follows `first`, and the other sets run beside both. */
@@ -104,7 +106,7 @@ export function planSlowTests(
     first: [among(PAUSE_TESTS)],
     main: [
       ...LONG_TESTS.map((file) => among([file])),
-      ...dealOut(others, Math.ceil(others.length / BATCH_FILES)),
+      ...splitRoundRobin(others, Math.ceil(others.length / BATCH_FILES)),
     ],
     waiting: [among(WAITING_TESTS)],
     simulated: [...simulated.values()],

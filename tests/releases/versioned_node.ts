@@ -10,6 +10,9 @@ export const FOUND = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0
 /** The password that commands have for backup repositories. */
 export const PASSWORD = "given by the user";
 
+/** The time limit of a command. */
+const COMMAND_MS = 120_000;
+
 /** A node, with the client library and the command of its own version. */
 export interface VersionedNode extends AsyncDisposable {
   readonly address: string;
@@ -29,7 +32,13 @@ export async function runCommand(
   const harness: typeof currentHarness = main === MAIN
     ? currentHarness
     : await import(await harnessOf(main));
-  return await harness.run(args, { environment: { RESTIC_PASSWORD: PASSWORD }, input });
+  const running = harness.run(args, { environment: { RESTIC_PASSWORD: PASSWORD }, input });
+  const timeout = Promise.withResolvers<never>();
+  const timer = setTimeout(
+    () => timeout.reject(new Error(`"${args.join(" ")}" hangs`)),
+    COMMAND_MS,
+  );
+  return await Promise.race([running, timeout.promise]).finally(() => clearTimeout(timer));
 }
 
 /** Runs a command that must succeed, and returns its output. */

@@ -1,4 +1,5 @@
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { runBatch } from "../../scripts/dev/test_batch.ts";
 import { failuresIn, totalOf } from "../../scripts/dev/test_output.ts";
 import { inFolder } from "../support/in_folder.ts";
 
@@ -20,5 +21,18 @@ Deno.test("the short output has each failure with its cause, and the summary", (
       assertMatch(short, /the cause[^]*while loading[^]*1 passed \| 2 failed/);
       assertNotMatch(short, /passes|noise/);
       assertEquals(totalOf([lines, [], lines]), "2 passed, 4 failed, 0 ignored");
+    }
+  }));
+
+Deno.test("a batch fails if one of its files exits or is killed while it loads", () =>
+  inFolder(async (directory) => {
+    const files = [`${directory}/a_test.js`, `${directory}/b_test.js`] as const;
+    Deno.writeTextFileSync(files[0], 'Deno.test("passes", () => {});');
+    const { signal } = new AbortController();
+    const options = { directory, flags: [], env: {}, isLowPriority: false, signal };
+    for (const code of ["", "Deno.exit(0)", 'Deno.kill(Deno.pid, "SIGKILL")']) {
+      Deno.writeTextFileSync(files[1], code);
+      const { hasPassed, lines } = await runBatch(files, options);
+      assertEquals(hasPassed, code === "", lines.join("\n"));
     }
   }));

@@ -97,6 +97,7 @@ export class ServingWorld {
     const { run } = Programs.prototype;
     const found = (programs: Programs) => this.#programs.set(member.number, programs);
     // What a file does to them is asked for at the node's own machine: nothing else leads there.
+    using _restore = { [Symbol.dispose]: () => void (Programs.prototype.run = run) };
     Programs.prototype.run = function (plan) {
       found(this);
       return run.call(this, plan);
@@ -107,7 +108,6 @@ export class ServingWorld {
       const served = await this.cluster.world.complete(serving, 60_000, `the start of ${name}`);
       this.#served.set(`${name} ${member.number}`, served);
     }
-    Programs.prototype.run = run;
   }
 
   /** Lets chance have its way with workers, nodes and links for a while. */

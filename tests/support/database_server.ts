@@ -1,9 +1,7 @@
-import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import mysql from "mysql2/promise";
 import postgres from "postgres";
 import { freePort } from "./free_ports.ts";
+import { sharedDirectory } from "./shared_directory.ts";
 
 export type DatabaseKind = "postgres" | "mariadb";
 
@@ -16,8 +14,6 @@ const POLL_MS = 25;
 const GUARD = 'exec 3<&0; "$@" 2>&1 & pid=$!; (read _ <&3; kill -"$0" $pid) & wait $pid';
 /** PostgreSQL refuses to run as root. */
 const NOBODY = 65_534;
-/** Holds archives of new data directories: unpacking one costs far less than `initdb`. */
-const TEMPLATES = fileURLToPath(new URL("../../.toolchain/databases", import.meta.url));
 
 /** The path of a MySQL server that takes the place of MariaDB. */
 export const MYSQLD = Deno.env.get("MUSTER_TEST_MYSQLD");
@@ -225,16 +221,14 @@ export class DatabaseServer implements AsyncDisposable {
     }));
   }
 
-  /** Unpacks the template, or creates it if this is the first server of its kind. */
+  /** Unpacks an archive of a new data directory, which costs far less than `initdb`. */
   async #initializeFromTemplate(): Promise<void> {
-    const template = templatePath(this.kind);
-    if (existsSync(template)) return await tar("-xf", template, "-C", this.directory);
-    await this.#initialize();
-    await Deno.mkdir(TEMPLATES, { recursive: true });
-    // Other test processes may do the same meanwhile, and must never see half an archive.
-    const partial = await Deno.makeTempFile({ dir: TEMPLATES });
-    await tar("-cf", partial, "-C", this.directory, ".");
-    await Deno.rename(partial, template);
+    const { directory, kind } = this;
+    const template = await sharedDirectory(`template-${kind}`, templateInputs(kind), async (to) => {
+      await this.#initialize();
+      await tar("-cf", `${to}/data.tar`, "-C", directory, ".");
+    });
+    await tar("-xf", `${template}/data.tar`, "-C", directory);
   }
 
   async #initialize(): Promise<void> {
@@ -272,16 +266,12 @@ export class DatabaseServer implements AsyncDisposable {
   }
 }
 
-/**
- * The template's name is a hash of its inputs: the server, the user, the time zone and this code.
- */
-function templatePath(kind: DatabaseKind): string {
+/** What a new data directory depends on: the server, the time zone and this code. */
+function templateInputs(kind: DatabaseKind): unknown {
   const program = PROGRAMS[kind] as string;
   const { size, mtime } = Deno.statSync(program);
   const source = Deno.readTextFileSync(new URL(import.meta.url));
-  const inputs = JSON.stringify([program, size, mtime, Deno.uid(), Deno.env.get("TZ"), source]);
-  const hash = createHash("sha256").update(inputs).digest("hex");
-  return `${TEMPLATES}/${kind}-${hash.slice(0, 16)}.tar`;
+  return { program, size, mtime, timeZone: Deno.env.get("TZ"), source };
 }
 
 async function tar(...args: string[]): Promise<void> {

@@ -21,7 +21,7 @@ export class WatchEvents {
   #states: Map<NodeId, string> | undefined;
   #master: unknown = null;
 
-  /** @param names is updated with the member list of each new watch. */
+  /** `names` is updated with the member list of each new watch. */
   constructor(names: MemberNames) {
     this.#names = names;
   }

@@ -186,7 +186,11 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
         assertMatch(await muster("ps"), /unready/)
       );
       const pids = async () => new Set((await muster("ps --json")).match(/"pid":\d+/g));
-      const before = await pids();
+      let before = new Set<string>();
+      await retried(async () => {
+        before = await pids();
+        assertEquals(before.size, 3);
+      });
       const assertWaitsFor = async (copy: string, untouchedCopies: number) => {
         await secondsUntil(`only copy ${copy} starts`, () => takeStarts() === copy, 60);
         await untilStatus(new RegExp(`copy ${copy} on \\w+ is`));
@@ -198,10 +202,12 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
         await assertWaitsFor("1", 2);
         write("held", "3");
         await assertWaitsFor("3", 1);
-        write("held", "");
       };
       write("held", "13");
-      await Promise.all([muster("restart db/main"), releaseInTurn()]);
+      await Promise.all([
+        muster("restart db/main"),
+        releaseInTurn().finally(() => write("held", "")),
+      ]);
       await secondsUntil("the primary starts", () => takeStarts() === "2", 60);
       write("unready", "");
       await untilStatus(/3 of 3 copies ready/);
