@@ -38,6 +38,7 @@ export class StallWatch {
   readonly #raft: Pick<RaftNode, "diskWaitMs">;
   /** Since the last check: the time without CPU, and the longest wait for the disk. */
   #stalledMs: Record<Resource, Millis> = { cpu: 0, disk: 0 };
+  /** Until when this node reports each of its own resources as stalled. */
   readonly #shownUntil: Record<Resource, Millis> = { cpu: -Infinity, disk: -Infinity };
   /** When this process resumed after a long pause. Tags are not updated while this is set. */
   #resumedAt: Millis | undefined;
@@ -123,8 +124,9 @@ export class StallWatch {
 
   #updateTags(now: Millis): void {
     // During a long pause, a replacement may have been started from a copy of this node's data
-    // directory. Changing a tag would raise this process's incarnation above the replacement's, and
-    // the wrong process would stop. So tags wait until this node has a master again.
+    // directory. Changing a tag would raise this process's incarnation (the version of its gossiped
+    // record) above the replacement's, and the replacement would stop instead of this process. So
+    // tags wait until this node has a master again.
     const hasSettled = now - (this.#resumedAt ?? now) >= PACE_LOOK_MS;
     if (hasSettled && this.#leaders.view.leader !== undefined) this.#resumedAt = undefined;
     if (this.#resumedAt === undefined) {
@@ -149,6 +151,7 @@ export class StallWatch {
     events.emit({ event: "warning", code, message: this.#textOf(id, resource) });
   }
 
+  /** Gossips `value` as `STALLED_TAG`, and sets `BLOCKED_TAG` if the disk is stalled right now. */
   #announce(value: string): void {
     const own = this.#membership.member(this.#context.id);
     const { [STALLED_TAG]: announced = "", [BLOCKED_TAG]: blocked, ...others } = own?.tags ?? {};

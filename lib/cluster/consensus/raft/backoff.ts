@@ -1,13 +1,12 @@
 import type { Millis } from "../../../base/core/mod.ts";
 import { ELECTION_REPEAT_MS, ELECTIONS_REMEMBERED_MS, STALL_BACKOFF_MS } from "./limits.ts";
 
-/** After a stall, the timeout is this many times its length, since the next may be longer. */
+/** After a stall, the timeout is this multiple of the stall, since the next may be longer. */
 const STALLS_PER_TIMEOUT = 4;
 
 /**
  * Raises Raft's election timeout for a while after stalls or repeated elections, so that an
- * overloaded cluster does not keep replacing its leader. The raised value outlasts a change of
- * term.
+ * overloaded cluster does not keep replacing its leader. A new term does not reset the timeout.
  */
 export class Backoff {
   readonly #usualMs: Millis;
@@ -28,13 +27,13 @@ export class Backoff {
     return Math.max(afterElections, now < this.#stalls.until ? this.#stalls.timeoutMs : 0);
   }
 
-  /** Records that this node, its disk or a majority did nothing for that long. */
+  /** Records that this process, its disk or the replies of a quorum were delayed by `stalledMs`. */
   stalled(now: Millis, stalledMs: Millis): void {
     const factor = Math.max(2, Math.ceil(STALLS_PER_TIMEOUT * stalledMs / this.#usualMs));
     this.keep(now, factor * this.#usualMs);
   }
 
-  /** Keeps at least that timeout for a while. */
+  /** Keeps the lower bound at `timeoutMs` or more for the next `STALL_BACKOFF_MS`. */
   keep(now: Millis, timeoutMs: Millis): void {
     const keptMs = now < this.#stalls.until ? this.#stalls.timeoutMs : 0;
     this.#stalls = { timeoutMs: Math.max(keptMs, timeoutMs), until: now + STALL_BACKOFF_MS };

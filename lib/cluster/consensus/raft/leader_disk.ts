@@ -32,7 +32,7 @@ export class LeaderDisk {
     this.#syncedIndex = syncedIndex;
   }
 
-  /** Starts the wait again. */
+  /** Forgets how long the disk has been behind, which postpones a handover. */
   reset(): void {
     this.#behindSince = Infinity;
   }

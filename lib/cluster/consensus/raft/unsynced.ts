@@ -25,13 +25,15 @@ export interface Write {
 }
 
 /**
- * The writes that the driver is making durable, oldest first, and the messages that wait for them.
+ * The writes that are being synced to disk, oldest first, and the
+ * messages that wait for them.
  *
  * To its receiver, a held message is the same as one that was sent after a blocking write and then
  * delayed, which Raft tolerates.
  */
 export class UnsyncedWrites {
   readonly #writes: (Write & { held: Outgoing[] })[] = [];
+  /** How many of the writes change the term or the vote. */
   #votes = 0;
   /** The total size of the entries in the unsynced writes. */
   bytes = 0;

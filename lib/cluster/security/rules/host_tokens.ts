@@ -8,7 +8,9 @@ import type { Millis, NodeId } from "../../../base/core/mod.ts";
 import type { IssueRecord, TokenRecord } from "./table_records.ts";
 import { kindOf } from "./token.ts";
 
-/** The note of the tokens that a cluster's first node writes to its data directory. */
+/**
+ * The `note` (description) of the tokens that a cluster's first node writes to its data directory.
+ */
 export const FIRST_TOKEN_NOTE = "created with the cluster";
 /**
  * The note of the token that `muster machine` writes on a host is this prefix and the node's ID.
@@ -37,7 +39,10 @@ export function tokensOnHost(table: TokenHolders, node: NodeId): TokenRecord[] {
     .filter((token) => hostOf(table, token) === node || token.id === table.issued.get(node)?.token);
 }
 
-/** Whether a token was written on a host that has been removed, or probably has. */
+/**
+ * Whether a token was written on a host that has been removed. That is assumed for a token of the
+ * cluster's first node if `hostOf` cannot identify that node.
+ */
 export function isOrphaned(table: TokenHolders, token: TokenRecord): boolean {
   const host = hostOf(table, token);
   return host === undefined ? token.note === FIRST_TOKEN_NOTE : !table.issued.has(host);
@@ -46,8 +51,9 @@ export function isOrphaned(table: TokenHolders, token: TokenRecord): boolean {
 /**
  * Decides which of the `exposed` tokens can be revoked without locking an operator out.
  *
- * @param caller the ID of the token that the operator is using; `null` if a member asks for
- *   itself; `undefined` if it could be any, because a member on version 0.5.0 forwarded it.
+ * @param exposed the tokens on removed hosts.
+ * @param caller the ID of the token that the operator is using; `null` if the request is a
+ *   member's own; `undefined` if unknown, because a member on version 0.5.0 forwarded the request.
  */
 export function planRevocations(
   table: TokenHolders,
@@ -60,11 +66,13 @@ export function planRevocations(
   const mayRevoke = (token: TokenRecord): boolean => {
     if (kindOf(token.id) === "voter") return true;
     if (caller === undefined || token.id === caller) return false;
-    // A --join token has no single host: a fleet may need it at every start.
+    // Other machines may need a token without a known host, such as one that they pass to `--join`
+    // at every start.
     if (hostOf(table, token) === undefined) return false;
     if (token.note.startsWith(MACHINE_TOKEN_NOTE)) return remainingAdmins.length > 0;
-    // People may log in with copies of this token. It is revoked only if the caller is using
-    // another permanent admin token, which proves that they still have one.
+    // The node itself wrote this token to a file, and people may log in with copies of it. It is
+    // revoked only if the caller is using another permanent admin token, which proves that they
+    // still have one.
     return remainingAdmins.some(({ id }) => id === caller);
   };
   const usable = exposed
@@ -72,12 +80,13 @@ export function planRevocations(
   return { revoked: usable.filter(mayRevoke), kept: usable.filter((token) => !mayRevoke(token)) };
 }
 
+/** The member on whose host Muster wrote a token, if that is known. */
 function hostOf({ issued }: TokenHolders, { node, note }: TokenRecord): NodeId | undefined {
   if (node !== undefined) return node;
   if (note.startsWith(MACHINE_TOKEN_NOTE)) return note.slice(MACHINE_TOKEN_NOTE.length);
   if (note !== FIRST_TOKEN_NOTE) return undefined;
-  // Up to version 0.5.0, a cluster's first tokens had no `node`. They are on the founder, which is
-  // the only member that was admitted without a token, unless it has since rejoined.
+  // Up to version 0.5.0, a cluster's first tokens had no `node`. They are on its first node, which
+  // is the only member that was admitted without a token, unless it has since rejoined.
   return [...issued.values()].find(({ token }) => token === undefined)?.node;
 }
 

@@ -61,8 +61,8 @@ export class AppImages {
     for (const old of [...this.#inspected.keys()].slice(0, -INSPECTED_IMAGES)) {
       this.#inspected.delete(old);
     }
-    // `chooseUser` throws for an unknown user, which fails the deploy before `migrate` changes
-    // data.
+    // `chooseUser` throws for an unknown user, which fails the deploy before its `migrate` command
+    // changes data.
     for (const name of Object.keys(application.programs)) {
       chooseUser(inspected, entryOf(release, name).user);
     }
@@ -95,7 +95,7 @@ export class AppImages {
   /**
    * Adds the release's image, if it has one, to the `base` sandbox. Call `prepare` first.
    *
-   * @param program absent for a hook or command that belongs to no program.
+   * @param program absent for a command or a hook, like `migrate`, that belongs to no program.
    * @param isWorker whether the process is the one that listens on the program's port.
    */
   sandbox(
@@ -129,9 +129,10 @@ export class AppImages {
   }
 
   /**
-   * The sandbox's network, which reaches the application's private ports and the Muster node. If
-   * the node's port is taken inside the sandbox, the node appears on a spare port instead. That is
-   * safe because programs are told the node's port, whereas the image's ports are fixed.
+   * The sandbox's network, which reaches the Muster node and the private (`tcp`) ports that the
+   * application has or uses. If the node's port is taken inside the sandbox, the node appears on a
+   * spare port instead. That is safe because programs are told the node's port, whereas the image's
+   * ports are fixed.
    */
   #network(release: ReleaseContents, imagePorts: readonly (number | undefined)[]): OwnNetwork {
     const reachable = () => {
@@ -190,7 +191,10 @@ export class AppImages {
     );
   }
 
-  /** Copies a directory out of an image, and syncs it. Fails if only the disk's reserve is left. */
+  /**
+   * Copies a directory out of an image, and syncs it. Fails once the copy takes disk space or
+   * inodes that are reserved for the node.
+   */
   async #copy(
     image: ReleaseImage,
     path: string,
@@ -244,14 +248,14 @@ function entryOf({ application }: ReleaseContents, program: string | undefined):
   return user === undefined || others.length > 0 ? {} : { user };
 }
 
-/** The paths of an `image`'s `VOLUME` that are not `ephemeral`. */
+/** The `VOLUME` paths of an `image`, except those that `services.json` declares `ephemeral`. */
 function persistentPathsOf({ image, application }: ReleaseContents): string[] {
   if (image === undefined || application.image === undefined) return [];
   const ephemeral = application.ephemeral?.map((path) => posix.join(path, ".")) ?? [];
   return image.config.volumes.filter((path) => !ephemeral.some((top) => isWithin(path, top)));
 }
 
-/** The paths of an `image` at which volumes are mounted, in their order. */
+/** The paths of an `image` at which volumes are mounted, in the order of `volumes`. */
 function mountPathsOf({ application: { image, volumes = {} } }: ReleaseContents): string[] {
   return image === undefined ? [] : Object.values(volumes).map(pathOf);
 }

@@ -40,7 +40,7 @@ export class AppInstaller {
   readonly #dependencies: AgentDependencies;
   readonly #plans: AppPlans;
   readonly #relays: AppRelays;
-  /** The inputs of the last asset index, as JSON, so that an unchanged index is not rewritten. */
+  /** The last inputs of `#indexAssets`, as JSON, so that an unchanged index is not rewritten. */
   #assetIndexKey = "";
   /** The last release that `installIfAble` gave up on, and will not try again. */
   #skippedReleaseId: string | undefined;
@@ -59,7 +59,7 @@ export class AppInstaller {
     this.#relays = relays;
   }
 
-  /** Fetches the files that are missing, first from `source`. */
+  /** Fetches a release's missing files from other members, trying `source` first. */
   async copy({ files }: ReleaseContents, signal: AbortSignal, source?: NodeId): Promise<void> {
     const { store, node } = this.#dependencies;
     if (await store.holds(this.#name, files)) return;
@@ -95,6 +95,8 @@ export class AppInstaller {
   ): Promise<string> {
     const { release, release: { number, files } } = deployment;
     const state = this.#state;
+    // Fail early if a private (`tcp`) port that the release needs is taken. That does not matter on
+    // a spare member, which runs nothing because the application's volumes are elsewhere.
     const runsHere = this.#plans.placed(deployment).length > 0 && !this.#plans.isSpare(deployment);
     if (runsHere) await this.#relays.check(release);
     await this.copy(release, signal, options.source);
@@ -118,7 +120,10 @@ export class AppInstaller {
     return directory;
   }
 
-  /** Ignores errors of indexing: a full disk must not keep an installed release from starting. */
+  /**
+   * Returns an installed release's directory. It ignores errors in writing the proxy's indexes,
+   * because a full disk must not keep the release from starting.
+   */
   async #reuseInstalled(
     release: ReleaseContents,
     signal: AbortSignal,
@@ -165,8 +170,9 @@ export class AppInstaller {
   }
 
   /**
-   * Runs a `build` with outputs, with the secrets of all programs. Its directory is then discarded,
-   * so that this member runs exactly what the others get.
+   * Runs a `build` that declares `outputs`, and adds those to the release's files. One member does
+   * this for all, with the secrets of all programs. The build's directory is then discarded, so
+   * that this member runs exactly what the others get.
    */
   async build(
     deployment: Deployment,
@@ -198,7 +204,10 @@ export class AppInstaller {
     });
   }
 
-  /** Runs the hooks in a fresh directory, without what an interrupted attempt has left. */
+  /**
+   * Writes the release's files into a fresh directory, which drops the leftovers of an interrupted
+   * attempt. It then runs `install` there, and `build` if `shouldBuild` is set.
+   */
   async #prepareDirectory(
     deployment: Deployment,
     programs: readonly AppProgram[],
@@ -223,8 +232,9 @@ export class AppInstaller {
   }
 
   /**
-   * Lets the proxy serve the assets of `next` and of all installed releases. During a rollout, a
-   * browser may get a page from a member that runs `next`, and ask this member for its scripts.
+   * Lets the proxy serve the assets (`http.assets`) of `next` and of all installed releases. During
+   * a rollout, a browser may get a page from a member that runs `next`, and ask this member for its
+   * scripts.
    */
   async #indexAssets(next: ReleaseContents): Promise<void> {
     const { running, installed } = this.#state;
@@ -240,6 +250,7 @@ export class AppInstaller {
     this.#assetIndexKey = key;
   }
 
+  /** Lets the proxy serve the release's static sites and maintenance pages. */
   async #indexSites(release: ReleaseContents): Promise<void> {
     const { application } = release;
     if (staticDirectories(application).length + maintenancePages(application).length === 0) return;
@@ -253,6 +264,7 @@ export class AppInstaller {
     );
   }
 
+  /** Refuses a release that a non-admin deployed, unless this member sandboxes its programs. */
   #checkIsolation({ number, application }: ReleaseContents): void {
     const { isolates, node } = this.#dependencies;
     if (isolates || !needsIsolation(application)) return;
@@ -295,7 +307,7 @@ export class AppInstaller {
 
   async #runHook(
     name: "install" | "build" | "migrate",
-    { release, secrets: pinned }: Deployment,
+    { release, secrets: secretVersions }: Deployment,
     programs: readonly AppProgram[],
     cwd: string,
     signal: AbortSignal,
@@ -307,13 +319,14 @@ export class AppInstaller {
     // `durably` syncs the hook's files through a shell, which an image may lack. With an image,
     // `syncFiles` does that below.
     const command = isMigration || release.image ? commandIn(release, given) : durably(given);
-    const versions = hookSecrets(release.application, programs, pinned);
+    const versions = hookSecrets(release.application, programs, secretVersions);
     const secrets = await this.#retry(signal, () => this.#plans.secretValues(versions, signal));
     const { hookTimeoutMs = HOOK_MS, volumes } = release.application;
     const mounted = isMigration ? volumes : {};
     const setting = { ...this.#plans.setting(release, cwd, mounted), secrets };
     const print = (text: string) =>
       this.#dependencies.log({ app: this.#name, release: release.number, source: name, text });
+    // The hook can reach the release's private ports, such as its database's, while it runs.
     using _relays = await this.#relays.hold(release);
     const hook = { name, command, setting, limitMs: hookTimeoutMs, print };
     const log = await runHook(clock, processes, hook, signal);

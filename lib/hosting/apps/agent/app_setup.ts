@@ -1,7 +1,7 @@
 /**
- * Tracks an application's first start on a new volume, during which a database typically creates
- * its files. That start gets a longer timeout. Its outcome is recorded beside the volume, so that a
- * later start can detect a half-finished setup: see `../volumes/first_start.ts`.
+ * Tracks an application's first start on a new volume: its *setup*, during which a database
+ * typically creates its files. That start gets a longer timeout. Its outcome is recorded beside the
+ * volume, so that a later start can detect a half-finished setup: see `../volumes/first_start.ts`.
  */
 import { ClusterError } from "../../../base/core/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
@@ -28,7 +28,7 @@ export class AppSetup {
   readonly #images: AppImages;
   /**
    * The last release that started on a new volume. This stays set after the setup, because taking
-   * the longer timeout away would change the programs' plans, and so restart their workers.
+   * the longer timeout away would change the programs' options, and so restart their workers.
    */
   #setupReleaseId: string | undefined;
   /** That release's programs with `tcp`, such as databases, that have not been ready yet. */
@@ -53,6 +53,7 @@ export class AppSetup {
     const { disk } = this.#dependencies.volumes;
     for (const place of trackedVolumesOf(release)) {
       if (named(running?.application.volumes, place.name) !== undefined) continue;
+      // A successful setup deletes the volume's setup file.
       if (await disk.readSetup(place) === undefined) continue;
       const { programs } = release.application;
       this.#setupReleaseId = release.id;
@@ -97,7 +98,7 @@ export class AppSetup {
     }
   }
 
-  /** A program's supervision options, with time for a first setup if it may need that. */
+  /** A program's supervision options, with the longer start timeout if it may set up a volume. */
   supervisionOf(
     { id, application }: ReleaseContents,
     { name, supervision }: ProgramPlan,

@@ -10,7 +10,7 @@ import type { Assignment, Deployment } from "../rollout/mod.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import type { LocalState } from "./local_state.ts";
 
-/** What `AppSites` uses of a `LocalApp`. */
+/** What `AppSites` uses of `LocalApp`, which runs one application on this member. */
 export interface StartingApp {
   readonly name: string;
   readonly state: Pick<LocalState, "running" | "isUntrusted" | "liveSites">;
@@ -22,7 +22,7 @@ export interface StartingApp {
 export class AppSites {
   readonly #app: StartingApp;
   readonly #dependencies: AgentDependencies;
-  /** The live deployment, as the master last assigned it to this member. */
+  /** The live release and where its programs run, as last heard from the master. */
   #liveDeployment: Deployment | null = null;
   #hasStartFailed = false;
   /** The reservations that the proxy has, as JSON, so that unchanged ones are not sent again. */
@@ -35,12 +35,13 @@ export class AppSites {
     this.#dependencies = dependencies;
   }
 
-  /** Updates the reservations from the master's latest assignment. */
+  /** Updates the reservations when the master tells this member what to run. */
   record({ run, task, liveSites }: Assignment): void {
     const isSwitch = task?.step === "switch";
     const isUndeploy = isSwitch && run === null;
-    // During a switch, `run` is the new release, which may still fail its health checks. Reserving
-    // its paths would take them from other applications before it has even started.
+    // In a rollout's `switch` step, `run` is the new release, which may still fail its health
+    // checks. Reserving its paths would take them from other applications before it has even
+    // started.
     if (!isSwitch || isUndeploy) this.#liveDeployment = run;
     const isAwaitingFirstStart = this.#app.state.running === null && !isUndeploy;
     this.#saveLiveSites(isAwaitingFirstStart ? liveSites : undefined);
@@ -78,8 +79,9 @@ export class AppSites {
   }
 
   /**
-   * The proxy holds the requests for a site that is marked `starting`. Without that mark, it only
-   * keeps them from going to a shorter path prefix, or from getting the wrong certificate.
+   * Requests for a site that is marked `starting` wait in the proxy. Without that mark, the proxy
+   * only keeps them from going to an application with a shorter path prefix, or from getting the
+   * wrong certificate.
    */
   #sitesToReserve(): ReservedSite[] {
     const { name: app, state, isStarted } = this.#app;

@@ -65,6 +65,7 @@ async function runScript(
   command: readonly string[],
   mounts: Isolation["mounts"] = [],
 ): Promise<string> {
+  // The shell and these tools come from the host, so the image need not have them.
   const tools = ["cp", "head", "realpath"] as const;
   const image = { layers, user: { uid: 1, gid: 1 }, env: {}, cwd: "/", tools };
   // `release` and `home` are placeholders: the sandbox mounts neither if the image has a `cwd`.

@@ -43,7 +43,7 @@ export function chooseUser(
   const [login = ADDED_NAME, , , ownGroup, , ownHome] = account.row ?? [];
   const group = lookUp(accounts.group, groupName || ownGroup || String(account.id), "group");
   // An image that expects root keeps its files in `/root`. If a volume is mounted there, the user
-  // who replaces root needs the same home, or the files would miss the volume.
+  // who replaces root needs the same home, or the files would be written outside the volume.
   const hasRootVolume = accounts.resolved.some((path) => isWithin(path, "/root"));
   // The entrypoint may itself switch to the account with `DEFAULT_ID`. If that account's home
   // overlaps a volume, the data belongs there, so the home must not change.

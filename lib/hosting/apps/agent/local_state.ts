@@ -10,20 +10,20 @@ import type { Deployment } from "../rollout/mod.ts";
  * last heard from the cluster.
  */
 export interface LocalState {
-  /** The deployment that this member runs, and starts again at boot. */
+  /** The release, with its secrets' versions, that this member runs and starts again at boot. */
   running: Deployment | null;
   /** The releases whose `install` has succeeded here, oldest first. */
   installed: { readonly number: number; readonly files: ReleaseFiles }[];
   /** The records of the application's volumes, which say which member holds each. */
   volumes?: VolumeRecords;
-  /** The private ports of the programs that the application lists in `uses`. */
+  /** The `tcp` ports of the other applications' programs that this one lists in `uses`. */
   usedPorts?: readonly PrivatePort[];
   /** The live release's host names and paths. `AppSites` reserves them while `running` is null. */
   liveSites?: readonly HttpOptions[] | undefined;
-  /** Set while this member is drained. */
+  /** Set from `muster drain` of this member until that is undone. */
   isDrained?: true;
   /** Set while the application is in maintenance mode. */
   isInMaintenance?: true;
-  /** Set if this member may not vote, and so forwards no requests. */
+  /** Set if this member is not allowed to vote. It then forwards no HTTP requests to others. */
   isUntrusted?: boolean | undefined;
 }

@@ -21,7 +21,7 @@ export interface Environment {
   readonly application: Application;
   /** The inherited settings that the operator may have forgotten to override, as `PATH: VALUE`. */
   readonly inherited: readonly string[];
-  /** Describes the host names, queues and other names that the file also has without the patch. */
+  /** Describes the host names, queues and other names that it shares with the unpatched file. */
   readonly shared: readonly string[];
 }
 
@@ -30,7 +30,10 @@ export interface Environment {
  */
 const OFTEN_OVERRIDDEN =
   /^(?:(?:programs\..+\.)?env\..+|(?:programs|schedules)\..+\.(?:envFile|cron|everyMs))$/;
-/** The `http` fields that override the defaults of `domain`, even of one that the patch sets. */
+/**
+ * The `http` fields that override what `http.domain` implies. If a patch sets its own `domain`, it
+ * still inherits these, so the operator is told.
+ */
 const DOMAIN_OVERRIDE = /^(programs\..+\.http)\.(?:port|bind|tls\.cert|tls\.certSecret)$/;
 /** A variable whose value should stay out of the logs of CI. */
 const CREDENTIAL = /env\.\w*(?:KEY|TOKEN|SECRET|PASS)\w*$/i;

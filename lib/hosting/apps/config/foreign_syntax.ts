@@ -22,17 +22,21 @@ const VOLUME_MISTAKES: readonly Mistake[] = [{
 }];
 
 /** `${NAME}`, `${NAME:-default}`, `${{ name }}`, or `$NAME` where a word starts. */
-const REFERENCE = /\$\{(?:\{|[A-Z_][A-Z\d_]*[-:?}])|(?<=^|[\s:/@=])\$[A-Z_][A-Z\d_]+(?=$|[\s:/@])/g;
+const VARIABLE_REFERENCE =
+  /\$\{(?:\{|[A-Z_][A-Z\d_]*[-:?}])|(?<=^|[\s:/@=])\$[A-Z_][A-Z\d_]+(?=$|[\s:/@])/g;
 
 /** Names that mean "any host" in nginx, or in an address to listen on. */
 const CATCH_ALL_HOSTS: readonly string[] = ["_", "0.0.0.0"];
 
-/** Returns a warning for each such field. None quotes the value, which could be a secret. */
+/**
+ * Returns a warning for each field with such syntax. None quotes the value, which could be a
+ * secret.
+ */
 export function foreignSyntaxWarnings(application: Application): string[] {
   const { build, env, volumes = {} } = application;
   const programs = application.programs as unknown as Record<string, ProgramEntry>;
-  const copyPorts = Object.values(programs).flatMap(({ tcp }) => Object.keys(tcp?.each ?? {}));
-  const expanded = ["PORT", "MUSTER_TCP_HOST", ...copyPorts];
+  const portVariables = Object.values(programs).flatMap(({ tcp }) => Object.keys(tcp?.each ?? {}));
+  const expanded = ["PORT", "MUSTER_TCP_HOST", ...portVariables];
   return [
     ...foreignSyntaxFaults(application),
     ...buildWarnings(build),
@@ -106,7 +110,7 @@ function variableWarnings(
   const isLiteral = (reference: string) =>
     !expanded.some((name) => reference === `$${name}` || reference === `\${${name}}`);
   const names = Object.entries(env ?? {})
-    .filter(([, value]) => value.match(REFERENCE)?.some(isLiteral))
+    .filter(([, value]) => value.match(VARIABLE_REFERENCE)?.some(isLiteral))
     .map(([name]) => name);
   if (names.length === 0) return [];
   return [

@@ -19,7 +19,7 @@ const EXPANSION = /`|\$(?!PORT\b|\{PORT\})[\w({]/;
 /**
  * Splits a command into words by a shell's rules for quoting.
  *
- * @throws {TypeError} naming `place`, if it seems to count on a shell.
+ * @throws {TypeError} if the command seems to need a shell. `place` names the field in the message.
  */
 export function splitCommand(command: string, place: string): string[] {
   const words: string[] = [];

@@ -7,7 +7,7 @@ import { type Field, string } from "../../workers/configuration/mod.ts";
 import { parseReference } from "./image_reference.ts";
 import { IMAGE_SOURCE_CHARACTERS } from "./limits.ts";
 
-/** A reference to a registry, or one path that is relative to `services.json`. */
+/** A reference like `node:24`, or an archive's or Dockerfile's path relative to `services.json`. */
 export type ImageSource = string | { readonly archive?: string; readonly dockerfile?: string };
 
 /** An application has at most one of these. */
@@ -89,7 +89,8 @@ export function imageSourceName(source: ImageSource): string {
 }
 
 /**
- * Rejects the fields that do not go with `image`, and any use of the registry's login.
+ * Rejects the fields that do not go with `image`, and any attempt to give programs the secret that
+ * holds the registry's login.
  *
  * @param secrets all secrets that the file names.
  */

@@ -1,6 +1,6 @@
 /** The bounds of an application's `services.json`, each with its unit and rationale. */
 
-/** Bytes of an application file as JSON: it is stored in every release's row in the log. */
+/** Bytes of a serialized `services.json`: each release stores it in the replicated log. */
 export const APPLICATION_BYTES = 65_536;
 /** Queues, and schedules, that an application declares: each takes a write during a deploy. */
 export const DECLARATIONS = 256;
@@ -14,11 +14,14 @@ export const OUTPUTS = 64;
 export const VOLUMES = 16;
 /** Programs in one application's `uses`. Each is a listening socket on its members. */
 export const USES = 32;
-/** Milliseconds for a volume's `backup` command, by default: until the next run is due. */
+/** Milliseconds for a volume's `backup` command, by default: until the next hourly backup. */
 export const BACKUP_COMMAND_MS = 3_600_000;
 /** Milliseconds for a `backup` command at most, 12 hours: no other backup starts meanwhile. */
 export const BACKUP_COMMAND_MAX_MS = 43_200_000;
 /** Characters of an image's reference or path: a name of 255, a tag of 128 and a digest fit. */
 export const IMAGE_SOURCE_CHARACTERS = 512;
-/** Milliseconds for an image's daemon to start, by default: it may recover or upgrade its data. */
+/**
+ * Milliseconds for an image's program with `tcp` or `check` to start, by default: a database may
+ * recover or upgrade its data.
+ */
 export const IMAGE_DAEMON_START_MS = 120_000;

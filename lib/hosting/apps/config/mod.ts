@@ -9,10 +9,10 @@
  * | validating `replicas`                        | `replica_rules.ts`     |
  * | validating volumes                           | `volume_rules.ts`      |
  * | validating `tcp` and `uses`                  | `private_ports.ts`     |
- * | which programs need the proxy port           | `proxied_programs.ts`  |
+ * | which programs other members' proxies reach  | `proxied_programs.ts`  |
  * | recognizing schedulers by their commands     | `schedulers.ts`        |
  * | paths that the file names in a release       | `release_paths.ts`     |
- * | the rules of `copies`                        | `copy_rules.ts`        |
+ * | validating replicated volumes (`copies`)     | `copy_rules.ts`        |
  * | expanding `http.domain`                      | `domain.ts`            |
  * | applying one of `environments`               | `environments.ts`      |
  * | the names that two applications share        | `shared_names.ts`      |

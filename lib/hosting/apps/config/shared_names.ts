@@ -25,7 +25,7 @@ interface Use {
   readonly matchesDeeper: boolean;
 }
 
-/** The namespace of each action that takes a name in `allow`. */
+/** The namespace that each action refers to in a program's permissions, like `call:order`. */
 const ACTION_KINDS: Readonly<Record<string, string>> = {
   call: "service",
   offer: "service",

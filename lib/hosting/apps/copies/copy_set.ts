@@ -1,6 +1,7 @@
 /**
  * Reads and updates the stored list of a replicated volume's copies: which members have a directory
- * of it. `mod.ts` explains generations and epochs.
+ * of it. Each copy has a unique *epoch*, a number that is also in its directory's marker file. A
+ * *generation* is a first copy and all that got their data from it; a restore starts a new one.
  */
 import type { NodeId } from "../../../base/core/mod.ts";
 import type { AppRecord, CopyRecord, CopySet, NamedMember, VolumeRecord } from "../records.ts";
@@ -30,14 +31,18 @@ export function copyId(volume: VolumeRecord, { number, epoch }: CopyRecord): str
   return `copy${number}_${volume.id.replace(/[^a-z0-9]/g, "").slice(-4)}${epoch.toString(36)}`;
 }
 
-/** Starts a generation whose only copy is the directory that `member` has marked with `epoch`. */
+/**
+ * Starts a generation whose only copy is the directory that `member` has marked with `epoch`.
+ * `wanted` is the number of copies that it should grow to.
+ */
 export function newGeneration(wanted: number, member: NamedMember, epoch: number): CopySet {
   return { wanted, generation: epoch, hasBegun: false, placed: [{ number: 1, epoch, member }] };
 }
 
 /** Adds the directory that `member` has marked with `epoch`, under the lowest free number. */
 export function withCopy(volume: CopiedVolume, member: NamedMember, epoch: number): CopiedVolume {
-  const { next: _next, ...copies } = volume.copies;
+  // `next` is the member that an operator chose for the next copy, so adding a copy clears it.
+  const { next: _requestedMember, ...copies } = volume.copies;
   let number = 1;
   while (copies.placed.some((each) => each.number === number)) number++;
   const placed = copies.placed.toSpliced(number - 1, 0, { number, epoch, member });
@@ -51,8 +56,9 @@ export function withoutCopy(volume: CopiedVolume, node: NodeId): CopiedVolume {
 }
 
 /**
- * The name of an application's Patroni store. Each generation has its own, so that Patroni never
- * sees keys that describe the data from before a restore.
+ * The name of the key-value store in which an application's Patroni elects PostgreSQL's primary.
+ * Each generation has its own, so that Patroni never sees keys that describe the data from before a
+ * restore.
  */
 export function storeName(record: AppRecord): string {
   const [, volume] = copiedVolume(record) ?? [];

@@ -7,17 +7,19 @@
  *     one copy, the first ─► it is recorded as the primary ─► the others are added, empty
  *
  * A restore, `muster volume adopt` or a move of the only copy repeats this sequence, as a new
- * *generation* with an empty Patroni store. Each copy is recorded with an *epoch*, a number that is
- * also in the directory's marker file. A directory with a lower epoch is stale, and is not used.
+ * *generation* with an empty key-value store for Patroni's elections. Each copy is recorded with an
+ * *epoch*, a number that is also in the directory's marker file. A directory with a lower epoch is
+ * stale, and is not used.
  *
  * | owns                                       | file                  |
  * |--------------------------------------------|-----------------------|
  * | the record's copies, and changing them     | `copy_set.ts`         |
  * | what the members report, and what is wrong | `states.ts`           |
- * | which copy has got furthest                | `positions.ts`        |
+ * | which copy has the latest writes           | `positions.ts`        |
  * | whether a database needs newer scripts     | `postgres_release.ts` |
  *
- * The master's `CopyKeeper` adds and drops copies, and `copiesTurn` orders their switches.
+ * The master's `CopyKeeper` adds and drops copies, and `copiesTurn` decides in which order they
+ * switch to a new release.
  *
  * @module
  */

@@ -8,9 +8,9 @@ import { copiedVolume, copyId } from "./copy_set.ts";
 
 /** What the master knows of a member. */
 export interface CopyHost {
-  /** Whether it is up and reports. */
+  /** Whether it is up and has not stopped reporting to the master. */
   readonly isPresent: boolean;
-  /** Identifies its process; `undefined` until it has reported to this master. */
+  /** The id of its current process; `undefined` until it has reported to this master. */
   readonly boot?: string | undefined;
   /** What it last reported about each application. */
   readonly reports?: readonly {
@@ -94,7 +94,7 @@ export function lossObstacle(copies: readonly CopyView[], node: NodeId): string 
   }
   const isInUse = own.isReady || own.role === "primary";
   if (!isInUse || others.length >= 2) return undefined;
-  const lacking = copies.filter(({ isReady }) => !isReady).map(({ member }) => member.name);
-  const cause = lacking.length === 0 ? "" : ` (not ready: ${lacking.join(", ")})`;
+  const unreadyMembers = copies.filter(({ isReady }) => !isReady).map(({ member }) => member.name);
+  const cause = unreadyMembers.length === 0 ? "" : ` (not ready: ${unreadyMembers.join(", ")})`;
   return `only one ready copy would remain${cause}, which can stop writes`;
 }

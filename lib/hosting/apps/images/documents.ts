@@ -54,7 +54,7 @@ export function fieldsIn(value: unknown): JsonObject {
 /**
  * Follows indexes to the manifest for an architecture.
  *
- * @param read returns the verified document with a digest.
+ * @param read fetches a document by its digest, and verifies it.
  */
 export async function findManifest(
   topDigest: string,
@@ -106,7 +106,7 @@ function platformName(platform: unknown): string {
 }
 
 function wrongPlatform(platforms: readonly unknown[], architecture: string): ClusterError {
-  // Attestations are listed as images for an unknown platform.
+  // Build attestations, such as provenance, are listed as images for an unknown platform.
   const names = [...new Set(platforms.map(platformName))].filter((name) =>
     name !== "unknown/unknown"
   );

@@ -4,7 +4,8 @@
  *     registry ─ pull ──┐
  *     archive ─ upload ─┴─► a member's objects ─ fetch ─► other members' objects ─ unpack ─► layers
  *
- * A release's manifest lists its layers, so `apps/files` transfers, keeps and backs them up.
+ * An *object* is a file that a member stores under its SHA-256. A release lists its layers among
+ * its objects, so `apps/files` transfers, keeps and backs them up like its other files.
  *
  * | owns                                       | file                 |
  * |--------------------------------------------|----------------------|

@@ -1,6 +1,6 @@
 /**
- * Pulls a container image from a registry with skopeo. It resolves a reference like `node:24` to a
- * manifest, and downloads the layers that the application lacks on this member.
+ * Pulls a container image from a registry with the tool skopeo. It resolves a reference like
+ * `node:24` to a manifest, and downloads the layers that the application lacks on this member.
  */
 import { ClusterError, type Processes, sleep } from "../../../base/core/mod.ts";
 import type { ImageReference } from "../config/mod.ts";
@@ -24,7 +24,9 @@ export interface PullSetting {
   progress(progress: PullProgress): void;
 }
 
-/** Pulls an image into the application's object store, through a temporary directory. */
+/**
+ * Pulls an image into a temporary directory, then stores its layers with the application's files.
+ */
 export async function pullImage(setting: PullSetting): Promise<PullResult> {
   const disk = await setting.files.disk();
   const directory = disk.temporary();

@@ -27,7 +27,7 @@ import { ARCHITECTURE } from "./documents.ts";
 import { PULL_POLL_MS, PULLS } from "./limits.ts";
 import type { PullSetting } from "./pull.ts";
 
-/** A pull that a voter has authorized. */
+/** A request to pull an image, which `relay.ts` sends once the master has authorized it. */
 export interface PullOrder {
   /** The application that gets the layers. */
   readonly app: string;
@@ -43,7 +43,10 @@ export interface PullOrder {
     readonly files: ReleaseFiles;
     /** The members to fetch the live release's files and layers from. */
     readonly holders: readonly NodeId[];
-    /** Whether the recorded layers are untrusted, so that the digest is resolved again. */
+    /**
+     * Whether to ask the registry which layers the digest has, because a non-admin deployed the
+     * live release and could have recorded others.
+     */
     readonly isDoubtful: boolean;
   };
 }
@@ -60,7 +63,7 @@ export interface ImageDependencies {
   readonly secrets: AppSecrets | undefined;
 }
 
-/** A member's side of `muster.images`. */
+/** Serves `muster.apps-pull`: runs the pulls that are relayed to this member. */
 export class PullService {
   readonly #dependencies: ImageDependencies;
   readonly #stopping = new AbortController();
@@ -113,7 +116,7 @@ export class PullService {
   ): Promise<PullResult> {
     const { files, processes } = this.#dependencies;
     const { app, kept, isDryRun } = order;
-    // A pinned image comes from other members if possible, and otherwise from the registry.
+    // The live release's image comes from other members if possible, or else from the registry.
     if (kept?.isDoubtful === false) {
       const isHere = isDryRun ||
         await files.fetch(app, kept.files, { sources: kept.holders, signal }).then(

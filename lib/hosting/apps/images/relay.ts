@@ -1,6 +1,7 @@
 /**
  * Handles a deploy's request to pull a container image. It has the master authorize the request,
- * decides whether the live release's image stays pinned, and passes the work to a member.
+ * decides whether to keep the live release's image even if its tag has moved, and passes the work
+ * to a member.
  */
 import { ClusterError, type Json, lacksAdmin, type NodeId } from "../../../base/core/mod.ts";
 import type { MemberCalls, ServedCall } from "../../../base/rpc/mod.ts";
@@ -11,7 +12,8 @@ import { PULL_SERVICE } from "../sync.ts";
 import type { PullOrder } from "./pull_service.ts";
 
 /**
- * Checks an operator's request for an image, and connects its stream to the member that it names.
+ * Checks an operator's request for an image, and forwards it to the member that it names. That
+ * member streams its progress back to the operator.
  *
  * @param askMaster sends a request with the operator's rights, so that the master refuses an
  * application that the operator may not deploy.
@@ -22,11 +24,12 @@ export async function relayImageRequest(
   body: Json,
   { pipe, rights, signal }: ServedCall,
 ): Promise<Json> {
-  const { op, member, plan: planned, refresh = false } = parseImageRequest(body);
+  const { op, member, plan: planRequest, refresh = false } = parseImageRequest(body);
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${IMAGES_SERVICE} is a stream`);
   const plan = await askMaster(
-    { ...planned, op: "plan" } as unknown as Json,
+    { ...planRequest, op: "plan" } as unknown as Json,
   ) as unknown as DeployPlan;
+  // The members that can pull, or supply stored layers: those that are up and allowed to vote.
   const holders = plan.members
     .filter(({ isTrusted, isAway }) => isTrusted && !isAway)
     .map(({ id }) => id);
@@ -42,7 +45,7 @@ export async function relayImageRequest(
       timeoutMs: STREAM_TIMEOUT_MS,
     });
   if (op === "architecture") return await send(null);
-  const application = readApplication(planned.application);
+  const application = readApplication(planRequest.application);
   const source = imageSourceOf(application);
   if (typeof source !== "string") {
     throw new ClusterError("BAD_REQUEST", `${plan.app} has no image from a registry`);
@@ -58,7 +61,7 @@ export async function relayImageRequest(
     throw new ClusterError("BAD_REQUEST", reason);
   }
   const isPinned = application.volumes !== undefined || hasDigest;
-  const isKept = isPinned && !refresh && image?.source === imageSourceName(source);
+  const keepsLiveImage = isPinned && !refresh && image?.source === imageSourceName(source);
   // `needsIsolation` means that a non-admin deployed the live release, and could have recorded any
   // layers under its digest. An admin's deploy asks the registry again instead of trusting them.
   const isDoubtful = plan.live?.needsIsolation === true && !lacksAdmin(rights);
@@ -67,6 +70,7 @@ export async function relayImageRequest(
     reference: source,
     loginVersion,
     isDryRun: op === "resolve",
-    ...isKept && plan.live && { kept: { image, files: plan.live.files, holders, isDoubtful } },
+    ...keepsLiveImage && plan.live &&
+      { kept: { image, files: plan.live.files, holders, isDoubtful } },
   });
 }

@@ -64,12 +64,12 @@ export class Skopeo {
     this.#credentials = login?.registry === reference.registry ? login.credentials : undefined;
   }
 
-  /** The manifest or index with a digest, or else the one that the reference's tag names. */
+  /** Fetches a manifest or index by its `digest`, or without one, by the reference's tag. */
   manifest(digest: string | undefined): Promise<Uint8Array> {
     return this.#run(["inspect", "--raw", ...this.#connectionFlags("--"), this.#source(digest)]);
   }
 
-  /** The configuration of the manifest with a digest. */
+  /** Fetches an image's configuration. `digest` identifies the image's manifest. */
   config(digest: string): Promise<Uint8Array> {
     return this.#run([
       "inspect",
@@ -176,9 +176,11 @@ export class Skopeo {
     const { app, login, reference: { registry } } = this.#setting;
     const setLogin =
       `run muster secret set ${app} ${REGISTRY_LOGIN} and enter USER:PASSWORD@${registry}`;
-    const unused = login === undefined ? "" : ", and the one that is set is for another registry";
+    const otherLoginNote = login === undefined
+      ? ""
+      : ", and the one that is set is for another registry";
     const denied = this.#credentials === undefined
-      ? `the repository does not exist or needs a login${unused}: ${setLogin}`
+      ? `the repository does not exist or needs a login${otherLoginNote}: ${setLogin}`
       : `${registry} refused the login for this repository: ${setLogin}`;
     const causes: readonly { pattern: RegExp; reason: string }[] = [
       { pattern: /no space left/, reason: "the disk is full" },

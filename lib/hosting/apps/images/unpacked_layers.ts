@@ -18,7 +18,7 @@ import type { ownerOf, UnpackedLayer } from "./unpack/mod.ts";
 
 /** The directories that overlayfs stacks to form an image's root file system. */
 export interface ImageLayers {
-  /** The layers' parent directory. Only paths relative to it fit in the options of one mount. */
+  /** The layers' parent directory. Absolute paths would be too long for a mount's options. */
   readonly directory: string;
   /** The layers' directory names, the base layer first. overlayfs allows no duplicates. */
   readonly names: readonly string[];
@@ -27,7 +27,7 @@ export interface ImageLayers {
 /**
  * The unpacked layers of a member, which its applications share, in `apps/.layers`:
  *
- *     NAME/                 a layer, named after the hash of its object
+ *     NAME/                 a layer, named after the hash of its archive
  *     NAME.json             its size and owners
  *     users/APP.RELEASE.ID  a claim: the layers that a release uses, which must not be deleted
  *
@@ -38,7 +38,7 @@ export class UnpackedLayers {
   readonly #dependencies: ImageDependencies;
   readonly #directory: string;
   readonly #claimsDirectory: string;
-  /** The layers that have been asked for since the node started, by name. */
+  /** The size and owners of the layers that `unpack` has seen since the node started, by name. */
   readonly #known = new Map<string, UnpackedLayer>();
   /** Serializes claims and garbage collection, so that no layer is deleted as it is claimed. */
   readonly #changes = new Semaphore(1);

@@ -22,7 +22,7 @@ import type { WrittenHeader } from "./tar_writer.ts";
 
 const WHITEOUT = ".wh.";
 const OPAQUE = ".wh..wh..opq";
-/** A directory that the layer uses without listing it. */
+/** The header of an implicit directory: one that appears in paths, but has no tar entry. */
 const IMPLICIT: TarHeader = {
   path: ".",
   kind: "directory",
@@ -51,7 +51,7 @@ interface Directory {
 export class LayerTree {
   readonly #root: Directory = { header: IMPLICIT, children: new Map() };
   readonly #directories: Directory[] = [this.#root];
-  /** The implicit directories of the entry that is being added. */
+  /** The missing parent directories that were created for the entry that is being added. */
   readonly #implied: TarHeader[] = [];
   #entries = 0;
   #nameBytes = 0;
@@ -88,7 +88,8 @@ export class LayerTree {
 
   /**
    * The owners of up to `LAYER_OWNERS` directories. Directories with the same owner as their parent
-   * are dropped first, since a lookup falls back to the parent, and deeper ones before shallower.
+   * are dropped first, since a lookup falls back to the parent. Among equals, the deepest are
+   * dropped first.
    */
   owners(): LayerOwners {
     return this.#directories

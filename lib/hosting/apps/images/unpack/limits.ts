@@ -6,11 +6,11 @@
 export const LAYER_ENTRIES = 500_000;
 /** Bytes of all paths and link targets, which stay in memory: 134 for each of `LAYER_ENTRIES`. */
 export const LAYER_NAME_BYTES = 64 * 2 ** 20;
-/** Bytes of a path. It leaves a quarter of Linux's limit for the layer's own directory. */
+/** Bytes of a path. It leaves a quarter of `PATH_MAX` for the directory that holds the layer. */
 export const LAYER_PATH_BYTES = 3_072;
 /** Components of a path, including those of links followed. Deleting a far deeper tree may fail. */
 export const LAYER_PATH_STEPS = 256;
-/** Bytes of an extended tar header: two paths, and an attribute of the largest size. */
+/** Bytes of an extended tar header: a path, a link target and the largest xattr fit. */
 export const TAR_EXTENSION_BYTES = 128 * 1_024;
 /** Extended headers of one entry: one of each type. */
 export const TAR_EXTENSIONS = 4;

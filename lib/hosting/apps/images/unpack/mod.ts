@@ -1,5 +1,6 @@
 /**
- * Unpacks an untrusted image layer into a lower directory for overlayfs with `userxattr`.
+ * Unpacks an untrusted image layer into a directory that overlayfs can use as a read-only layer,
+ * when it is mounted without privileges (`userxattr`).
  *
  *     blob ─ decompress.ts ─ tar_reader.ts ─ layer_tree.ts ─ tar_writer.ts ─ `tar` in a sandbox
  *

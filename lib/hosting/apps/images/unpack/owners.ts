@@ -8,8 +8,8 @@ import { posix } from "node:path";
 export type LayerOwners = readonly { readonly path: string; readonly uid: number }[];
 
 /**
- * The user id that an image gives to a directory, or else to its nearest recorded parent. The
- * layers are in the order of its manifest.
+ * The user id that an image gives to a directory, or else to its nearest recorded parent. `layers`
+ * starts with the base layer, and later ones override it.
  */
 export function ownerOf(layers: readonly LayerOwners[], directory: string): number {
   const owners = new Map(layers.flat().map(({ path, uid }) => [path, uid]));

@@ -21,8 +21,8 @@ export const KINDS: readonly TarKind[] = [
 /** The type flags of extended headers, which describe other entries and are not files. */
 const EXTENSION = { pax: "x", paxGlobal: "g", gnuLongPath: "L", gnuLongLink: "K" };
 const EXTENSION_FLAGS: readonly string[] = Object.values(EXTENSION);
-/** The pax records that matter to us. */
-const RECORDS: readonly string[] = ["path", "linkpath", "size", "uid", "mtime"];
+/** The keys that we read from a pax extended header. Each overrides a field of the next entry. */
+const USED_PAX_KEYS: readonly string[] = ["path", "linkpath", "size", "uid", "mtime"];
 
 /** What an entry is. `character` and `block` are devices. */
 export type TarKind =
@@ -44,7 +44,7 @@ export interface TarHeader {
   readonly kind: TarKind;
   /** A link's target, unchecked. */
   readonly link: string;
-  /** The bytes of a file, or else 0. */
+  /** A regular file's size in bytes; 0 for other kinds. */
   readonly size: number;
   /** Its permission bits. */
   readonly mode: number;
@@ -153,7 +153,7 @@ function addRecords(extension: Buffer, records: Map<string, string>): void {
     if (!start || !key || rest[length - 1] !== 0x0a) throw damaged("an extended header is invalid");
     if (key.startsWith("GNU.sparse.")) throw sparseFile();
     const value = textAt(rest, start.length, length - start.length - 1);
-    if (RECORDS.includes(key) && value !== "") records.set(key, value);
+    if (USED_PAX_KEYS.includes(key) && value !== "") records.set(key, value);
     rest = rest.subarray(length);
   }
 }

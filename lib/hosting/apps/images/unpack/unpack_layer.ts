@@ -73,7 +73,7 @@ export async function unpackLayer(layer: LayerUnpacking): Promise<UnpackedLayer>
   await files.remove(partial);
   await files.createDirectory(partial, 0o700);
   try {
-    await extract(layer, partial, batched(rewritten(plainArchive(layer), tree, budget)));
+    await extract(layer, partial, batched(rewritten(decompressedWithinLimit(layer), tree, budget)));
     await syncFiles({ processes, isIsolated: true, directory: partial, signal });
     await files.rename(partial, directory);
     await files.syncDirectory(posix.dirname(directory));
@@ -88,6 +88,7 @@ export async function unpackLayer(layer: LayerUnpacking): Promise<UnpackedLayer>
 class DiskBudget {
   spent = 0;
   readonly #layer: LayerUnpacking;
+  /** The free space is checked again once `spent` exceeds this. */
   #checkedUpTo = 0;
 
   constructor(layer: LayerUnpacking) {
@@ -109,7 +110,7 @@ class DiskBudget {
   }
 }
 
-async function* plainArchive(layer: LayerUnpacking): AsyncGenerator<Uint8Array> {
+async function* decompressedWithinLimit(layer: LayerUnpacking): AsyncGenerator<Uint8Array> {
   let bytes = 0;
   for await (const piece of decompressed(layer.blob)) {
     layer.signal.throwIfAborted();

@@ -50,7 +50,7 @@ function checkImageVolumes(
   );
 }
 
-/** Requires a known port to listen on, which is not also the private port of another program. */
+/** Requires a known port to listen on, which is not also the `tcp` port of another program. */
 function checkPort(application: Application, name: string, config: ImageConfig): void {
   const listen = application.programs[name]?.["listen"] ?? onlyPortOf(config);
   if (listen === undefined) {

@@ -10,8 +10,8 @@ import { type WebProgram, webPrograms } from "./forwarders.ts";
 
 /**
  * Warns of each public program that serves a path under a protected one. An environment, such as
- * staging, is usually protected as a whole, so there one protected program is enough to warn of all
- * public ones.
+ * staging, is usually protected as a whole, so if it has any protected program, every public one
+ * gets a warning.
  */
 export function publicPathWarnings(application: Application): string[] {
   const programs = webPrograms(application);
@@ -29,18 +29,21 @@ export function publicPathWarnings(application: Application): string[] {
 /** What the operator must know if `next` adds or removes a password. */
 export function passwordNotes(live: Application | undefined, next: Application): string[] {
   if (live === undefined) return [];
-  const opened = losingProtection(live, next)
+  const newlyPublic = losingProtection(live, next)
     .map((name) => `A URL of ${name} no longer asks for a password in this release`);
-  const closed = losingProtection(next, live).map((name) =>
+  const newlyProtected = losingProtection(next, live).map((name) =>
     `A URL of ${name} stays public on each member until that has this release, even if it is away`
   );
   const exposed = [...secretsOf(next)].filter((name) => isSharedSecret(live, name)).map((name) =>
     `The live release gives ${name} to its programs: set new passwords after this deploy`
   );
-  return [...opened, ...closed, ...exposed];
+  return [...newlyPublic, ...newlyProtected, ...exposed];
 }
 
-/** Refuses to remove a password by a rollback to a release that the operator has not named. */
+/**
+ * Refuses a rollback that would make a protected URL public. The caller skips this check if the
+ * operator gave a release number.
+ */
 export function checkStaysProtected(record: AppRecord, { number, application }: Release): void {
   const live = releaseOf(record, record.live)?.application;
   const [name] = live === undefined ? [] : losingProtection(live, application);
@@ -53,9 +56,10 @@ export function checkStaysProtected(record: AppRecord, { number, application }: 
 }
 
 /**
- * Describes each `basicAuth` secret that an admin's release has (`granted`) and a deploy token's
- * release lacks. The token may not remove one: it would become an ordinary secret, which the
- * token's programs could read.
+ * Describes each `basicAuth` secret that `granted`, an admin's last release, has and `wanted`
+ * lacks. `wanted` comes from a token that may deploy but is not an admin. It may not remove such a
+ * secret from `basicAuth`: that would make it an ordinary secret, which the token's programs could
+ * read.
  */
 export function droppedPasswords(granted: Application, wanted: Application): string[] {
   return [...secretsOf(granted).difference(secretsOf(wanted))]

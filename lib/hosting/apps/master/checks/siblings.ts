@@ -11,9 +11,9 @@ import { abridged } from "./claims.ts";
 import { declaredByOthers } from "./neighbors.ts";
 
 /**
- * Refuses to change the `environmentOf` of a live application. The first deploy sets it, and needs
- * an admin. A deploy token therefore cannot change it to evade `checkSiblings`, or to pose as an
- * environment of another application.
+ * Refuses to change a live application's `environmentOf`, which is `shop` for `shop-staging`. The
+ * first deploy sets it, and needs an admin. A non-admin therefore cannot change it to evade
+ * `checkSiblings`, or to pose as an environment of another application.
  *
  * @throws {ClusterError} `BAD_REQUEST`.
  */
@@ -31,8 +31,9 @@ export function checkSameEnvironment(record: AppRecord, application: Application
 }
 
 /**
- * Refuses an application that shares a name with a sibling. A sibling's rollout may succeed or
- * fail, so both its live release and its new one count.
+ * Refuses an application if it shares a cluster-wide name with a sibling, or if either `uses` a
+ * port of the other. A sibling's rollout may succeed or fail, so both its live release and its new
+ * one count.
  *
  * @throws {ClusterError} `BAD_REQUEST`, naming the sibling and what they would share.
  */
@@ -58,7 +59,7 @@ export function checkSiblings(application: Application, all: Iterable<AppRecord>
   }
 }
 
-/** What an application's view says about environments. */
+/** For an application's status: which environment it is, if any, and its siblings' names. */
 export function siblingsView(
   record: AppRecord,
   all: readonly AppRecord[],
@@ -84,7 +85,7 @@ function portsUsed({ uses = [] }: Application, owner: Application): string[] {
     .map((program) => `the private port of ${JSON.stringify(program)}`);
 }
 
-/** The application file of the live release, or else of the one being rolled out, or the newest. */
+/** The `services.json` of the live release, or else of the one being rolled out, or the newest. */
 function applicationIn(record: AppRecord): Application | undefined {
   const target = record.live ?? rolloutOf(record)?.to ?? null;
   return (releaseOf(record, target) ?? record.releases[0])?.application;

@@ -12,7 +12,7 @@ import type { Host } from "../members/mod.ts";
 
 /**
  * Refuses a site that another application's rollout is opening on the same members. There is no
- * race if either application already serves it: all members then refuse the same newcomer.
+ * race if either application already serves it: all members then refuse the other application.
  *
  * @throws {ClusterError} `ROLLOUT_CONFLICT`.
  */

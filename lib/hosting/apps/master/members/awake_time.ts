@@ -3,7 +3,7 @@ import { DEPLOY_TICK_MS, RESTART_GRACE_MS } from "../../limits.ts";
 
 /**
  * Milliseconds between two readings of the clock beyond which the master counts as stalled. A
- * running master reads the clock at every tick.
+ * running master reads the clock at least every `DEPLOY_TICK_MS`.
  */
 const GAP_MS: Millis = 2 * DEPLOY_TICK_MS;
 /**
@@ -14,7 +14,8 @@ const REMEMBERED_STALLS = RESTART_GRACE_MS / GAP_MS + 1;
 
 /**
  * Measures elapsed time, minus the periods in which the master itself was stalled, as by SIGSTOP or
- * a paused VM. It receives no reports then, so ordinary timeouts would declare all members silent.
+ * a paused VM. It receives no reports from the members then, so ordinary timeouts would declare all
+ * members silent.
  */
 export class AwakeTime {
   readonly #clock: Clock;
