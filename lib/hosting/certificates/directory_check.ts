@@ -11,7 +11,7 @@ const UNTRUSTED = /invalid peer certificate.*/;
  * can reject a wrong URL before it stores the settings.
  *
  * @returns a warning if the CA is unavailable, since the outage may be temporary.
- * @throws {ClusterError} `BAD_REQUEST` if no order could succeed with these settings.
+ * @throws {ClusterError} `BAD_REQUEST` if no certificate could be ordered with these settings.
  */
 export async function checkDirectory(
   clock: Clock,

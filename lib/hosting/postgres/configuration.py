@@ -15,9 +15,9 @@ def initial_settings() -> dict[str, Any]:
     """A new database's dynamic configuration, which all copies share through Patroni's store."""
     disk_megabytes = shutil.disk_usage(VOLUME).total >> 20
     return {
-        # This is the shortest TTL that Patroni allows. With a shorter retry_timeout, it would
-        # demote the primary whenever the store is unavailable during an election of Muster's
-        # master.
+        # The TTL of the primary's leader lock is the shortest that Patroni allows. With a shorter
+        # retry_timeout, Patroni would demote the primary whenever the store is unavailable during
+        # an election of Muster's master.
         "ttl": 20,
         "loop_wait": 2,
         "retry_timeout": 9,
@@ -33,7 +33,7 @@ def initial_settings() -> dict[str, Any]:
             "parameters": {
                 "max_prepared_transactions": 100,
                 "max_slot_wal_keep_size": f"{max(256, disk_megabytes // 10)}MB",
-                # Patroni needs these, and so does each standby's monitor, which polls the primary.
+                # Patroni needs some, as does each standby's monitor.py, which polls the primary.
                 "superuser_reserved_connections": 8,
                 # Commits wait this long for a synchronous standby that has died.
                 "wal_sender_timeout": "7s",
@@ -77,7 +77,11 @@ def local_configuration(password: str) -> dict[str, Any]:
 
 
 def _addresses(variable: str) -> dict[str, str]:
-    """Where a server listens, and the relay port at which the other copies reach it."""
+    """Where a server listens, and where the other copies reach it.
+
+    `variable` names its own port, like PORT. EACH_PORT is then a base port: the nodes relay that
+    port plus N to the server of copy N.
+    """
     relay = int(os.environ[f"EACH_{variable}"]) + int(os.environ["MUSTER_COPY"])
     return {
         "listen": f"127.0.0.1:{os.environ[variable]}",

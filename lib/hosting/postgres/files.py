@@ -32,6 +32,7 @@ from layout import (
 )
 from sessions import connect, settings_for, startup_options
 
+# A new data directory is built in NEW. To swap it in, DATA is renamed to OLD, and NEW to DATA.
 NEW = VOLUME / "pg.new"
 OLD = VOLUME / "pg.old"
 # For how long a base backup may receive nothing. It first waits for a checkpoint.
@@ -67,8 +68,9 @@ def finish_swap() -> None:
 def begin_history(major: str, password: str) -> None:
     """Prepares the first copy of a generation to start as the primary.
 
-    Generation 0 is a new database. A later one begins when an operator restores a backup, moves the
-    only copy, or adopts a surviving one with `muster volume adopt`.
+    A generation is a set of copies whose data all comes from one first copy. Generation 0 is a new
+    database. A later one begins when an operator restores a backup, moves the only copy, or picks a
+    surviving one with `muster volume adopt`.
     """
     if not DATA.exists():
         if os.environ["MUSTER_GENERATION"] != "0":
@@ -78,7 +80,7 @@ def begin_history(major: str, password: str) -> None:
     # after the last restartpoint.
     if (DATA / "standby.signal").exists():
         rename(DATA / "standby.signal", DATA / "recovery.signal")
-    # The slots of an earlier generation would hold back WAL.
+    # The replication slots of an earlier generation's copies would keep WAL from being deleted.
     for slot in (DATA / "pg_replslot").glob("copy[0-9]_*"):
         shutil.rmtree(slot)
     statements = (
@@ -173,7 +175,7 @@ def _base_backup(cursor: Any, url: str, target: Path, major: str) -> None:
 
 
 def _wait_while_active(process: subprocess.Popen[bytes]) -> int:
-    """Returns the exit status. A large copy takes hours, but a silent server must end the wait."""
+    """Returns the exit status. A base backup may take hours, so only a stalled one times out."""
     switches = None
     while True:
         with suppress(subprocess.TimeoutExpired):

@@ -26,7 +26,7 @@ CLIENT_SETTINGS = {
 
 # Selects the number of connections left for ordinary clients, and a warning or NULL. The check's
 # own login does not prove that any are left, since a superuser may use a reserved connection.
-FACTS = """
+HEALTH_QUERY = """
 SELECT
   current_setting('max_connections')::int
     - current_setting('superuser_reserved_connections')::int
@@ -54,7 +54,7 @@ FROM pg_stat_archiver
 def check_server(url: str) -> str | None:
     """Raises `Failure` unless a new client could connect. Returns a warning about the settings."""
     try:
-        [(free_connections, warning)] = query(url, FACTS, settings=CLIENT_SETTINGS)
+        [(free_connections, warning)] = query(url, HEALTH_QUERY, settings=CLIENT_SETTINGS)
     except psycopg2.Error as error:
         raise Failure(f"new connections fail: {cause_of(error)}") from error
     if free_connections <= 0:

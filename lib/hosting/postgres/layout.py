@@ -16,15 +16,20 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
-# `data` is in the release's directory. The resolved path stays the same from release to release.
+# `data`, in the release's directory, leads to the volume. The resolved path stays the same from
+# release to release.
 VOLUME = Path("data").resolve()
 DATA = VOLUME / "pg"
 CONFIGURATION = VOLUME / "patroni.json"
 PASSWORD_FILE = VOLUME / "pgpass"
+# monitor.py records here how far this copy's WAL has got. `muster volume adopt` compares the copies
+# by it, so that an operator does not continue from one that lacks commits.
 POSITION = VOLUME / ".muster-position"
-# Patroni caches the shared settings in this file, and restores them from it if its store is empty.
+# The copies share their settings through Patroni's key-value store, which Muster serves. Patroni
+# caches them in this file, and restores them from it if the store is empty.
 SETTINGS = DATA / "patroni.dynamic.json"
-SERVERS = Path("/usr/lib/postgresql")
+# Has a directory for each installed major version.
+INSTALL_ROOT = Path("/usr/lib/postgresql")
 USER = "postgres"
 
 
@@ -41,7 +46,7 @@ def log(line: str) -> None:
 
 
 def is_copy(name: str) -> bool:
-    """Whether the name of a slot or a replication client is the id of a copy."""
+    """Whether the name of a replication slot or client is the id of a copy."""
     return re.match(r"copy\d_", name) is not None
 
 
@@ -59,7 +64,7 @@ def data_major() -> str:
 
 
 def cached_settings() -> dict[str, Any]:
-    """The shared settings as this copy's Patroni last read them. It needs no quorum."""
+    """The shared settings as this copy's Patroni last read them, even if the store is down."""
     try:
         return dict(json.loads(SETTINGS.read_text()))
     except (OSError, ValueError):
@@ -69,15 +74,15 @@ def cached_settings() -> dict[str, Any]:
 def program(name: str, major: str | None = None) -> str:
     """The path of one of PostgreSQL's programs, by default for the version of this copy's files."""
     major = major or data_major()
-    if not (SERVERS / major / "bin/postgres").exists():
+    if not (INSTALL_ROOT / major / "bin/postgres").exists():
         advice = f"run muster machine upgrade --install postgresql-{major}"
         raise Failure(f"PostgreSQL {major} is not installed: {advice}")
-    return str(SERVERS / major / "bin" / name)
+    return str(INSTALL_ROOT / major / "bin" / name)
 
 
 def installed_majors() -> list[str]:
     """The major versions of PostgreSQL on this host, oldest first."""
-    names = [path.parents[1].name for path in SERVERS.glob("*/bin/postgres")]
+    names = [path.parents[1].name for path in INSTALL_ROOT.glob("*/bin/postgres")]
     return sorted(filter(str.isdigit, names), key=int)
 
 
@@ -124,6 +129,7 @@ def request(
 
 def copy_status(copy: str) -> Any:
     """Fetches a copy's readiness and lag from its status endpoint, which monitor.py serves."""
+    # $EACH_STATUS_PORT is a base port: the node relays that port plus N to the endpoint of copy N.
     port = int(os.environ["EACH_STATUS_PORT"]) + copy_number(copy)
     return request("GET", f"http://{os.environ['MUSTER_TCP_HOST']}:{port}/", None, "", 15)[1]
 

@@ -5,15 +5,15 @@
  * | owns                                       | file                                     |
  * | ------------------------------------------ | ---------------------------------------- |
  * | a copy's program                           | `serve.py`, `patroni_main.py`            |
- * | its answers to the node                    | `monitor.py`, `health.py`                |
+ * | its status endpoint, which the node polls  | `monitor.py`, `health.py`                |
  * | creating, cloning and backing up its files | `files.py`                               |
  * | the settings that it starts with           | `configuration.py`                       |
- * | the commands' side on a member             | `admin.py`, `settings.py`                |
+ * | the server side of `muster postgres`       | `admin.py`, `settings.py`                |
  * | checking and applying a new setting        | `setting_rules.py`, `setting_rollout.py` |
  * | switchovers, and who may be promoted       | `roles.py`                               |
  * | replication slots                          | `slots.py`                               |
  * | the packages that a host needs             | `requirements.py`                        |
- * | paths, connections and the store           | `layout.py`, `sessions.py`, `store.py`   |
+ * | paths, connections and Patroni's store     | `layout.py`, `sessions.py`, `store.py`   |
  *
  * @module
  */
@@ -50,7 +50,7 @@ export interface TemplateOptions {
   readonly major?: number | undefined;
 }
 
-/** The secret from which the passwords of linked applications are derived. */
+/** The secret from which `muster postgres link` derives each application's password. */
 export const LINK_KEY = "POSTGRES_LINK_KEY";
 /** The command for the system's Python. Another one on the `PATH` would lack Patroni's packages. */
 export const PYTHON: readonly string[] = ["/usr/bin/python3", "-B"];
@@ -86,7 +86,7 @@ export function packScripts(): Packed {
 
 /** What a database's `services.json` would say. */
 export function applicationOf({ name, copies, port, on, major }: TemplateOptions): Application {
-  // These are base ports: copy N is reached at each of them plus N.
+  // The base ports of PostgreSQL, Patroni's API and `monitor.py`. Copy N is at the base plus N.
   const each = { PORT: port + 8, API_PORT: port + 18, STATUS_PORT: port + 28 };
   return readApplication({
     name,

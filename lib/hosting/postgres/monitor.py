@@ -40,7 +40,8 @@ POLL_SECONDS = 1
 SLOTS_SECONDS = 5
 # For how long the primary counts as reachable after it has answered. Also the HTTP timeout.
 FRESH_SECONDS = 5
-# The interval between writes of the position file. A new timeline or role is written at once.
+# The interval between writes of POSITION, the file that says how far this copy's WAL has got. A new
+# timeline or role is written at once.
 POSITION_SECONDS = 10
 # A standby within this lag counts as ready: as the synchronous one, it would barely delay commits.
 NEAR_BYTES = 16 << 20
@@ -49,7 +50,7 @@ FULL_BYTES = 64 << 20
 START_FAILED = "PostgreSQL does not start: see muster logs"
 
 # The end of the primary's WAL, and how much of that a standby has confirmed.
-POSITIONS = """
+WAL_OFFSETS_QUERY = """
 SELECT (pg_current_wal_flush_lsn() - '0/0')::bigint, (max(flush_lsn) - '0/0')::bigint
 FROM pg_stat_replication WHERE application_name = %s
 """
@@ -68,9 +69,11 @@ class Monitor:
         # How much WAL this standby has, as the primary sees it. `None` if it is not connected.
         self.confirmed_byte: int | None = None
         self._health = Health()
+        # A message that names the copies that a failover waits for, if this one is not eligible.
         self._failover_wait: str | None = None
         self._slot_warning: str | None = None
         self._api = f"http://127.0.0.1:{os.environ['API_PORT']}"
+        # The end of the primary's WAL, as a byte offset.
         self._primary_byte = 0
         self._primary_seen_at = -float("inf")
         self._has_caught_up = False
@@ -145,6 +148,7 @@ class Monitor:
         return self._standby_answer(state, byte)
 
     def _standby_answer(self, state: dict[str, Any], byte: int) -> tuple[bool, dict[str, object]]:
+        # "cluster_unlocked" is how Patroni says that no copy has the leader key.
         if state.get("cluster_unlocked") and not self.is_streaming:
             return self._unready(self._failover_wait or "there is no primary")
         if not self.is_streaming:
@@ -202,6 +206,8 @@ class Monitor:
         the WAL offset at which it became synchronous, and its current offset. Roles rank above that
         offset, because the primary and the latest synchronous standby have every acknowledged
         commit, even if the offset that they last recorded is lower.
+
+        The generation grows when the copies start again from a single one, as after a restore.
         """
         history = [int(os.environ["MUSTER_GENERATION"]), timeline]
         synchronous_from = self._position[3] if self._position[:2] == history else 0
@@ -262,10 +268,11 @@ class Monitor:
         return bool(state) and (state["role"], state["state"]) != ("primary", "running")
 
     def _follow_primary(self) -> None:
+        """Polls the primary for its WAL offset and this copy's, while this copy is a standby."""
         cursor = connect()
         with closing(cursor.connection):
             while self._is_standby:
-                cursor.execute(POSITIONS, [os.environ["MUSTER_COPY_ID"]])
+                cursor.execute(WAL_OFFSETS_QUERY, [os.environ["MUSTER_COPY_ID"]])
                 self._primary_byte, self.confirmed_byte = cursor.fetchone()
                 self._primary_seen_at = time.monotonic()
                 time.sleep(POLL_SECONDS)

@@ -1,10 +1,10 @@
 /** The bounds of the etcd-compatible store for Patroni, each with its unit and rationale. */
 
-/** Bytes of JSON in one application's keys: with its history, they fit in one frame. */
+/** Bytes of JSON in one application's keys: with its history, they fit in one wire frame. */
 export const APP_STORE_BYTES = 262_144;
 /** Bytes of JSON in the changes that watches can replay: about a minute of Patroni's writes. */
 export const APP_STORE_HISTORY_BYTES = 65_536;
-/** Leases of one application: each process needs one, and a restart leaves one behind. */
+/** Leases of one application: each Patroni needs one, and a restart leaves one behind. */
 export const APP_STORE_LEASES = 64;
 /** Seconds of the shortest lease: etcd raises a shorter TTL to this too. */
 export const APP_LEASE_MIN_SECONDS = 2;

@@ -4,7 +4,7 @@
  *
  *     program ─ HTTP on loopback ─► gateway/ ─ muster.apps-etcd ─► master/ ─► the store table
  *
- * Each application has its own keys, revisions and leases, apart from the cluster's key space, so
+ * Each application has its own keys, revisions and leases, separate from those of `muster kv`, so
  * key permissions do not apply. Every node loads the replicated table (`store_table.ts`) and
  * `messages.ts`; the two directories load lazily. The bounds are in `limits.ts`.
  *

@@ -59,15 +59,18 @@ export interface StoreChange extends Partial<Pick<AppStore, "leases" | "compacte
   readonly keys: readonly StoredKey[];
 }
 
-/** Changes a store, or with `null` deletes it, if it is still at `version`. */
+/** Changes or deletes a store, provided that it is still at `version`. */
 export interface StoreCommand {
   /** The command's type. */
   readonly type: "appstores-write";
-  /** The store's name: `APP`, or `APP/VOLUME_ID/GENERATION` if it has a volume with `copies`. */
+  /**
+   * The store's name: `APP`, or `APP/VOLUME_ID/GENERATION` if it has a volume with `copies`. The
+   * generation changes when the copies start again from a single one, as after a restore.
+   */
   readonly app: string;
   /** The store's current version. */
   readonly version: number;
-  /** The change. */
+  /** The change, or `null` to delete the store. */
   readonly change: StoreChange | null;
 }
 

@@ -19,11 +19,13 @@ export interface ImageRequest {
   /** The id of the member that is to get the release's files. */
   readonly member: string;
   /**
-   * The deploy's `plan` request. An image is pulled only for a deploy that the master would accept.
+   * The deploy's `plan` request, which is its dry run. An image is pulled only for a deploy that
+   * the master would accept.
    */
   readonly plan: AppOperations["plan"][0];
   /**
-   * Whether to look up the tag again. An application with volumes otherwise keeps its live image.
+   * Whether to ask the registry which image the tag names now. An application with volumes
+   * otherwise keeps its live image.
    */
   readonly refresh?: boolean;
 }

@@ -25,7 +25,10 @@ export function throughEntrypoint(
   return [...entrypoint, ...command.length > 0 ? command : cmd];
 }
 
-/** The image's exposed port, if it has exactly one. It is the default of a program's `listen`. */
+/**
+ * The image's exposed port, if it has exactly one. A program is assumed to listen there, unless its
+ * `listen` option names another port.
+ */
 export function onlyPortOf({ ports }: ImageConfig): number | undefined {
   return ports.length === 1 ? ports[0] : undefined;
 }

@@ -22,9 +22,12 @@ export interface ImageConfig {
   readonly hasHealthcheck: boolean;
 }
 
-/** The image of a release with `image` or `runtime`. Its layers are among the release's files. */
+/**
+ * The image that a release's `services.json` names as `image`, or as the `runtime` on which the
+ * uploaded files run. Its layers are among the release's files.
+ */
 export interface ReleaseImage {
-  /** A full reference, or the path of an archive or Dockerfile. */
+  /** The image's full name in a registry, or the path of an archive or Dockerfile. */
   readonly source: string;
   /** `sha256:…` of what the tag named in the registry; for an archive, the image ID. */
   readonly digest: string;

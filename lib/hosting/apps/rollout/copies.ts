@@ -29,7 +29,10 @@ interface CopiesObserved {
   member(id: NodeId): (CopyHost & { readonly report: AppReport | undefined }) | undefined;
 }
 
-/** What a rollout does next: switch more copies, wait, or fail because the release is unproven. */
+/**
+ * What a rollout does next: switch more copies, wait, or fail (`unproven`) because the copies did
+ * not become healthy in time.
+ */
 export type CopiesTurn =
   | { readonly type: "switch"; readonly rollout: Rollout }
   | { readonly type: "wait" }
@@ -95,7 +98,8 @@ function progressOf(record: AppRecord, rollout: Rollout, observed: CopiesObserve
 }
 
 /**
- * The program with `tcp.primary` in the release that the copies switch to. An undeploy has none.
+ * The replicated program of the release that the copies switch to: the one with `tcp.primary`, the
+ * check that says which copy is the primary. An undeploy has none.
  */
 function replicatedProgram(
   record: AppRecord,
@@ -105,7 +109,9 @@ function replicatedProgram(
   return release && programsOf(release.application).find(({ plan }) => plan.tcp?.primary);
 }
 
-/** Decides the turn if the health of the finished copies does not matter; otherwise `undefined`. */
+/**
+ * Decides what is next if the health of the finished copies does not matter; otherwise `undefined`.
+ */
 function turnWithoutHealthCheck(progress: Progress): CopiesTurn | undefined {
   const [next] = progress.waiting;
   if (next === undefined) return undefined;
@@ -137,8 +143,8 @@ function turnAfterHealthCheck(progress: Progress, program: AppProgram): CopiesTu
 
 /** Why the finished copies do not count as healthy yet, if they do not. */
 function readinessObstacle({ rollout, finished, primary, waitedMs }: Progress): string | undefined {
-  // The release is not to blame for a copy that was already broken, or busy with a long clone, nor
-  // for the successor of an unready primary. The rollout waits only briefly for those.
+  // The release is not to blame for a copy that was already broken, or still cloning the primary,
+  // nor for the successor of an unready primary. The rollout waits only briefly for those.
   const isGracePeriod = waitedMs < COPY_FAILOVER_MS;
   const checked = finished
     .filter(({ role }) => role === "primary" || role === "standby")
@@ -149,7 +155,10 @@ function readinessObstacle({ rollout, finished, primary, waitedMs }: Progress): 
   return primary === undefined && checked.length > 0 ? "there is no primary" : undefined;
 }
 
-/** Why the primary must not stop yet, if it is next. It waits only if a standby is ready. */
+/**
+ * Why the primary must not stop yet, if it is next. If a standby is ready, the rollout waits until
+ * one can also take over.
+ */
 function switchoverObstacle({ copies, primary, waiting }: Progress): string | undefined {
   const isPrimaryNext = primary !== undefined && waiting[0] === primary;
   const hasReadyStandby = copies.some((copy) => copy !== primary && copy.isReady);
@@ -177,16 +186,19 @@ export function withStaggeredRevert(
 ): Rollout {
   const mayBeInUse = copiesOf(record, observed)
     .filter((copy) => copy.isReady || copy.isUnreported || copy.role === "primary");
-  const spared = before.members
+  const revertedLater = before.members
     .filter(({ id, state }) =>
       state === "switched" && mayBeInUse.some(({ member }) => member.id === id)
     );
-  const members = failed.members.map((each) => spared.find(({ id }) => id === each.id) ?? each);
+  const members = failed.members.map((each) =>
+    revertedLater.find(({ id }) => id === each.id) ?? each
+  );
   return { ...failed, members };
 }
 
 function copiesOf(record: AppRecord, observed: CopiesObserved): CopyView[] {
-  // No copy runs until an operator adopts one, so the order does not matter.
+  // No copy runs until an operator picks one with `muster volume adopt`, so the order does not
+  // matter.
   if (copiedVolume(record)?.[1].copies.needsAdoption) return [];
   return copyViews(record, (id) => {
     const status = observed.member(id);

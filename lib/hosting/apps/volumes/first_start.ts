@@ -3,8 +3,8 @@
  * if it finds any files, so the next start would look healthy on a half-initialized database.
  *
  * A new volume has a setup file beside it. Before the first start, that file gets a fingerprint of
- * the volume's contents, and a successful start deletes it. If it is still there and the contents
- * have changed, the setup was interrupted.
+ * the volume's contents, and a successful start deletes the file. If it is still there and the
+ * contents have changed, the setup was interrupted.
  */
 import { createHash } from "node:crypto";
 import type { Application } from "../config/mod.ts";
@@ -15,7 +15,10 @@ import type { VolumeDisk } from "./volume_disk.ts";
 /** A volume is `new` until a first start changes its files, and `done` once a start succeeds. */
 export type SetupState = "new" | "unfinished" | "done";
 
-/** Prefixes the fingerprint once a first start has begun. Later changes are attributed to it. */
+/**
+ * Prefixes the fingerprint once a first start has begun. Any later change of the volume is
+ * attributed to that start.
+ */
 const STARTED = "started ";
 
 /**

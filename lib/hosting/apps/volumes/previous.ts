@@ -5,7 +5,7 @@
 import { isoTime } from "../../../base/core/mod.ts";
 import type { PreviousPlace, VolumePlace } from "./messages.ts";
 
-/** The id of the one copy that version 0.5.0 kept. Any other id is a time in UTC. */
+/** The id of `NAME.previous`, which Muster 0.5.0 wrote. Any other id is a time in UTC. */
 export const UNDATED = "undated";
 
 /** The directory of a previous copy. It cannot clash with a volume, whose name never has a dot. */

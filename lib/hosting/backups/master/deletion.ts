@@ -67,7 +67,7 @@ export async function prune(
 
 /**
  * Deletes the last backups of an application or volume that is no longer backed up, which retention
- * would otherwise keep forever. Runs that have not expired keep theirs until they do.
+ * would otherwise keep forever. A run that has not expired keeps those parts until it expires.
  */
 export async function forget(
   session: Session,
@@ -115,7 +115,10 @@ export async function forget(
   };
 }
 
-/** The entries of earlier `forget` commands, except for parts that have no snapshot left. */
+/**
+ * The parts that earlier `forget` commands named, each with the number of the latest run at that
+ * time. Parts that have no snapshot left are omitted.
+ */
 function earlierForgotten(
   { dependencies }: Session,
   snapshots: readonly Snapshot[],

@@ -1,6 +1,9 @@
 /**
  * Backs up the files of an application's releases, as one restic snapshot. The master reuses the
  * snapshot of the previous backup run if it can, and otherwise asks members until one succeeds.
+ *
+ * The snapshot's tag `files` identifies the live release's files, and its `kept` tags those of all
+ * its releases, including the earlier ones that a rollback may need.
  */
 import { type AppRecord, releaseOf } from "../../apps/mod.ts";
 import type { Saved, SavedReleases } from "../member/mod.ts";
@@ -14,13 +17,16 @@ interface ReleasesRequest {
   /** The previous run's snapshot of the releases. It is reused if it holds all the current ones. */
   readonly known: Snapshot | undefined;
   readonly tags: readonly string[];
-  /** The ids of the members newer than 0.5.0. Only they fetch and verify earlier releases. */
+  /**
+   * The ids of the members that run a Muster newer than 0.5.0. Only they fetch and verify earlier
+   * releases.
+   */
   readonly upgraded: ReadonlySet<string>;
 }
 
 /** The snapshot, and the earlier releases that it lacks. */
 interface StoredReleases extends Saved {
-  /** The releases that could not be stored this time. They make the run partial. */
+  /** The releases that could not be stored this time. The run is then reported as `partial`. */
   readonly missed: Omission[];
   /**
    * The releases that no member has any more. They do not make the run partial, since the cluster

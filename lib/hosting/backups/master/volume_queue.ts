@@ -5,13 +5,13 @@ import { SLOW_COMMAND_MS } from "../limits.ts";
 /** Matches the out-of-space errors of Muster, of a `backup` command and of restic. */
 const FULL_DISK = /disk lacks|disk is full|no space left/i;
 
-/** A volume that a run is to store. */
+/** A volume that a backup is to store. */
 export interface QueuedVolume {
   /** Whether the volume has a `backup` command, like `pg_dump`, whose output is stored. */
   readonly hasCommand: boolean;
   /**
    * Stores the volume, and resolves to an error message if that fails. It never rejects.
-   * `isConcurrent` tells the member not to cancel the jobs that it is still running.
+   * Unless `isConcurrent` is set, the member first cancels any backup work that it is still doing.
    */
   save(isConcurrent: boolean): Promise<string | undefined>;
 }

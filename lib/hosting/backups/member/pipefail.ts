@@ -4,14 +4,15 @@
  *
  * `set -o pipefail` alone would break two kinds of correct script: those where a stage stops
  * reading early, and those with a search (`grep` or `diff`), for which status 1 is no error.
- * Searches are wrapped in a function. A script that cannot be handled runs as it is, with a note.
+ * Searches are wrapped in a shell function that accepts that status. A script that cannot be
+ * handled runs as it is, and the operator gets a note.
  */
 
 /** The exit status after SIGPIPE: the next stage has stopped reading, as in `ls | head -1`. */
 const BROKEN_PIPE = 141;
 /** What the command prints first if no shell can check its pipelines. */
 export const NO_PIPEFAIL = "the pipelines of its backup command are not checked: install bash";
-const CLOSES_EARLY = "the pipelines of its backup command are not checked, as one may close " +
+const EARLY_CLOSE_NOTE = "the pipelines of its backup command are not checked, as one may close " +
   "early: move that one into a script file";
 
 /** The usual causes of SIGPIPE. With `pipefail`, `if` and `&&` would take it for a failure. */
@@ -45,7 +46,7 @@ const UNWRAPPED_SEARCH = new RegExp(
   String.raw`(?<!muster_search [\w/]*|[\w.-])(?:[efpz]?grep|diff)${UP_TO_PIPE}`,
   "s",
 );
-const MAY_FIND_NOTHING = "the pipelines of its backup command are not checked, as grep or diff " +
+const SEARCH_NOTE = "the pipelines of its backup command are not checked, as grep or diff " +
   "may exit with 1: move that one into a script file";
 const SEARCH_FUNCTION = 'muster_search() { "$@" || [ $? = 1 ]; }; ';
 
@@ -80,9 +81,11 @@ export function withPipefail(
   const [shell = "", flag, script = "", name = shell, ...args] = words;
   const isPiped = /(?:^|\/)(?:ba)?sh$/.test(shell) && flag === "-c" && /[^|]\|[^|]/.test(script);
   if (!isPiped) return { words };
-  if (EARLY_CLOSERS.some((pattern) => pattern.test(script))) return { words, note: CLOSES_EARLY };
+  if (EARLY_CLOSERS.some((pattern) => pattern.test(script))) {
+    return { words, note: EARLY_CLOSE_NOTE };
+  }
   const checked = withSearchesAllowed(script);
-  if (checked === undefined) return { words, note: MAY_FIND_NOTHING };
+  if (checked === undefined) return { words, note: SEARCH_NOTE };
   return { words: [shell, "-c", LAUNCHER, shell, BASH_PRELUDE, checked, name, ...args] };
 }
 

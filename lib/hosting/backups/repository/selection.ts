@@ -1,4 +1,7 @@
-/** Picks the backup run to restore or verify, from `--at`, `--backup` and `--cluster`. */
+/**
+ * Picks the backup run to restore or verify, from `--at`, `--backup` and `--cluster`. A run is one
+ * backup of a cluster. Its parts include the cluster's state, and each volume.
+ */
 import { ClusterError, isoTime } from "../../../base/core/mod.ts";
 import type { RunChoice } from "../protocol/mod.ts";
 import { type Run, runId } from "./catalog.ts";
@@ -18,7 +21,7 @@ export interface Selection {
  *
  * @param history oldest first.
  * @param part a part that the run must hold, like `state` or `volume:shop/uploads`.
- * @throws {ClusterError} if an id names a run without the part.
+ * @throws {ClusterError} if `choice.id` names a run without the part.
  */
 export function selectRun(
   history: readonly Run[],

@@ -2,6 +2,9 @@
  * The master's reconciler for replicated volumes (those with `copies`). It drops the copies of
  * members that are gone for good, records which copy is the primary, moves that role off drained
  * members, and adds copies until there are enough.
+ *
+ * In a volume's record, `holder` is the member of the last known primary, `hasBegun` says that the
+ * first copy has become the primary, and `epoch` is a number that grows with each new copy.
  */
 import { messageOf, type Metric, type Millis, type NodeId } from "../../../../base/core/mod.ts";
 import type { NodeContext } from "../../../../base/part/mod.ts";
@@ -71,7 +74,7 @@ export class CopyKeeper {
     return copyViews(record, (id) => this.#roster.host(id));
   }
 
-  /** Why the last attempt to add a copy failed, and whether a database needs an update. */
+  /** Why the last attempt to add a copy failed, and whether `muster postgres update` is due. */
   notes(record: AppRecord): string[] {
     const live = copiedVolume(record) && releaseOf(record, record.live);
     const update = live && postgresUpdateNote(record.name, live.message);
@@ -106,6 +109,7 @@ export class CopyKeeper {
       this.#nextSwitchoverAt.delete(record.name);
       return record;
     }
+    // No copy runs while the files move, or until an operator picks one with `muster volume adopt`.
     if (volume.movingTo || volume.copies.needsAdoption) return record;
     const next = this.#decide(record, name, volume);
     return next === undefined ? record : withVolume(record, name, next);
@@ -203,8 +207,8 @@ export class CopyKeeper {
     this.#additions.set(record.name, addition);
     if (addition.created) return withCopy(volume, addition.created.member, addition.created.epoch);
     if (clock.now() < addition.retryAt) return undefined;
-    // The target of a move is not a candidate until it has reported. Without this wait, the copy
-    // could go to another member.
+    // `next` is the target of a `muster volume move`. It is not a candidate until it has reported
+    // to this master, so without this wait the copy could go to another member.
     if (volume.copies.next !== undefined && !this.#roster.hasAllReports()) return undefined;
     const candidates = this.candidates(record).filter(({ id }) => !copyOf(volume, id));
     const member = candidates.find(({ id }) => id === volume.copies.next) ??
@@ -224,8 +228,8 @@ export class CopyKeeper {
     addition: Addition,
   ): void {
     const { rpc, node: { ports: { clock } } } = this.#dependencies;
-    // After a restore of the cluster's state, a disk may have a later epoch than the record. The
-    // current time exceeds that epoch too.
+    // The member writes the epoch to the directory's marker file. After a restore of the cluster's
+    // state, a disk may have a later epoch than the record. The current time exceeds that one too.
     const epoch = Math.max(volume.epoch + 1, Math.floor(clock.wallTime()));
     const marker = { id: volume.id, epoch };
     addition.retryAt = Infinity;
@@ -239,7 +243,7 @@ export class CopyKeeper {
     });
   }
 
-  /** The members that can run a copy now, the best first. */
+  /** The members that can run a copy now, the least loaded first. */
   candidates(record: AppRecord): NamedMember[] {
     const input = this.#placer.liveInput(record);
     return holderCandidates(input).flatMap((id) => {

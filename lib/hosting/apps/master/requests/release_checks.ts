@@ -1,4 +1,9 @@
-/** Decides whether an application may switch to a release, by a deploy or a rollback. */
+/**
+ * Decides whether an application may switch to a release, by a deploy or a rollback.
+ *
+ * Isolation means that a member runs programs in a sandbox. An approval lets a member that is not
+ * allowed to vote have an application's files and secrets.
+ */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { heldError } from "../../../../cluster/state/mod.ts";
 import { APP_STORE_TABLE } from "../../patroni_store/mod.ts";
@@ -48,7 +53,7 @@ export interface Proposal {
    * The container image. It is absent while a deploy is planned before the image has been pulled.
    */
   readonly image?: ReleaseImage | undefined;
-  /** The members that may not vote, but that the deploy approves to run the application. */
+  /** The members that the deploy approves to run the application. */
   readonly approve?: readonly string[] | undefined;
   /** The member that a deploy wants its new volumes on. */
   readonly volumeOn?: string | undefined;
@@ -56,14 +61,19 @@ export interface Proposal {
 
 /** A proposal that the records and the members allow. */
 export interface Checked extends Room {
-  /** The application's record, with the new approvals and without the releases that must go. */
+  /**
+   * The application's record, with the new approvals and without the releases that are deleted to
+   * make room.
+   */
   readonly record: AppRecord;
   readonly notes: string[];
 }
 
 /** A checked proposal, with what its rollout needs. */
 export interface Planned extends Checked {
-  /** The schedules that the release takes over from an operator. */
+  /**
+   * The release's schedules that already exist, although the live release does not declare them.
+   */
   readonly adopted: string[];
   readonly secrets: PinnedSecrets;
   readonly volumes: VolumePlan | undefined;
@@ -100,8 +110,8 @@ export class ReleaseChecks {
     this.checkReady(before);
     checkSameEnvironment(before, application);
     if (this.#isRestricted) this.#checkDeployToken(apps, proposal);
-    const stray = isDeploy && application.migrate !== undefined && strayNote(before);
-    if (stray) throw new ClusterError("ROLLOUT_CONFLICT", stray);
+    const migrationConflict = isDeploy && application.migrate !== undefined && strayNote(before);
+    if (migrationConflict) throw new ClusterError("ROLLOUT_CONFLICT", migrationConflict);
     const approved = this.#withApproved(before, approve);
     this.#checkClusterSupport(proposal, approved);
     checkSiblings(application, apps.values());
@@ -126,7 +136,7 @@ export class ReleaseChecks {
     return { ...room, record, notes };
   }
 
-  /** Runs `check`, and then asks for the application's secrets, volumes and queues. */
+  /** Runs `check`, then picks the secrets' versions, plans the volumes and checks the queues. */
   async plan(apps: Records, proposal: Proposal): Promise<Planned> {
     const { kind, application, volumeOn } = proposal;
     const dependencies = this.#dependencies;
@@ -146,7 +156,8 @@ export class ReleaseChecks {
   }
 
   /**
-   * Throws while an application is on hold after a restore, or is busy, as with another rollout.
+   * Throws while an application waits for `muster resume` after a restore, or is busy, as with
+   * another rollout.
    */
   checkReady(record: AppRecord): void {
     if (this.#dependencies.hold.holds(`app:${record.name}`)) {
@@ -165,12 +176,18 @@ export class ReleaseChecks {
     return next;
   }
 
-  /** The application as it is stored: without `admin`, it is marked to run only in isolation. */
+  /**
+   * The application as it is stored. If the token lacks `admin`, it is marked to run only in
+   * isolation.
+   */
   stored(application: Application): Application {
     return this.#isRestricted ? withIsolationMark(application) : application;
   }
 
-  /** A token without `admin` may claim only what an admin has granted, and needs isolation. */
+  /**
+   * A token without `admin` needs isolation, and must stay within the application's grant: the
+   * resources, such as domains and ports, that an admin's latest deploy of it claimed.
+   */
   #checkDeployToken(apps: Records, { before, application }: Proposal): void {
     checkGrant(before, application, apps.values());
     this.#versions.check("operations", "A token without admin needs");

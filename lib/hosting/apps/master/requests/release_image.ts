@@ -56,7 +56,8 @@ const releaseImage = object({
 
 /**
  * Throws `BAD_REQUEST` unless a request's `image` is well-formed, and is the image that the
- * application file names. A `plan` may omit it, because the first plan precedes the pull.
+ * application file names. A `plan` request, the dry run before a deploy, may omit it, because the
+ * first one is sent before the image is pulled.
  */
 export function checkRequestedImage(
   { op, image }: AppRequest<"plan" | "deploy">,
@@ -81,7 +82,8 @@ export function checkRequestedImage(
 
 /**
  * The part of a deploy's plan that a pull needs: the image in use, and the version of the secret
- * with the registry's login. No release pins that secret, so changing it restarts nothing.
+ * with the registry's login. No release records a version of that secret, so changing it restarts
+ * nothing.
  */
 export async function imagePlan(
   secrets: AppSecrets | undefined,

@@ -1,6 +1,7 @@
 /**
  * The master's rules for `muster volume move` and `muster volume adopt` on a replicated volume (one
- * with `copies`). They keep an operator from discarding the latest data by accident.
+ * with `copies`). They keep an operator from discarding the latest data by accident. To adopt a
+ * copy is to make its files the source of all the others.
  */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import {
@@ -29,8 +30,8 @@ export function movesWithFiles(
 ): boolean {
   const [only, other] = copies;
   if (only === undefined || other !== undefined) return false;
-  // The moved files become the source of all later copies. A leftover standby may lack writes, so
-  // the operator has to choose it explicitly, with `muster volume adopt`.
+  // The moved files become the source of all later copies. A copy that was not the last primary
+  // (`holder`) may lack writes, so the operator must choose it with `muster volume adopt`.
   if (only.member.id !== volume.holder?.id) return false;
   if (from !== undefined && from !== only.member.name && from !== only.member.id) return false;
   // The `CopyKeeper` may be adding a standby on the target, which the move would race with.
@@ -109,7 +110,10 @@ export function checkAdoption(
   );
 }
 
-/** The names of the members that may have a copy, but whose files the master has not `seen`. */
+/**
+ * The names of the members that may have a copy, but are not among those that have reported its
+ * files (`seen`).
+ */
 function unseenMembers(
   volume: VolumeRecord | undefined,
   copies: readonly CopyView[],
@@ -118,7 +122,8 @@ function unseenMembers(
 ): string[] {
   const recorded = copies.map(({ member }) => member);
   const lastPrimary = volume?.copies?.hasBegun && volume.holder ? [volume.holder] : [];
-  // A record that was restored from a backup lacks later copies, so any silent member may have one.
+  // A record that was restored from a backup lacks the copies that were added later, so any member
+  // that has not listed its volumes may have one.
   const silent = hosts.filter((host) => host.copies === undefined);
   // Members are compared by name, because they have new ids after a restore of the cluster.
   const names = new Set([...recorded, ...lastPrimary, ...silent].map(({ name }) => name));

@@ -34,7 +34,8 @@ export async function setupStateOn(
 }
 
 /**
- * Checks the volumes that a deploy adds to the live release, and returns notes for the operator.
+ * Checks the volumes that a deploy has and the live release lacks, and returns notes for the
+ * operator.
  *
  * @throws {ClusterError} if the application must not start on one of them.
  */
@@ -51,7 +52,8 @@ export async function firstStartNotes(
     if (source || copies || named(live?.volumes, name)) continue;
     const place = { app: record.name, name };
     const holder = named(record.volumes, name)?.holder;
-    // A volume without a holder, such as one with `perMember`, is used wherever it has a directory.
+    // The holder is the member that the record assigns the volume to. A volume without one, as with
+    // `perMember`, is used wherever it has a directory.
     const holders = hosts.filter((host) => copyOn(host, place) && host.id === (holder ?? host).id);
     needsSetup ||= holders.length === 0;
     for (const host of holders) {

@@ -1,6 +1,9 @@
 /**
  * The master's entry point for Patroni's etcd requests. It checks that the calling member may use
  * an application's store, passes the request to that store, and deletes obsolete stores.
+ *
+ * A replicated volume has a separate store for each generation. A new generation begins when its
+ * copies start again from a single one, as after a restore.
  */
 import {
   ClusterError,
@@ -107,8 +110,9 @@ export class AppStores {
       throw new ClusterError("FORBIDDEN", `This member runs no program of ${app} with "etcd"`);
     }
     const [, volume] = copiedVolume(record) ?? [];
-    // A dropped copy must not take part in Patroni's elections. Checking its member is enough,
-    // because a member gets a new copy only after the programs on its old one have ended.
+    // A copy that was removed from the record must not take part in Patroni's elections. Checking
+    // its member is enough, because a member gets a new copy only after the programs on its old one
+    // have ended.
     if (volume !== undefined && (volume.copies.needsAdoption || !copyOf(volume, member.id))) {
       throw new ClusterError("FORBIDDEN", `This member has no current copy of ${app}`);
     }

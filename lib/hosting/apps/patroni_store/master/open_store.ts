@@ -18,7 +18,7 @@ import type { AppStore, AppStoreTable, StoreCall, StoreCommand, StoredLease } fr
 import * as operations from "./operations.ts";
 import * as requests from "./requests.ts";
 
-/** What the master needs of the table. */
+/** The replicated table of all stores. `copy` is this node's replica of it. */
 export type StoreTable = Pick<
   AgreedTable<AppStoreTable, StoreCommand>,
   "copy" | "read" | "propose"
@@ -28,10 +28,11 @@ export type StoreTable = Pick<
  * One application's store, for one term of the master.
  *
  * As in etcd, a keep-alive is not written to the log, so a slow disk does not delay it. A lease
- * still never ends early: a quorum confirms this master before each renewal, and any later master
- * restarts every lease with its full TTL.
+ * still never ends early: before each renewal a quorum confirms that this node is still the master,
+ * and any later master restarts every lease with its full TTL.
  */
 export class OpenStore {
+  /** The store's name in the table, which starts with the application's name. */
   readonly #app: string;
   readonly #ports: Pick<Ports, "clock" | "random">;
   readonly #table: StoreTable;
@@ -92,8 +93,8 @@ export class OpenStore {
   /** Returns the store once a quorum has confirmed that it is current. */
   async #read(): Promise<AppStore> {
     await this.#table.read();
-    // The read also succeeds on a follower. If this node has become one, the store is closed by
-    // now.
+    // The read also succeeds on a Raft follower, so it does not prove that this node is still the
+    // master. If it is not, the store has been closed by now.
     this.#closed.signal.throwIfAborted();
     this.#syncLeaseTimers();
     return this.#table.copy.of(this.#app);

@@ -96,7 +96,10 @@ export function expire(store: AppStore, id: number): Decision {
   return { response: {}, change: { ...deletionOf(store, keys), leases } };
 }
 
-/** The events that a watch has missed up to the store's revision. */
+/**
+ * The events of a watch from its `start_revision` on. Cancels the watch if the history no longer
+ * goes back that far.
+ */
 export function replay(store: AppStore, watch: Watch): JsonObject {
   const start = Number(watch.start_revision ?? 0) || store.revision + 1;
   if (start < store.compacted) {

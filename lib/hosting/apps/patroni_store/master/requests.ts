@@ -85,7 +85,7 @@ const comparison = object({ key, target: oneOf("CREATE", "MOD", "VALUE") }, {
   value: bytes,
 });
 
-/** `kv/range`. Even a `serializable` read needs a quorum. */
+/** `kv/range`. Unlike in etcd, even a `serializable` read needs a quorum. */
 export const RANGE: Shape<KeyRange> = object({ key }, { range_end: bytes, serializable: boolean });
 /** `kv/put`. */
 export const PUT: Shape<Put> = object({ key }, { value: bytes, lease: int64 });

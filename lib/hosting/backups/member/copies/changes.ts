@@ -13,9 +13,11 @@ import { compactSet, type Listed, rowsOf } from "./listing.ts";
 
 /** What `make` passes to `check`, in `copies/work/plan.json`. */
 export interface Plan {
-  /** When this read began, in Unix milliseconds. */
+  /** When `make` began to prepare for this read, in Unix milliseconds. */
   readonly startedAt: number;
-  /** The files and directories that copies will replace, so that their changes do not matter. */
+  /**
+   * The files and directories that a restore replaces with copies, so their changes do not matter.
+   */
   readonly covered: string[];
   /**
    * The directories that `make` copied files from and listed again, in `copies/work/captured`. For
@@ -99,7 +101,7 @@ function findChangedEntries({ plan, covered, stored }: Comparison, findings: Fin
     const isObject = isGitObject(path, covered);
     if (stored && !stored.has(path === "." ? "/data" : `/data/${path}`)) {
       findings.differing.add(path);
-      // A missing object matters only if its repository still exists: Git servers keep creating
+      // A missing Git object matters only if its repository still exists: Git servers keep creating
       // and deleting temporary clones.
       const isNeeded = isObject && statOf(join("data", path, "../../../HEAD")) !== undefined;
       if (isNeeded) findings.loss ??= `Git replaced ${path} while it was read`;

@@ -58,7 +58,7 @@ export function inodeOf({ dev, ino }: Deno.FileInfo): string {
   return `${dev} ${ino}`;
 }
 
-/** The size of a file without its holes. */
+/** The size of a file without its holes: the ranges of a sparse file that take no disk space. */
 export function usedBytes({ size, blocks }: Deno.FileInfo): number {
   const allocated = (blocks ?? Infinity) * 512;
   return size - allocated >= HOLE_BYTES ? allocated : size;

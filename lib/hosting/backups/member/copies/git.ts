@@ -1,6 +1,7 @@
 /**
  * Keeps the Git repositories in a volume consistent in its backup. Their references are copied
- * before restic reads the objects, so no restored reference points to an object that came too late.
+ * before restic reads the objects, so no restored reference points to an object that the backup
+ * lacks.
  *
  * `changes.ts` would notice a push and cause another read. That is not enough for a server with
  * many repositories, where some repository gets a push during every read.
@@ -45,8 +46,9 @@ export function isGitObject(path: string, copied: ReadonlySet<string>): boolean 
 
 /**
  * Copies a path from `referencesBeside`, recursively. A lock file or a missing path gets no copy,
- * which makes a restore delete it. Returns `false` if the path cannot be copied, so that restic's
- * version must be used. `onUnsettled` gets each directory that never stopped changing.
+ * which makes a restore delete it. Returns `false` if the path cannot be copied, so that a restore
+ * keeps what restic read from the volume. `onUnsettled` gets each directory that never stopped
+ * changing.
  */
 export function copyReferences(path: string, onUnsettled: (path: string) => void): boolean {
   const directories = new Map<string, Deno.FileInfo>();

@@ -4,12 +4,12 @@
 export const BUSY_MS = 60_000;
 /** Milliseconds within which the clock of a file system advances: two kernel ticks at 100 Hz. */
 export const FILE_TICK_MS = 20;
-/** Milliseconds to wait for that clock if timestamps are whole seconds: FAT counts in twos. */
+/** Milliseconds to wait for that clock if timestamps are whole seconds: FAT has 2 s steps. */
 export const COARSE_TICK_MS = 2_000;
 /** Bytes of one read: larger ones are no faster. */
 export const COPY_BYTES = 1_048_576;
 /**
- * Bytes of holes from which a file counts as sparse. A restore runs `fallocate` for each sparse
+ * Bytes of holes that a file needs to count as sparse. A restore runs `fallocate` for each sparse
  * file, which is not worth it for less.
  */
 export const HOLE_BYTES = 65_536;
@@ -18,7 +18,10 @@ export const HOLE_BYTES = 65_536;
  * restic compares every file with every pattern.
  */
 export const EXCLUDED_DATABASES = 256;
-/** Milliseconds before a backup in which a change marks a file as busy: it may change again. */
+/**
+ * Milliseconds before a backup's start: a file that has changed since then counts as busy, because
+ * it may change again while restic reads it.
+ */
 export const RECENT_MS = 60_000;
 /** Bytes of busy files that are copied before restic reads a volume: a second or two of work. */
 export const BUSY_BYTES = 256 * 2 ** 20;

@@ -5,7 +5,7 @@
 import { chunksOf, type Entry, isUndecodable, versionOf } from "./files.ts";
 import { COPY_BYTES } from "./limits.ts";
 
-/** An entry as it was before restic's run. */
+/** A file or directory as it was before restic read it. `version` comes from `versionOf`. */
 export type Listed = [path: string, version: string, isDirectory: boolean];
 
 /** Writes a file of `Listed` rows. */

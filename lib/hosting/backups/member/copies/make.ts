@@ -41,8 +41,9 @@ export interface Prepared {
 }
 
 /**
- * Makes the copies, and lists the volume for `check`. Databases are copied first, so that the files
- * that their rows refer to, such as uploads, already exist when the rest is read.
+ * Makes the copies, and lists the volume so that `changes.ts` can tell what changes afterwards.
+ * Databases are copied first, so that the files that their rows refer to, such as uploads, already
+ * exist when the rest is read.
  *
  * `roomBytes` is the free disk space, and `since` the start of the backup in Unix milliseconds.
  */
@@ -82,7 +83,7 @@ export async function make(roomBytes: number, since: number): Promise<Prepared> 
   return { bytes: bytes + busy.bytes, damaged: databases.damaged, undecodable };
 }
 
-/** Prepares the output of a `backup` command, which needs no copies. */
+/** Measures the output of a volume's `backup` command, like `pg_dump`. It needs no copies. */
 export function measure(): Prepared {
   let isEmpty = true;
   const found = survey((entry) => isEmpty &&= !hasContent(entry));
@@ -99,7 +100,8 @@ function hasContent({ path, info }: Entry): boolean {
 
 /**
  * Writes the lists of paths that `merge` works through. Sorting puts `db` before `db-wal`. That
- * matters because `merge` deletes a database's side files when it replaces the database.
+ * matters because `merge` deletes a database's `-wal`, `-shm` and `-journal` when it replaces the
+ * database.
  */
 function writeInstructions(paths: readonly string[], { sparse }: Survey): void {
   Deno.writeTextFileSync("copies/paths.json", JSON.stringify([...new Set(paths)].sort()));
@@ -164,7 +166,11 @@ interface BusyCopies {
   readonly directories: string[];
 }
 
-/** Copies the recently changed files of the directories in which an earlier read met changes. */
+/**
+ * Copies the recently changed files of the directories in `busy.json`. The node lists there those
+ * that changed during restic's earlier attempts to read the volume. `covered` has the paths that
+ * the copies of databases and Git references already account for.
+ */
 function copyBusy(covered: ReadonlySet<string>, roomBytes: number, since: number): BusyCopies {
   using listing = new ListingWriter("copies/work/captured");
   const copies: BusyCopies = { bytes: 0, paths: [], directories: [] };

@@ -68,7 +68,7 @@ export function sideFileKind(
     : "foreign";
 }
 
-/** The write-ahead log and journal of a database, as far as it has them. */
+/** The paths of a database's write-ahead log (WAL) and rollback journal, if they exist. */
 export function logsOf(path: string): string[] {
   return LOGS.filter((suffix) => sideFileKind(`data/${path}`, suffix) === "sqlite")
     .map((suffix) => path + suffix);
@@ -143,7 +143,8 @@ async function copyIfIdle(path: string): Promise<string[] | undefined> {
  * In WAL mode the connection fails with an I/O error, after it has the lock but before it would
  * create the WAL. The lock keeps a closing program from deleting an existing WAL, so a second
  * connection can run SQLite's backup API without creating one. Like any reader, it registers in
- * `-shm`. `readonly_shm` would avoid that write, but stalls if a program reconnects for each write.
+ * `-shm`. SQLite's option `readonly_shm` would avoid that write, but stalls if a program reconnects
+ * for each write.
  */
 async function copyUnderLock(path: string): Promise<void> {
   const file = `data/${path}`;

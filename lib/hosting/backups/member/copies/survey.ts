@@ -28,7 +28,7 @@ export interface Survey {
   bytes: number;
   /** The SQLite databases. */
   readonly databases: Map<string, Deno.FileInfo>;
-  /** The references of Git repositories. None is inside another. */
+  /** The paths in Git repositories that refer to objects, like `refs`. None is inside another. */
   readonly references: Set<string>;
   /** The files with holes. */
   readonly sparse: string[];
@@ -41,7 +41,7 @@ export interface Survey {
 /** Walks the volume. `onEntry` gets every entry, which saves the caller a second walk. */
 export function survey(onEntry: (entry: Entry) => void): Survey {
   const found: Survey = { bytes: 0, databases: new Map(), references: new Set(), sparse: [] };
-  const linked = new Set<string>();
+  const countedInodes = new Set<string>();
   for (const entry of walk()) {
     onEntry(entry);
     const { path, info } = entry;
@@ -55,8 +55,8 @@ export function survey(onEntry: (entry: Entry) => void): Survey {
       for (const each of referencesBeside(path)) found.references.add(each);
       if (isDatabase(`data/${path}`, info)) found.databases.set(path, info);
     }
-    if (linked.has(inodeOf(info))) continue;
-    if (Number(info.nlink) > 1) linked.add(inodeOf(info));
+    if (countedInodes.has(inodeOf(info))) continue;
+    if (Number(info.nlink) > 1) countedInodes.add(inodeOf(info));
     found.bytes += usedBytes(info);
     if (usedBytes(info) < info.size) found.sparse.push(path);
   }
