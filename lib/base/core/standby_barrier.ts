@@ -1,8 +1,9 @@
 /** SQL that keeps Muster from acting on PostgreSQL rows that a failover could still undo. */
 
 /**
- * PostgreSQL backends that may wait for the standby at once, enforced by as many advisory locks. A
- * backend keeps waiting even after its client has gone, so retries could use up all connections.
+ * The most PostgreSQL backends that may wait for the standby at once: each must first take one of
+ * this many advisory locks. A backend keeps waiting even after its client has gone, so without a
+ * limit, retries could use up all connections.
  */
 const WAITING_BACKENDS = 8;
 

@@ -120,6 +120,7 @@ async function queryHealth(
     const timeoutMs = Math.min(leftMs, quorumReadMs(profile));
     // Any key will do: a linearizable read needs a fresh response from a majority.
     const body: Json = { op: "get", key: "health" };
+    // A voter may be relaying for the node that is checked. The read must still go to that node.
     const relayed = id === client.node.id ? {} : { node: id };
     const error = await client.call({ service: KEY_VALUE_SERVICE, body, timeoutMs, ...relayed })
       .then(() => undefined, (thrown) => ClusterError.from(thrown));
@@ -130,8 +131,8 @@ async function queryHealth(
     reasons.push(...listOf(consensus, "blockedBy").map((name) => `the disk of ${name} is stalled`));
     if (check.isWaiting) reasons.push(...unservedApplications(deploys));
   } else if (isMember) {
-    const said = Array.isArray(notes) ? notes.map(String) : [];
-    reasons.push(...(said.length > 0 ? said : ["There is no master"]));
+    const statusNotes = Array.isArray(notes) ? notes.map(String) : [];
+    reasons.push(...(statusNotes.length > 0 ? statusNotes : ["There is no master"]));
   }
   const warnings = listOf(deploys, "failed")
     .map((app) => `${name} cannot start the application ${app}: see muster releases ${app}`);

@@ -31,7 +31,8 @@ export interface TokenView {
   readonly expiresAt: Millis | null;
   readonly note: string;
   /**
-   * Whether it was stored on a host that has since been removed. Always false with a 0.5.0 master.
+   * Whether it was stored on a host that has since been removed. Always false if the master runs
+   * Muster 0.5.0.
    */
   readonly isOrphaned: boolean;
 }

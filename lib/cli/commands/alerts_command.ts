@@ -110,6 +110,7 @@ const listCommand: Command = {
       ? table.split("\n")
       : ["There are no channels: see muster alerts add --help"];
     lines.push(...view.silences.map((silence) => silenceLine(silence, now)));
+    // A held cluster was restored from a backup, and has not been resumed yet.
     if (view.isHeld) lines.push("The cluster is held, and sends nothing until muster resume");
     print(args, context, view, lines);
     return EXIT.done;

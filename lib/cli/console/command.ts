@@ -31,6 +31,7 @@ export const consoleCommand: Command = {
   async run(args, context) {
     const { output, ports } = context;
     const port = portOf(args, "port") ?? 0;
+    // "every" handles all fatal signals that can be caught, not only SIGINT and SIGTERM.
     using shutdown = shutdownSignal(context, timeoutOf(args), "every");
     const { signal } = shutdown;
     const bounds = { signal, withinMs: timeoutOf(args) };
@@ -41,6 +42,7 @@ export const consoleCommand: Command = {
     const { LocalConsole } = await import("../../http/mod.ts");
     const listen = await context.listenForHttp();
     await using server = new LocalConsole(ports(), cluster, listen, port);
+    // A link signs in only one browser, so each use prints a new link.
     const printLink = (label: string): void => {
       const url = server.link(() => printLink("For another browser"));
       output.out(args.isOn("json") ? jsonLine({ url }) : `${label}: ${url}`);

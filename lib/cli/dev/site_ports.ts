@@ -3,15 +3,17 @@ import { DEV_PORT_OFFSET } from "./limits.ts";
 
 /**
  * Assigns local ports, by program name, to the HTTPS programs whose certificates exist only in a
- * cluster. `muster dev` serves them over plain HTTP and ignores the host name, so each site needs
- * its own port. Programs that serve different paths of one site share a port.
+ * cluster. `muster dev` serves them over plain HTTP and ignores the host name, so each site (a host
+ * name and port) needs its own port. Programs that serve different paths of one site share a port.
  */
 export function sitePorts(plans: readonly ProgramPlan[]): Map<string, number> {
-  const taken = new Set(plans.flatMap(({ http }) => http && !needsCluster(http) ? http.port : []));
+  const taken = new Set(
+    plans.flatMap(({ http }) => http && !needsClusterCertificate(http) ? http.port : []),
+  );
   const bySite = new Map<string, number>();
   const byProgram = new Map<string, number>();
   for (const { name, http } of plans) {
-    if (http === undefined || !needsCluster(http)) continue;
+    if (http === undefined || !needsClusterCertificate(http)) continue;
     let free = http.port < 1_024 ? http.port + DEV_PORT_OFFSET : http.port;
     while (taken.has(free)) free++;
     const sites = (http.hosts ?? [""]).map((host) => `${host.toLowerCase()}:${http.port}`);
@@ -24,6 +26,6 @@ export function sitePorts(plans: readonly ProgramPlan[]): Map<string, number> {
   return byProgram;
 }
 
-function needsCluster({ tls }: HttpOptions): boolean {
+function needsClusterCertificate({ tls }: HttpOptions): boolean {
   return tls === "auto" || (tls !== undefined && "certSecret" in tls);
 }

@@ -9,7 +9,9 @@ export function needsWebProgram(): UsageError {
   return new UsageError("--domain needs a Dockerfile, or a Procfile with a web process");
 }
 
-/** Returns the file's text with the program `web` served at `names`, or unchanged without names. */
+/**
+ * Rewrites `services.json` to serve the program `web` at the domains in `names`, if there are any.
+ */
 export function withDomain(text: string, names: readonly string[]): string {
   if (names.length === 0) return text;
   const file = JSON.parse(text);

@@ -28,6 +28,7 @@ export interface Database {
 
 /** Returns the application as a database, or `undefined` if it is not one. */
 export function databaseIn(view: AppView): Database | undefined {
+  // `muster postgres` marks the releases that it deploys by their message.
   const message = view.releases.find(({ number }) => number === view.live)?.message;
   const volume = view.volumes?.find(({ name }) => name === "data");
   const port = view.privatePorts?.[0]?.port;
@@ -54,6 +55,7 @@ export function warnBeforeMove(session: AppSession, copies: readonly CopyView[])
 /** A command of `admin.py`. */
 export interface AdminRequest {
   readonly app: string;
+  /** The script's arguments, starting with the command's name. */
   readonly words: readonly string[];
   /** The action for the error message, such as "switch over" in "Cannot switch over: …". */
   readonly purpose: string;

@@ -27,7 +27,9 @@ import {
   type TemplateOptions,
 } from "../../hosting/postgres/mod.ts";
 
+/** The default port of a cluster's first database. */
 const FIRST_PORT = 15_432;
+/** The distance between default ports. Each database reserves `PORT_SPAN` consecutive ports. */
 const PORT_STEP = 100;
 
 /** `postgres create`. It continues an earlier attempt, and leaves a live database as it is. */
@@ -64,7 +66,7 @@ export async function create(args: ParsedArguments, context: CommandContext): Pr
   });
 }
 
-/** `postgres update`: deploys this version's template. */
+/** `postgres update`: deploys the template that is built into this version of Muster. */
 export async function update(args: ParsedArguments, context: CommandContext): Promise<number> {
   const [name = ""] = args.positionals;
   const copies = copiesIn(args);

@@ -11,12 +11,12 @@ import { POSTGRES_COMMAND_MS } from "../limits.ts";
 import { jsonLine } from "../terminal/mod.ts";
 import { findDatabase, runAdmin } from "./database.ts";
 
-/** What `admin.py` prints for a link. */
+/** The JSON that the database's script `admin.py` prints for `link` and `relink`. */
 interface Linked {
   readonly url: string;
   /** Whether the role may log in with the password in the URL. */
   readonly works: boolean;
-  /** Why a connection has just failed. */
+  /** Why the script's test connection failed, if it did. */
   readonly refusal?: string;
 }
 
@@ -39,6 +39,7 @@ export async function link(args: ParsedArguments, context: CommandContext): Prom
       JSON.parse,
     );
 
+  // Both create a missing role and database. "relink" also resets an existing role's password.
   const linked = await run(shouldReplace ? "relink" : "link");
   const { url, works } = linked;
   const { secrets } = await askSecrets<{ secrets: SecretView[] }>(args, context, {
@@ -50,6 +51,7 @@ export async function link(args: ParsedArguments, context: CommandContext): Prom
     throw new ClusterError("BAD_REQUEST", `${reason}: --replace changes that`);
   }
   const values = { [secret]: url };
+  // With `keep`, the request fails with COMPARE_FAILED if the secret has another value.
   const set = await askSecrets<SecretsSet>(args, context, {
     op: "set",
     app,

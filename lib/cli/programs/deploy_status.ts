@@ -43,6 +43,7 @@ export function deployStatus(reports: Reports): DeployStatus {
   const risks = apps.flatMap(({ name: app, risks = [] }) =>
     risks.map((risk) => ({ app, ...risk }))
   );
+  // A volume's `path` is `null` if the live release does not declare it.
   const replicated = apps.flatMap(({ volumes = [] }) => volumes)
     .flatMap(({ app, name, path, replication }) =>
       replication && path !== null ? { volume: `${app}/${name}`, ...replication } : []

@@ -38,7 +38,9 @@ export async function rollSecrets(
   const say = (line: string) => {
     if (!args.isOn("json")) context.output.out(sanitize(line));
   };
+  // `set.rolling` names the secrets whose new values are being rolled out.
   const view = set.rolling.length > 0 ? await briefView(args, context, app) : undefined;
+  // A held application was restored from a backup, and does not start until `muster resume`.
   if (view?.isHeld) {
     say(`${app} is held, and will start ${outcome}`);
     return { isRolledOut: false };
@@ -47,7 +49,9 @@ export async function rollSecrets(
   const warnings = view?.warnings ?? [];
   warnings.map(warningLine).forEach(say);
   const shouldWait = set.rolling.length > 0 && !args.isOn("detach");
+  // `behind` names the members that have missed the rollout.
   const { behind = [] } = shouldWait ? await awaitRollout(args, context, app, set) : set;
+  // An override is a `muster stop` or `muster scale` that is still in effect after the rollout.
   const { overrides = [], lines = [] } = shouldWait ? await keptOverrides(args, context, app) : {};
   lines.forEach(say);
   if (behind.length > 0 && !args.isOn("detach")) {
@@ -92,6 +96,8 @@ async function awaitRollout(
     }
   } catch (thrown) {
     const { code, message, details = {} } = ClusterError.from(thrown);
+    // Drop `outcome: "unknown"`, or the printed error would add that the operation may have taken
+    // effect. The change is known to be stored.
     const { outcome: _outcome, ...shown } = details;
     const what = shouldRetry(thrown)
       ? "The change is stored, but the result of its rollout is unknown (see muster secret list)"

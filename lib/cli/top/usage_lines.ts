@@ -32,7 +32,7 @@ export function hostLines(
   return tableLines(HOST_HEADER, rows, [1, 2, 3, 4, 5, 6], paint, maxLines);
 }
 
-/** The table of programs, the largest first, in at most `maxLines` lines. */
+/** The table of programs, by descending memory usage, in at most `maxLines` lines. */
 export function programLines(
   view: NumbersView | undefined,
   paint: Paint,

@@ -29,7 +29,7 @@ export class LogSyncs {
     return oldest === undefined ? 0 : this.#clock.now() - oldest;
   }
 
-  /** Makes a change to the store. */
+  /** Runs `change`, which writes to the store, and reports it to `onSynced` once it is durable. */
   write(change: () => void): void {
     this.#startTimes.push(this.#clock.now());
     change();

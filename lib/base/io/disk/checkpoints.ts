@@ -21,6 +21,7 @@ export class Checkpoints {
   readonly #database: DatabaseSync;
   readonly #sql: Sql;
   readonly #wal: WalFile;
+  /** Disk space that is set aside, so that commits still succeed on a full disk. */
   readonly #reserve: SpaceReserve;
   readonly #file: DatabaseFile;
   /**
@@ -47,6 +48,7 @@ export class Checkpoints {
     if (!this.#wal.hasFrames(pages)) return;
     if (isBusy) yield prefetchStep(() => this.#wal.prefetchFrames());
     this.#sql.outsideTransaction(() => this.#copyPages());
+    // The flag is false if the pages could not be copied.
     if (!this.#isRestarting) return;
     this.#needsWal = true;
     yield this.#file;

@@ -20,8 +20,9 @@ onmessage = ({ data: { path, inode } }) => {
 /**
  * Syncs the file of an open SQLite database.
  *
- * Closing any descriptor of that file releases SQLite's POSIX lock, and the runtime's asynchronous
- * syncs each close a duplicate. So a worker thread, started on first use, keeps one open.
+ * Closing any descriptor of that file releases SQLite's POSIX lock, and each of Deno's
+ * asynchronous syncs duplicates the descriptor and then closes the duplicate. So background syncs
+ * run in a worker thread, which starts on first use and keeps its descriptor open.
  */
 export class DatabaseFile implements Syncable {
   readonly #path: string;

@@ -14,7 +14,7 @@ import type { WalFile } from "./wal_file.ts";
  * data can be detected. That record must never claim more than is durable.
  */
 export interface RecordUpdate {
-  /** The summary once the change is durable. */
+  /** Given the summary before the change (`held`), returns the one for when it is durable. */
   after(held: Held): Held;
   /** If the change removes Raft log entries, the index of the last entry that stays. */
   readonly keepsThrough?: number | undefined;
@@ -50,12 +50,13 @@ export class GroupCommit {
   #waiting: { readonly steps: Iterator<Syncable, void>; readonly file: Syncable } | undefined;
   /** Syncs in flight. Even if `flush` has synced their file since, an error breaks the store. */
   readonly #backgroundSyncs = new Set<Promise<void>>();
-  /** Set while syncs run in the background. */
+  /** Receives the error of a background sync. While it is unset, `write` blocks for its sync. */
   #onFailure: ((error: unknown) => void) | undefined;
   /** When the running background sync began. */
   #syncingSince = Infinity;
+  /** Until when the disk counts as busy, after a slow sync. */
   #busyUntil = 0;
-  /** Until when the last prefetch is assumed to be in the page cache. */
+  /** Until when the file pages that commits touch, once prefetched, are assumed to stay cached. */
   #cachedUntil = 0;
   /** Set after a failure: the disk's contents are unknown, so no retry may appear to succeed. */
   isBroken = false;
@@ -70,7 +71,7 @@ export class GroupCommit {
     return now < this.#busyUntil || now - this.#syncingSince > BUSY_SYNC_MS;
   }
 
-  /** See `Store.syncInBackground`. Without a handler, changes block again. */
+  /** Makes `write` return before its change is durable. With `undefined`, `write` blocks again. */
   syncInBackground(onFailure: ((error: unknown) => void) | undefined): void {
     this.#onFailure = onFailure;
   }
@@ -89,7 +90,7 @@ export class GroupCommit {
     if (this.#onFailure === undefined) this.flush();
   }
 
-  /** Updates the record once the changes so far are durable. */
+  /** Updates the `FolderRecord` once the changes so far are durable. */
   note(update: RecordUpdate): void {
     const { record } = this.#parts;
     const last = this.#open ?? this.#committed;
@@ -97,14 +98,14 @@ export class GroupCommit {
     else record.noteSoon(update.after(record.held));
   }
 
-  /** See `Store.whenDurable`. */
+  /** Calls back once all changes so far are durable, which may be at once. */
   whenDurable(callback: () => void): void {
     const last = this.#open ?? this.#committed;
     if (last === undefined) callback();
     else last.durable.promise.then(callback);
   }
 
-  /** See `Store.flush`. */
+  /** Blocks until all changes so far are durable. */
   flush(): void {
     this.#guarded(() => {
       while (this.#waiting !== undefined) {

@@ -9,7 +9,10 @@ export interface Syncable {
   syncInBackground(): Promise<void>;
 }
 
-/** Lets a commit wait for a prefetch as it does for a sync. A blocking commit skips it. */
+/**
+ * Wraps a prefetch (a read that fills the page cache) as a `Syncable`, so that a commit waits for
+ * it as it does for a sync. A blocking commit skips it.
+ */
 export function prefetchStep(prefetch: () => Promise<unknown>): Syncable {
   // The read or write that needs those pages reports any error.
   return { sync() {}, syncInBackground: () => prefetch().then(() => {}, () => {}) };

@@ -18,14 +18,20 @@ const LEVELS = {
 } as const;
 const OOM_MAX = 1_000;
 
-/** Milliseconds in which Linux accepts one unprivileged change of an autogroup, machine-wide. */
+/**
+ * Milliseconds before the first retry to set the niceness of an autogroup, which is a session's
+ * scheduling group. In that time, Linux accepts only one unprivileged change, machine-wide.
+ */
 const AUTOGROUP_FIRST_MS: Millis = 100;
 /** Milliseconds between later attempts, at most. */
 const AUTOGROUP_LONGEST_MS: Millis = 4_000;
 /** Attempts for one process: they span a minute, in which hundreds of workers get their turn. */
 const AUTOGROUP_ATTEMPTS = 20;
 
-/** The lowest best-effort level. In the idle class, a busy database would starve its own backup. */
+/**
+ * The lowest disk priority in the best-effort class of ionice(1). In the idle class, a busy
+ * database would starve its own backup.
+ */
 const IONICE = "-c 2 -n 7";
 
 /**
@@ -41,7 +47,8 @@ printf '%s\\0' "$(works nice -n 1)" "$(works ionice ${IONICE})" "$(nice)" "$oom"
 
 /**
  * Ranks processes below the node for CPU, disk and memory, which needs no privileges. Shells do it,
- * since Deno opens `/proc` only with `--allow-all`. What this machine lacks is skipped.
+ * since Deno opens `/proc` only with `--allow-all`. A setting that this machine does not support is
+ * skipped.
  */
 export class Priorities {
   readonly #nice: string;
@@ -90,11 +97,11 @@ export class Priorities {
   lowerSession(child: Deno.ChildProcess, guard: Guard, priority: ProcessPriority): void {
     if (priority === "node" || !this.#hasAutogroups) return;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const attempt = (earlier: number) => {
+    const attempt = (retries: number) => {
       void guard.setAutogroup(child.pid, LEVELS[priority].nice);
-      if (earlier + 1 === AUTOGROUP_ATTEMPTS) return;
-      const pauseMs = backoffMs(AUTOGROUP_FIRST_MS, AUTOGROUP_LONGEST_MS, earlier);
-      timer = setTimeout(() => attempt(earlier + 1), pauseMs * (0.5 + Math.random()));
+      if (retries + 1 === AUTOGROUP_ATTEMPTS) return;
+      const pauseMs = backoffMs(AUTOGROUP_FIRST_MS, AUTOGROUP_LONGEST_MS, retries);
+      timer = setTimeout(() => attempt(retries + 1), pauseMs * (0.5 + Math.random()));
     };
     attempt(0);
     void child.status.then(() => clearTimeout(timer));

@@ -5,7 +5,7 @@ import { filesOfCommand, filesOfScript, type InvokedFile, isShell } from "./invo
 import { readIsolatedFile } from "./read_isolated_file.ts";
 import { isBrokenByCrlf } from "./script_header.ts";
 
-/** Names that are looked up for one process. */
+/** The most file names from one process's command and scripts that are looked for on disk. */
 const MAX_LOOKUPS = 256;
 /** Files that are read for one process. With isolation, each takes a few milliseconds. */
 const MAX_READS = 8;
@@ -17,8 +17,8 @@ const ORDINARY_EXIT_CODES: readonly (number | null)[] = [0, null, 130, 137, 143]
 type Invocation = Pick<ProgramStart, "command" | "cwd" | "env" | "isolation">;
 
 /**
- * A line for the output of a process that has ended, if it ran a script that was saved on Windows
- * in a way that is misread here. Such a script is not refused, since it may still do its job.
+ * A hint to append to the output of a process that has ended, if it ran a script in a Windows
+ * format that Unix misreads. Such a script is not refused, since it may still do its job.
  *
  * @param code its exit code. After a failure, the scripts that its scripts run are checked too.
  * @param isLogged whether its output goes to a log. If not, a caller may parse the output, so
@@ -48,7 +48,10 @@ export function windowsScriptNote(
   return undefined;
 }
 
-/** Interpreters other than shells accept CRLF and a byte order mark, except in the `#!` line. */
+/**
+ * Names the Windows format that breaks a script, if any. Interpreters other than shells accept CRLF
+ * and a byte order mark, except in the `#!` line.
+ */
 function misreadFormat(text: string, by: InvokedFile["by"]): string | undefined {
   // Read as UTF-8, UTF-16 has an undecodable byte order mark, and a NUL beside each character.
   if (/^(\ufffd{2})?\0?([^\0]\0){2}/.test(text)) return "the Windows encoding UTF-16";

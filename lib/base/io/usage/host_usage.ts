@@ -5,7 +5,10 @@ import type { HostCpu, HostMemory } from "../../core/mod.ts";
 import { TICK_MS } from "../processes/mod.ts";
 import { bytesIn, type KernelFiles, numbersIn } from "./kernel_files.ts";
 
-/** The memory files of cgroup v2 and v1, and the caches that the kernel frees before it kills. */
+/**
+ * The memory files of cgroup v2 and v1. `caches` are the keys in `memory.stat` that count as
+ * available memory, since the kernel frees those caches before it runs the OOM killer.
+ */
 const MEMORY_FILES = [
   {
     limit: "memory.max",

@@ -25,7 +25,10 @@ done </proc/self/cgroup
 grep -sE '^([0-9]|cpu|Mem|RssAnon|usage_usec|(total_)?(in)?active_file|slab_reclaimable)' \\
   /proc/stat /proc/meminfo "$@" || true`;
 
-/** The relevant lines of the host's files, our cgroups' and `others`; none if unreadable. */
+/**
+ * Reads the CPU and memory lines of `/proc/stat`, `/proc/meminfo`, the node's cgroup files and the
+ * paths in `others`. Unreadable files are omitted.
+ */
 export async function readKernelFiles(others: readonly string[]): Promise<KernelFiles> {
   if (Deno.build.os !== "linux" || !mayRun("sh")) return new Map();
   return parseKernelFiles(await outputOf("sh", ["-c", SCRIPT, "sh", ...others]).catch(() => ""));

@@ -15,7 +15,10 @@ import { hostCpu, hostMemory } from "./host_usage.ts";
 import { readKernelFiles } from "./kernel_files.ts";
 import { processTrees, statusFileOf, treeUsage } from "./tree_usage.ts";
 
-/** Measures the host and the process trees of `leaders`, and omits what cannot be read here. */
+/**
+ * Measures the host, and the process tree of each process group leader in `leaders`. It omits what
+ * cannot be read on this machine.
+ */
 export async function machineUsage(leaders: readonly number[]): Promise<MachineUsage> {
   const rows = leaders.length === 0 ? [] : await processTable().catch(() => []);
   const trees = processTrees(rows, leaders);

@@ -39,6 +39,7 @@ export class AppClient implements AsyncDisposable {
     signal: AbortSignal = this.signal,
     onFailure: (error: ClusterError) => void = () => {},
   ): Promise<AppReply<Request["op"]>> {
+    // `follow` is a long poll: the master may wait this long for a rollout to change.
     const waitMs = request.op === "follow" ? request.waitMs : 0;
     const body = request as unknown as Json;
     try {
@@ -55,7 +56,10 @@ export class AppClient implements AsyncDisposable {
     }
   }
 
-  /** Like `ask`, for an operation that older versions lack. Its error then advises an upgrade. */
+  /**
+   * Like `ask`, for an operation that older versions lack. If a member is too old for it, the error
+   * advises an upgrade.
+   */
   async askNew<Request extends AppRequest<"drain" | "maintenance">>(
     request: Request,
   ): Promise<AppReply<Request["op"]>> {

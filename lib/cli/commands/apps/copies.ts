@@ -24,14 +24,17 @@ export interface CopiesWait {
   readonly endAt?: Millis;
   /** The ids of copies that are not waited for. */
   readonly ignored?: readonly string[];
-  /** A member whose copy must become ready, even if it is away or stopped. */
+  /** A member whose copy must become ready, even if the member is down or the copy is stopped. */
   readonly needed?: NodeId;
 }
 
 /** A condition that is expected to clear. */
 interface Pending {
   readonly reason: string;
-  /** How long to wait while the reason stays the same. */
+  /**
+   * How long to wait while the reason stays the same. After that, the command fails if a copy is
+   * failing or the volume is down, and otherwise succeeds.
+   */
   readonly limitMs: Millis;
 }
 
@@ -60,6 +63,7 @@ export async function awaitCopies(
     const volume = view.volumes?.find(({ replication }) => replication !== undefined);
     const { replication, problem } = volume ?? {};
     if (replication === undefined) throw new ClusterError("FAILED", `${app} has no copies`);
+    // In the phase "beginning", there is no primary only because the first copy is still starting.
     const isDown = problem !== undefined && replication.phase !== "beginning";
     downSince = isDown ? downSince ?? clock.now() : undefined;
     const isDownTooLong = downSince !== undefined && clock.now() - downSince >= NO_PRIMARY_MS;
@@ -102,13 +106,15 @@ function pendingCondition(
   { wanted, copies }: ReplicationView,
   problem: string | undefined,
 ): Pending {
+  // A copy is "away" while its member is down or silent.
   const unready = copies.filter(({ isReady, role }) => !isReady && role !== "away");
   const working = unready.find(({ role }) => role !== "stopped");
   if (working !== undefined) return { reason: copyText(working) ?? "", limitMs: Infinity };
   if (problem !== undefined) return briefWait(problem);
   if (unready[0]?.note) return briefWait(copyText(unready[0]) ?? "");
   const members = placement.find(({ mode }) => mode === "copies")?.members ?? [];
-  // A member that is excluded only because it lacks the volume can still get a missing copy.
+  // `reason` says why a member does not run the program. "volume" means only that it has no copy,
+  // so one of the missing copies can still be placed there.
   if (copies.length < wanted && members.some(({ reason }) => reason === "volume")) {
     return briefWait(`it has ${copies.length} of its ${wanted} copies`);
   }
@@ -116,8 +122,8 @@ function pendingCondition(
 }
 
 /**
- * With two ready copies, a standby should become able to take over, and the primary's status note
- * should clear.
+ * With two ready copies, a standby should become able to take over, and the primary's `note`
+ * (what it waits for, or warns of) should clear.
  */
 function pendingFailover(copies: readonly CopyView[]): Pending {
   if (copies.filter(({ isReady }) => isReady).length < 2) return NOTHING_PENDING;

@@ -25,20 +25,23 @@ import { openLocalImage } from "./local_image.ts";
 
 type Member = DeployPlan["members"][number];
 
-/** A deploy that has been planned. */
+/** A deploy for which the master has answered `request` with a `plan` of what would change. */
 export interface PlannedDeploy extends ImageOptions {
   readonly session: AppSession;
   readonly context: CommandContext;
   readonly request: ImageRequest["plan"];
   readonly plan: DeployPlan;
-  /** The members that may get the files, best first. */
+  /**
+   * The members to which the release can be uploaded: those that are up and may vote. The one that
+   * this client is connected to comes first.
+   */
   readonly holders: readonly Member[];
   readonly isDryRun: boolean;
 }
 
 /** An image that is ready to be deployed. */
 export interface PreparedImage extends Pick<ArchivedImage, "image"> {
-  /** The members that may get the upload. After a pull, that is only the member that pulled. */
+  /** The members to which the release can be uploaded. After a pull, only the one that pulled. */
   readonly holders: readonly Member[];
   /** Adds its layers to the release's files. */
   addTo(packed: Packed): Packed;
@@ -66,6 +69,8 @@ export async function prepareImage(
     holders,
     addTo(packed) {
       const manifest = withLayers(packed, layers);
+      // Adding layers rewrites the manifest's index, whose hash is `files.id`. The upload reads
+      // each object by its hash (`wanted[0]`): that index, a layer, or one of the original objects.
       const index = manifest.objects.get(manifest.files.id) as Uint8Array;
       return {
         ...packed,
@@ -85,6 +90,8 @@ async function pull(deploy: PlannedDeploy): Promise<LocatedImage> {
   const { image, pulledBytes, isKept } = reply;
   session.facts["pull"] = { member: member.name, bytes: pulledBytes };
   if (pulledBytes > 0) session.say(`Pulled ${formatBytes(pulledBytes)} on ${member.name}`);
+  // `isKept` means that the live release's image was reused without looking up its tag. A source
+  // with "@" names a digest, so it has no newer image.
   if (isKept && !image.source.includes("@")) {
     session.say("With volumes, a tag keeps its image; --pull looks for a newer one");
   }
@@ -118,7 +125,8 @@ async function askHolders<Reply>(
   deploy: PlannedDeploy,
 ): Promise<{ member: Member; reply: Reply }> {
   const { session, plan } = deploy;
-  // The image is chosen for this member's CPU architecture, so prefer one that runs the programs.
+  // The member that is asked determines the image's CPU architecture, so prefer one that will run
+  // the programs.
   const rank = ({ programs }: Member) => programs.length > 0 ? 0 : 1;
   const members = deploy.holders.toSorted((one, other) => rank(one) - rank(other)).slice(
     0,

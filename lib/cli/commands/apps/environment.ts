@@ -10,7 +10,7 @@ import { UsageError } from "../../exit_code.ts";
 import type { AppSession } from "./app_session.ts";
 import type { LocalFiles } from "./local_files.ts";
 
-/** The environments of a release's source, if it has any. */
+/** The environment that was chosen, if any, and the names of those in `services.json`. */
 export type Environments = Partial<Pick<LocalFiles, "environment" | "environments">>;
 
 /**

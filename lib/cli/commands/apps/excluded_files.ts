@@ -27,13 +27,13 @@ export interface ImageProject {
   readonly signal: AbortSignal;
 }
 
-/** A file or directory that is left out. */
+/** A file or directory that a deploy leaves out of its upload. */
 interface Exclusion {
   readonly path: string;
   readonly holdsSecrets: boolean;
 }
 
-/** A file at or below an exclusion. */
+/** A file that is excluded itself, or is inside an excluded directory. */
 interface ExcludedFile {
   readonly path: string;
   readonly size: number;
@@ -56,7 +56,8 @@ const SKIPPED = /(?:^|\/)(?:node_modules$|\.git\/(?!config$))/;
 /**
  * Returns the warnings about an image's excluded files.
  *
- * @throws {ClusterError} if a Dockerfile has copied secrets without naming them.
+ * @throws {ClusterError} if a Dockerfile has copied a file with secrets that no `COPY` or `ADD`
+ *   names, as `COPY . .` does.
  */
 export async function checkExcludedFiles(
   archive: ArchivedImage,
@@ -106,7 +107,7 @@ async function isLeak(path: string, project: ImageProject): Promise<boolean> {
   // disregard a negation below an ignored directory.
   const isAllowed = ignored.split(/\r?\n/).includes(`!${path}`);
   if (isAllowed || IN_DEPENDENCY.test(path)) return false;
-  // If the builder never saw the file, then a base image or a `RUN` has made an equal one.
+  // If the builder never saw the file, then a base image or a `RUN` has made an identical one.
   const isHidden = otherIgnoreFile === undefined && await isHiddenFromBuilder(dockerignore, path);
   return !isHidden && !await isBlank(path, project);
 }
@@ -149,18 +150,21 @@ async function listExcluded(
   { files, directory, ignored, signal }: ImageProject,
 ): Promise<{ excluded: ExcludedFile[]; isComplete: boolean }> {
   const ignoredBy = await ignoreRules(ignored, false);
+  // `outer` is the exclusion of the directory that contains `path`, if that has one.
   const exclusionOf = (
     path: string,
     isDirectory: boolean,
     outer?: Exclusion,
   ): Exclusion | undefined => {
     if (outer?.holdsSecrets) return outer;
+    // A node's data directory contains its keys.
     if (isDirectory && isDataDirectory(files, `${directory}/${path}`)) {
       return { path, holdsSecrets: true };
     }
     const name = posix.basename(path);
     const isEnvFile = !isDirectory && ENV_FILE.test(name);
-    // Inside an excluded directory, only a real environment file gets an exclusion of its own.
+    // A template such as `.env.example` never gets an exclusion of its own. Inside an excluded
+    // directory, only an environment file does.
     if (isEnvFile && TEMPLATE.test(name)) return outer;
     if (!isEnvFile && outer !== undefined) return outer;
     return ignoredBy(path, isDirectory) && { path, holdsSecrets: isEnvFile };

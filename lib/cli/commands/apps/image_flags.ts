@@ -11,11 +11,14 @@ import { UsageError } from "../../exit_code.ts";
 export interface ImageOptions {
   /** The absolute path of the directory with `services.json`. */
   readonly directory: string;
-  /** Whether `--pull` was given. */
+  /** Whether `--pull` was given, which asks the registry for a tag's newest image. */
   readonly refresh: boolean;
   /** The value of `--builder`. */
   readonly builder: string | undefined;
-  /** The field that `--image` replaces. */
+  /**
+   * The value of `--image`, as a patch for `services.json`: it replaces `image` or `runtime`,
+   * whichever the application has. Empty without that flag.
+   */
   readonly override: Pick<Application, "image" | "runtime">;
 }
 

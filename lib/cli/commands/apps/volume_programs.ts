@@ -37,7 +37,10 @@ interface Obstacle {
   readonly isStarting: boolean;
 }
 
-/** Waits until an application's programs have stayed up on a member, or returns why they do not. */
+/**
+ * Waits until an application's programs have stayed up on `holder`, the member that has its volume.
+ * Returns the reason if they do not.
+ */
 export async function awaitPrograms(
   { session, args, context, endAt }: VolumeRun,
   app: string,
@@ -70,6 +73,8 @@ function obstacleOn(
   programs: readonly MemberProgram[],
 ): Obstacle | undefined {
   const { state = "away", problem } = members.find(({ id }) => id === holder) ?? {};
+  // A "current" member runs what it should, one that is "behind" is catching up, and one that is
+  // "away" is down or silent.
   if (state !== "current") {
     const isStarting = state === "behind" && problem === undefined;
     return { reason: problem ?? `that member is ${state}`, isStarting };

@@ -39,7 +39,10 @@ export function readIni(environment: Environment, readFiles: ReadFiles): IniSect
   return sections;
 }
 
-/** The sections that apply to a process whose `NDRX_CCTAG` is `tag`. Later ones take precedence. */
+/**
+ * The sections that apply to a process whose configuration tag (`NDRX_CCTAG`) is `tag`. The tag
+ * `a/b` selects `@global`, `@global/a`, `@global/b` and `@global/a/b`. Later ones take precedence.
+ */
 export function globalSections(sections: IniSections, tag: string): Map<string, string>[] {
   const names = [GLOBAL, ...[...tag.split("/"), tag].map((each) => `${GLOBAL}/${each}`)];
   return [...new Set(names)].flatMap((name) => sections.get(name) ?? []);

@@ -11,7 +11,10 @@ import type { Budget } from "./values.ts";
 type Env = Readonly<Record<string, string>>;
 
 const POSTGRES_DRIVER = /libndrxxa(?:pq|ecpg)\b/;
-/** Identifies PostgreSQL when no driver library is named, as the XA driver is linked in. */
+/**
+ * Recognizes PostgreSQL by its open string, for a server that has its XA driver linked in and so
+ * names no driver library.
+ */
 const POSTGRES_URL = /(?<!jdbc:)postgres(?:ql)?:\/\//;
 /** The maximum depth of `${NAME}` expansion, so that a circular reference terminates. */
 const MAX_EXPANSION_DEPTH = 8;
@@ -21,10 +24,14 @@ function isXaVariable(name: string): boolean {
   return /^(?:NDRX_XA_|XATMI_(?:OPEN|CLOSE)INFO$)/.test(name);
 }
 
-/** Finds each program's database: in its ini sections, else its `<envs>`, else the environment. */
+/**
+ * Finds each program's database settings: in its ini sections, else in its `<envs>` element in
+ * `ndrxconfig.xml`, else in the environment of `muster init`.
+ */
 export class PostgresSettings {
   readonly #ini: IniSections;
   readonly #environment: Environment;
+  /** Limits the total size of the values, which `${NAME}` expansion can multiply. */
   readonly #budget: Budget;
   readonly #report: Report;
 
@@ -39,13 +46,13 @@ export class PostgresSettings {
    * Splits off a program's open string, and the variables that may hold its password.
    *
    * @param env the program's variables after conversion.
-   * @param own the program's variables under Enduro/X's original names.
+   * @param originalEnv the program's variables under Enduro/X's original names.
    * @returns `undefined` if it does not use PostgreSQL.
    */
   split(
     program: Place,
     env: Env,
-    own: ReadonlyMap<string, string>,
+    originalEnv: ReadonlyMap<string, string>,
   ): { env: Env; secrets: Env } | undefined {
     const tag = env["NDRX_CCTAG"] ?? this.#environment("NDRX_CCTAG") ?? "";
     const sections = globalSections(this.#ini, tag);
@@ -53,7 +60,7 @@ export class PostgresSettings {
       const iniValue = depth < MAX_EXPANSION_DEPTH
         ? sections.findLast((each) => each.has(name))?.get(name)
         : undefined;
-      const value = iniValue ?? own.get(name) ?? this.#environment(name);
+      const value = iniValue ?? originalEnv.get(name) ?? this.#environment(name);
       this.#budget.spend(program.line, value ?? "");
       if (iniValue === undefined) return value;
       return iniValue.replace(/\$\{(\w+)\}/g, (all, inner) => valueOf(inner, depth + 1) ?? all);

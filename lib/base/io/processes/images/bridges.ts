@@ -20,7 +20,7 @@ export class Bridges {
   readonly #closed = new AbortController();
   #connections = 0;
 
-  /** A port of 127.0.0.1 that leads to an address until `close`. */
+  /** Returns a port of 127.0.0.1 whose connections reach `address`, until `close` is called. */
   portFor(address: Address): number {
     if (address.host === LOOPBACK) return address.port;
     const listener = Deno.listen({ hostname: LOOPBACK, port: 0 });

@@ -25,7 +25,9 @@ const TERMINAL_SHELL = `${TOOLS}/shell`;
 
 /** The part of a launch that concerns the inside of the sandbox. */
 export interface Entry {
-  /** The last arguments of `bwrap`: the mounts of the tools, and the command. */
+  /**
+   * The last arguments of bubblewrap (`bwrap`): the mounts of the host's tools, and the command.
+   */
   readonly words: readonly string[];
   /**
    * The script that the sandbox's shell reads from its input. The program's environment variables
@@ -34,7 +36,7 @@ export interface Entry {
   readonly preamble: string;
 }
 
-/** How a sandbox starts its program. */
+/** How a sandbox starts its program. With `window`, the program gets a terminal of that size. */
 export function entryOf(
   start: ProgramStart & { readonly cwd: string },
   image: ImageRoot,
@@ -45,15 +47,16 @@ export function entryOf(
   const command = image.tools ? toolScript(start.command, image.tools, tools) : start.command;
   const run = startScript(command, start.cwd, env, tools.command("env"));
   const accounts = accountScripts(image, tools);
-  const last = window ? inTerminal(run, env["MUSTER_EXEC_ID"] ?? "", window, tools) : run;
+  const runProgram = window ? inTerminal(run, env["MUSTER_EXEC_ID"] ?? "", window, tools) : run;
   const cwd = shellQuoted(start.cwd);
-  // As in Docker, the layers need not have the working directory.
-  const create = image.cwd
+  // As in Docker, the working directory is created if the image lacks it.
+  const createCwd = image.cwd
     ? [`[ -e ${cwd} ] || ${shellLine(tools.command("mkdir"))} -p ${cwd}`]
     : [];
-  const preamble = `{ ${[...accounts, ...create, last].join("\n")}; }`;
+  const preamble = `{ ${[...accounts, ...createCwd, runProgram].join("\n")}; }`;
   const names: ToolName[] = ["sh", "dd", "env", "mkdir", ...image.tools ?? []];
   if (window) names.push("script", "stty", "tty", "chmod");
+  // The shell first reads the preamble from stdin. `$1` is its size, with the final line break.
   const inner = innerScript(shellLine(tools.command("dd")), NOT_FOUND);
   const shell = [...tools.command("sh"), "-c", inner, "sh", String(utf8Bytes(preamble) + 1)];
   return { words: [...tools.mounts(names), ...shell], preamble };
@@ -80,9 +83,9 @@ function toolScript(
 }
 
 /**
- * Wraps `run` in a pseudo-terminal, as `PseudoTerminal.command` does outside images. `mark` goes
- * into the environment of script(1), by which the node's guard process finds it in order to stop
- * it.
+ * Wraps `run` in a pseudo-terminal, as `PseudoTerminal.command` does outside images. script(1) gets
+ * `mark` in its environment, because the guard (the shell that stops this command's processes)
+ * finds them by that variable.
  */
 function inTerminal(run: string, mark: string, window: TerminalWindow, tools: HostTools): string {
   const call = (name: ToolName) => shellLine(tools.command(name));

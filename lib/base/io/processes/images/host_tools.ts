@@ -1,7 +1,7 @@
 /** Makes the host's shell and basic commands available inside a container image's sandbox. */
 import { posix } from "node:path";
 
-/** Where a sandbox has the host's tools and their libraries. */
+/** The directory inside a sandbox where the host's tools and their libraries are mounted. */
 export const TOOLS = "/.muster";
 /** Where the tools that build a sandbox are looked for. */
 export const SYSTEM_PATH = "/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin";
@@ -53,7 +53,7 @@ export class HostTools {
     return found;
   }
 
-  /** The options of `bwrap` that mount these tools. */
+  /** The options of bubblewrap (`bwrap`) that mount these tools. */
   mounts(names: readonly ToolName[]): string[] {
     const files = names.flatMap((name) => this.#tool(name).files);
     const targets = new Map(files.map((file) => [`${TOOLS}/${posix.basename(file)}`, file]));

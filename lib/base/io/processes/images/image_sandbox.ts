@@ -31,7 +31,7 @@ import { oneUserFilter } from "./seccomp.ts";
 import { MEMORY_NOTE, MOUNT_MEMORY, WritableLayers } from "./writable_layers.ts";
 
 /** Prints why this host cannot give a sandbox a private network, or nothing if it can. */
-const NETWORK_NEEDS = `if ! command -v pasta >/dev/null; then
+const NETWORK_CHECK_SCRIPT = `if ! command -v pasta >/dev/null; then
   echo 'pasta is missing. Install it, as in apt install passt'
 elif ! command -v ip >/dev/null; then
   echo 'ip is missing. Install it, as in apt install iproute2'
@@ -58,6 +58,8 @@ const FIXES: readonly { readonly pattern: RegExp; readonly fix: string }[] = [
  *
  *     sh (OUTER) ── bwrap ── bwrap (pid 1) ── sh (inner) ── the program
  *     sh (keeper) ── pasta
+ *
+ * The inner shell reports how the program ended, and the first shell (`OUTER`) ends the same way.
  *
  * The keeper is a shell that cleans up. It has its own session, so that the network outlasts the
  * stop signal. It reads a FIFO that the first shell and process 1 hold open. When both have ended,
@@ -102,11 +104,13 @@ export class ImageSandbox {
     if (this.#tools === undefined) throw new Error("images have not been enabled");
     const { network, hostname } = image;
     const { facts, env: { TZ } } = this.#host;
+    // The layer of a probe (a brief check) does not count towards the application's disk usage.
     const layer = this.layers.place(start.isProbe ? undefined : image.owner);
     const { scratch } = layer;
     const root = rootOf(this.#host, isolation, image, scratch);
     const cwd = image.cwd ?? start.cwd ?? isolation.release;
-    // With `runtime`, the image supplies only the system, and the code comes from the release.
+    // `image.cwd` is unset if the application has "runtime" instead of "image" in `services.json`.
+    // The image then supplies only the system, and the code comes from the release.
     const isRuntime = image.cwd === undefined;
     const env = { ...TZ && { TZ }, ...image.env, ...isRuntime && { HOME } };
     const inside = { ...start, cwd, env: withNodeAddress(start.env, network) };
@@ -135,14 +139,17 @@ export class ImageSandbox {
   }
 
   /**
-   * The scripts of a start, by variable. `MUSTER_PREPARE` runs first, on the host. It starts the
-   * keeper, which runs `MUSTER_KEEP`, and then runs `MUSTER_ENTER` in the new namespaces.
+   * The scripts that start a sandbox, by the environment variable that carries each.
+   * `MUSTER_PREPARE` runs first, on the host. It starts the keeper, which runs `MUSTER_KEEP`, and
+   * then runs `MUSTER_ENTER` in the new namespaces. Once that has configured a new network, it
+   * writes a line to the FIFO, which tells the keeper to start pasta.
    */
   #scripts(
     root: Root,
     network: OwnNetwork | undefined,
     forwards: Forwards,
   ): Record<string, string> {
+    // A sandbox that joins the network of a running process (`sharedWith`) starts no pasta.
     const created = network?.sharedWith === undefined ? network : undefined;
     const filter = oneUserFilter().map((byte) => `\\${byte.toString(8)}`).join("");
     const pasta = created && pastaScript(created, forwards, this.#host.facts.uid === "0");
@@ -181,7 +188,7 @@ ${OUTER}`,
 
   /** Runs the host's shell in an empty image. */
   async #runTrial(hasNetwork: boolean): Promise<void> {
-    const problem = hasNetwork ? (await hostShell(NETWORK_NEEDS, [])).trim() : "";
+    const problem = hasNetwork ? (await hostShell(NETWORK_CHECK_SCRIPT, [])).trim() : "";
     if (problem !== "") throw new Error(problem);
     this.#tools ??= await HostTools.find();
     const directory = this.#directory;
@@ -211,17 +218,21 @@ function bwrapOptions({ user, hostname }: ImageRoot, root: Root): string[] {
   return [...NAMESPACES, ...identity, ...ownHostname, ...descriptors, ...root.options];
 }
 
-/** The command that enters a sandbox's outer namespaces, in which it may mount. */
+/** The command that enters the namespaces in which the overlay is mounted, before `bwrap` runs. */
 function enterCommand(network: OwnNetwork | undefined): string {
   if (network?.sharedWith === undefined) {
     return `unshare --user --map-root-user --mount${network ? " --net" : ""}`;
   }
-  // If that process has no namespaces of its own yet, this fails instead of joining the host's
-  // network: Linux does not let a process enter the user namespace that it is already in.
+  // `sharedWith` is the id of the process whose network is joined. If it has no namespaces of its
+  // own yet, this fails instead of joining the host's network: Linux does not let a process enter
+  // the user namespace that it is already in.
   return `nsenter -t ${network.sharedWith} --user --net --preserve-credentials unshare --mount`;
 }
 
-/** Opens the bridges that a new network needs, and returns the ports that pasta must forward. */
+/**
+ * Returns the ports that pasta must forward from a new network to the host. pasta reaches only
+ * 127.0.0.1, so this opens a bridge (a TCP relay) for each other loopback address.
+ */
 function openForwards(network: OwnNetwork | undefined, bridges: Bridges): Forwards {
   if (network === undefined || network.sharedWith !== undefined) return new Map();
   const addresses = network.reachable().filter(({ port, inside = port }) =>

@@ -8,7 +8,7 @@ import { hostShell } from "./host_tools.ts";
  */
 const LISTENING = `[ "/proc/$1/ns/net" -ef /proc/self/ns/net ] && echo host && exit
 exec grep -hs -m 1000 ':0000 0A ' "/proc/$1/net/tcp" "/proc/$1/net/tcp6"`;
-/** 127.0.0.0/8, also mapped to IPv6, and ::1, as proc_net(5) has them. */
+/** Matches 127.0.0.0/8, its IPv6-mapped form and ::1, in the hexadecimal format of proc_net(5). */
 const LOOPBACK = /^(?:(?:0{16}FFFF0000)?\w{6}7F|0{24}01000000)$/;
 /** The most ports that a message lists, so that it stays one line. */
 const NAMED_PORTS = 5;

@@ -10,8 +10,8 @@
  * | where writable layers are, and their disk usage    | `writable_layers.ts` |
  * | the host's shell and tools inside an image         | `host_tools.ts`      |
  * | the variables, the terminal and the command        | `entry.ts`           |
- * | making changes of user and owner do nothing        | `seccomp.ts`         |
- * | a network of its own, through pasta                | `network.ts`         |
+ * | faking the success of `chown` and `setuid`         | `seccomp.ts`         |
+ * | a private network, through pasta                   | `network.ts`         |
  * | the host's loopback addresses other than 127.0.0.1 | `bridges.ts`         |
  * | whether a program listens in that network          | `listeners.ts`       |
  *

@@ -27,10 +27,13 @@ grep -sEv '^[[:space:]]*(127\\.|[0-9a-f]*:)' /etc/hosts >>upper/etc/hosts || :
 sed -E '/^nameserver.*:/d; s/^(nameserver[[:space:]]+)127\\..*/\\1${RESOLVER}/' /etc/resolv.conf \\
   >upper/etc/resolv.conf 2>/dev/null || :`;
 
-/** For each port of a sandbox's 127.0.0.1, the port of the host's that it leads to. */
+/** Maps each forwarded port of the sandbox's 127.0.0.1 to its target on the host's 127.0.0.1. */
 export type Forwards = ReadonlyMap<number, number>;
 
-/** Runs pasta for the process group `$1`, and kills that group if pasta ends. */
+/**
+ * A script that runs pasta for the network of process `$1`, and kills that process's group if pasta
+ * ends. The host's port `published` is forwarded to the program's port `listen`.
+ */
 export function pastaScript(
   { listen, published }: OwnNetwork,
   forwards: Forwards,
@@ -58,8 +61,8 @@ kill -KILL "-$1"`;
 export function configureScript({ listen }: OwnNetwork): string {
   const lowPorts = "echo 0 >/proc/sys/net/ipv4/ip_unprivileged_port_start";
   if (listen === undefined) return lowPorts;
-  // Older versions of pasta connect from 127.0.0.1, which images trust: PostgreSQL's asks for no
-  // password. This route gives those connections another source address.
+  // Older versions of pasta connect from 127.0.0.1, which images trust: the PostgreSQL image then
+  // asks for no password. This route gives those connections another source address.
   const commands = [
     "link set lo up",
     `address add ${OWN_ADDRESS}/32 dev lo`,

@@ -10,9 +10,12 @@ import { CREATE } from "../sandbox_scripts.ts";
 import { shellLine, shellQuoted } from "../shell_words.ts";
 import { TOOLS } from "./host_tools.ts";
 
-/** A prefix that lets a command ignore the modes of our own files, as root of a user namespace. */
+/**
+ * A prefix that runs a command as root of a user namespace, which bypasses permission checks on the
+ * node user's files.
+ */
 export const AS_OWNER = "unshare --user --map-root-user";
-/** Removes its arguments. */
+/** A command that removes the paths that follow it, whatever their permissions. */
 export const REMOVE = `${AS_OWNER} rm -rf --`;
 
 /** The directories that every sandbox mounts. */
@@ -26,9 +29,9 @@ const NO_PRELOAD = ": >upper/etc/ld.so.preload";
 
 /** How to build a root. */
 export interface Root {
-  /** Creates the writable layer. */
+  /** The script that creates the writable layer. */
   readonly prepare: string;
-  /** Mounts the overlay, in a mount namespace. */
+  /** The script that mounts the overlay. It must run in the sandbox's mount namespace. */
   readonly mount: string;
   /** The options of `bwrap`. */
   readonly options: readonly string[];
@@ -47,14 +50,18 @@ export function rootOf(
   scratch: string,
 ): Root {
   const { release, home, volumes, mounts = [] } = isolation;
-  // With `runtime`, the image supplies only the system, and the code comes from the release.
+  // `image.cwd` is unset if the application has "runtime" instead of "image" in `services.json`.
+  // The image then supplies only the system, and the code comes from the release.
   const isRuntime = image.cwd === undefined;
-  const own = [release, ...volumes].map((path) => ({ from: path, to: path }));
+  const appMounts = [release, ...volumes].map((path) => ({ from: path, to: path }));
+  // The prefix `CREATE` tells the shell that starts `bwrap` to create the directory first.
   const writable: typeof mounts = isRuntime
-    ? [{ from: CREATE + home, to: HOME }, ...own, ...mounts]
+    ? [{ from: CREATE + home, to: HOME }, ...appMounts, ...mounts]
     : mounts;
   const targets = writable.map(({ to }) => to);
   checkTargets(targets);
+  // The host's paths that the program may read. `host.visible` maps each `--isolate-path` to its
+  // real path, and both are mounted.
   const visible = isRuntime ? outermost([...RESOLVER_FILES, ...[...host.visible].flat()]) : [];
   const directories = [
     ...SYSTEM,
@@ -87,6 +94,7 @@ exec mount -n -t overlay -o ${shellLine([overlay, "overlay", `${scratch}/root`])
     options: [
       ...rootMount,
       ...deviceMounts,
+      // A PID namespace with its own `/proc`, so that the host's processes are invisible.
       ...OWN_PROCESSES,
       ...visible.flatMap((path) => visibleMount(host, path)),
       ...bindMounts,
@@ -104,7 +112,10 @@ function checkTargets(targets: readonly string[]): void {
   }
 }
 
-/** Mounts a path of the host, without the node's own files in it. */
+/**
+ * The options that mount a path of the host, without the node's own files (`hidden`) in it. The
+ * prefix `HIDE` tells the shell that starts `bwrap` to mount a tmpfs or `/dev/null` over a path.
+ */
 function visibleMount({ visible, hidden }: SandboxHost, path: string): string[] {
   const real = visible.get(path) ?? path;
   const covered = outermost([...hidden.values()]).filter((each) => isWithin(each, real));

@@ -13,7 +13,8 @@ const FULL = { bytes: 1_048_576, inodes: 64 } as const;
 /** MiB of a layer in memory: enough for sockets and small temporary files. */
 const MEMORY_MIB = 64;
 /**
- * Layers are measured once less than this share of the disk is free, shortly before it runs low.
+ * Layers are measured once less than this share of the disk is free. That is before the node warns
+ * of a low disk (`LOW_DISK_PERCENT`).
  */
 const MEASURED_BELOW = 0.15;
 /** The pause between measurements: `factor` times the last one's duration, and at least `ms`. */
@@ -30,7 +31,7 @@ export const MEMORY_NOTE: string = "muster: the disk is full (see muster status)
 
 /** Where one process keeps its writable layer. */
 export interface WritableLayer {
-  /** Its scratch directory, which its scripts create and remove. */
+  /** The temporary directory that holds the layer. The sandbox's scripts create and remove it. */
   readonly scratch: string;
   /** The `APP/PROGRAM` or `APP` whose disk usage includes this layer. */
   readonly owner: string | undefined;
@@ -43,6 +44,7 @@ export interface WritableLayer {
  */
 export class WritableLayers {
   readonly #directory: string;
+  /** The parent of all scratch directories on disk. */
   readonly #roots: string;
   readonly #layers = new Set<WritableLayer>();
   readonly #measured = new WeakMap<WritableLayer, LayerUsage>();
@@ -72,7 +74,10 @@ export class WritableLayers {
     if (layer.owner !== undefined) this.#layers.add(layer);
   }
 
-  /** Forgets a layer. On a full disk it awaits its removal, since a successor needs the space. */
+  /**
+   * Stops counting a layer. On a full disk it also waits for the sandbox's scripts to remove the
+   * layer, since the next process needs the space.
+   */
   async release(layer: WritableLayer): Promise<void> {
     this.#layers.delete(layer);
     const clock = new SystemClock();
