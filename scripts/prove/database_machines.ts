@@ -35,6 +35,7 @@ import { CLIENT_HOST, isInLab } from "./support/network_lab.ts";
 
 /** Longer than the time from the start of a problem to its alert. */
 const ALERT_MS = 90_000;
+/** The password of the backup repository. */
 const PASSWORD = crypto.randomUUID();
 
 const isShort = Deno.args.includes("--short");
@@ -44,7 +45,7 @@ if (!isInLab() && !isShort) await buildBundle();
 await using lab = new Lab(await enterLab(), "database", 1);
 const nas = await lab.server("nas");
 const repository = `sftp:guest@${nas.address}:backups --sftp-key ~/.ssh/id_ed25519`;
-await using hook = new Webhook(CLIENT_HOST);
+await using webhook = new Webhook(CLIENT_HOST);
 await using mail = new MailServer("/run", CLIENT_HOST);
 const rows = new Rows();
 let servers: Machine[] = [];
@@ -73,7 +74,7 @@ console.log("Passed");
 
 async function goToProduction(): Promise<void> {
   await startOver("ada", "grace", "alan");
-  const standIns = { repository, password: PASSWORD, webhookUrl: hook.url("team") };
+  const standIns = { repository, password: PASSWORD, webhookUrl: webhook.url("team") };
   shop = await followReadme(laptop, servers[0] as Machine, standIns);
   await laptop.run(`echo '${await mail.url("plain")}' | muster alerts add mail`);
   await until(() => placeOrders(shop, servers));
@@ -141,6 +142,7 @@ async function losePrimary(): Promise<Machine> {
   await until(() => placeOrders(shop, servers));
   lab.passed(`both applications serve after the primary's host loses power: ${failover}`);
 
+  // The first mail is the test message that `alerts add` has sent.
   await until(() => assert(alerts().length > 0 && mail.mails.length > 1, "No alert has arrived"));
   if (!isShort) await delay(2 * ALERT_MS);
   const text = alerts().join("\n");
@@ -191,8 +193,9 @@ async function deployExample(): Promise<void> {
   lab.passed("the unchanged example takes orders on each member's address");
 }
 
+/** The alerts that the webhook has received, without test messages. */
 function alerts(): string[] {
-  return hook.messages("team").map(({ description }) => description);
+  return webhook.messages("team").map(({ description }) => description);
 }
 
 /** Destroys everything but the backups, and starts empty servers and a laptop. */
@@ -202,13 +205,16 @@ async function startOver(...names: string[]): Promise<void> {
   await laptop.skipNpx();
 }
 
-/** Runs `muster machine WORDS` on the laptop, with that variant of the server package. */
+/**
+ * Runs `muster machine WORDS` on the laptop. It installs this tree's build, or with the variant
+ * `next`, the same code under another build id.
+ */
 async function machine(words: string, variant?: Variant): Promise<void> {
   const flag = await packageFor(laptop, variant);
   await laptop.run(`RESTIC_PASSWORD=${PASSWORD} muster machine ${words} ${flag}`);
 }
 
-/** Waits for three ready copies with nothing to report, and returns the primary's host. */
+/** Waits for three ready database copies without warnings, and returns the primary's host. */
 function settledPrimary(): Promise<Machine> {
   return until(async () => {
     const status = await laptop.run("muster postgres status db --json");

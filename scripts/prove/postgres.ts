@@ -1,9 +1,9 @@
 /**
- * Runs `muster postgres` on three secured, isolated hosts through faults and planned work, while a
- * client on each host inserts numbered rows. Exits with 1 if an acknowledged row is lost, or if
- * the primary and both standbys do not recover by themselves. Last comes a negative control: with
- * synchronous replication off, the same check must find lost rows. A host that "loses power" keeps
- * its page cache, so this tests no fsync.
+ * Runs `muster postgres` on three hosts with `--secure` and `--isolate` through faults and
+ * maintenance, while a client on each host inserts numbered rows. Exits with 1 if an acknowledged
+ * row is lost, or if the primary and both standbys do not recover by themselves. Last comes a
+ * negative control: with synchronous replication off, the same check must find lost rows. A host
+ * that "loses power" keeps its page cache, so this tests no fsync.
  *
  *     deno run -A scripts/prove/postgres.ts [--only NAME,…] [--faults] [--operations] [--unisolated]
  *
@@ -32,8 +32,8 @@ const flags = parseArgs(Deno.args, {
 const names = (flags["only"] as string | undefined)?.split(",") ?? defaultNames();
 for (const name of names) assert(name === CONTROL || name in SCENARIOS, `No scenario ${name}`);
 
-const isReleased = flags["released"] || names[0] === "upgrade";
-const program = isReleased ? `deno run -A --quiet ${await mainOf("cdff3962")}` : "muster";
+const startsOnOldRelease = flags["released"] || names[0] === "upgrade";
+const program = startsOnOldRelease ? `deno run -A --quiet ${await mainOf("cdff3962")}` : "muster";
 
 await using lab = new DatabaseLab(await NetworkLab.enter(), names.includes("fill-disk"));
 if (flags["unisolated"]) lab.isolation = "";

@@ -1,4 +1,7 @@
-/** Tests how `muster console` opens its sign-in link, with shell scripts as fake browsers. */
+/**
+ * Tests how `muster console` opens its sign-in link, with shell scripts as fake browsers. The link
+ * is secret, so the browser gets the path of a private file that redirects to it.
+ */
 import { assert, assertEquals } from "@std/assert";
 import { existsSync } from "node:fs";
 import { BrowserLaunch } from "../../lib/cli/console/browser.ts";
@@ -7,7 +10,7 @@ import { SignIn } from "../../lib/http/sign_in.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 
-Deno.test("BROWSER may list commands, and an unused link expires with its file", () =>
+Deno.test("$BROWSER may list commands; an unused link expires, and its file is deleted", () =>
   inFolder(async (folder) => {
     for (const name of ["browser", "my browser"]) {
       const script = `#!/bin/sh\nprintf %s "$1" > "${folder}/opened"\n`;

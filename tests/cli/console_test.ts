@@ -1,4 +1,7 @@
-/** Tests the authentication and failover of `muster console`, run as a process, over HTTP. */
+/**
+ * Tests the authentication and failover of `muster console`, run as a process, over HTTP. It prints
+ * a link with a one-time code, which a browser exchanges for the credential of its later requests.
+ */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { get } from "node:http";
 import { type Link, type Network, parseAddress, retry } from "../../lib/base/core/mod.ts";
@@ -37,7 +40,7 @@ async function consoleOf(command: Child) {
   return { base, port, code, ask, signIn };
 }
 
-Deno.test("the console's port gives nothing without the credential, or to another site", async () => {
+Deno.test("the console serves no data without the credential, or to another origin", async () => {
   await using node = await found({ name: "lovelace" });
   await using stack = new AsyncDisposableStack();
   const args = ["console", "--clusterip", node.address];
@@ -86,7 +89,7 @@ Deno.test("the console's port gives nothing without the credential, or to anothe
 });
 
 Deno.test(
-  `the console has its token's rights and ends with it, on the etcd backend${WHY_NO_ETCD}`,
+  `with etcd, the console has its token's rights, and exits when that is revoked${WHY_NO_ETCD}`,
   { ignore: WHY_NO_ETCD !== "" },
   () =>
     inFolder(async (folder) => {
@@ -127,9 +130,9 @@ Deno.test(
     }),
 );
 
-Deno.test("the console leaves a member that is cut off from the majority", async () => {
+Deno.test("the console switches members when its own is cut off from the majority", async () => {
   await using stack = new AsyncDisposableStack();
-  const adasLinks: Link[] = [];
+  const adasConnections: Link[] = [];
   let isCut = false;
   // Starts a node whose connections to or from ada are recorded, and fail once `isCut` is set.
   const start = (name: string, ada = NOBODY) => {
@@ -139,7 +142,7 @@ Deno.test("the console leaves a member that is cut off from the majority", async
         failed: (failure) => handler.failed(failure),
         connected(link) {
           if (name !== "ada" && address.port !== ada.port) return handler.connected(link);
-          adasLinks.push(link);
+          adasConnections.push(link);
           if (!isCut) return handler.connected(link);
           link.close("cut");
           handler.failed({ kind: "timeout", message: "cut" });
@@ -163,7 +166,7 @@ Deno.test("the console leaves a member that is cut off from the majority", async
   const credential = await signIn();
 
   isCut = true;
-  for (const link of adasLinks) link.close("cut");
+  for (const link of adasConnections) link.close("cut");
   const showsNewMaster = async () => {
     const { master } = JSON.parse((await ask("GET /api/v1/members", credential)).text);
     assert(others.some(({ id }) => id === master), `the master is ${master}`);

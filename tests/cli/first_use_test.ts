@@ -1,13 +1,14 @@
 /**
- * A feature's replicated table can first be written only once every voter has confirmed that it
- * supports the table. Commands that only read must work before that.
+ * Features such as secrets and queues keep their data in tables of the replicated state. The first
+ * write to a table needs every voter to have confirmed that it supports that table. Commands that
+ * only read must work before that.
  */
 import { assertRun, DeployWorld } from "../hosting/apps/deploy_world.ts";
 import { DESK } from "./simulated_machines.ts";
 
-Deno.test("a feature that was never used can be looked at while a voter is down", async (t) => {
+Deno.test("read commands of a never-used feature work while a voter is down", async (t) => {
   using world = await DeployWorld.of([["--deploys"], ["--deploys"], ["--deploys"]]);
-  // Kill a voter and restart the master, so the next master never learns that voter's tables.
+  // Kill a voter and restart the master, so the next master never gets that voter's confirmation.
   world.process(3).kill();
   await world.reboot(1);
   await world.succeed("kv", "put", "elected", "1", "--timeout", "60s");

@@ -22,7 +22,7 @@ import { assertRun, DAEMON, DeployWorld } from "../hosting/apps/deploy_world.ts"
 import { runWith } from "./played_member.ts";
 import { DESK } from "./simulated_machines.ts";
 
-/** Checks the message for each input. An empty cause means that there must be no message. */
+/** Checks that each input's message contains its phrase in `causes`. `""` means no message. */
 function assertMessages(
   messageFor: (input: string) => string | undefined,
   causes: Record<string, string>,
@@ -51,7 +51,7 @@ function withProgram(fields: string) {
   return withFields(`"programs": {"b": {"command": "c", ${fields}}}`);
 }
 
-Deno.test("services.json names the cause of a refusal, and shows no secret", () => {
+Deno.test("an error in services.json names its cause, and shows no secret", () => {
   assertRefused(withFields, {
     '"env": ["KEY=hunter2"]': '{"NAME": "value"}',
     '"env": {"KEY": "hunter2", "N": 1}': 'check "N"',
@@ -83,7 +83,7 @@ Deno.test("services.json names the cause of a refusal, and shows no secret", () 
   });
 });
 
-Deno.test("a value that is taken literally stays valid, with a warning", () => {
+Deno.test("a valid value that looks like another tool's syntax is accepted with a warning", () => {
   assertMessages((fields) => foreignSyntaxWarnings(withFields(fields)).join(), {
     '"volumes": {"data": {"path": "./data:/data"}}': "SOURCE:TARGET",
     '"image": "a", "volumes": {"data": {"path": "/data:ro"}}': ":MODE",
@@ -101,7 +101,7 @@ Deno.test("a value that is taken literally stays valid, with a warning", () => {
   });
 });
 
-Deno.test("a doubtful secret gets a warning, and an ordinary one none", () => {
+Deno.test("a secret that looks wrongly pasted gets a warning, and an ordinary one none", () => {
   assertMessages((KEY) => secretWarnings({ KEY }).join(), {
     '"ann:hunter2" ': "quotes",
     "hunter2\r": "Windows",
@@ -140,7 +140,7 @@ Deno.test("a doubtful secret gets a warning, and an ordinary one none", () => {
   });
 });
 
-Deno.test("a registry login that can be set is one that a pull can read", () => {
+Deno.test("malformed registry logins are refused, and an image pull can parse all others", () => {
   assertMessages(registryLoginFault, {
     '{"auths": {}}': "config.json",
     "ghp_hunter2": "its user",
@@ -157,14 +157,14 @@ Deno.test("a registry login that can be set is one that a pull can read", () => 
   fc.assert(
     fc.property(user, noise, host, (user, password, host) => {
       assertEquals(registryLoginFault(`${user}:${password}@${host}\r\n`), undefined);
-      const cut = `${user}:${password}`;
-      if (registryLoginFault(cut) === undefined) parseLogin(cut);
+      const withoutHost = `${user}:${password}`;
+      if (registryLoginFault(withoutHost) === undefined) parseLogin(withoutHost);
     }),
     { seed: 1, numRuns: 1_000 },
   );
 });
 
-Deno.test("the address of a repository, database or host is refused with its cause", () => {
+Deno.test("a malformed address of a repository, database or host is refused with its cause", () => {
   assertRefused(repositoryKind, {
     "s3://bucket/path": "endpoint and then the bucket",
     "s3:https://id:hunter2@s3.test/bucket": "AWS_ACCESS_KEY_ID",
@@ -206,7 +206,7 @@ Deno.test("the address of a repository, database or host is refused with its cau
   });
 });
 
-Deno.test("the commands show these causes and warnings", async () => {
+Deno.test("CLI commands print the errors and warnings for pasted input", async () => {
   using world = await DeployWorld.of([["--deploys"]]);
   const set = (name: string, value: string) =>
     world.machines.until(world.start(["secret", "set", "shop", name], DESK, value).done);

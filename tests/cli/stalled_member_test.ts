@@ -2,7 +2,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { DeployWorld } from "../hosting/apps/deploy_world.ts";
 
-Deno.test("a stalled disk or CPU is named, and a revoked token stays out meanwhile", async () => {
+Deno.test("disk and CPU stalls are reported, and a disk stall delays no revocation", async () => {
   using world = await DeployWorld.of([[], [], []]);
   const { machines } = world;
   const [token] = (await world.succeed("token", "create", "--role", "client")).match(

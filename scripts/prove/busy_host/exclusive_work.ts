@@ -11,7 +11,10 @@ const POLL_MS = 50;
  */
 const ON_MASTER_OVERLAP_MS = 3_000;
 const REPLICAS = 2;
-/** `lock` outlasts an election. `shortLock` expires in most faults, and so changes hands. */
+/**
+ * The TTL of `lock` is longer than an election. That of `shortLock` expires in most faults, so the
+ * clients compete for it again.
+ */
 const LOCK_TTL_MS = { lock: 10_000, shortLock: 1_000 } as const;
 
 type LockName = keyof typeof LOCK_TTL_MS;
@@ -33,12 +36,14 @@ interface Start {
 }
 
 /**
- * Runs a singleton and the replicated service `replica`, and beside each member a contender for two
- * locks and `muster run --on-master`. It checks their guarantees until it is disposed of.
+ * Deploys a singleton (a program that must never run twice at once) and a service with two
+ * replicas. For each member, it also starts `muster run --on-master` and a client that competes for
+ * both locks. Until it is disposed of, it passes the result of each check to `expect`.
  */
 export class ExclusiveWork implements AsyncDisposable {
   readonly #shop: DeployedShop;
   readonly #expect: (holds: boolean, violation: string) => void;
+  /** Every acquisition of each lock so far, oldest first. */
   readonly #locks: Record<LockName, Lock[]> = { lock: [], shortLock: [] };
   readonly #runners: Deno.ChildProcess[] = [];
   readonly #stop = new AbortController();
@@ -122,13 +127,13 @@ export class ExclusiveWork implements AsyncDisposable {
   }
 
   async #watch(): Promise<void> {
-    for (let aloneAt = performance.now(); !this.#stop.signal.aborted; await delay(POLL_MS)) {
+    for (let noOverlapAt = performance.now(); !this.#stop.signal.aborted; await delay(POLL_MS)) {
       this.#expect((await this.running("singleton")).length <= 1, "the singleton ran twice");
       const singletons = await this.#starts("singleton");
       this.#expect(tokensIncrease(singletons), "the singleton's token did not increase");
 
-      if ((await this.running("onMaster")).length <= 1) aloneAt = performance.now();
-      const isBrief = performance.now() - aloneAt < ON_MASTER_OVERLAP_MS;
+      if ((await this.running("onMaster")).length <= 1) noOverlapAt = performance.now();
+      const isBrief = performance.now() - noOverlapAt < ON_MASTER_OVERLAP_MS;
       this.#expect(isBrief, `on-master commands overlapped for ${ON_MASTER_OVERLAP_MS} ms`);
       const commands = await this.#starts("onMaster");
       const nodeOfTerm = new Map(commands.map(({ token, node }) => [token, node]));

@@ -1,6 +1,6 @@
 /**
  * The container images of the images proof. They imitate Docker's official images: they expect to
- * start as root, change owners and users, write outside their volumes, and log through links to
+ * start as root, run `chown`, switch users, write outside their volumes, and log through links to
  * `/dev/stdout`.
  *
  * @module
@@ -63,9 +63,9 @@ export function nodejs(major: 22 | 24): TestImage {
 }
 
 export function postgres(): TestImage {
-  const own = layer([{ path: "usr/local/bin/start", contents: START_POSTGRES }]);
+  const topLayer = layer([{ path: "usr/local/bin/start", contents: START_POSTGRES }]);
   return {
-    layers: [...debianWith("postgres"), own],
+    layers: [...debianWith("postgres"), topLayer],
     config: {
       Env: [`${PATH}:/usr/lib/postgresql/17/bin`, "PGDATA=/var/lib/postgresql/data"],
       Entrypoint: ["start"],
@@ -79,12 +79,12 @@ export function postgres(): TestImage {
 
 /** An nginx image that answers every request with `page`. */
 export function nginx(page: string): TestImage {
-  const own = layer([
+  const topLayer = layer([
     { path: "start", contents: START_NGINX },
     { path: "etc/nginx/site.template", contents: 'server { listen 80; return 200 "$PAGE"; }' },
   ]);
   return {
-    layers: [...debianWith("nginx"), own],
+    layers: [...debianWith("nginx"), topLayer],
     config: {
       Env: [PATH, `PAGE=${page}`],
       Entrypoint: ["/start"],
@@ -96,14 +96,14 @@ export function nginx(page: string): TestImage {
 }
 
 export function php(): TestImage {
-  const own = layer([
+  const topLayer = layer([
     { path: "usr/local/bin/start", contents: START_APACHE },
     // A whiteout entry, which deletes the lower layer's `index.html`.
     { path: "var/www/html/.wh.index.html" },
     { path: "var/www/html/index.php", contents: '<?php session_start(); echo "PHP ", 6 * 7;' },
   ]);
   return {
-    layers: [...debianWith("php"), own],
+    layers: [...debianWith("php"), topLayer],
     config: {
       Env: [PATH],
       Cmd: ["start"],
@@ -116,14 +116,14 @@ export function php(): TestImage {
 
 /** A Rails image that counts visits in a SQLite database in `/rails/storage`. */
 export function rails(): TestImage {
-  const own = layer([
+  const topLayer = layer([
     { path: "rails/application.rb", contents: RAILS_APPLICATION },
     { path: "rails/config.ru", contents: 'require "./application"\nrun Rails.application\n' },
     { path: "rails/bin/start", contents: START_RAILS },
     ...["log", "storage", "tmp"].map((name) => ({ path: `rails/${name}/`, uid: 1_001 })),
   ]);
   return {
-    layers: [...debianWith("rails"), own],
+    layers: [...debianWith("rails"), topLayer],
     config: {
       Env: [PATH, "RAILS_ENV=production", "DATABASE_URL=sqlite3:storage/visits.db"],
       User: "1001:1001",
@@ -140,10 +140,10 @@ export function rails(): TestImage {
  * `/tmp`.
  */
 export function scratch(): TestImage {
-  const only = layer([
+  const onlyLayer = layer([
     { path: "httpd", contents: Deno.readFileSync("/bin/busybox"), mode: 0o755 },
     { path: "index.html", contents: "from scratch" },
   ]);
   const config = { Entrypoint: ["/httpd", "-f"], ExposedPorts: { "80/tcp": {} } };
-  return { layers: [only], config };
+  return { layers: [onlyLayer], config };
 }

@@ -9,7 +9,7 @@ import { packageFor, type Variant } from "../machines/packages.ts";
 import { sh, succeeded, until } from "../machines/shell.ts";
 import { CLIENT_HOST } from "../support/network_lab.ts";
 
-const RESTIC = `RESTIC_PASSWORD=${crypto.randomUUID()}`;
+const RESTIC_ENV = `RESTIC_PASSWORD=${crypto.randomUUID()}`;
 
 /**
  * The machines of one scenario of the images proof: the servers, the operator's laptop that runs
@@ -55,10 +55,10 @@ export class Fleet implements AsyncDisposable {
         mount --mkdir --bind ${address} ${root}/var/lib/muster`));
   }
 
-  /** Runs `muster machine`, and returns its output with its warnings. */
+  /** Runs `muster machine WORDS` with the build `variant`. Returns its output and warnings. */
   async machine(words: string, variant?: Variant): Promise<string> {
     const flag = await packageFor(this.laptop, variant);
-    const outcome = await this.laptop.attempt(`${RESTIC} muster machine ${words} ${flag}`);
+    const outcome = await this.laptop.attempt(`${RESTIC_ENV} muster machine ${words} ${flag}`);
     succeeded(`muster machine ${words}`, outcome);
     return outcome.text;
   }
@@ -70,7 +70,7 @@ export class Fleet implements AsyncDisposable {
   async recoverAs(name: string): Promise<Machine> {
     const nas = await this.lab.server("nas");
     const repository = `sftp:guest@${nas.address}:backups --sftp-key ~/.ssh/id_ed25519`;
-    await this.laptop.run(`${RESTIC} muster backups setup ${repository}; muster backups run`);
+    await this.laptop.run(`${RESTIC_ENV} muster backups setup ${repository}; muster backups run`);
     await this.lab.destroyAllBut(nas);
     const [server, laptop] = await Promise.all([this.server(name), this.lab.laptop()]);
     await laptop.skipNpx();
@@ -84,7 +84,10 @@ export class Fleet implements AsyncDisposable {
     return this.registry.push(name, { compression: "zstd", ...image });
   }
 
-  /** Writes an application into /srv/NAME of the laptop. */
+  /**
+   * Writes an application into /srv/NAME of the laptop, with `fields` in its `services.json`. The
+   * first call for a name also stores the registry's login as that application's secret.
+   */
   async write(name: string, fields: object, files: Record<string, string> = {}): Promise<void> {
     const { machine } = this.laptop;
     await machine.run(`mkdir -p /srv/${name}`);

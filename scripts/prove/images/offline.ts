@@ -21,16 +21,17 @@ export async function proveOffline(fleet: Fleet): Promise<void> {
   await ada.run("! command -v node nodejs docker podman");
   const node22 = fleet.push("node:22", nodejs(22));
   const node24 = fleet.push("node:24", nodejs(24));
-  await deployOn("old", node22, 3022);
-  await deployOn("new", node24, 3024);
+  await deployWithRuntime("old", node22, 3022);
+  await deployWithRuntime("new", node24, 3024);
   await serves(ada, 3022, pageOf(22, "ada"));
   await serves(ada, 3024, pageOf(24, "ada"));
   lab.passed("two applications run Node.js 22 and 24 on a host that has none");
 
-  await deployOn("old", node24, 3022);
+  await deployWithRuntime("old", node24, 3022);
   await serves(ada, 3022, pageOf(24, "ada"));
   const image = fleet.push("tiny:1", scratch());
   const http = { bind: "0.0.0.0", port: 3000, forward: true };
+  // The image's entry point, `/httpd -f`, gets these arguments.
   const lone = { command: ["-p", "81"], protocol: "none", singleton: true };
   await fleet.deploy("tiny", { image, programs: { web: { http, replicas: 1 }, lone } });
   await fleet.registry.stop();
@@ -60,7 +61,7 @@ export async function proveOffline(fleet: Fleet): Promise<void> {
   await serves(edsger, 3000, /from scratch/);
   lab.passed("without the registry: machine init --from");
 
-  function deployOn(name: string, runtime: string, port: number): Promise<void> {
+  function deployWithRuntime(name: string, runtime: string, port: number): Promise<void> {
     const programs = webOn(port, { command: "node server.js" });
     const fields = { runtime, install: "node -v > installed", programs };
     return fleet.deploy(name, fields, { "server.js": SERVER });

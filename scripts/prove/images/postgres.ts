@@ -5,7 +5,7 @@ import type { Fleet } from "./fleet.ts";
 
 const BACKUP = "PGPASSWORD=$POSTGRES_PASSWORD pg_basebackup -h 127.0.0.1 -p 15432 -U postgres " +
   "-c fast -D $MUSTER_BACKUP_DIR";
-/** Like the official image, ours has no rule that admits `pg_basebackup`. */
+/** Like the official image, ours has no `pg_hba.conf` rule that admits `pg_basebackup`. */
 const ALLOW_BACKUPS = "echo host replication postgres all scram-sha-256 >> $PGDATA/pg_hba.conf";
 const DATABASE = {
   secrets: ["POSTGRES_PASSWORD"],
@@ -28,6 +28,8 @@ export async function provePostgres(fleet: Fleet): Promise<void> {
   await laptop.refused(psql("wrong", "TABLE kept"), /password authentication failed/);
   lab.passed("PostgreSQL accepts its password on a private port, and refuses a wrong one");
 
+  // The client uses the same image for its `psql`. `ephemeral` says that the image's `VOLUME` need
+  // not be kept.
   const programs = { client: { command: "sleep infinity", protocol: "none" } };
   await fleet.deploy("client", {
     image,

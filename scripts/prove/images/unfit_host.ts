@@ -4,8 +4,8 @@ import { scratch } from "./catalog.ts";
 import { type Fleet, serves, webOn } from "./fleet.ts";
 
 /**
- * Proves that a host that cannot run container images says why, and still runs plain programs. The
- * last release sets the host up, and this version upgrades it.
+ * Proves that a host that cannot run container images says why, and still runs programs that need
+ * no image. The host starts with Muster's last released version, and is upgraded to this one.
  */
 export async function proveUnfitHost(fleet: Fleet): Promise<void> {
   const { lab, laptop } = fleet;

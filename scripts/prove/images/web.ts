@@ -5,7 +5,7 @@ import { Load } from "../support/web_sites/load.ts";
 import { nginx, php, rails, scratch } from "./catalog.ts";
 import { type Fleet, serves, webOn } from "./fleet.ts";
 
-const PAUSE_MS = 20;
+const REQUEST_PAUSE_MS = 20;
 
 /**
  * Proves that typical container images of web servers (nginx, PHP, Rails) run unchanged, that a
@@ -35,6 +35,7 @@ export async function proveWeb(fleet: Fleet): Promise<void> {
 
   await replaceUnderLoad(fleet, ada);
 
+  // Later visits get ids above 7000 only if the volume keeps this row.
   await laptop.run("muster exec visits -- ruby -r ./application -e 'Visit.create!(id: 7000)'");
   const workers = await ada.run("pgrep -d, 'nginx|apache2|httpd|pasta|passt'");
   await ada.run("systemctl kill --kill-whom=main -s KILL muster");
@@ -50,7 +51,7 @@ async function replaceUnderLoad(fleet: Fleet, { address }: Machine): Promise<voi
     ...nginx("three"),
     config: { Cmd: ["sleep", "999"] },
   });
-  const load = new Load({ hostname: address, port: 80 }, ["GET", "POST"], PAUSE_MS);
+  const load = new Load({ hostname: address, port: 80 }, ["GET", "POST"], REQUEST_PAUSE_MS);
   try {
     await fleet.laptop.run(`muster deploy /srv/site --image ${image}`);
     const programs = webOn(80, { listen: 80, startTimeoutMs: 5_000 });

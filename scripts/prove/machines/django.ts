@@ -98,7 +98,9 @@ export class Rows {
     return `none of ${this.#acknowledged.length} rows is lost; writes paused for ${seconds} s`;
   }
 
-  /** A copy for checking a throwaway cluster, whose new rows later checks must not expect. */
+  /**
+   * A clone for verifying a throwaway cluster. This object will not expect the rows written there.
+   */
   clone(): Rows {
     const copy = new Rows();
     copy.#acknowledged.push(...this.#acknowledged);

@@ -13,8 +13,8 @@ import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
 import { sh, until } from "./shell.ts";
 
-const SHOP = "store.example.com";
-const STAGING = "staging.example.com";
+const SHOP_DOMAIN = "store.example.com";
+const STAGING_DOMAIN = "staging.example.com";
 const LOGIN = "tester:open-sesame";
 const DEPLOY = "muster deploy /srv/shop";
 const DEPLOY_STAGING = `${DEPLOY} --environment staging`;
@@ -29,18 +29,18 @@ const SERVICES = `{
   "uses": ["db/postgres"],
   "secrets": ["DATABASE_URL"],
   "programs": {
-    "web": { "command": "sh serve.sh", "http": { "domain": "${SHOP}" } }
+    "web": { "command": "sh serve.sh", "http": { "domain": "${SHOP_DOMAIN}" } }
   }
 }`;
 const BASE = JSON.parse(SERVICES);
-const PROTECTED = { domain: STAGING, basicAuth: "TESTERS" };
+const PROTECTED = { domain: STAGING_DOMAIN, basicAuth: "TESTERS" };
 const STAGING_OVERRIDES = { uses: ["db/postgres"], programs: { web: { http: PROTECTED } } };
 
 /** Runs the scenario, and reports how many commands each environment took to set up. */
 export async function proveEnvironments(lab: Lab): Promise<void> {
   const [nas, ...servers] = await lab.boot("nas", "ada", "grace", "alan");
   const laptop = await lab.laptop();
-  const { site, certsSetup } = await httpsSite(laptop, servers[1], [SHOP, STAGING]);
+  const { site, certsSetup } = await httpsSite(laptop, servers[1], [SHOP_DOMAIN, STAGING_DOMAIN]);
   const alerts: string[] = [];
   await using chat = Deno.serve(
     { hostname: CLIENT_HOST, port: 0, onListen() {} },
@@ -66,20 +66,23 @@ export async function proveEnvironments(lab: Lab): Promise<void> {
   );
   await laptop.run(`echo http://${CLIENT_HOST}:${chat.addr.port}/ | muster alerts add team`);
   for (const server of servers) {
-    await until(async () => assertEquals(await get(server, SHOP), "shop"));
+    await until(async () => assertEquals(await get(server, SHOP_DOMAIN), "shop"));
   }
   assert(alerts.length > 0);
-  const typed = laptop.history.length;
-  lab.passed(`production takes ${typed} commands and ${SERVICES.split("\n").length} lines`);
+  const productionCommands = laptop.history.length;
+  lab.passed(
+    `production takes ${productionCommands} commands and ${SERVICES.split("\n").length} lines`,
+  );
 
   writeServices(laptop, { ...BASE, environments: { staging: STAGING_OVERRIDES } });
   await laptop.run("muster postgres link db shop-staging");
   await laptop.run(`echo ${LOGIN} | muster secret set shop-staging TESTERS`);
   await laptop.run(DEPLOY_STAGING);
   await until(visitBoth);
-  lab.passed(`staging takes ${laptop.history.length - typed} more`);
+  lab.passed(`staging takes ${laptop.history.length - productionCommands} more`);
 
   await laptop.skipNpx();
+  // Commands with a CI token connect straight to a node's port, not through SSH.
   lab.network.allow(laptop.machine.address, 8001);
   await proveTokens(laptop, servers[0]);
   await visitBoth();
@@ -97,9 +100,9 @@ export async function proveEnvironments(lab: Lab): Promise<void> {
 
   async function visitBoth(): Promise<void> {
     for (const server of servers) {
-      assertEquals(await get(server, SHOP), "shop");
-      assertEquals(await get(server, STAGING, `-u ${LOGIN}`), "shop-staging");
-      await assertRejects(() => get(server, STAGING), Error, "error: 401");
+      assertEquals(await get(server, SHOP_DOMAIN), "shop");
+      assertEquals(await get(server, STAGING_DOMAIN, `-u ${LOGIN}`), "shop-staging");
+      await assertRejects(() => get(server, STAGING_DOMAIN), Error, "error: 401");
     }
   }
 }
@@ -126,10 +129,10 @@ async function proveTokens(laptop: Laptop, server: Machine): Promise<void> {
     await laptop.refused(`${staging}muster ${line}`, /does not let you/);
   }
 
-  const inside = (app: string) => `muster exec ${app} --node ${server.name} --`;
-  const upload = await laptop.run(`${inside("shop")} sh -c 'touch files/a; realpath files/a'`);
+  const execIn = (app: string) => `muster exec ${app} --node ${server.name} --`;
+  const upload = await laptop.run(`${execIn("shop")} sh -c 'touch files/a; realpath files/a'`);
   await server.run(`test -e ${upload}`);
-  const run = staging + inside("shop-staging");
+  const run = staging + execIn("shop-staging");
   for (const path of [upload, "files/a"]) {
     await laptop.refused(`${run} cat ${path}`, /No such file/);
   }
@@ -139,15 +142,18 @@ async function proveTokens(laptop: Laptop, server: Machine): Promise<void> {
   await laptop.refused(psql("dbname=shop"), /permission denied for database/);
   await laptop.refused(psql("dbname=shop&user=shop"), /authentication failed/);
 
+  // A CI token cannot go beyond what an admin has deployed. These edits add a permission, take
+  // production's domain, and remove the password.
   const edits = [
     { allow: ["enqueue:*"] },
-    { http: { ...PROTECTED, domain: SHOP } },
-    { http: { domain: STAGING } },
+    { http: { ...PROTECTED, domain: SHOP_DOMAIN } },
+    { http: { domain: STAGING_DOMAIN } },
   ];
   for (const edit of edits) {
     writeExtendedServices(laptop, edit);
     await laptop.refused(staging + DEPLOY_STAGING, /exceeds what an admin granted/);
   }
+  // Even an admin cannot let staging share production's queues or domain.
   writeExtendedServices(laptop, { allow: ["enqueue:*"], http: {} });
   await laptop.refused(DEPLOY_STAGING, /must not share/, /enqueue:\*/, /the host "store/);
   writeServices(laptop, { ...BASE, name: "shop-staging" });

@@ -31,7 +31,7 @@ const UPGRADES: Record<PackagedRelease, readonly Variant[]> = {
   released: ["current", "next"],
 };
 
-/** Sets up a cluster with `release`, upgrades it twice, adds a server, and removes the founder. */
+/** Sets up a cluster with `release`, upgrades it twice, adds a server, and removes another. */
 export async function proveRelease(lab: Lab, release: PackagedRelease): Promise<void> {
   const [ada, grace, alan, edsger] = await lab.boot("ada", "grace", "alan", "edsger");
   const servers = [ada, grace, alan];
@@ -69,6 +69,8 @@ export async function proveRelease(lab: Lab, release: PackagedRelease): Promise<
   }
   await assertTokenRefused(laptop, edsger);
 
+  // Reset the removed server, and give it a volume's file that belongs to root. After
+  // `machine add`, the node's user must be able to write that file.
   await edsger.run(`systemctl stop muster; mv /var/lib/muster /srv/removed
     mkdir -p /var/lib/muster/volumes/wiki/pages/data
     touch /var/lib/muster/volumes/wiki/pages/data/home`);

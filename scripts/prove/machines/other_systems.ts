@@ -13,7 +13,9 @@ import { visit, webProgram, writeShop } from "./site.ts";
 
 const SITE = { port: 80, hosts: ["shop.example.com"] };
 
-/** Holds the lock of apt's lists, as cloud-init does, until `muster machine` has run into it. */
+/**
+ * Locks apt's package lists, as cloud-init does, until `muster machine` has failed to get the lock.
+ */
 const HOLD_LOCK = `rm -rf /var/lib/apt/lists/*
   systemd-run apt-get update -o 'APT::Update::Pre-Invoke::=touch /run/held
     until grep -qs "Could not get lock" /run/muster-machine/output; do sleep 0.1; done; sleep 5'`;
@@ -42,6 +44,7 @@ export async function proveOtherSystems(lab: Lab): Promise<void> {
   lab.passed(`init waits for apt, and works with ${await ada.run("readlink --version")}`);
 
   const previous = await executableOf(ada);
+  // The node of this build exits as soon as it starts.
   const broken = await packageFor(laptop, "exits");
   await laptop.refused(`muster machine upgrade ${broken}`, /previous build is back/);
   await laptop.run(`muster machine upgrade ${await packageFor(laptop, "next")}`);

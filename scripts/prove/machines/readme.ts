@@ -22,7 +22,10 @@ export interface StandIns {
   readonly webhookUrl: string;
 }
 
-/** Runs the README's commands, with the shop's domain pointed at `server`. Returns its site. */
+/**
+ * Runs the README's commands, with the shop's domain pointed at `server`. Returns the shop's port,
+ * domain and root certificate.
+ */
 export async function followReadme(
   laptop: Laptop,
   server: Machine,

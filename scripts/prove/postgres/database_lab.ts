@@ -22,14 +22,17 @@ const SHOP = {
   programs: { idle: { command: "sleep infinity", protocol: "none", minHealthyMs: 0 } },
 };
 
-/** The hosts of a healthy database. */
+/** The hosts of a healthy database's primary, and of its two standbys. */
 export interface Roles {
   readonly primary: IsolatedHost;
   readonly synchronous: IsolatedHost;
   readonly asynchronous: IsolatedHost;
 }
 
-/** Three secured, isolated hosts with the database `db`, and a client on each. */
+/**
+ * Three hosts whose nodes run with `--secure` and `--isolate`. Each has a copy of the database
+ * `db`, and after `startWriters` a client that inserts rows.
+ */
 export class DatabaseLab implements AsyncDisposable {
   readonly network: NetworkLab;
   readonly nodes: HostNodes = new HostNodes();
@@ -83,14 +86,14 @@ export class DatabaseLab implements AsyncDisposable {
     }));
   }
 
-  /** Starts the clients. Earlier rows are no longer checked. */
+  /** Starts or restarts the clients. `lostRows` then ignores the rows of earlier clients. */
   async startWriters(): Promise<void> {
     await this.writers[Symbol.asyncDispose]();
     for (const host of this.hosts) this.writers.start(host, this.url);
     await this.writers.progress(this.hosts);
   }
 
-  /** Joins another voter. */
+  /** Adds a host to the cluster as a voter, and starts a client on it. */
   async addHost(): Promise<IsolatedHost> {
     const address = `10.77.0.${10 + this.#added}`;
     this.network.add(address);
@@ -165,7 +168,7 @@ export class DatabaseLab implements AsyncDisposable {
     return until(`the status says ${pattern}`, matches, 1_000);
   }
 
-  /** Waits until all hosts write, and three copies are ready with nothing to report. */
+  /** Waits until each host's client can write, and three copies are ready without warnings. */
   async settled(): Promise<Roles> {
     await this.writers.progress(this.hosts);
     await untilHealthy(this.laptop);

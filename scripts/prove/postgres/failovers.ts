@@ -15,7 +15,8 @@ interface Fault {
 /** The faults that cause a failover, by name. */
 export const FAILOVERS: Record<string, Fault> = {
   "power-off": { master: "primary", inflict: (lab, { primary }) => lab.powerOff(primary) },
-  // Clients still reach the old primary, whose commits wait for a standby until it is demoted.
+  // Clients still reach the old primary, whose commits wait for a standby until Patroni demotes
+  // that primary.
   "cut": {
     master: "asynchronous",
     inflict: (lab, { primary }) => Promise.resolve(lab.cut(primary, lab.others(primary))),

@@ -9,7 +9,7 @@ import { typeOn, until } from "../support/host_nodes.ts";
 import type { IsolatedHost } from "../support/isolated_host.ts";
 import { type DatabaseLab, freeze, PATRONI, type Roles, type Scenario } from "./database_lab.ts";
 
-/** Longer than Patroni's TTL and its retries together. */
+/** Longer than the TTL of Patroni's leader lock (20 s) plus its `retry_timeout` (9 s). */
 const FAULT_MS = 35_000;
 /** Long enough for the other hosts to consider a host dead. */
 const ABSENCE_MS = 10_000;
@@ -32,6 +32,7 @@ const VICTIMS: Record<string, { victim: keyof Roles; master: keyof Roles }> = {
   "primary-master": { victim: "primary", master: "primary" },
 };
 
+/** A scenario for each pair of a fault and a victim, such as `cut-primary`. */
 const hostFaults = Object.entries(HOST_FAULTS).flatMap(([verb, fault]) =>
   Object.entries(VICTIMS).map(([noun, { victim, master }]): [string, Scenario] => [
     `${verb}-${noun}`,
@@ -50,7 +51,7 @@ export const FAULTS: Record<string, Scenario> = {
 
   /**
    * A frozen Patroni cannot demote its PostgreSQL, which keeps running as a primary and still
-   * reaches one standby. So Muster's node must kill it.
+   * reaches one standby. So Muster's node must kill both Patroni and PostgreSQL.
    */
   async "freeze-patroni"(lab, { primary, synchronous }) {
     const [frozen] = primary.processes(PATRONI);
@@ -73,8 +74,9 @@ export const FAULTS: Record<string, Scenario> = {
   },
 
   /**
-   * The primary must stay although it cannot reach the master. Patroni's `failsafe_mode` is no help
-   * here: it needs every standby to answer, and one is on the master's host.
+   * The primary must keep its role although it cannot reach the master. Patroni's `failsafe_mode`,
+   * which keeps a primary up while it cannot renew its leader lock, is no help here: it needs every
+   * standby to answer, and one is on the master's host.
    */
   async "cut-link-to-master"(lab, { primary, synchronous }) {
     await lab.run(`muster transfer ${synchronous.name}`);
@@ -86,7 +88,10 @@ export const FAULTS: Record<string, Scenario> = {
     });
   },
 
-  /** The lagging standby must not be promoted, even if it cannot ask the other for its position. */
+  /**
+   * The asynchronous standby falls behind, and then the primary dies. That standby must not be
+   * promoted, even though it cannot ask the synchronous one for its WAL position.
+   */
   async "cut-links-then-kill"(lab, { primary, synchronous, asynchronous }) {
     await lab.run(`muster transfer ${asynchronous.name}`);
     const heal = lab.cut(primary, [asynchronous]);
@@ -99,6 +104,7 @@ export const FAULTS: Record<string, Scenario> = {
     await powerOn();
   },
 
+  /** The database must keep accepting writes while Muster's nodes cannot reach each other. */
   async "lose-quorum"(lab, { primary }) {
     await lab.keepingPrimary(async () => {
       const heals = lab.hosts.map(({ address }) => lab.network.block(address, NODE_PORT));
@@ -137,11 +143,15 @@ export const FAULTS: Record<string, Scenario> = {
     }
   },
 
-  /** The primary discards the WAL that an absent standby needs, which must then be cloned again. */
+  /**
+   * The primary discards WAL that a powered-off standby needs, so that standby must be cloned
+   * again.
+   */
   async "fall-behind"(lab, { asynchronous }) {
     await lab.run("muster postgres set db max_slot_wal_keep_size=32MB wal_keep_size=16MB");
     const powerOn = await lab.powerOff(asynchronous);
     await delay(ABSENCE_MS);
+    // Each round starts a new WAL segment, and its checkpoint discards old ones.
     const rounds = "-c 'SELECT txid_current()' -c 'SELECT pg_switch_wal()' -c CHECKPOINT ".repeat(
       6,
     );
@@ -156,6 +166,10 @@ export const FAULTS: Record<string, Scenario> = {
     );
   },
 
+  /**
+   * Cloning 2 GB to a standby must cause no failover and no election. A `volume move` from a member
+   * to itself replaces that member's copy.
+   */
   async "large-clone"(lab, { asynchronous: { name } }) {
     await lab.sql("CREATE TABLE large (filler text) WITH (fillfactor = 10)");
     while (Number(await lab.sql("SELECT pg_table_size('large')")) < 2e9) {

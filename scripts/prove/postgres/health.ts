@@ -10,16 +10,18 @@ const SERIALIZABLE = "default_transaction_isolation=serializable";
 
 /** The scenarios, by the names that `--only` takes. */
 export const HEALTH: Record<string, Scenario> = {
-  /** Defaults for users' sessions must not break a failover. */
+  /** Session defaults that an operator sets for clients must not break a failover. */
   async "session-settings"(lab, { primary }) {
     const settings = `${SERIALIZABLE} idle_session_timeout=1500ms exit_on_error=on`;
-    // Patroni's own sessions already use 2 s, so it could mistake this change for none.
+    // Patroni's own sessions use this very timeout, so it could take the setting as already
+    // applied.
     await lab.run("muster postgres set db statement_timeout=2s");
     assertEquals(await lab.sql("SHOW statement_timeout"), "2s");
     await lab.run(`muster postgres set db statement_timeout= ${settings}`);
     const powerOn = await lab.powerOff(primary);
     await lab.writers.progress(lab.others(primary));
     assertEquals(await lab.sql("SHOW transaction_isolation"), "serializable");
+    // An empty value resets a setting.
     const reset = await lab.run(`muster postgres set db ${settings.replace(/=\S+/g, "=")}`);
     assertMatch(reset, new RegExp(`not applied yet on copy \\d on ${primary.name}`));
     assertEquals(await lab.sql("SHOW transaction_isolation"), "read committed");
@@ -39,6 +41,7 @@ export const HEALTH: Record<string, Scenario> = {
     assertEquals(await lab.sql("SELECT 1"), "1");
   },
 
+  /** As `lockout`, but on all three copies, and the repair comes after all hosts have restarted. */
   async "lockout-and-restart"(lab) {
     const edit = "patronictl edit-config --force -q -p session_preload_libraries=auto_explian";
     await lab.run(`muster exec db -- ${edit}`);
@@ -90,6 +93,10 @@ while True:
     assertEquals((await lab.settled()).primary.name, synchronous.name);
   },
 
+  /**
+   * A logical replication slot survives a restart. It survives a change of primary only with
+   * `--keep-slot`.
+   */
   async "logical-slots"(lab) {
     const slots = (): Promise<string> =>
       lab.superuser("SELECT slot_name FROM pg_replication_slots WHERE plugin > '' ORDER BY 1");
@@ -121,7 +128,11 @@ while True:
     await lab.superuser("SELECT pg_drop_replication_slot('kept')");
   },
 
-  /** An absent copy keeps its replication slot for a week, but a replaced copy must not. */
+  /**
+   * While a copy is down, the primary keeps its replication slot for a week (`member_slots_ttl`).
+   * To drop the slot of a replaced copy, Muster shortens that TTL, and must then restore it. A
+   * `volume move` from a member to itself replaces that member's copy.
+   */
   async "replaced-slot"(lab, { asynchronous: { name } }) {
     await lab.runSlow(`muster volume move db/data ${name} --from ${name}`);
     await until("the slot is gone, and the TTL is back", async () => {
@@ -134,8 +145,9 @@ while True:
 };
 
 /**
- * Upgrades hosts that run 0.6.0, and updates their database. Under 0.6.0's scripts, serializable
- * isolation as the default prevents failovers, which `postgres update` must repair.
+ * Upgrades nodes from Muster 0.6.0. Their database still runs that version's Patroni scripts, which
+ * cannot fail over if the default isolation level is serializable. `postgres update` must repair
+ * that.
  */
 export async function upgrade(lab: DatabaseLab): Promise<void> {
   await lab.upgradeNodes();

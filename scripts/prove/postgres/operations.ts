@@ -14,6 +14,10 @@ export const OPERATIONS: Record<string, Scenario> = {
     assertEquals((await lab.settled()).primary.name, synchronous.name);
   },
 
+  /**
+   * `postgres link` repairs a role's password, overwrites a different secret only with `--replace`,
+   * and keeps applications out of each other's databases.
+   */
   async link(lab) {
     const host = lab.hosts[0]!;
     await lab.run("muster postgres shell db -- -c \"ALTER ROLE shop PASSWORD 'wrong'\"");
@@ -58,6 +62,7 @@ export const OPERATIONS: Record<string, Scenario> = {
     assertEquals(await lab.superuser("SHOW shared_preload_libraries", "SHOW jit"), "\non");
   },
 
+  /** An update must switch the primary to the new release last. */
   async update(lab, { primary }) {
     const output = await lab.run("muster postgres update db --force");
     assertEquals([...output.matchAll(/(\w+): switched/g)].at(-1)?.[1], primary.name, output);
@@ -103,6 +108,7 @@ export const OPERATIONS: Record<string, Scenario> = {
     await lab.run("muster postgres create db --port 15432");
   },
 
+  /** With both standbys stopped, writes wait until the operator allows unreplicated commits. */
   async "one-copy"(lab, { primary }) {
     for (const { name } of lab.others(primary)) {
       await lab.run(`muster stop db/postgres --node ${name}`);
@@ -135,7 +141,10 @@ export const OPERATIONS: Record<string, Scenario> = {
     await lab.run("muster undeploy solo; muster volume delete solo/data");
   },
 
-  /** Replaces two hosts. The primary's is removed while it is cut off but still has a client. */
+  /**
+   * Replaces the host of the primary, and then that of a standby. The first is removed while it is
+   * cut off from the others, and its own client keeps trying to write.
+   */
   async replace(lab, { primary }) {
     const heal = lab.cut(primary);
     lab.hosts = lab.others(primary);

@@ -15,8 +15,9 @@ import { runProof } from "./run.ts";
 import { schedule } from "./schedule.ts";
 
 /**
- * How many proofs run at once, and each proof's time limit, with and without `--short`. The limits
- * are several times what the longest proof takes, including the downloads of its first run.
+ * How many proofs run at once, and each proof's time limit, in the short form (`--short`) and the
+ * full one. The limits are several times what the longest proof takes, including the downloads of
+ * its first run.
  */
 const FORMS = {
   short: { jobs: 3, timeoutMs: 30 * 60_000 },

@@ -16,7 +16,10 @@ export function missingNeeds({ needs = [] }: Proof): string[] {
   return needs.filter((need) => !isAvailable(need));
 }
 
-/** A need is `root`, `releases` (git's history), an absolute path, or a name for `isInstalled`. */
+/**
+ * A prerequisite is `root`, `releases` (the clone has the commits of Muster's past releases), the
+ * absolute path of a file, or the name of a program or package that `isInstalled` can check.
+ */
 function isAvailable(need: string): boolean {
   if (need === "root") return Deno.uid() === 0;
   if (need === "releases") return HAS_RELEASES;

@@ -6,14 +6,22 @@ export interface Proof {
   readonly script: string;
   /** Its prerequisites, such as programs or `root`. See `isAvailable` in `needs.ts`. */
   readonly needs?: readonly string[];
-  /** The arguments of each run. Default: one run without any. `needs.ts` expands `{…}`. */
+  /**
+   * The script runs once for each string, with that string's words as arguments. Default: once,
+   * without any. `needs.ts` expands placeholders such as `{release}`.
+   */
   readonly runs?: readonly string[];
   /** The arguments of each run under `--short`. Default: `runs`. */
   readonly short?: readonly string[];
-  /** Whether it runs alone, because it checks latency, forbids elections or saturates the host. */
+  /**
+   * Whether it must run alone, because it checks latency, fails on an unplanned election, or
+   * saturates the host.
+   */
   readonly isExclusive?: true;
 }
 
+// Lists of prerequisites that several proofs share. `LAB` is for hosts in network namespaces, and
+// `SERVERS` for hosts that also boot Debian.
 const LAB = ["root", "ip", "unshare"];
 const HTTPS = [...LAB, "pebble", "curl", "openssl"];
 const AIOSMTPD = "/usr/lib/python3/dist-packages/aiosmtpd";

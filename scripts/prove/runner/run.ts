@@ -12,7 +12,7 @@ const DENO_RUN = [Deno.execPath(), "run", "--allow-all", "--v8-flags=--expose-gc
 export interface RunOptions {
   /** The directory of the scripts. */
   readonly scripts: string;
-  /** The directory for the logs and `NAME.passed` files. Each commit and form has its own. */
+  /** The directory for logs and `NAME.passed` files. It depends on the commit and on `isShort`. */
   readonly results: string;
   /** Whether to run the short form of each proof instead of the full one. */
   readonly isShort: boolean;
@@ -58,7 +58,10 @@ function reasonToStop(options: RunOptions): string | undefined {
   return options.hasCheckoutChanged() ? "the checkout has changed" : undefined;
 }
 
-/** Stops at the proof's first run that fails, and returns the table's detail for it. */
+/**
+ * Runs the proof's script with each of its argument strings, until a run fails. Returns the log's
+ * path then, with a prefix if it timed out, and `undefined` if all runs pass.
+ */
 async function runUntilFailure(
   proof: Proof,
   log: string,

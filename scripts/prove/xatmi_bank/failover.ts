@@ -12,7 +12,8 @@ import { failOver, FAILOVERS } from "../postgres/failovers.ts";
 import { audit, createQueues, programOf, SWITCH_BUILDS, Transfers } from "./transfers.ts";
 
 /**
- * Runs the test servers that `buildClerks` has built in `cwd` on all three hosts of the database.
+ * Deploys the XATMI test servers on all three hosts of the database, and inflicts each of
+ * `FAILOVERS`. `cwd` has their executables, from `buildClerks`.
  */
 export async function proveFailover(cwd: string, network: NetworkLab): Promise<void> {
   await using lab = new DatabaseLab(network, false);

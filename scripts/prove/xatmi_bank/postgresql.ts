@@ -15,7 +15,7 @@ import { audit, createQueues, programOf, SWITCH_BUILDS, Transfers } from "./tran
 
 /** The role of each member's programs. */
 const ROLES = ["front", "back", "back"] as const;
-/** Milliseconds of the longest freeze or cut: beyond every timeout of the switch. */
+/** The longest freeze or partition, in milliseconds. It exceeds every timeout of the XA switch. */
 const OUTAGE_MS = 18_000;
 /** A transaction that inserts into `slow` takes 2 s to prepare, because of the deferred trigger. */
 const SCHEMA = `${LEDGER_SCHEMA}; create table slow (); create table orphan (state text);
@@ -37,7 +37,7 @@ export async function proveOnPostgresql(
   lab?: NetworkLab,
 ): Promise<void> {
   await using front = await DatabaseServer.start("postgres");
-  // The XA switch tells servers apart by their identifiers.
+  // The XA switch tells servers apart by `system_identifier`, which test servers share by default.
   await using back = await DatabaseServer.start("postgres", {}, { hasOwnIdentifier: true });
   const databases = { front, back };
   const directory = Deno.makeTempDirSync({ dir: cwd });
@@ -113,7 +113,7 @@ function crashes(voters: SecuredVoters, databases: Databases): Faults {
       const pids = await Promise.all(
         SWITCH_BUILDS.map((build) => untilRuns(voters.admin, `${build}-${role}`, "pid")),
       );
-      // A server answers `pid` between two transfers. Wait, so that the fault hits in mid-transfer.
+      // A server reports its PID between two transfers. Wait, so that the fault hits during one.
       return delay(randomInt(100), pids);
     };
     faults[`${role} servers are killed`] = async () => signal("KILL", await servers());
@@ -143,8 +143,9 @@ function cuts(voters: SecuredVoters, { back }: Databases, lab: NetworkLab): Faul
 }
 
 /**
- * Kills a member for good while it has branches of three transactions: one prepared, one preparing
- * and one still open. Only the first may commit, and all three must release their locks.
+ * Kills a member for good while its programs take part in three distributed transactions. Their
+ * branch (their own database transaction) is prepared in the first, preparing in the second, and
+ * still open in the third. Only the first may commit, and all three must release their locks.
  */
 async function loseHost(
   voters: SecuredVoters,
@@ -153,21 +154,24 @@ async function loseHost(
 ): Promise<void> {
   const lost = await voters.master() === 2 ? 1 : 2;
   const client = await voters.connect([voters.addresses[0]!]);
-  const there = { node: voters.nodes.find(({ name }) => name === VOTER_NAMES[lost])!.id };
+  const onLostMember = { node: voters.nodes.find(({ name }) => name === VOTER_NAMES[lost])!.id };
   const slow = "sql(insert into slow default values)";
   const insert = (state: string) => `sql(insert into orphan values ('${state}'))`;
+  // Wait until that member's servers answer. `level` is a request without side effects.
   for (const build of SWITCH_BUILDS) {
-    await until(() => client.call(`${build}-back`, "level", there).then(() => true, () => false));
+    await until(() =>
+      client.call(`${build}-back`, "level", onLostMember).then(() => true, () => false)
+    );
   }
   const gone = Promise.withResolvers<void>();
   const outcomes = Promise.allSettled([
     client.transact(async (tx) => {
-      await tx.call("ecpg-back", insert("voted"), there);
+      await tx.call("ecpg-back", insert("voted"), onLostMember);
       await tx.call("pq-front", slow);
     }),
-    client.transact((tx) => tx.call("pq-back", `${insert("voting")} ${slow}`, there)),
+    client.transact((tx) => tx.call("pq-back", `${insert("voting")} ${slow}`, onLostMember)),
     client.transact(async (tx) => {
-      await tx.call("pq-back", insert("open"), there);
+      await tx.call("pq-back", insert("open"), onLostMember);
       await gone.promise;
     }, { timeoutMs: 3_600_000 }),
   ]);

@@ -1,7 +1,8 @@
 /**
  * The programs, load and audit that all modes of `xatmi_bank.ts` share. A transfer is one
  * distributed transaction: it books a debit and a credit, dequeues an order and enqueues a receipt.
- * The programs are the scripted test servers ("clerks") of `tests/xatmi/clerks.ts`.
+ * The programs are the scripted test servers ("clerks") of `tests/xatmi/clerks.ts`. Each request
+ * is a script of steps like `VERB:NAME(TEXT)`, which the clerk runs.
  */
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
@@ -11,13 +12,15 @@ import { clerk, messagesIn, runScript } from "../../../tests/xatmi/clerks.ts";
 import { whenReady } from "../support/secured_voters.ts";
 
 /**
- * The builds of the clerk that use the XA switch for PostgreSQL: through libpq, and through ECPG.
+ * The builds of the clerk that use the XA switch (the two-phase commit driver) for PostgreSQL:
+ * through libpq, and through ECPG (embedded SQL).
  */
 export const SWITCH_BUILDS = ["pq", "ecpg"] as const;
 
 /**
- * The forms of a transfer. It starts with `tpbegin` or by AUTOTRAN. It reaches the credit service
- * by a call, a conversation, an event, or a conversation that is dropped, which must abort it.
+ * The forms of a transfer. Its transaction starts with `tpbegin`, or automatically when the service
+ * is called (AUTOTRAN). It reaches the credit service by a call, an XATMI conversation (`talk`), an
+ * event (`post`), or a conversation that is disconnected early (`drop`), which must abort it.
  */
 const FORMS = ["begin", "auto"].flatMap((start) =>
   ["call:CREDIT", "talk:CREDIT", "post:credit", "drop:CREDIT"].map((way) => ({ start, way }))
@@ -42,8 +45,9 @@ export function programOf(
     XATMI_AUTOTRAN: `${language}-auto=${TRANSACTION_SECONDS}`,
     MUSTER_DEFER_LOG: language === "ecpg" ? "on" : "off",
   };
-  // Only the C clerks subscribe to receipts. Go ignores the queue space that they name, so its
-  // subscription would count as a different one, and each receipt would be enqueued twice.
+  // This subscription puts each `receipt` event into the queue `receipts`. Only the C clerks make
+  // it: theirs names an XATMI queue space, which Go ignores, so Go's would count as a second
+  // subscription, and each receipt would be enqueued twice.
   const receipts = language !== "go" ? " subscribe:receipt(@receipts)" : "";
   const { start, allow } = role === "front"
     ? { start: `offer:${language}-auto`, allow: ["transact", "publish:credit", "enqueue:orders"] }
@@ -135,6 +139,7 @@ export class Transfers {
       if (mustAbort) this.wronglyCommitted.push(id);
     } catch (error) {
       const { code, message, details } = ClusterError.from(error);
+      // `TPEHAZARD` means that the outcome is unknown. An AUTOTRAN service reports it in `tperrno`.
       const isKnownAbort = code.startsWith("TPE") && !message.includes("TPEHAZARD") &&
         !details?.["tperrno"];
       this.outcomes[isKnownAbort || mustAbort ? "aborted" : "unknown"].push(id);

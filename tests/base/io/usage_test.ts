@@ -1,5 +1,6 @@
 /**
- * Tests the CPU and memory figures of hosts and programs. Fixtures are `PATH:LINE`, as from grep.
+ * Tests the CPU and memory figures of hosts and programs. The fixtures are the contents of `/proc`
+ * and cgroup files, with each line as `PATH:LINE`, the way grep prints it.
  */
 import { assert, assertEquals } from "@std/assert";
 import { hostCpu, hostMemory } from "../../../lib/base/io/usage/host_usage.ts";
@@ -30,7 +31,7 @@ const CGROUP_V1 = `/m/memory.limit_in_bytes:9223372036854771712
 /c/cpuacct.usage:9000000
 `;
 
-Deno.test("a host's figures are those of its tightest limit", () => {
+Deno.test("a host reports its cgroup's CPU and memory limits if below the machine's", () => {
   const limited = { cores: 0.5, busyMs: 7, bytes: 5_000, availableBytes: 1_300 };
   const cases = [
     { text: "", usage: {} },
@@ -52,7 +53,7 @@ Deno.test("a host's figures are those of its tightest limit", () => {
   }
 });
 
-Deno.test("output with any part missing gives only finite figures", () => {
+Deno.test("kernel files with text missing anywhere give only finite, non-negative figures", () => {
   const text = MACHINE + CGROUP_V2 + CGROUP_V1;
   for (let at = 0; at < text.length; at++) {
     const files = parseKernelFiles(text.slice(0, at) + text.slice(at + 1 + at % 40));
@@ -73,7 +74,7 @@ Deno.test("memory that a program's processes share counts once", () => {
   assertEquals(treeUsage(tree, files), { cpuMs: 10, residentBytes: 12_048 });
 });
 
-Deno.test("a program's usage includes children that have ended or left its group", {
+Deno.test("a program's usage includes children that have ended or left its process group", {
   ignore: Deno.build.os !== "linux",
 }, async () => {
   const script = `python3 -c 'import time\nwhile time.process_time() < 0.2: pass'

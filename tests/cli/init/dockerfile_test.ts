@@ -43,7 +43,7 @@ Deno.test("init converts the last stage of a Dockerfile, and overwrites nothing"
     );
   }));
 
-Deno.test("any text converts as a Dockerfile", () => {
+Deno.test("converting a malformed Dockerfile never throws", () => {
   const text = fc.string({ unit: fc.constantFrom(...DOCKERFILE.split(/\b/)), size: "medium" });
   fc.assert(fc.property(text, (each) => void dockerfileApplication("a", "b", each)), { seed: 80 });
 });

@@ -64,7 +64,7 @@ Deno.test("PostgreSQL's open strings go into private files, and nowhere else", (
     assertMatch(out, /orders \(line 4\): .*add the lines of database-2.env/);
   }));
 
-Deno.test("an ini file that cannot be read is named, and the environment suffices", () =>
+Deno.test("init reports a missing or invalid ini file, and works from the environment alone", () =>
   inFolder(async (folder) => {
     const environment = { NDRX_CCONFIG1: `${folder}/app.ini` };
     assertStringIncludes((await convertIn(folder, environment)).err, "app.ini, from NDRX_CCONFIG1");

@@ -10,8 +10,8 @@ import { parseToken } from "../../../lib/cluster/security/rules/mod.ts";
 import { assertRun, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
 
 /**
- * Runs `check` with a connected client. Only commands get a simulated machine's context, so this
- * temporarily replaces the body of `muster version`.
+ * Runs `check` with a connected client. The client needs the context of a simulated machine, which
+ * only a running command gets. So this runs `muster version` with its implementation replaced.
  */
 async function withCluster(
   { machines }: DeployWorld,
@@ -43,7 +43,7 @@ Deno.test("the client creates, lists and revokes tokens", async () => {
   });
 });
 
-Deno.test("the client carries on after the loss of the only member that it was given", async () => {
+Deno.test("the client fails over even if it was given only the dead member's address", async () => {
   using world = await DeployWorld.of([["--deploys"], ["--deploys"], ["--deploys"]]);
   await withCluster(world, async (cluster) => {
     const lost = await cluster.awaitMember("10.0.0.1:8001");

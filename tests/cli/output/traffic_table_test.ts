@@ -15,12 +15,12 @@ function psTable(statuses: object): string {
   );
 }
 
-Deno.test("ps shows aborted requests last, unless the member is too old to count them", () => {
+Deno.test("ps shows aborted requests in its last column, or a dash for an older version", () => {
   assertMatch(psTable({ aborted: 7 }), /IN FLIGHT +ABORTED\n.* 2 +7$/);
   assertMatch(psTable({}), / 2 +-$/);
 });
 
-Deno.test("top shows the rate of aborted requests last", () => {
+Deno.test("top shows the rate of aborted requests in its last column", () => {
   const web = [{ ...NUMBERS, program: "web", ports: [80], statusesPerSecond: { aborted: 700 } }];
   assertMatch(webLines({ web } as never, PLAIN).join("\n"), /IN FLIGHT +ABORTED\/S\n.* 2 +700$/);
 });

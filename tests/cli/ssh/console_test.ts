@@ -50,7 +50,7 @@ Deno.test(
         return out.trim();
       };
       const nodes = new Map<string, Child>();
-      const node = async (at: number, ...flags: string[]) => {
+      const startNode = async (at: number, ...flags: string[]) => {
         const child = start(
           servers,
           "--host",
@@ -63,11 +63,13 @@ Deno.test(
         nodes.set(`h${at}`, child);
         await child.printed(/^ready/m);
       };
-      await node(0, "--data=lib/muster", "--secure", "--makeMasterOnError");
+      await startNode(0, "--data=lib/muster", "--secure", "--makeMasterOnError");
       await muster("login", "root@h0");
       const voter = await muster("token", "create", "--voter", "--uses", "2");
       await Promise.all(
-        [1, 2].map((at) => node(at, `--data=d${at}`, "--clusterip", HOSTS[0]!, "--token", voter)),
+        [1, 2].map((at) =>
+          startNode(at, `--data=d${at}`, "--clusterip", HOSTS[0]!, "--token", voter)
+        ),
       );
       await muster("health", "--wait", "--may-fail", "1");
       await muster("login", "root@h0");
@@ -83,7 +85,8 @@ Deno.test(
       const [link, base] = await consoleProcess.printed(/(http:\S+)#\S+/);
       const shows = (text: string | RegExp, where: Page = page) =>
         where.getByText(text).first().waitFor();
-      const member = async () => (await page.getByText(/ via h\d/).innerText()).slice(-2);
+      // Once signed in, the page shows "via NAME": the member that the console is connected to.
+      const currentMember = async () => (await page.getByText(/ via h\d/).innerText()).slice(-2);
       let usedLink = "";
 
       await t.step("it opens signed in, with no secret in the browser's arguments", async () => {
@@ -128,9 +131,9 @@ Deno.test(
       });
 
       for (const signal of ["SIGSTOP", "SIGKILL"] as const) {
-        await t.step(`it goes on when its member and its SSH host get ${signal}`, async () => {
+        await t.step(`the console fails over when its member and sshd get ${signal}`, async () => {
           await muster("health", "--wait", "--may-fail", "1");
-          const lost = await member();
+          const lost = await currentMember();
           await page.goto(`${base}#events`);
           await runInFolder(`rm -f *.down; touch ${lost}.down
             for pid in ${servers.pids().join(" ")}; do
@@ -145,9 +148,9 @@ Deno.test(
       }
 
       await t.step(
-        "charts outlast that, and the page says when the command has ended",
+        "charts still work after the failovers, and the page says when the command has ended",
         async () => {
-          await page.goto(`${base}#members/${await member()}`);
+          await page.goto(`${base}#members/${await currentMember()}`);
           await shows(/In use \d+%/);
           await picture(page, "local-member");
           await page.goto(`${base}#apps/app`);

@@ -1,4 +1,8 @@
-/** Tests that the SQLite store keeps every durable change when background syncs stall or fail. */
+/**
+ * Tests that the SQLite store keeps every durable change when background syncs stall or fail. The
+ * store holds the Raft log in a database with a write-ahead log (WAL). A third file, the record,
+ * summarizes the database so that lost data can be detected.
+ */
 import { assert, assertEquals, assertStringIncludes, assertThrows } from "@std/assert";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { ClusterError, randomBelow, SeededRandom } from "../../../../lib/base/core/mod.ts";
@@ -20,8 +24,13 @@ class StalledDisk {
   readonly #durable = new Map<string, Uint8Array>();
   readonly folder = this.#temporary();
   readonly store = new SqliteStore(this.folder);
+  /** The pending syncs, oldest first, with the names of their files. */
   readonly syncs: { name: string; end(error?: Error): void }[] = [];
   readonly failures: unknown[] = [];
+  /**
+   * What each prefetch returns. Before a commit, the store reads the pages that it will overwrite
+   * into the page cache.
+   */
   prefetched = Promise.resolve();
 
   constructor() {
@@ -49,7 +58,7 @@ class StalledDisk {
     await nextTurn();
   }
 
-  /** The log after a power failure that keeps a random part of the unsynced sectors. */
+  /** The Raft log after a power failure that keeps a random part of the unsynced sectors. */
   afterPowerFailure(random: SeededRandom) {
     const copy = this.#temporary();
     for (const [name, durable] of this.#durable) {
@@ -161,7 +170,7 @@ Deno.test("a commit index is not recorded before its entries are durable", async
   }
 });
 
-Deno.test("a background sync that fails after a flush overtook it still stops the store", async () => {
+Deno.test("a failed background sync stops the store, even if a later flush succeeded", async () => {
   using disk = new StalledDisk();
   disk.store.persist({ entries: [entryOf(1)] });
   await nextTurn();
@@ -171,7 +180,7 @@ Deno.test("a background sync that fails after a flush overtook it still stops th
   assertThrows(() => disk.store.persist({ entries: [entryOf(2)] }), ClusterError, "failed before");
 });
 
-Deno.test("a commit waits for its pages on another thread, and goes on if that fails", async () => {
+Deno.test("a commit waits for the prefetch, and succeeds even if the prefetch fails", async () => {
   using disk = new StalledDisk();
   const prefetch = Promise.withResolvers<void>();
   disk.prefetched = prefetch.promise;
@@ -201,7 +210,7 @@ Deno.test("the WAL is kept if a checkpoint's pages never reach the disk", async 
   assertEquals(loadLog(disk.folder).entries, entries);
 });
 
-Deno.test("checkpoints bound the WAL, block on no sync, and keep other processes out", async () => {
+Deno.test("checkpoints bound the WAL, sync in the background, and keep SQLite's lock", async () => {
   const folder = Deno.makeTempDirSync();
   const store = new SqliteStore(folder);
   const { syncDataSync } = Deno.FsFile.prototype;
@@ -228,7 +237,7 @@ Deno.test("checkpoints bound the WAL, block on no sync, and keep other processes
 });
 
 Deno.test({
-  name: `a group that outgrows the WAL's padding commits on a full disk${NO_FULL_DISK}`,
+  name: `a batch larger than the WAL's preallocated space commits on a full disk${NO_FULL_DISK}`,
   ignore: NO_FULL_DISK !== "",
   fn: () =>
     onSmallDisk(32 << 20, async (folder) => {

@@ -10,7 +10,7 @@ import { outputOf } from "../../../support/npm_package.ts";
 
 /** A script that starts one program the way a node does. */
 const NODE = new URL("./crashing_node.ts", import.meta.url).pathname;
-const REPORT = ["sh", "-c", "echo $(nice) $(cat /proc/self/oom_score_adj)"];
+const PRINT_PRIORITY = ["sh", "-c", "echo $(nice) $(cat /proc/self/oom_score_adj)"];
 
 /** Runs `setUp` and then a node in new user and mount namespaces. Returns the program's output. */
 async function underNode(setUp: string, start: ProgramStart): Promise<string> {
@@ -19,14 +19,14 @@ async function underNode(setUp: string, start: ProgramStart): Promise<string> {
   return (await outputOf(command, Deno.cwd())).trim();
 }
 
-/** What `REPORT` prints if these amounts were added to this process's own values. */
+/** What `PRINT_PRIORITY` prints if these amounts were added to this process's own values. */
 function lowered(nice: number, oom: number): string {
   const ownOom = Number(Deno.readTextFileSync("/proc/self/oom_score_adj"));
   return `${Math.min(19, getPriority() + nice)} ${Math.min(1_000, ownOom + oom)}`;
 }
 
 Deno.test(
-  "processes rank below their node, isolated or not",
+  "programs get a lower priority than their node, with or without a sandbox",
   NEEDS_BUBBLEWRAP,
   () =>
     inFolder(async (data) => {
@@ -40,9 +40,12 @@ Deno.test(
           await (await processes.startCommand({ ...start, isolation }, output)).ended;
           return text;
         };
-        assertEquals(await run({ command: REPORT, priority: "node" }), lowered(0, 0));
-        assertEquals(await run({ command: REPORT }), lowered(5, 500));
-        assertEquals(await run({ command: REPORT, priority: "background" }), lowered(10, 700));
+        assertEquals(await run({ command: PRINT_PRIORITY, priority: "node" }), lowered(0, 0));
+        assertEquals(await run({ command: PRINT_PRIORITY }), lowered(5, 500));
+        assertEquals(
+          await run({ command: PRINT_PRIORITY, priority: "background" }),
+          lowered(10, 700),
+        );
         assertEquals(
           await run({ command: ["ionice"], priority: "background" }),
           "best-effort: prio 7",
@@ -51,7 +54,9 @@ Deno.test(
     }),
 );
 
-Deno.test("unprivileged nodes lower their programs' sessions, despite the rate limit", {
+// Linux divides the CPU among sessions (autogroups) first, and each has its own nice value. It
+// accepts only one unprivileged change of such a value per 100 ms on the whole machine.
+Deno.test("unprivileged nodes renice their programs' autogroups, despite the rate limit", {
   ignore: NEEDS_BUBBLEWRAP.ignore || !existsSync("/proc/self/autogroup"),
 }, async () => {
   const script =
@@ -60,7 +65,7 @@ Deno.test("unprivileged nodes lower their programs' sessions, despite the rate l
   assertEquals(await Promise.all(nodes), ["nice 5", "nice 5", "nice 5"]);
 });
 
-Deno.test("a program starts quietly where nice and ionice fail", NEEDS_BUBBLEWRAP, async () => {
+Deno.test("a program starts even if nice and ionice fail", NEEDS_BUBBLEWRAP, async () => {
   const setUp = "for tool in nice ionice; do mount --bind /bin/false $(command -v $tool); done";
   assertEquals(await underNode(setUp, { command: ["echo", "up"], priority: "background" }), "up");
 });

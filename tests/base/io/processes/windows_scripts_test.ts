@@ -43,7 +43,7 @@ function outputsOf(processes: SystemProcesses, start: ProgramStart): Promise<str
 }
 
 for (const isIsolated of [false, true]) {
-  Deno.test(`a script that was saved on Windows is named${isIsolated ? ", with isolation" : ""}`, {
+  Deno.test(`a Windows script gets a dos2unix hint${isIsolated ? ", with isolation" : ""}`, {
     ignore: isIsolated && NEEDS_BUBBLEWRAP.ignore,
   }, () =>
     inFolder(async (folder) => {
@@ -69,7 +69,8 @@ for (const isIsolated of [false, true]) {
       for (const command of [["./works"], ["perl", "works", "bin/job"]]) {
         assertEquals(await run(command), ["ran\n", "ran\n"]);
       }
-      // A shell script that succeeds despite CRLF gets the hint only if its output is a log.
+      // A shell script that succeeds despite CRLF gets the hint only with `isDaemon`, which says
+      // that its standard output is a log.
       Deno.writeTextFileSync(`${cwd}/works`, "echo ran #\r\n");
       assertEquals(await run(["sh", "works"]), ["ran\n", "ran\n"]);
       const hook = { command: ["sh", "-c", "sh works | cat"], cwd, env, isolation, isDaemon: true };
