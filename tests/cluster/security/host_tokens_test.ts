@@ -24,48 +24,53 @@ function idOf(token: string): string {
   return parseToken(token.trim())!.id;
 }
 
-Deno.test("a removal revokes the tokens that the host keeps, and no others", async () => {
+Deno.test("removing a machine revokes the tokens in its files, and no others", async () => {
   const cluster = await SimulatedCluster.of("secured");
-  const first = ["admin", "join"].map((name) => cluster.files.get(`/data1/${name}.token`)!);
+  const onNode1 = ["admin", "join"].map((name) => cluster.files.get(`/data1/${name}.token`)!);
   cluster.access = ["--token", await cluster.ok(1, "token", "create", "--role=admin")];
   const voter = await cluster.ok(1, "token", "create", "--voter", "--uses=2");
+  // Machine 4 joins through machine 1: `-e` is short for `--clusterip`.
   await cluster.boot(4, "-e", "10.0.0.1", "--token", voter);
   await cluster.stop(4);
   await cluster.boot(4, "--new-admin-token", "/new");
-  const fourth = [await createMachineToken(cluster, 4), voter, cluster.files.get("/new")!];
-  const second = await createMachineToken(cluster, 2);
+  const onNode4 = [await createMachineToken(cluster, 4), voter, cluster.files.get("/new")!];
+  const onNode2 = await createMachineToken(cluster, 2);
 
   const { err } = await cluster.ask(2, "remove", "node4");
-  assertEquals(await areValid(cluster, ...fourth), [false, false, false]);
-  for (const token of fourth) assertMatch(err, new RegExp(`Revoked.* ${idOf(token)}`));
-  assertEquals(await areValid(cluster, ...first, second), [true, true, true]);
+  assertEquals(await areValid(cluster, ...onNode4), [false, false, false]);
+  for (const token of onNode4) assertMatch(err, new RegExp(`Revoked.* ${idOf(token)}`));
+  assertEquals(await areValid(cluster, ...onNode1, onNode2), [true, true, true]);
   await cluster.ok(2, "remove", "node1");
   await cluster.ok(2, "ca", "--rotate");
-  assertEquals(await areValid(cluster, ...first, second), [false, false, true]);
+  assertEquals(await areValid(cluster, ...onNode1, onNode2), [false, false, true]);
 });
 
+// The initial token is the `admin.token` that node1 wrote when it created the cluster. To lock
+// nobody out, it is revoked only if the caller uses another admin token that never expires.
+// `caller` is the flags that create the caller's token, or "that token" for the initial token
+// itself.
 for (const caller of ["that token", "--role=operator", "--role=admin --expires=1h"]) {
-  Deno.test(`a removal with ${caller} names the first token, and locks nobody out`, async () => {
+  Deno.test(`the initial token stays valid if its node is removed with ${caller}`, async () => {
     const cluster = await SimulatedCluster.of("secured");
-    const first = cluster.files.get("/data1/admin.token")!.trim();
-    const own = await cluster.ok(1, "token", "create", "--role=admin");
+    const initialToken = cluster.files.get("/data1/admin.token")!.trim();
+    const otherAdminToken = await cluster.ok(1, "token", "create", "--role=admin");
     if (caller !== "that token") {
       cluster.access = ["--token", await cluster.ok(1, "token", "create", ...caller.split(" "))];
     }
-    const advice = new RegExp(`muster token revoke ${idOf(first)}`);
+    const advice = new RegExp(`muster token revoke ${idOf(initialToken)}`);
     assertMatch((await cluster.ask(2, "remove", "node1")).err, advice);
-    cluster.access = ["--token", first];
+    cluster.access = ["--token", initialToken];
     assertMatch((await cluster.ask(2, "ca", "--rotate")).err, advice);
     await cluster.pass(10_000);
-    assertEquals(await areValid(cluster, first), [true]);
+    assertEquals(await areValid(cluster, initialToken), [true]);
 
-    cluster.access = ["--token", own];
+    cluster.access = ["--token", otherAdminToken];
     assertNotMatch((await cluster.ask(2, "ca", "--rotate")).err, advice);
-    assertEquals(await areValid(cluster, first), [false]);
+    assertEquals(await areValid(cluster, initialToken), [false]);
   });
 }
 
-Deno.test("a rotation revokes the tokens of voters that a forced new cluster lost", async () => {
+Deno.test("a CA rotation revokes the tokens of voters lost in --force-new-cluster", async () => {
   const cluster = await SimulatedCluster.of("secured");
   const tokens = [await createMachineToken(cluster, 2), await createMachineToken(cluster, 3)];
   for (const machine of [1, 2, 3]) cluster.kill(machine);
@@ -76,7 +81,7 @@ Deno.test("a rotation revokes the tokens of voters that a forced new cluster los
   assertEquals(await areValid(cluster, ...tokens), [true, false]);
 });
 
-Deno.test("a removal names a --join token that other machines may need", async () => {
+Deno.test("a removal keeps a shared --join token, and says how to revoke it", async () => {
   const cluster = await SimulatedCluster.of("secured");
   const shared = await cluster.ok(1, "token", "create", "--join", "--uses=2");
   await cluster.boot(4, "-e", "10.0.0.1", "--token", shared);

@@ -87,6 +87,7 @@ test("a site needs its password through a deploy, a new password and a restart",
       }
     };
     const operate = async () => {
+      // `secrets: "*"` does not give TESTERS to the programs, but the deploy must not report that.
       assert(!(await deploy()).includes("leaves out"));
       // From now on, `old.js` is served from the previous release, and must stay protected.
       Deno.renameSync(`${dist}/assets/old.js`, `${dist}/assets/new.js`);

@@ -37,7 +37,7 @@ function surveyOf(runs: object[]): CronSurvey {
   );
 }
 
-Deno.test("a clean stop excuses a cron run only if the program was not failing", async () => {
+Deno.test("a run stopped with its node is a failure only if the program was failing", async () => {
   const cases = [
     { runs: [STOPPED], isInterrupted: true },
     { runs: [FAILED, { state: "succeeded" }, STOPPED], isInterrupted: true },

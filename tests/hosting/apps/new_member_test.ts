@@ -14,5 +14,6 @@ Deno.test("a new member is healthy once it has started each application, or fail
     world.machines.run(["health", "--wait", "--timeout", timeout, ...access]);
   assertRun(await health("10s"), 1, "its application shop has not started");
   assertRun(await health("1m"), 0, "cannot start the application blog");
+  // Each word is `MACHINE:VERSION`, so `blog` runs only on machine 1.
   assertEquals(world.running, "1:b1 1:v1 2:v1");
 });

@@ -31,7 +31,8 @@ Deno.test("a deploy says when a path gains or loses its password, whichever prog
   assertMatch(added.join(), /shop\/admin stays public.*gives STAFF to its programs/);
 });
 
-Deno.test("a public site above a protected path gets a warning only in an environment", () => {
+// An environment, such as staging, is usually meant to be protected as a whole.
+Deno.test("a public / with a protected /admin gets a warning only in an environment", () => {
   assertEquals(publicPathWarnings(fileOf({ web, admin })), []);
   const staging = fileOf({ web, admin }, { name: "shop-test", environmentOf: "shop" });
   assertMatch(publicPathWarnings(staging).join(), /^shop-test\/web is public/);

@@ -30,7 +30,7 @@ function barrierBeforeLock(): Disposable {
     } as Driver["inTurn"]);
 }
 
-Deno.test("of two concurrent rollouts that take one name, exactly one starts", async () => {
+Deno.test("of two concurrent rollouts that share a schedule name, exactly one starts", async () => {
   for (const command of [["deploy", "/shop"], ["rollback", "shop"]]) {
     using world = await DeployWorld.of([["--deploys"]]);
     assertRun(await world.deploy({ version: "v1" }, SCHEDULE), 0);
@@ -38,6 +38,7 @@ Deno.test("of two concurrent rollouts that take one name, exactly one starts", a
     world.write({ version: "v3" }, SCHEDULE);
     world.write({ version: "v1" }, { ...SCHEDULE, name: "blog" }, "/blog");
     using _barrier = barrierBeforeLock();
+    // `DESK` is the default client machine, so the second command runs on another.
     const both = [world.start(command).done, world.start(["deploy", "/blog"], DESK + 1).done];
     const runs = await world.machines.until(Promise.all(both));
     assertEquals(runs.map(({ code }) => code).sort(), [0, 1]);
@@ -45,11 +46,11 @@ Deno.test("of two concurrent rollouts that take one name, exactly one starts", a
   }
 });
 
-Deno.test("of two concurrent deploys that take one host name, exactly one starts", async () => {
+Deno.test("of two concurrent deploys that use the same host name, exactly one starts", async () => {
   for (const forward of [true, false]) {
     using world = await DeployWorld.of([["--deploys"]]);
     const web = { command: ["app"], http: { port: 80, hosts: ["a.test"], forward } };
-    // The simulation has no proxy, so the rollout that starts ends at its install.
+    // The simulation has no proxy, so the rollout that starts is made to fail in its install hook.
     const behaviour = { version: "v1", fails: { install: [1] } };
     for (const name of ["shop", "blog"]) {
       world.write(behaviour, { name, programs: { web } }, `/${name}`);

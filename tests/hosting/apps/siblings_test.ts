@@ -50,7 +50,7 @@ function shareAName(one: Application, other: Application): boolean {
   return isShared;
 }
 
-Deno.test("every way to use a cluster-wide name counts as sharing it, and no other", () => {
+Deno.test("two applications share a name exactly if both use it for the same kind of thing", () => {
   // Each application shares a name with all of its own group, and with none of another group.
   const groups = {
     service: [
@@ -140,7 +140,7 @@ const SHOP = {
   environments: { staging: { queues: { mail: null, trial: {} } }, eu: {} },
 };
 
-Deno.test("an environment is deployed beside its application, and its token stays in it", async () => {
+Deno.test("staging runs beside production, and its token cannot affect production", async () => {
   using world = await DeployWorld.of([["--deploys", "--isolate"]]);
   await checkEnvironmentFlag(world);
   await deploySiblings(world);
@@ -188,8 +188,8 @@ async function checkDeployToken(world: DeployWorld): Promise<void> {
   assertRun(await deployAsEnvironment("shop-eu"), 1, "is not an environment");
   assertRun(await deployAsEnvironment("shop-new"), 4, "An admin must");
 
-  // Staging drops the queue `trial`, and production starts to consume it. An admin once granted
-  // staging that queue, but a rollback must not bring it back now.
+  // Staging drops the queue `trial`, and production starts to consume it. An admin's earlier
+  // deploy allowed staging to have that queue, but a rollback must not bring it back now.
   assertRun(await deployAsEnvironment("shop-staging"), 0);
   assertRun(await world.deploy(V1, { programs: { app: { ...DAEMON, allow: ["consume:t*"] } } }), 0);
   assertRun(await world.run("rollback", "shop-staging", ...token), 1, 'has the rule "consume:t*"');
@@ -206,7 +206,7 @@ Deno.test("of two siblings that take a name at the same time, one is refused", a
   assertRun(ended.find(({ code }) => code !== 0)!, 1, "Uploaded", "must not share");
 });
 
-Deno.test("an environment that is deployed first says which names it takes", async () => {
+Deno.test("deploying staging before production warns of names that both would use", async () => {
   using world = await DeployWorld.of([["--deploys"]]);
   const file = { queues: { mail: {} }, environments: { staging: {} } };
   assertRun(await world.deploy(V1, file, ...STAGING), 0, 'also gives shop: the queue "mail"');

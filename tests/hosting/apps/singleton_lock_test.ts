@@ -23,7 +23,7 @@ async function takeLock(world: DeployWorld, name: string, ...flags: string[]): P
   return await apply({ type: "lock-acquire", name, lease });
 }
 
-Deno.test("a client token is refused a singleton's lock, but no other under group/", async () => {
+Deno.test("a client token can take locks under group/, except a singleton's", async () => {
   using world = await stoppedSingleton();
   const token = ["--token", await world.succeed("token", "create", "--role", "client")];
   assertRun(await takeLock(world, "group/shop/beat", ...token), 4, "operate group/shop/beat");
@@ -31,6 +31,7 @@ Deno.test("a client token is refused a singleton's lock, but no other under grou
     assertRun(await takeLock(world, name, ...token), 0, "held");
   }
   await world.succeed("start", "beat");
+  // `copiesOf` has one element for each running process of the program.
   assertEquals(copiesOf(world, "beat").length, 1);
 });
 

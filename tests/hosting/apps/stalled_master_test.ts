@@ -16,11 +16,11 @@ Deno.test("a master that was stalled moves no replica", async () => {
   await world.machines.pass(3_000);
   const file = daemons({ web: { replicas: 1, on: { role: "web" } } });
   assertRun(await world.deploy({ version: "v1" }, file, "--approve=node2", "--approve=node3"), 0);
-  const [holder = 0] = chosenFor(world.record, "web");
-  const spare = holder === 2 ? 3 : 2;
+  const [replicaMachine = 0] = chosenFor(world.record, "web");
+  const spare = replicaMachine === 2 ? 3 : 2;
   for (const stalledMs of [5_000, 40_000, 130_000]) {
     // The master stalls alone, or all machines do, and the one with the replica resumes last.
-    for (const stalled of [[1], [1, spare, holder]]) {
+    for (const stalled of [[1], [1, spare, replicaMachine]]) {
       for (const machine of stalled) world.process(machine).pause();
       await world.machines.pass(stalledMs);
       for (const machine of stalled) {
@@ -28,10 +28,10 @@ Deno.test("a master that was stalled moves no replica", async () => {
         await world.machines.pass(1_000);
       }
       await world.machines.pass(20_000);
-      assertEquals(world.ran("app", "v1"), [holder], `after ${stalledMs} ms of ${stalled}`);
+      assertEquals(world.ran("app", "v1"), [replicaMachine], `after ${stalledMs} ms of ${stalled}`);
     }
   }
-  assertEquals(copiesOf(world, "web"), [holder]);
+  assertEquals(copiesOf(world, "web"), [replicaMachine]);
 });
 
 Deno.test("a master that was stalled does not give up on a migration", async () => {
@@ -63,7 +63,7 @@ Deno.test("a deploy waits for its only node, which stalls as the rollout starts"
   assertEquals(world.record?.rollouts.length, 1);
 });
 
-Deno.test("before the first deploy, a lost master does not block what only reads", async () => {
+Deno.test("before the first deploy, read-only commands work after the master dies", async () => {
   using world = await DeployWorld.of([FLAGS, FLAGS, FLAGS]);
   world.process(await world.master()).kill();
   await world.machines.pass(10_000);

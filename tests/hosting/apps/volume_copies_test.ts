@@ -1,6 +1,10 @@
 /**
  * When a move replaces a volume's files on a member, the old files are kept as a previous copy.
- * These tests list, adopt and delete such copies on a simulated cluster.
+ * These tests list, adopt and delete such copies on a simulated cluster. To adopt a copy is to make
+ * it the volume's current files.
+ *
+ * The deployed program increments a counter in its volume. `world.counts("1:v1")` waits until only
+ * machine 1 runs version v1, and checks that the counter continues without losing a write.
  */
 import { assertEquals } from "@std/assert";
 import type { VolumeList } from "../../../lib/hosting/apps/protocol/mod.ts";
@@ -63,8 +67,9 @@ Deno.test("previous copies stay listed and usable until they are deleted on purp
   assertRun(await world.run("volume", "list"), 0, "There are no volumes");
 });
 
-Deno.test("a member of version 0.5.0 is not asked for what would delete its previous copy", async () => {
+Deno.test("a move or delete fails if a 0.5.0 member would lose its previous copy", async () => {
   using world = await deployed();
+  // The members imitate version 0.5.0, which does not know the request `inventory`.
   using _old = inject(
     VolumeService.prototype,
     "serve",
@@ -83,7 +88,7 @@ Deno.test("a member of version 0.5.0 is not asked for what would delete its prev
   assertRun(await volume("delete", "--node", "node1"), 0);
 });
 
-Deno.test("a move fails if the programs do not start, and the way back is open", async () => {
+Deno.test("a move fails if the programs do not start, and the volume can move back", async () => {
   using world = await deployed();
   const volume = volumeCommand(world);
   world.broken.add(2);

@@ -27,7 +27,7 @@ export class BackupSite extends SecuredCluster {
     createCheapRepository(this.repository, PASSWORD);
   }
 
-  /** Sets up backups, and waits for the first run. */
+  /** Sets up backups, and waits until the first backup is complete. */
   async setUp(...flags: string[]): Promise<void> {
     await this.ok(["backups setup", this.repository, ...flags].join(" "));
     await this.until("status --json", /"completeAt":\d.*"progress":null/);

@@ -8,8 +8,9 @@ import { spawnSync } from "node:child_process";
 import { withPipefail } from "../../../lib/hosting/backups/member/pipefail.ts";
 import { randomBelow, SeededRandom } from "../../../lib/base/core/mod.ts";
 
-Deno.test("only a command that may close a pipe early goes unchecked", () => {
-  const isChecked = (script: string) => withPipefail(["sh", "-c", script]).note === undefined;
+Deno.test("pipefail is left off for scripts that may close a pipe early", () => {
+  // A `note` tells the operator that the script runs without pipefail.
+  const getsPipefail = (script: string) => withPipefail(["sh", "-c", script]).note === undefined;
   const readingToEnd = [
     "pg_dump | sed 's/old_seq/new_seq/' | gzip",
     "pg_dump | grep -E 'a|b' | gzip -q",
@@ -21,10 +22,10 @@ Deno.test("only a command that may close a pipe early goes unchecked", () => {
     "dump | cmp - last",
     "ls | while read f; do cp $f out; break; done",
   ];
-  assertEquals([...readingToEnd, ...closingEarly].filter(isChecked), readingToEnd);
+  assertEquals([...readingToEnd, ...closingEarly].filter(getsPipefail), readingToEnd);
 });
 
-Deno.test("a search without matches works as in sh, and hides no failed stage", () => {
+Deno.test("status 1 from grep or diff does not fail a pipeline, but a real failure does", () => {
   const run = ([shell, ...args]: readonly string[]) => {
     const { status, stdout } = spawnSync(shell!, args, { encoding: "utf8" });
     return { status, stdout };
@@ -37,7 +38,8 @@ Deno.test("a search without matches works as in sh, and hides no failed stage", 
     "{ echo a | grep b || echo none; }",
     "count=$(echo a | grep b | wc -l) && echo $count",
   ];
-  // Rewriting a script could misread this syntax. Each script must behave as it did before.
+  // `withPipefail` rewrites the calls of grep and diff, and could misread this syntax. Each script
+  // must behave as it did before.
   const unusual = [
     `echo 'a; grep b | c' "d\\"; grep e | f" \\; grep g | cat`,
     "echo a | LC_ALL=C grep x | cat && echo dump; echo done",

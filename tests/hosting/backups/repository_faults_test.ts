@@ -16,7 +16,7 @@ Deno.test(
       await site.found();
       await site.setUp("--keep-hourly 0");
 
-      await t.step("a listing that fails with status 0 is not an empty repository", async () => {
+      await t.step("a failed listing is an error, even if restic exits with status 0", async () => {
         site.replaceCommands({ snapshots: "echo []; echo 'could not load snapshots: denied' >&2" });
         await site.fails("backups list", /could not load snapshots: denied/);
         site.replaceCommands({ snapshots: `echo []; echo 'Ignoring "0123abcd": invalid' >&2` });
@@ -31,6 +31,8 @@ Deno.test(
         await site.fails("backups list", /the disk is full/);
       });
 
+      // Repacking writes new files before it deletes old ones, so a repository that refuses
+      // deletions would grow with every attempt.
       await t.step("after a refused deletion, nothing is repacked", async () => {
         const refuse = "echo 'unable to remove data/0123abcd from the repository' >&2";
         const prune = `echo "$@" > ${folder}/pruned; ${refuse}`;

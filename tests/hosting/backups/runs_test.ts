@@ -21,12 +21,12 @@ Deno.test(
       await site.join("abe", "--voter");
       await site.deploy("wiki", 3);
       await site.setUp();
-      await using copy = new BackupSite(`${folder}/new`);
-      await site.ok(`restore --from ${site.repository} --data ${copy.folder}/ada`);
-      await copy.found();
-      await copy.ok("resume wiki");
-      await copy.ok("rollback wiki 1");
-      assertEquals(await copy.ok("call wiki 0"), "1");
+      await using recovered = new BackupSite(`${folder}/new`);
+      await site.ok(`restore --from ${site.repository} --data ${recovered.folder}/ada`);
+      await recovered.found();
+      await recovered.ok("resume wiki");
+      await recovered.ok("rollback wiki 1");
+      assertEquals(await recovered.ok("call wiki 0"), "1");
 
       // Without this tag, the snapshot is like one from 0.5.0, which may lack releases.
       site.restic("tag", "--remove", "checked=1");
@@ -40,7 +40,7 @@ Deno.test(
 );
 
 Deno.test(
-  "the runs of an application with volumes",
+  "backups of volumes can be monitored, selected, restored and deleted",
   NEEDS_RESTIC,
   (t) =>
     inFolder(async (folder) => {
@@ -57,7 +57,7 @@ Deno.test(
       const partsOf = (number: number) =>
         site.snapshots().filter(({ run }) => run === number).map(({ part }) => part).sort();
 
-      await t.step("a stuck command shows in the status, and comes after the files", async () => {
+      await t.step("status shows a stuck backup command; other volumes are saved", async () => {
         Deno.writeTextFileSync(`${folder}/stuck`, "");
         const running = site.ok("backups run");
         try {
@@ -69,7 +69,7 @@ Deno.test(
         }
       });
 
-      await t.step("an id selects its run, and a malformed time selects none", async () => {
+      await t.step("--backup selects a run by ID, and a malformed --at is refused", async () => {
         for (const at of ["20200101090000", "31122020090000"]) {
           await site.fails(`volume restore wiki/pages --at ${at}`, /Invalid --at/);
         }
@@ -88,7 +88,7 @@ Deno.test(
       });
 
       await t.step(
-        "a deleted application keeps only its parts, until it is forgotten",
+        "a deleted application's last snapshots outlive their run, until `backups forget`",
         async () => {
           for (const volume of ["db/dump", "wiki/pages"]) {
             await site.ok(`undeploy ${volume.split("/")[0]}`);

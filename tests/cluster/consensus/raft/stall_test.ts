@@ -1,7 +1,7 @@
 /**
  * Tests how one Raft state machine reacts when its process is paused or its disk is stalled. Times
- * are virtual milliseconds: `leaderOf` is elected at 1,400, and heartbeats are 150 apart. After
- * `syncInBackground`, the disk is stalled until the test passes `SYNCED`.
+ * are virtual milliseconds: the leader from `leaderOf` is elected at 1,400, and heartbeats are 150
+ * apart. After `syncInBackground`, the disk is stalled until the test passes `SYNCED`.
  */
 import { assertEquals } from "@std/assert";
 import { Consensus } from "../../../../lib/cluster/consensus/raft/mod.ts";
@@ -11,7 +11,8 @@ import { appendedOf, appendOf, leaderOf, machineOf, sent, tell, THREE } from "./
 
 const SYNCED = { type: "synced", writes: 1, waitedMs: 1 } as const;
 
-Deno.test("a stalled leader reads the replies that have arrived, and otherwise blames itself", () => {
+Deno.test("a leader survives a short pause, and blames a longer one only on itself", () => {
+  // A reply from n2 waits during the pause. By 2,200, it is too old to count towards the quorum.
   const cases = [{ wakesAt: 2_100, staysLeader: true }, { wakesAt: 2_200, staysLeader: false }];
   for (const { wakesAt, staysLeader } of cases) {
     const leader = leaderOf();
@@ -26,7 +27,7 @@ Deno.test("a stalled leader reads the replies that have arrived, and otherwise b
   }
 });
 
-Deno.test("repeated elections lengthen the timeout, but transfers and rare elections do not", () => {
+Deno.test("frequent elections lengthen the election timeout, unless they are handovers", () => {
   const timeoutsAfter = (intervalMs: number, transfer: boolean) => {
     const voter = new Consensus({
       id: "n1",
@@ -45,7 +46,7 @@ Deno.test("repeated elections lengthen the timeout, but transfers and rare elect
   assertEquals(timeoutsAfter(21_000, false), Array(5).fill(700));
 });
 
-Deno.test("a follower with a stalled disk answers heartbeats, and stops taking entries at a bound", () => {
+Deno.test("a follower with a stalled disk still replies, but limits its unsynced entries", () => {
   const follower = machineOf([1]);
   follower.syncInBackground();
   const entries = [{
@@ -59,6 +60,8 @@ Deno.test("a follower with a stalled disk answers heartbeats, and stops taking e
     ...tell(follower, 150, "n2", appendOf({ previousIndex: 2, previousTerm: 1, round: 2 })),
     ...follower.handle(200, SYNCED),
   ]).filter((reply) => reply.type === "appended");
+  // Until the disk has synced, `received` is the last index that the follower has in memory, or 0
+  // to ask for no more entries. Only the last reply acknowledges the entry as stored.
   assertEquals(replies.map(({ ok, index, received }) => ({ ok, index, received })), [
     { ok: false, index: 0, received: 2 },
     { ok: false, index: 0, received: 0 },
@@ -71,14 +74,16 @@ Deno.test("the second of two voters learns of its demotion only once the leader 
   tell(leader, 1_400, "n2", appendedOf(leader));
   leader.syncInBackground();
   const change = { type: "change", request: 1, change: { type: "demote", node: "n2" } } as const;
-  const counts = [change, SYNCED].map((input) =>
+  const entriesSent = [change, SYNCED].map((input) =>
     sent(leader.handle(1_400, input)).flatMap((message) =>
       "entries" in message ? message.entries : []
     ).length
   );
-  assertEquals(counts, [0, 1]);
+  assertEquals(entriesSent, [0, 1]);
 });
 
+// A leader replicates a two-voter configuration only after storing it, so its stalled disk blocks
+// all later entries. The other two of the three voters can go on without it.
 Deno.test("a leader steps down if its disk holds up a change from three voters to two", () => {
   const leader = leaderOf();
   const reply = appendedOf(leader);
@@ -100,6 +105,8 @@ Deno.test("a voter with a stalled disk neither campaigns nor deposes its leader"
   tell(follower, 0, "n2", appendOf({ previousIndex: 1, previousTerm: 1, entries }));
   follower.handle(200, { type: "link-broken", node: "n2" });
   assertEquals(sent(follower.handle(200, { type: "tick" })), []);
+  // A handover does make it a candidate in term 2, but its vote is not on disk yet. It must ignore
+  // the leader's next heartbeat, since a reply with the higher term would depose the leader.
   tell(follower, 210, "n2", { type: "timeout-now", term: 1 });
   assertEquals(follower.status().term, 2);
   assertEquals(sent(tell(follower, 220, "n2", appendOf({ round: 2 }))), []);

@@ -19,6 +19,10 @@ function admin(id: string, note: string): TokenRecord {
   return { id, note, hash: "", usesLeft: null, expiresAt: null, roles: ["admin"], createdAt: 0 };
 }
 
+/**
+ * A security table. A member's `token` is the ID of the token that it joined with. The founder,
+ * which created the cluster and has `FIRST` in its files, has none unless it has rejoined.
+ */
 function tableOf(tokens: TokenRecord[], ...members: Partial<IssueRecord>[]): TokenHolders {
   return {
     tokens: new Map(tokens.map((token) => [token.id, token])),
@@ -26,7 +30,7 @@ function tableOf(tokens: TokenRecord[], ...members: Partial<IssueRecord>[]): Tok
   };
 }
 
-Deno.test("the tokens of version 0.5.0 are tied to their hosts", () => {
+Deno.test("the host of a token from version 0.5.0 is found from the token's note", () => {
   const table = tableOf([FIRST, MACHINE, OWN], { node: "ada" }, { node: "grace", token: "v1" });
   assertEquals(tokensOnHost(table, "ada"), [FIRST]);
   assertEquals(tokensOnHost(table, "grace"), [MACHINE]);
@@ -34,13 +38,17 @@ Deno.test("the tokens of version 0.5.0 are tied to their hosts", () => {
   assertEquals(planRevocations(table, [FIRST], OWN.id, 0), { revoked: [FIRST], kept: [] });
 });
 
-Deno.test("a first token whose founder may have rejoined is only named", () => {
+Deno.test("the cluster's first token is not revoked if its founder may have rejoined", () => {
   const table = tableOf([FIRST, MACHINE, OWN], { node: "ada", token: "v1" });
+  // A token is orphaned if its host seems to have been removed. Here grace is gone, and no member
+  // can be identified as the founder.
   const orphans = [FIRST, MACHINE, OWN].filter((token) => isOrphaned(table, token));
   assertEquals(planRevocations(table, orphans, OWN.id, 0), { revoked: [MACHINE], kept: [FIRST] });
 });
 
-Deno.test("a machine's token is kept only if it may be in use, or the last permanent admin's", () => {
+Deno.test("a removed machine's token is kept only if revoking it could lock an admin out", () => {
+  // `other` is the only other token. `caller` is the ID of the token that requests the removal:
+  // `null` if a member asks for itself, and `undefined` if it is unknown.
   const kept = (other: TokenRecord, caller: string | null | undefined) =>
     planRevocations(tableOf([MACHINE, other]), [MACHINE], caller, 0).kept;
   assertEquals(kept(OWN, null), []);

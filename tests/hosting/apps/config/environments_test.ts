@@ -36,7 +36,7 @@ function readStaging(patch: object): Promise<Environment> {
   return readEnvironment(fileWith(patch), "staging");
 }
 
-Deno.test("domain is stored as the fields that it stands for, and those beside it win", () => {
+Deno.test("http.domain expands to several http fields, and explicit fields override them", () => {
   const read = (http: object) =>
     readApplication({ name: "shop", programs: { site: { static: "dist", http } } });
   const expanded = { port: 443, bind: "0.0.0.0", hosts: [domain], tls: "auto", forward: true };
@@ -52,7 +52,7 @@ Deno.test("domain is stored as the fields that it stands for, and those beside i
   }
 });
 
-Deno.test("an inherited port that overrides a domain is shown, and a credential is not", async () => {
+Deno.test("inherited settings show a port that overrides 443, and mask credentials", async () => {
   const file: unknown = {
     name: "shop",
     programs: { web: { command: "x", env: { STRIPE_KEY: "live" }, http: { port: 3000 } } },
@@ -76,6 +76,7 @@ Deno.test("an environment merges objects, replaces arrays and removes with null"
   assertEquals(inherited, ['env.MAIL: "smtp.example.com"', 'programs.bill.cron: "0 3 * * *"']);
   assertEquals(readApplication(application), application);
   assertEquals(readApplication(fileWith(patch)), readApplication(SHOP));
+  // An environment needs the feature gate that keeps members before 0.6.0 from reading its record.
   const record = { live: { release: 1 }, releases: [{ number: 1, application }], rollouts: [] };
   assert(gatesFor(record as unknown as AppRecord).has(APP_FIELDS_0_6_GATE));
 

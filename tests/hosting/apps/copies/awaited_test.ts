@@ -10,6 +10,8 @@ const HOUR_MS = 3_600_000;
 /**
  * Runs a wait that needs the third copy, and returns when and how it ends, as in `20 s: done`. A
  * stage has one word for the state of each copy. Each stage lasts 10 s, and the last one forever.
+ * The state `away` means that the copy's member is down. The `phase` "beginning" means that the
+ * volume's first copy is starting.
  */
 async function outcomeOf(
   stages: readonly string[],
@@ -48,7 +50,7 @@ async function outcomeOf(
   return `${now / 1_000} s: ${outcome}`;
 }
 
-Deno.test("only a clone and a first copy are awaited for long", async (t) => {
+Deno.test("a command waits long only for a cloning standby or a volume's first copy", async (t) => {
   const cloning = "primary ready unready";
   const rows = [
     { stages: [cloning], outcome: /^3600 s: Stopped waiting/ },

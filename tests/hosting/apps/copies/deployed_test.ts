@@ -22,7 +22,7 @@ async function readChunk(connection: Deno.Conn): Promise<string> {
   return new TextDecoder().decode(buffer.subarray(0, count ?? 0));
 }
 
-Deno.test("copies are placed, routed, switched, replaced and adopted", {
+Deno.test("a replicated volume stays usable through failovers, deploys and recovery", {
   ignore: Deno.build.os !== "linux",
   timeout: 300_000,
 }, (test) =>
@@ -37,10 +37,10 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       flags.push("--tcp-host", HOSTS[name], "--proxy-listen", "0", "--myport", `${freePort()}`);
       nodes[name] = await cluster.start(name, name === "ada" ? undefined : nodes.ada, ...flags);
     };
-    const muster = async (words: string, expected = 0) => {
+    const muster = async (words: string, exitCode = 0) => {
       const args = [...words.split(" "), "--clusterip", nodes.ada!.address];
       const { code, out, err } = await startProgram(args).done;
-      assertEquals(code, expected, `${words}: ${out}\n${err}`);
+      assertEquals(code, exitCode, `${words}: ${out}\n${err}`);
       return out + err;
     };
     const untilStatus = async (pattern: RegExp) => {
@@ -52,7 +52,8 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       await secondsUntil(`${pattern}`, matches, 60)
         .catch((cause) => Promise.reject(new Error(text, { cause })));
     };
-    // A busy machine can cause an election, after which the master briefly lacks all reports.
+    // A busy machine can cause an election, after which the master briefly lacks the members'
+    // reports on their copies.
     const retried = async (check: () => Promise<unknown>) => {
       let failure: unknown;
       const passes = () =>
@@ -68,12 +69,14 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       Deno.renameSync(`${folder}/new`, `${folder}/${name}`);
     };
     let startsOffset = 0;
-    // Returns the copies that have started since the last call, in order.
+    // Returns the copies that have started since the last call, in order. A "!" marks one that was
+    // started as the volume's first copy.
     const takeStarts = () => {
       const starts = Deno.readTextFileSync(`${folder}/starts`).slice(startsOffset);
       startsOffset += starts.length;
       return starts.trim();
     };
+    // Connects through a member, and returns the ID of the copy that answers, or "" if none does.
     const greeting = async (name: Name, at = port) => {
       using connection = await Deno.connect({ hostname: HOSTS[name], port: at });
       return await readChunk(connection);
@@ -87,7 +90,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       }, 60);
       return text;
     };
-    const deploy = (copies: number, expected = 0, on?: object) => {
+    const deploy = (copies: number, exitCode = 0, on?: object) => {
       const tcp = {
         port,
         each: { PORT: port, API_PORT: port + 5 },
@@ -98,7 +101,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       const main = { command, tcp, on, env: { CONTROL: folder }, check: "true", minHealthyMs: 0 };
       const volumes = { data: { path: "data", copies } };
       write("db/services.json", JSON.stringify({ name: "db", volumes, programs: { main } }));
-      return muster(`deploy ${folder}/db --force`, expected);
+      return muster(`deploy ${folder}/db --force`, exitCode);
     };
     await using _ = {
       async [Symbol.asyncDispose]() {
@@ -135,7 +138,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertMatch(await deploy(1, 1), /can only grow/);
     });
 
-    await test.step("clients follow the primary, and wait while there are two", async () => {
+    await test.step("clients reach the primary, and wait while two claim that role", async () => {
       using open = await Deno.connect({ hostname: HOSTS.cat, port });
       assertMatch(await readChunk(open), /^copy1_/);
       write("primary", "12");
@@ -150,7 +153,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertMatch(await waiting, /^copy2_/);
     });
 
-    await test.step("planned work takes the unready copy first, and the primary last", async () => {
+    await test.step("a deploy restarts the unready copy first, and the primary last", async () => {
       write("unready", "3");
       await untilStatus(/primary on bob[^]*copy 3 on cat is not ready/);
       assertMatch(await untilGreeting("ada", port + 3), /^copy3_/);
@@ -180,7 +183,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertEquals(takeStarts(), "1 3 2");
     });
 
-    await test.step("a restart waits for each standby, also beside an unready primary", async () => {
+    await test.step("a restart waits for each standby, even with an unready primary", async () => {
       write("unready", "2");
       await retried(async () =>
         assertMatch(await muster("ps"), /unready/)
@@ -198,7 +201,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
           assertEquals(before.intersection(await pids()).size, untouchedCopies)
         );
       };
-      const releaseInTurn = async () => {
+      const unpauseOneByOne = async () => {
         await assertWaitsFor("1", 2);
         write("held", "3");
         await assertWaitsFor("3", 1);
@@ -206,7 +209,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       write("held", "13");
       await Promise.all([
         muster("restart db/main"),
-        releaseInTurn().finally(() => write("held", "")),
+        unpauseOneByOne().finally(() => write("held", "")),
       ]);
       await secondsUntil("the primary starts", () => takeStarts() === "2", 60);
       write("unready", "");
@@ -232,7 +235,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       await untilStatus(/primary on bob, 3 of 3/);
     });
 
-    await test.step("a lost directory is not made again under its old id", async () => {
+    await test.step("a copy whose directory is lost is replaced only under a new ID", async () => {
       const before = await untilGreeting("ada", port + 3);
       assertMatch(await muster("volume delete db/data --node cat", 1), /is in use/);
       Deno.removeSync(`${folder}/cat/volumes/db`, { recursive: true });
@@ -243,7 +246,8 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertNotEquals(after, before);
     });
 
-    await test.step("an adoption prefers the copy that got furthest, and keeps the others", async () => {
+    // With `muster volume adopt`, an operator chooses the copy from which the others are rebuilt.
+    await test.step("adopt refuses an outdated copy, and keeps the others' files", async () => {
       assertMatch(await muster("volume adopt db/data cat", 1), /primary runs on bob/);
       await muster("undeploy db");
       assertMatch(await muster("volume adopt db/data bob", 1), /cat may have later writes.*byte 3/);
@@ -258,7 +262,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       );
     });
 
-    await test.step("after a forced cluster, the copies wait for an adoption", async () => {
+    await test.step("after --force-new-cluster, no copy runs until one is adopted", async () => {
       for (const node of cluster.nodes.toReversed()) {
         await cluster.leave(node);
       }
@@ -269,7 +273,7 @@ Deno.test("copies are placed, routed, switched, replaced and adopted", {
       assertMatch(await untilGreeting("ada"), /^copy1_/);
     });
 
-    await test.step("the only placed copy moves with its files", async () => {
+    await test.step("moving a volume's only copy transfers its files", async () => {
       await deploy(3, 0, { host: "ada" });
       await start("dan");
       await secondsUntil("dan reports", async () => /dan/.test(await muster("why db/main")), 60);

@@ -11,6 +11,7 @@ import { withStaggeredRevert } from "../../../../lib/hosting/apps/rollout/copies
 const ADA = { id: "1", name: "ada" };
 const BOB = { id: "2", name: "bob" };
 const PLACED = [{ number: 1, epoch: 1, member: ADA }, { number: 2, epoch: 2, member: BOB }];
+/** A volume with copies on ada and bob. `holder` is the member of the last known primary. */
 const VOLUME = {
   kind: "copies",
   path: "data",
@@ -26,11 +27,13 @@ function reporting({ number, isPrimary }: { number: number; isPrimary: boolean }
   return { isPresent: true, boot: "boot", reports: [{ app: "db", programs: [{ copy }] }] };
 }
 
+/** The master's view of a member that is up, but has not reported yet. */
 const UNREPORTED = { isPresent: true, reports: [] };
 
 /**
  * What the master records when bob reports that it has replaced ada as the primary. `ada` is the
- * master's view of ada, and `state` is ada's state in the member list.
+ * master's view of ada, and `state` is ada's state in the member list. A "switchover" is a change
+ * of primary that is not recorded as a failure.
  */
 function outcomeWith(ada: object, state: string): string {
   const dependencies = {
@@ -59,7 +62,7 @@ Deno.test("a new master records a change of primary once it knows the old primar
   }
 });
 
-Deno.test("a copy is not given up before its member has reported", () => {
+Deno.test("a copy may not be removed before its member has reported", () => {
   const record = { ...newRecord("db"), volumes: { data: VOLUME } };
   const copies = copyViews(
     record,
@@ -68,6 +71,7 @@ Deno.test("a copy is not given up before its member has reported", () => {
   assertMatch(lossObstacle(copies, ADA.id) ?? "", /has not reported/);
 });
 
+// The rollout fails on bob. The copy on ada may be in use, so it must wait for its turn to revert.
 Deno.test("a failed rollout does not revert an unreported copy together with the failed one", () => {
   const record = { ...newRecord("db"), volumes: { data: VOLUME } };
   const rolloutWith = (ada: string, bob: string) =>
@@ -79,7 +83,7 @@ Deno.test("a failed rollout does not revert an unreported copy together with the
   assertEquals(members.map(({ state }) => state), ["switched", "reverting"]);
 });
 
-Deno.test("a moved copy waits for its target's first report to a new master", () => {
+Deno.test("a new master waits for a move's target to report, and picks no other member", () => {
   const cat = { id: "3", name: "cat" };
   const asked: string[] = [];
   const dependencies = {
@@ -91,6 +95,7 @@ Deno.test("a moved copy waits for its target's first report to a new master", ()
   const hosts = [{ ...ADA, ...reporting({ number: 1, isPrimary: true }) }];
   const roster = { hosts: () => hosts, host: () => hosts[0], hasAllReports: () => false };
   const keeper = new CopyKeeper(dependencies as never, roster as never, {} as never, () => {});
+  // `next` is the member that the operator has chosen for the next copy.
   const copies = { ...VOLUME.copies, placed: PLACED.slice(0, 1), next: cat.id };
   const record = {
     ...newRecord("db"),

@@ -33,7 +33,7 @@ function fileWith({ volume = {}, program = {}, tcp = {}, volumes = {} }) {
   })));
 }
 
-Deno.test("a file with copies is refused with the rule that it breaks", () => {
+Deno.test("a services.json that misuses copies is refused with the rule that it breaks", () => {
   const mistakes = [
     { volume: { copies: 2 }, reason: "use 1 or 3" },
     { volume: { copies: "3" }, reason: "from 3 to 5" },
@@ -55,7 +55,7 @@ Deno.test("a file with copies is refused with the rule that it breaks", () => {
 
 const HOUR_MS = 3_600_000;
 
-/** A member's progress in the rollout, for one word of a description. */
+/** A member's progress in the rollout, for one word of a `scenarioOf` description. */
 function progressOf(state: string): string {
   if (state === "away") return "away";
   return state.endsWith("+") ? "switched" : "installed";
@@ -108,6 +108,7 @@ function scenarioOf(description: string, rolloutFields = {}) {
   return { record, rollout, member };
 }
 
+/** What the rollout does next, after it has waited for `waitedMs` in this scenario. */
 function turnFor(description: string, waitedMs: number, rolloutFields = {}) {
   const { record, rollout, member } = scenarioOf(description, rolloutFields);
   return copiesTurn(record, rollout, { member, waitedMs });
@@ -149,7 +150,7 @@ Deno.test("a rollout stops a copy only when the others can do without it", () =>
   }
 });
 
-Deno.test("a rollout is not blamed when the next primary is as unready as the last", () => {
+Deno.test("an unready new primary fails a rollout only if the former primary was ready", () => {
   const cases = [
     { former: "unready-primary", expected: "done" },
     { former: "primary", expected: "unproven" },
@@ -166,14 +167,14 @@ Deno.test("a rollout is not blamed when the next primary is as unready as the la
   }
 });
 
-Deno.test("an unready primary waits for its turn to go back", () => {
+Deno.test("a failed rollout reverts the primary last, even if it is unready", () => {
   const { record, rollout, member } = scenarioOf("unready-primary+ successor+ unready+");
   const members = rollout.members.map((each) => ({ ...each, state: "reverting" as const }));
-  const spared = withStaggeredRevert(record, rollout, { ...rollout, members }, {
+  const revert = withStaggeredRevert(record, rollout, { ...rollout, members }, {
     member,
     waitedMs: 0,
   });
-  assertEquals(spared.members.map(({ state }) => state), ["switched", "switched", "reverting"]);
+  assertEquals(revert.members.map(({ state }) => state), ["switched", "switched", "reverting"]);
   // A broken primary may be what keeps the standbys from catching up, so its revert waits no longer
   // than a failover takes.
   const turnAfter = (ms: number) =>
@@ -181,7 +182,7 @@ Deno.test("an unready primary waits for its turn to go back", () => {
   assertEquals([turnAfter(0), turnAfter(COPY_FAILOVER_MS)], ["wait", "0"]);
 });
 
-Deno.test("an unready primary is not given up while only one other copy is ready", () => {
+Deno.test("an unready primary may not be removed while only one other copy is ready", () => {
   const ada = { member: { id: "1", name: "ada" }, role: "primary", isReady: false };
   const bob = { member: { id: "2" }, role: "standby", isReady: true, canTakeOver: true };
   const cat = { member: { id: "3" }, role: "standby", isReady: true };
@@ -189,6 +190,8 @@ Deno.test("an unready primary is not given up while only one other copy is ready
   assertEquals(lossObstacle([ada, bob, cat] as never, "1"), undefined);
 });
 
+// The only copy is on ada, and `holder` is the member of the last known primary. If the target
+// `canRun` a copy and more are `wanted`, the master may already be adding a standby there.
 Deno.test("a move copies files only from the last primary, and not while a copy is added", () => {
   const rows = [
     { wanted: 1, role: "primary", holder: "ada", canRun: true, expected: true },
@@ -207,6 +210,7 @@ Deno.test("a move copies files only from the last primary, and not while a copy 
 
 Deno.test("a hung node's primary keeps its clients until another copy is the primary", async () => {
   const closed: string[] = [];
+  // A copy's claim to be the primary. It is stale if its node has not repeated it recently.
   const claim = (copy: string, isStale: boolean) => {
     const end = { close: () => void closed.push(copy) } as RelayEnd;
     return { copy, isStale, open: () => Promise.resolve(end) };
@@ -223,7 +227,7 @@ Deno.test("a hung node's primary keeps its clients until another copy is the pri
   assertEquals(closed, ["old"]);
 });
 
-Deno.test("positions compare as tuples of integers", () => {
+Deno.test("replication positions compare as tuples of integers", () => {
   const pair = fc.tuple(fc.bigInt(0n, 11n), fc.bigInt(0n, 2n ** 64n));
   const text = ([timeline, byte]: bigint[]) => `timeline ${timeline}, byte ${byte}`;
   fc.assert(
@@ -236,7 +240,7 @@ Deno.test("positions compare as tuples of integers", () => {
   );
 });
 
-Deno.test("any answer to the probe of a copy gives a bounded status", () => {
+Deno.test("any response from a copy's status endpoint gives a valid lag and a short note", () => {
   const value = fc.oneof(fc.jsonValue(), fc.string().map((text) => text + "😀".repeat(150)));
   const fields = fc.record({ ready: value, lagBytes: value, note: value });
   fc.assert(

@@ -18,12 +18,12 @@ import { NEEDS_IMAGES } from "./needs.ts";
 /** A script that creates an unpacked layer, in which `/app/data` is a link to `/store`. */
 const CREATE_LAYER = `mkdir -p data layers/top; cd layers/top; mkdir app store etc empty hidden
 touch store/a store/b hidden/.a; ln -s /store app/data; echo old:x:1:1::/: >etc/passwd`;
-const PLACE = { app: "my_blog", name: "data" };
+const VOLUME_KEY = { app: "my_blog", name: "data" };
 
 /** A release that mounts its volume at `path`. `volumes` are the image's `VOLUME` paths. */
 function releaseWith(path: string, volumes: string[] = []): ReleaseContents {
   const application = readApplication({
-    name: PLACE.app,
+    name: VOLUME_KEY.app,
     image: "blog",
     volumes: { data: { path } },
     programs: { web: { user: 7 } },
@@ -63,10 +63,10 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
     const images = new AppImages(dependencies as never, { of: () => [] } as never);
     const { signal } = new AbortController();
     const release = releaseWith("/app/data", ["/app/data"]);
-    const volume = disk.directoryOf(PLACE);
-    await disk.create(PLACE);
+    const volume = disk.directoryOf(VOLUME_KEY);
+    await disk.create(VOLUME_KEY);
 
-    await t.step("a VOLUME that links out of its volume is refused", async () => {
+    await t.step("a VOLUME path that links to outside the mounted volume is refused", async () => {
       await assertRejects(
         () => images.prepare(releaseWith("/app", ["/app/data"]), signal),
         Error,
@@ -74,7 +74,7 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
       );
     });
 
-    await t.step("a hook has the programs' user, and the application's host name", async () => {
+    await t.step("a hook such as migrate gets the programs' user and host name", async () => {
       await images.prepare(release, signal);
       const sandbox = images.sandbox(release, { release: volume, home: volume, volumes: [volume] });
       const isolation = { ...sandbox, image: { ...sandbox.image!, tools: ["head"] as const } };
@@ -101,11 +101,11 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
       freeBytes = Infinity;
       freeInodes = Infinity;
       beforeRename = () => {};
-      await disk.delete(PLACE);
-      await disk.create(PLACE);
+      await disk.delete(VOLUME_KEY);
+      await disk.create(VOLUME_KEY);
     }
 
-    await t.step("only files need room, and a volume stays new until it has some", async () => {
+    await t.step("seeding no files needs no disk space, and allows a later seeding", async () => {
       freeBytes = -1;
       await seedFrom("/typo");
       await seedFrom("/empty");
@@ -115,7 +115,7 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
       assertEquals(readdirSync(volume).sort(), ["a", "b"]);
     });
 
-    await t.step("seeding stops at the reserve of inodes, and when it is aborted", async () => {
+    await t.step("seeding stops when it is aborted, or too few inodes are free", async () => {
       await resetVolume();
       await assertRejects(() => images.seed(release, AbortSignal.abort()));
       freeInodes = -1;
@@ -123,7 +123,7 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
       assertEquals(readdirSync(volume), []);
     });
 
-    await t.step("the live release keeps the directory that it has mounted", async () => {
+    await t.step("seeding refuses to replace a directory that the live release uses", async () => {
       await resetVolume();
       await assertRejects(
         () => images.seed(release, signal, releaseWith("/typo")),
@@ -153,7 +153,7 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
       assertEquals(readdirSync(volume), ["own"]);
     });
 
-    await t.step("a file that a live worker writes at the last moment wins", async () => {
+    await t.step("seeding is abandoned if a worker writes to the volume meanwhile", async () => {
       await resetVolume();
       beforeRename = () => Deno.writeTextFileSync(`${volume}/own`, "");
       await images.seed(release, signal);
@@ -161,9 +161,10 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
       await resetVolume();
     });
 
-    await t.step("a volume from elsewhere stays empty", async () => {
-      await disk.delete(PLACE);
-      await disk.create(PLACE, { id: crypto.randomUUID(), epoch: 1 });
+    await t.step("a volume that was moved, restored or adopted is not seeded", async () => {
+      await disk.delete(VOLUME_KEY);
+      // Each of those operations raises the volume's epoch above 0.
+      await disk.create(VOLUME_KEY, { id: crypto.randomUUID(), epoch: 1 });
       await images.seed(release, signal);
       assertEquals(readdirSync(volume), []);
       await disk.stop();

@@ -59,7 +59,7 @@ const CASES: readonly Case[] = [
   { path: "index.html", expected: NOTHING },
 ];
 
-Deno.test("an image's excluded files are refused if they are secrets, or else named", async () => {
+Deno.test("secrets copied by accident fail a deploy; other excluded files only warn", async () => {
   for (const each of CASES) {
     const { path, stored = `app/${path}`, local = "KEY=secret", contents = local } = each;
     const { ignored = "", dockerignore = "" } = each;

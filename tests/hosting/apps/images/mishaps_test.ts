@@ -30,7 +30,7 @@ const FILES = [
   { path: "cgi-bin/size", contents: `${CGI}; df -m /` },
 ];
 
-Deno.test("an image's mishaps are explained, and can be put right", {
+Deno.test("common failures of images are explained, and an operator can fix them", {
   ignore: NEEDS_IMAGES.ignore || NEEDS_MOUNTS.ignore,
 }, (t) =>
   Host.with(async (host) => {
@@ -59,7 +59,7 @@ Deno.test("an image's mishaps are explained, and can be put right", {
         ...fields,
       });
 
-    await t.step("a database does not go live on half of its setup", async () => {
+    await t.step("a database is refused a volume on which its setup was interrupted", async () => {
       await assertRejects(() => deployDatabase("db", ""), Error, "SETUP");
       await assertRejects(() => deployDatabase("db", "exit 7"), Error, "code 7");
       await assertRejects(() => deployDatabase("db", "true"), Error, "volume delete db/data");
@@ -71,7 +71,7 @@ Deno.test("an image's mishaps are explained, and can be put right", {
       assertEquals(await host.shell("db", "echo $(ls /data/tables)"), "seed system users\n");
     });
 
-    await t.step("an operator may keep such files, and a web program is only warned", async () => {
+    await t.step("an interrupted setup is accepted once adopted, or in a web program", async () => {
       await assertRejects(() => deployDatabase("kept", "exit 7"));
       await host.muster("volume adopt kept/data ada");
       await deployDatabase("kept", "");
@@ -80,6 +80,8 @@ Deno.test("an image's mishaps are explained, and can be put right", {
       assertMatch(await deployDatabase("wiki", "", web), /may\s+be\s+incomplete/);
     });
 
+    // The first deploy fails in each case, but the files come from `migrate`, from an operator, or
+    // from a database that had already become ready.
     await t.step("a volume that may have real data is not refused", async () => {
       await assertRejects(() =>
         deployDatabase("loaded", "exit 7", tcp(), { migrate: "touch /data/rows" })
@@ -100,7 +102,9 @@ Deno.test("an image's mishaps are explained, and can be put right", {
     });
 
     const http = { port: freePort(), bind: "127.0.0.1" };
-    await t.step("the node's port is named, or gives way to `listen`", async () => {
+    // The node's port is forwarded into the sandbox. If `listen` names the same port, the node
+    // appears on another one there.
+    await t.step("a clash with the node's port is explained, and `listen` fixes it", async () => {
       const port = Number(host.node.address.split(":")[1]);
       const command = `httpd -f -p ${port}`;
       await assertRejects(
@@ -112,7 +116,8 @@ Deno.test("an image's mishaps are explained, and can be put right", {
       await deploy("hog", { command: ["sh", "-c", script], http, listen: port, allow: ["call:x"] });
     });
 
-    await t.step("a layer that fills the disk is named, and a restart frees it", async () => {
+    // What a program writes outside its volumes goes to a writable layer, which a restart discards.
+    await t.step("status names the program that filled the disk; a restart frees it", async () => {
       const get = async (name: string) =>
         await (await fetch(`http://127.0.0.1:${http.port}/cgi-bin/${name}`)).text();
       await get("fill");

@@ -13,6 +13,7 @@ const STACKS = Number(Deno.env.get("MUSTER_TEST_STACKS") ?? 100);
 const LAYERS = [0, 1, 2, 3];
 /** Few file names, so that layers collide. The last needs a pax header, and is not UTF-8. */
 const NAMES = ["a", "b c", "\xc3\xa9\xff".repeat(35)];
+/** What a layer has at a path. A whiteout deletes that path from the layers below. */
 const KINDS = ["absent", "file", "symlink", "hardlink", "fifo", "whiteout"] as const;
 /**
  * How a directory appears in a layer: with an entry before or after its files, with no entry, as
@@ -67,7 +68,7 @@ function entriesIn(top: string, depth: number, random: SeededRandom, files: stri
 
 const ignore = NEEDS_BUBBLEWRAP.ignore || NO_FULL_DISK !== "" || !hasCommands("podman");
 
-Deno.test(`seeded stacks of layers give the same root as in Podman${NO_FULL_DISK}`, {
+Deno.test(`random stacks of layers give the same root as in Podman${NO_FULL_DISK}`, {
   ignore,
 }, () =>
   onSmallDisk(2 ** 30, async (folder) => {

@@ -25,7 +25,7 @@ const CONFIG: ImageConfig = {
   hasHealthcheck: false,
 };
 
-Deno.test("an image's programs need no command, and stop first if it has a volume", () => {
+Deno.test("an image's programs need no command; with a volume, old workers stop first", () => {
   const programs = { web: WEB, job: { command: "run -p $PORT 'a b'", cron: "0 0 * * *" } };
   const volumes = { data: { path: "/data/" } };
   const application = readApplication({ ...FILE, programs, volumes, migrate: "db up" });
@@ -54,17 +54,20 @@ Deno.test("splitting a command undoes each kind of quoting", () => {
   assertEquals(splitCommand('sh -c "a $B && c"', "command"), ["sh", "-c", "a $B && c"]);
 });
 
-Deno.test("a file that cannot work with its image is refused, with the fix", () => {
+Deno.test("a services.json that cannot work with its image is refused, with the fix", () => {
   const web = (fields: object) => ({ programs: { web: fields } });
-  const plain = (fields: object) => ({ image: undefined, ...web({ command: "a", ...fields }) });
+  const withoutImage = (fields: object) => ({
+    image: undefined,
+    ...web({ command: "a", ...fields }),
+  });
   const cases: { file?: object; config?: Partial<ImageConfig>; error: string }[] = [
     { file: web({ command: "a && b" }), error: "no shell runs it" },
     { file: { migrate: 'up "$URL"' }, error: "no shell runs it" },
     { file: web({ command: "a 'b" }), error: "unfinished '" },
     { file: web({ listen: 80 }), error: 'add "http"' },
-    { file: plain({ listen: 80 }), error: 'only with "image"' },
-    { file: plain({ user: 1 }), error: 'only with "image" or "runtime"' },
-    { file: { ...plain({}), ephemeral: ["/a"] }, error: 'only with "image"' },
+    { file: withoutImage({ listen: 80 }), error: 'only with "image"' },
+    { file: withoutImage({ user: 1 }), error: 'only with "image" or "runtime"' },
+    { file: { ...withoutImage({}), ephemeral: ["/a"] }, error: 'only with "image"' },
     { file: { image: undefined }, error: "command is missing" },
     { file: { volumes: { a: { path: "data" } } }, error: "an absolute path" },
     { file: { volumes: { a: { path: "/a/../proc/1" } } }, error: "the sandbox needs" },
@@ -93,13 +96,14 @@ Deno.test("a deploy notes what differs from Docker", () => {
   }
 });
 
-Deno.test("the user is the program's, the image's, a directory's owner, or 1000", () => {
+Deno.test("the user is the first of: services.json's, USER, a directory's owner, 1000", () => {
   const files = {
     passwd: "db:x:70:71::/db:\nnode:x:1000:1000::/node:",
     group: "staff:x:50:\n",
     resolved: [],
   };
-  // `wanted` is from services.json, and `user` is the image's `USER`. The result is `UID:GID HOME`.
+  // `wanted` is from services.json, and `user` is the image's `USER`. `owner` owns its `VOLUME` or
+  // `WORKDIR`. The result is `UID:GID HOME`.
   const cases = [
     { wanted: 0, user: "db", expected: "0:0 /" },
     { wanted: "db:staff", user: "node", expected: "70:50 /db" },
@@ -111,8 +115,11 @@ Deno.test("the user is the program's, the image's, a directory's owner, or 1000"
     const { user: { uid, gid }, home } = chooseUser({ ...files, user, owner }, wanted);
     assertEquals(`${uid}:${gid} ${home}`, expected);
   }
+  // `user.passwd` is the line that the sandbox adds to `/etc/passwd`, if it needs one.
   const accounts = { ...files, user: "5", owner: undefined };
   assertEquals(chooseUser(accounts).user.passwd, "muster:x:5:5::/:/bin/sh");
+  // `resolved` is the volumes' mount paths. If the image expects to run as root, they decide
+  // whether `HOME` is `/root` or the chosen user's own home.
   const asRoot = { ...accounts, user: "", resolved: ["/root"] };
   assertEquals(chooseUser(asRoot).user.passwd, "node:x:1000:1000::/root:/bin/sh");
   assertEquals(chooseUser({ ...asRoot, owner: 70 }).home, "/root");

@@ -38,7 +38,7 @@ function open(bytes: Uint8Array): Promise<ArchivedImage> {
   return openArchive({ readAt }, { path: "", size: bytes.length }, IMAGE);
 }
 
-Deno.test("references have Docker's short names", () => {
+Deno.test("short image references expand as in Docker", () => {
   const expanded = {
     "node": "docker.io/library/node:latest",
     "acme/shop:1.4": "docker.io/acme/shop:1.4",
@@ -67,7 +67,7 @@ Deno.test("references have Docker's short names", () => {
   );
 });
 
-Deno.test("mistakes in the source of an image are named", () => {
+Deno.test("an invalid image setting in services.json is refused with the reason", () => {
   const mistakes = {
     "leave out the scheme": { image: "https://ghcr.io/a" },
     "lowercase": { runtime: "Node 24" },
@@ -84,14 +84,15 @@ Deno.test("mistakes in the source of an image are named", () => {
   }
 });
 
-Deno.test("older members are kept from an application with an image", () => {
+Deno.test("an application with an image needs members of version 0.6 or later", () => {
   const application = readApplication({ ...FILE, runtime: "node" });
   assertEquals(readApplication(application), application);
   assertEquals(capabilitiesFor(application), [["apps-0.6", 'A top-level "runtime"']]);
+  // An old member may ignore a top-level field, but refuses a program with this unknown field.
   assert("needsRuntime" in application.programs["web"]!);
 });
 
-Deno.test("a login names its registry after any password", () => {
+Deno.test("a login's registry follows the last @, so the password may have any character", () => {
   assertEquals(parseLogin("a@b.c:p@:\nx@index.docker.io\n"), {
     registry: "docker.io",
     credentials: "a@b.c:p@:\nx",
@@ -99,7 +100,7 @@ Deno.test("a login names its registry after any password", () => {
   assertThrows(() => parseLogin("ann:secret"), ClusterError, "USER:PASSWORD@REGISTRY");
 });
 
-Deno.test("an index leads to the members' platform, and only to plain layers", async () => {
+Deno.test("an index resolves to the members' platform; unusable images are refused", async () => {
   const documents = new Map<string, Uint8Array>();
   const add = (document: object) => {
     const bytes = Buffer.from(JSON.stringify(document));
@@ -139,7 +140,7 @@ Deno.test("an index leads to the members' platform, and only to plain layers", a
   assertThrows(() => describeImage(huge, LINUX), ClusterError, "bytes of layers; the limit is");
 });
 
-Deno.test("any configuration is refused, or gives a record that the master accepts", () => {
+Deno.test("a random image configuration either fails to parse, or the master accepts it", () => {
   const application = readApplication({ ...FILE, image: { archive: IMAGE.source } });
   const text = fc.string({ unit: fc.constantFrom(..."a8=/. ") });
   const field = fc.constantFrom(
@@ -172,7 +173,7 @@ Deno.test("any configuration is refused, or gives a record that the master accep
   );
 });
 
-Deno.test("an archive of Docker's may link a layer, or compress it", async () => {
+Deno.test("a layer in a `docker save` archive may be a symbolic link, or compressed", async () => {
   const gzipped = compress(LAYER, "gzip");
   const config = { ...LINUX, rootfs: { diff_ids: [LAYER, LAYER, LAYER].map(digestOf) } };
   const { image, read } = await open(layer([
@@ -213,7 +214,7 @@ Deno.test("a damaged archive is refused, or gives the same image", async () => {
   );
 });
 
-Deno.test("a release cannot record another digest than its reference has", () => {
+Deno.test("an image is refused if its digest differs from the one in its reference", () => {
   const source = `ghcr.io/a@sha256:${"b".repeat(64)}`;
   const request = {
     op: "plan",

@@ -97,8 +97,8 @@ async function assertTerminal({ node, token }: Host, app: string): Promise<void>
 }
 
 /**
- * The helper processes of a host's sandboxes: each has a pasta, which provides its network, and a
- * shell, the keeper, which cleans up after it.
+ * The helper processes of a host's sandboxes: each has a `pasta` process, which provides its
+ * network, and a shell, the keeper, which cleans up after it.
  */
 async function helpersOf(host: Host): Promise<{ pid: number; name?: string }[]> {
   const rows = await processTable();
@@ -156,7 +156,7 @@ Deno.test(
       };
 
       await t.step(
-        "a runtime needs no shell, and runs hooks and workers in the release",
+        "a `runtime` image needs no shell, and runs hooks and workers on the release's files",
         async () => {
           const contents = Deno.readFileSync("/bin/busybox");
           const layers = [layer([{ path: "opt/busybox", contents, mode: 0o755 }])];
@@ -232,8 +232,9 @@ Deno.test(
         await assertRejects(() => host.deploy("other", other), Error, "is corrupt");
       });
 
-      await t.step("it reaches only its ports, and no client seems local", async () => {
+      await t.step("a sandbox reaches private ports and the node, but not the proxy", async () => {
         assertEquals(await get(`http://127.0.0.1:${port}`), "hello\n");
+        // To the program, a client from outside must not appear to come from 127.0.0.1.
         assertMatch(await get(`http://127.0.0.2:${privatePort}/cgi-bin/peer`), /10\.254\.253\./);
         const script =
           `wget -qO- $PEER; nc $(echo $MUSTER_CLUSTERIP | tr : ' ') -e true && echo node
@@ -241,17 +242,17 @@ Deno.test(
         assertMatch(await host.shell("blog", script), /^hello\nnode\nclosed/);
       });
 
-      await t.step("it stops on its STOPSIGNAL, which its network outlasts", async () => {
+      await t.step("a worker gets the image's STOPSIGNAL while its network is up", async () => {
         await host.muster("reload blog/web");
         assertEquals(Deno.readTextFileSync(`${volume}/stops`), "hello\nquit\n");
       });
 
-      await t.step("maxMemory replaces it", async () => {
+      await t.step("a worker that exceeds maxMemory is replaced", async () => {
         Deno.writeTextFileSync(`${volume}/grow`, "");
         await logged(/over its limit.*(up as www)/s);
       });
 
-      await t.step("a worker restarts without its writes when pasta dies", async () => {
+      await t.step("when pasta dies, its worker restarts on a clean root file system", async () => {
         for (const name of readdirSync(volume)) Deno.removeSync(`${volume}/${name}`);
         for (const { pid, name } of await helpersOf(host)) {
           // The kill may fail, since the pasta of a replaced worker may have exited by now.
@@ -274,7 +275,8 @@ Deno.test(
         );
       });
 
-      await t.step("an added program does not seed a volume under the live ones", async () => {
+      // Seeding copies the files that the image has at a volume's path into the empty volume.
+      await t.step("a volume is not seeded while the live release's programs use it", async () => {
         const layers = [busyboxLayer(), layer([{ path: "full/seed", contents: "seeded" }])];
         const image = writeArchive(host, "wiki", { layers });
         const idle = { command: "sleep 999", protocol: "none", minHealthyMs: 0 };
@@ -287,7 +289,7 @@ Deno.test(
         await host.muster("undeploy wiki");
       });
 
-      await t.step("a killed node leaves no process, and its next start no layer", async () => {
+      await t.step("a killed node leaves no process; a restart deletes stale layers", async () => {
         const roots = `${host.folder}/data/muster.isolation/roots`;
         // Health checks have short-lived writable layers too, so look for the web worker's.
         const webLayer = readdirSync(roots).find((name) =>

@@ -55,6 +55,7 @@ async function page(path = ""): Promise<string> {
 
 /** Deploys the application `shop` to a host, with a given image as its `runtime`. */
 class Shop {
+  /** More top-level fields for services.json. */
   fields: object = { secrets: "*" };
   token: string;
 
@@ -102,6 +103,7 @@ class Shop {
     );
   }
 
+  /** Lists a directory under the node's `data/apps`. */
   stored(directory: string): string[] {
     return readdirSync(`${this.host.folder}/data/apps/${directory}`);
   }
@@ -112,7 +114,7 @@ class Shop {
 }
 
 Deno.test(
-  "sources of images",
+  "images are pulled from a registry, built from a Dockerfile, or read from an archive",
   { sanitizeOps: false, sanitizeResources: false },
   (t) =>
     Host.with(async (host) => {
@@ -200,7 +202,7 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     assertEquals(await page(), "one");
   });
 
-  await t.step("a known layer is neither pulled nor read again", async () => {
+  await t.step("a layer that the node already has is neither pulled nor read again", async () => {
     const base = layerDigest(site("two"), 0);
     const path = `${host.folder}/data/apps/shop/objects/${base.replace("sha256:", "")}`;
     const intact = Deno.readFileSync(path);
@@ -213,7 +215,7 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     Deno.writeFileSync(path, intact);
   });
 
-  await t.step("with volumes, a tag keeps its digest until --pull", async () => {
+  await t.step("an application with volumes ignores a tag's new image until --pull", async () => {
     registry.push("shop:2", { ...site("three"), compression: "zstd" });
     proxy.requests.length = 0;
     assertMatch(await shop.deploy(first, "--image", tagged("2")), /--pull.*is up to date/s);
@@ -278,7 +280,7 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     assertEquals((await shop.sh("cat bob/apps/.layers/*/www/index.html")).trim(), "three");
   });
 
-  await t.step("a Dockerfile is built here", async () => {
+  await t.step("the deploy command builds a Dockerfile, and refuses a copied .env", async () => {
     Deno.writeTextFileSync(
       "/etc/containers/policy.json",
       '{"default":[{"type":"insecureAcceptAnything"}]}',
@@ -332,12 +334,13 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     assertEquals(await page(), "saved");
   });
 
-  await t.step("layers go with the last release", async () => {
+  await t.step("an undeploy deletes the layers, but remembers the image's digest", async () => {
     const digest = await host.shown("releases shop --json", /(sha256:\w{64})/);
     await host.muster("undeploy shop");
     const isEmpty = () =>
       shop.stored(".layers").join() === "users" && !shop.stored("").includes("shop");
     await eventually("the deletion", isEmpty);
+    // The volumes remain, and the tag may by now name a newer image that would migrate their data.
     const refusal = new RegExp(`volumes from before its undeploy.*--pull.*${digest}`);
     await shop.assertRefused(`${ADDRESS}/shop:1`, refusal);
     shop.fields = { ...shop.fields, install: "exit 1" };

@@ -24,7 +24,7 @@ function test(name: string, check: (unpack: Unpack, folder: string) => Promise<v
 }
 
 test(
-  "a layer loses its devices, set-id bits and attributes, but not its owners",
+  "unpacking drops devices, set-id bits and extended attributes, and records directory owners",
   async (unpack, top) => {
     const attributes = { "user.overlay.redirect": "/etc", "user.overlay.opaque": "y" };
     const tar = layer([
@@ -119,7 +119,7 @@ test("a bad layer is refused with the reason, and leaves nothing", async (unpack
   }
 });
 
-Deno.test(`a layer leaves the node's share of the disk free${NO_FULL_DISK}`, {
+Deno.test(`unpacking stops before it uses up the disk's space or inodes${NO_FULL_DISK}`, {
   ignore: ignore || NO_FULL_DISK !== "",
 }, () =>
   onSmallDisk(16 * MIB, async (top) => {
@@ -149,14 +149,15 @@ Deno.test("the highest layer that has a directory decides its owner", () => {
   assertEquals(["/app", "/a/d", "/data"].map((path) => ownerOf(owners, path)), [0, 999, 33]);
 });
 
-Deno.test("the entries of a layer are bounded", () => {
+Deno.test("a layer with too many entries is refused", () => {
   const tree = new LayerTree();
   const entry = { ...HEADER, path: "." };
   for (let count = 0; count < LAYER_ENTRIES; count++) tree.add(entry);
   assertThrows(() => tree.add(entry), Error, "entries");
 });
 
-Deno.test("whatever a layer says, tar writes only into directories that it has made", () => {
+// `LayerTree` rewrites a layer's entries into the headers that the `tar` program then extracts.
+Deno.test("for any layer, tar writes only into directories that it has created", () => {
   const path = fc.array(fc.constantFrom("a", "b", "..", "", ".wh.a"), { maxLength: 3 })
     .map((names) => names.join("/"));
   const kind = fc.constantFrom("file", "directory", "symlink", "hardlink");
@@ -186,7 +187,7 @@ Deno.test("whatever a layer says, tar writes only into directories that it has m
   );
 });
 
-Deno.test("a damaged archive is read or refused, but breaks no parser", async () => {
+Deno.test("a damaged archive is read or refused as invalid, with no other error", async () => {
   const tar = layer([{ path: "a".repeat(101), link: "b".repeat(101) }]);
   // The extended header's first record starts at byte 512, and gets extra attention.
   const place = fc.oneof(fc.nat(tar.length - 1), fc.integer({ min: 512, max: 522 }));

@@ -46,6 +46,7 @@ Deno.test("a lease lasts its whole TTL after a keep-alive, an election and a sta
 
 Deno.test("a lease is not renewed while its expiry may still be committed", async () => {
   const { world, renew, exists } = await withLeasedKey();
+  // From here, writes time out with an unknown outcome, and `inDoubt` collects them.
   world.inDoubt = [];
   await world.pass(19_000);
   assertEquals(await renew(), "20");
@@ -91,31 +92,35 @@ Deno.test("keys, leases and history are bounded, and survive a snapshot", async 
   assertEquals(restored.stores, world.table.stores);
 });
 
-// A restore or an adoption of a volume begins a new generation of its copies.
+// A volume's copies begin a new generation when they are rebuilt from a backup, or from a copy that
+// an operator chooses with `muster volume adopt`. `needsAdoption` means that they await that
+// choice.
 Deno.test("each generation has its own store, which only its copies can use", async () => {
   const world = new StoreWorld();
-  const place = (generation: number, id: string, more = {}) => {
+  const placeOnlyCopy = (generation: number, id: string, more = {}) => {
     const placed = [{ number: 1, epoch: generation, member: { id, name: id } }];
     const copies = { wanted: 3, generation, hasBegun: true, placed, ...more };
     const data = { kind: "copies", path: "data", id: "id", epoch: 9, copies } as const;
     world.records.set("db", { ...world.records.get("db")!, volumes: { data } });
   };
+  // Writes as the member "member", and returns the revision. A new store's first write gets 2.
   const put = async () => (await world.ask("kv/put", { key: btoa("key") })).header.revision;
-  place(0, "member");
+  placeOnlyCopy(0, "member");
   assertEquals([await put(), await put()], ["2", "3"]);
-  place(0, "member", { needsAdoption: true });
+  placeOnlyCopy(0, "member", { needsAdoption: true });
   await assertRejects(put, ClusterError, "no current copy");
-  place(5, "other");
+  placeOnlyCopy(5, "other");
   await assertRejects(put, ClusterError, "no current copy");
-  place(5, "member");
+  placeOnlyCopy(5, "member");
   assertEquals(await put(), "2");
   await world.stores.prune();
   assertEquals([...world.table.stores.keys()], ["db/id/5"]);
 });
 
-Deno.test("a store serves only admitted members, and ends with the last volume", async () => {
+Deno.test("a store refuses unapproved members, and is deleted with the last volume", async () => {
   const { world, exists } = await withLeasedKey();
   const record = world.records.get("db")!;
+  // A member that may not vote needs to be approved for the application, and this one is not.
   world.member.isTrusted = false;
   await assertRejects(exists, ClusterError, "runs no program");
   world.member.isTrusted = true;

@@ -14,7 +14,7 @@ token=$(post auth/authenticate "$(jq -n '{name: env.MUSTER_APP, password: env.MU
 post kv/put '{"key": "cHJpdmF0ZQ=="}' | jq -ej .header.revision`;
 
 Deno.test(
-  "a store outlasts a restart and an undeploy, but not its volume",
+  "a store survives a restart and an undeploy, but is deleted with its volume",
   NEEDS_BUBBLEWRAP,
   () =>
     Host.with(async (host) => {
@@ -31,6 +31,8 @@ Deno.test(
       const deploy = () =>
         host.deploy("db", { programs: { main }, volumes: { data: { path: "d" } } });
       const put = async () => Number(await host.shell("db", "sh put"));
+      // Waits until the program has started `count` times, and returns the password as it is
+      // logged.
       const started = (count: number) =>
         host.shown("logs db", new RegExp(`(?:password (.+)\\.[^]*){${count}}`));
       await deploy();

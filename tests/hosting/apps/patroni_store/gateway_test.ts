@@ -213,6 +213,7 @@ Deno.test("an application's watches are limited, and end when their clients leav
     for (let count = 0; count < GATEWAY_APP_REQUESTS; count++) await db.watch(ALL_KEYS);
     assertEquals([await statusOf("db"), await statusOf("other")], [503, 200]);
   }
+  // The gateway serves a watch by polling the master, where each waiting poll has a timer.
   await eventually("the polls end", () => started.world.clock.due.length === 0);
   assertEquals(await statusOf("db"), 200);
 });

@@ -28,6 +28,7 @@ export class StoreWorld {
   readonly clock = new ManualClock();
   readonly table = new AppStoreTable();
   readonly records = new Map(["db", "other"].map((name) => [name, { ...RECORD, name }]));
+  /** The member that sends the requests. `isTrusted` means that it may vote. */
   readonly member = { id: "member" as NodeId, isTrusted: true };
   hasQuorum = true;
   /** While this is an array, writes time out and are collected in it, for a test to apply late. */

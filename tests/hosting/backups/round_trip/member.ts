@@ -19,7 +19,8 @@ import { SystemProcesses } from "../../../../lib/base/io/processes/mod.ts";
 import { createCheapRepository } from "../../../support/cheap_repository.ts";
 import { outputOf } from "../../../support/npm_package.ts";
 
-const PLACE = { app: "shop", name: "files" };
+const VOLUME_KEY = { app: "shop", name: "files" };
+/** The contents of the marker file that identifies the volume on disk. */
 const MARKER = { id: "0198c1de-0000-7000-8000-000000000001", epoch: 1 };
 const TAGS = ["muster-1", "cluster=c", "run=1", "part=volume:shop/files"];
 
@@ -89,8 +90,9 @@ export async function createMember({ restic, isIsolated }: Setup): Promise<Membe
   const files = { ...SYSTEM_FILES, room: () => member.room };
   const host = await openResticHost({ clock, processes, files, directory: `${data}/backups` });
   const disk = new VolumeDisk({ clock, ids: new SystemIds() } as never, files, data);
-  await disk.create(PLACE, MARKER);
+  await disk.create(VOLUME_KEY, MARKER);
   const isolation = isIsolated ? { release, home: release, volumes: [] } : undefined;
+  // A fake of the member's deploy agent, through which backups reach volumes and run commands.
   const accepting = {
     held: { disk, changes: { run: (change: () => unknown) => change() } },
     isolates: isIsolated,
@@ -101,20 +103,20 @@ export async function createMember({ restic, isIsolated }: Setup): Promise<Membe
   const jobs = () => new VolumeJobs(host, access, accepting, signal, () => {});
 
   const member: Member = {
-    live: disk.directoryOf(PLACE),
-    restored: disk.directoryOf({ ...PLACE, name: "files.restored" }),
+    live: disk.directoryOf(VOLUME_KEY),
+    restored: disk.directoryOf({ ...VOLUME_KEY, name: "files.restored" }),
     room: Infinity,
     reads: 0,
     shell: (script) => outputOf(["sh", "-ec", script], member.live),
     save(backup) {
       member.reads = 0;
-      const job = { ...PLACE, volume: MARKER, options: { path: "files", backup }, tags: TAGS };
+      const job = { ...VOLUME_KEY, volume: MARKER, options: { path: "files", backup }, tags: TAGS };
       return jobs().save(job as unknown as Job<"save-volume">);
     },
     async fetch({ snapshot }, bytes) {
       const all = await new Restic(host, access, signal).snapshots();
       bytes ??= taggedNumber(all.find(({ id }) => id.startsWith(snapshot))!, "bytes");
-      await jobs().fetch({ op: "fetch-volume", ...PLACE, snapshot, bytes, copy: MARKER.id });
+      await jobs().fetch({ op: "fetch-volume", ...VOLUME_KEY, snapshot, bytes, copy: MARKER.id });
     },
     async [Symbol.asyncDispose]() {
       await disk.stop();

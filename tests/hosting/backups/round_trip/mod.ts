@@ -18,7 +18,9 @@ export const SETUPS: Setup[] = installed("restic").flatMap((restic) =>
 /** The attributes of each path, as `describe` in `tree.py` prints them. */
 type Tree = Record<string, Record<string, unknown>>;
 
-/** The metadata and content hash of each file under a directory, except those in `busy`. */
+/**
+ * The metadata and content hash of each file under a directory, except in its subdirectory `busy`.
+ */
 export async function describe(directory: string): Promise<Tree> {
   return JSON.parse(await outputOf([...TREE, "describe"], directory));
 }
@@ -66,6 +68,7 @@ export async function roundTrip(seed: number, setup: Setup): Promise<string> {
     guaranteedPart(before, before, note),
     "Not restored:",
   );
+  // An inconsistency in `busy` is acceptable only if the backup warned that files there changed.
   const fault = isBusy ? await outputOf([...TREE, "verify"], member.restored) : "";
   if (fault !== "") assertMatch(note, /busy\/.*changed/, fault);
   if (!isBusy) assertEquals([member.reads, /changed/.test(note)], [1, false], note);

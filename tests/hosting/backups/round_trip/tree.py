@@ -24,7 +24,9 @@ NAMES = [name.encode() for name in [
     "a\nb", "a\r", "\t", "'\"", "%41", "a?mode=rw", "\u00e9", "e\u0301", "\U0001f600", "\ufffd",
     "a\u00a0", "\ufeffa", "\u2028", "...", "data", "copies", "x.lock", "n" * 240, "n" * 255,
 ]]
+# Sidecars are the files that SQLite keeps beside a database.
 SIDECAR_SUFFIXES = [b"-wal", b"-shm", b"-journal"]
+# The number of files in the directory that `churn` renames. A restore must have them all.
 RECORDS = 20
 # The first bytes of an SQLite `-shm` file.
 SHM_HEADER = b"\x18\xe2\x2d\0"
@@ -153,7 +155,11 @@ def churn(rng):
 
 
 def verify():
-    """Fails on a damaged database or lost records. Prints a fault that a warning may excuse."""
+    """Fails on a damaged database or lost records.
+
+    A manifest that names a missing file is only printed: the test accepts that if the backup
+    warned of changing files.
+    """
     os.chdir("busy")
     database = sqlite3.connect("db")
     assert database.execute("PRAGMA integrity_check").fetchone() == ("ok",)
@@ -182,6 +188,7 @@ def describe():
             "mode": stat.filemode(info.st_mode),
             "modifiedAt": info.st_mtime_ns // 1_000_000,
             "content": hashlib.md5(content).hexdigest(),
+            # Hard links to one file share this value: the first of their paths.
             "firstLink": first_links.setdefault(info.st_ino, ascii(path)),
             "isSparse": info.st_size - info.st_blocks * 512 > max(300_000, info.st_size * 0.9),
             "isTransient": stat.S_ISSOCK(info.st_mode) or content[:4] == SHM_HEADER,
