@@ -4,8 +4,8 @@
  *
  * The locks cannot be renamed, because members of all versions must agree on the name. Nor can the
  * prefix be reserved, because users' programs may use it for their own locks. Instead, a member
- * denies clients the locks of the groups that it knows, and a group revokes the leases of clients
- * that got through anyway.
+ * denies clients the locks of the groups that it knows, and if a client gets such a lock anyway, a
+ * member that wants to run the group revokes the client's lease, which frees the lock.
  *
  * @module
  */
@@ -34,7 +34,10 @@ export function isDeployedGroup(state: Pick<SharedState, "table">, group: string
   return Object.hasOwn(groups, name) || programs[name]?.["singleton"] === true;
 }
 
-/** Revokes the leases of the unprivileged clients that hold or wait for a group's lock. */
+/**
+ * Returns a function that revokes the leases of the non-admin clients that hold or wait for a
+ * group's lock, and tells whether there were any.
+ */
 export function clientEviction(
   lock: string,
   self: NodeId,

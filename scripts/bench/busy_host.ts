@@ -59,6 +59,7 @@ export async function measureBusyHost(rounds: number, ms = LOAD_MS): Promise<Bus
 async function measureRun(load: HostLoad, ms: number): Promise<BusyHostRow> {
   await using stack = new AsyncDisposableStack();
   const shop = stack.use(await DeployedShop.prepare());
+  // The service `parrot` echoes each request.
   await shop.deploy({ parrot: { command: ["cat"], protocol: "plain" } });
   const { voters } = shop;
   const client = await voters.connect(voters.addresses.toSpliced(await voters.master(), 1));

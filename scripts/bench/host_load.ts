@@ -25,7 +25,11 @@ export type HostLoad = typeof HOST_LOADS[number];
 
 /** How long a load runs. */
 export const LOAD_MS = 30_000;
-/** The idle time after which a new cluster has its shortest election timeout. */
+/**
+ * How long to leave a new cluster idle before a load. After 20 s without a late heartbeat reply,
+ * the master lowers the election timeout to its minimum, where a stall most easily causes an
+ * election.
+ */
 export const SETTLE_MS = 22_000;
 
 const PROBE_INTERVAL_MS = 50;

@@ -15,7 +15,7 @@ import { inTurns } from "./peers.ts";
 
 const ECHO = ["/bin/echo", "ready"];
 /** Podman's default ulimits exceed the hard limits of some machines. */
-const LOW_LIMITS = ["--ulimit=nofile=1024:1024", "--ulimit=nproc=1024:1024"];
+const LOW_ULIMITS = ["--ulimit=nofile=1024:1024", "--ulimit=nproc=1024:1024"];
 /** A start takes only a fraction of a second, so each round can afford several samples. */
 const SAMPLES_PER_ROUND = 4;
 
@@ -47,14 +47,14 @@ export async function measureStarts(
   Deno.writeFileSync(`${folder}/image.tar`, ociArchive({ layers: [base] }));
   const id = (await outputOf([...podman, "pull", "-q", "oci-archive:image.tar"], folder)).trim();
   function inPodman(...flags: string[]): ProgramStart {
-    const run = ["run", "--rm", "--pull=never", "--cgroups=disabled", ...LOW_LIMITS];
+    const run = ["run", "--rm", "--pull=never", "--cgroups=disabled", ...LOW_ULIMITS];
     return { command: [...podman, ...run, ...flags, id, ...ECHO] };
   }
 
   const release = Deno.makeTempDirSync({ dir: folder });
-  function inMuster(more: Partial<ImageRoot>): ProgramStart {
+  function inMuster(overrides: Partial<ImageRoot>): ProgramStart {
     const layers = { directory: `${folder}/layers`, names: ["base"] };
-    const image = { layers, user: { uid: 1_000, gid: 1_000 }, env: {}, ...more };
+    const image = { layers, user: { uid: 1_000, gid: 1_000 }, env: {}, ...overrides };
     return { command: ECHO, isolation: { release, home: release, volumes: [], image } };
   }
 

@@ -20,7 +20,7 @@ import { inTurns, programPath } from "./peers.ts";
 import { type ProxyFigures, sample, WRK_SCRIPT } from "./proxy.ts";
 import { layOut, whole } from "./table.ts";
 
-const NEEDS = [
+const PROGRAMS = [
   "bwrap",
   "busybox",
   "docker-registry",
@@ -46,7 +46,10 @@ const WITH_CGROUPS = [
   "sh",
 ];
 
-/** Medians by contender. The first entry of each record is the baseline. */
+/**
+ * Medians, by the name of each setup that is compared. The first entry of each record is the
+ * baseline.
+ */
 export interface ImagesReport {
   /** `bytes` is the most that one member received. */
   readonly releases: Record<string, { ms: number; bytes: number }>;
@@ -61,9 +64,9 @@ interface Fixture {
   readonly rounds: number;
 }
 
-/** Runs this module in a namespace. Returns null without root or a program that it needs. */
+/** Runs this module in a network namespace. Returns null unless it has root and all `PROGRAMS`. */
 export async function measureImages({ seconds, rounds }: BenchFlags): Promise<ImagesReport | null> {
-  if (!NEEDS.every(programPath)) return null;
+  if (!PROGRAMS.every(programPath)) return null;
   using namespace = Namespace.make([]);
   if (namespace === undefined) return null;
   await outputOf(namespace.command(["sh", "-ec", ROUTE]), ".");
@@ -74,7 +77,7 @@ export async function measureImages({ seconds, rounds }: BenchFlags): Promise<Im
 
 /** The results as text. */
 export function imagesTable(report: ImagesReport | null): string {
-  if (report === null) return `The images benchmark needs root, and ${NEEDS.join(", ")}`;
+  if (report === null) return `The images benchmark needs root, and ${PROGRAMS.join(", ")}`;
   return [
     table(
       ["2 MB of a 200 MB image", "ms", "added", "MB per member"],
@@ -136,8 +139,9 @@ async function measureReleases(fixture: Fixture): Promise<ImagesReport["releases
 }
 
 /**
- * Measures one web server as a plain program, with a `runtime` and as an `image`. The image is made
- * from this machine's Node.js, so that all three run the same binary.
+ * Measures one web server in three ways: without an image, with a `runtime` (an image replaces the
+ * host's system directories), and as an `image` (a container with its own network). The image is
+ * made from this machine's Node.js, so that all three run the same binary.
  */
 async function measureRequests(
   fixture: Fixture,

@@ -6,7 +6,7 @@
  *     deno run -A scripts/prove/alerts.ts [SCENARIO...]
  *
  * It needs root, PostgreSQL, restic, etcd and `python3-aiosmtpd`. `database_machines.ts`
- * proves that planned work sends nothing.
+ * proves that planned work, such as a deploy, sends no alert.
  *
  * @module
  */
@@ -33,7 +33,7 @@ const WAIT_MS = 240_000;
 const LINGER_MS = 70_000;
 
 /** A cluster whose master is `ada`. */
-interface Site {
+interface Fixture {
   readonly cluster: SecuredCluster;
   readonly etcd: EtcdServer | undefined;
   /** The disk that only `grace` uses. */
@@ -48,9 +48,9 @@ interface Scenario {
   readonly withinSeconds: number;
   /** What the text of the alert must match. */
   readonly says: RegExp;
-  prepare?(site: Site): Promise<unknown>;
+  prepare?(fixture: Fixture): Promise<unknown>;
   /** Causes the fault, and returns a function that repairs it. */
-  fail(site: Site): Promise<() => unknown> | (() => unknown);
+  fail(fixture: Fixture): Promise<() => unknown> | (() => unknown);
 }
 
 const SCENARIOS: Readonly<Record<string, Scenario>> = {
@@ -58,18 +58,22 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     withinSeconds: 90,
     says: /^Critical: .*grace(?=[^]*\bdb\b)(?=[^]*\bshop\b)/,
     prepare: deployShop,
-    fail: (site) => site.powerOff("grace"),
+    fail: (fixture) => fixture.powerOff("grace"),
   },
-  "dead-master": { withinSeconds: 90, says: /^.*\bada\b/, fail: (site) => site.powerOff("ada") },
+  "dead-master": {
+    withinSeconds: 90,
+    says: /^.*\bada\b/,
+    fail: (fixture) => fixture.powerOff("ada"),
+  },
   "lost-majority": {
     withinSeconds: 90,
     says: /ada cannot reach a majority.*alan, grace/,
-    fail(site) {
-      const repairs = ["grace", "alan"].map(site.powerOff);
+    fail(fixture) {
+      const repairs = ["grace", "alan"].map(fixture.powerOff);
       return async () => {
         // Restart ada too: it sent the alert, and must still send "resolved" after a restart.
-        repairs.push(site.powerOff("ada"));
-        await site.cluster.first.status;
+        repairs.push(fixture.powerOff("ada"));
+        await fixture.cluster.first.status;
         await Promise.all(repairs.map((repair) => repair()));
       };
     },
@@ -151,7 +155,7 @@ async function prove(name: string, subnet: string, folder: string, disk: string)
   await using etcd = scenario.usesEtcd && await EtcdServer.start();
   const backend = etcd ? ["--state", `etcd://${etcd.addresses.join()}/alerts`] : [];
   await using cluster = new SecuredCluster(folder, "--deploys", ...backend);
-  const site = await starting.run(async () => {
+  const fixture = await starting.run(async () => {
     const started = await start(cluster, etcd, subnet, disk);
     await scenario.prepare?.(started);
     await cluster.ok("alerts add hook", hook.url("hook"));
@@ -160,13 +164,14 @@ async function prove(name: string, subnet: string, folder: string, disk: string)
     return started;
   });
   const texts = () => hook.messages("hook").map(({ description }) => description);
+  /** Waits until both channels have `count` alerts, and returns the seconds that took. */
   const arrival = async (count: number) => {
     // There is one extra mail: the test message that `alerts add` sends.
     const hasArrived = () => texts().length >= count && mail.mails.length > count;
     return Math.round(await eventually(`message ${count}`, hasArrived, [], WAIT_MS) / 1_000);
   };
 
-  const repair = await scenario.fail(site);
+  const repair = await scenario.fail(fixture);
   const reportSeconds = await arrival(1);
   console.log(`${name}:\n${texts()[0]?.replace(/^/gm, "    ")}`);
   await delay(LINGER_MS);
@@ -195,7 +200,7 @@ async function start(
   etcd: EtcdServer | undefined,
   subnet: string,
   disk: string,
-): Promise<Site> {
+): Promise<Fixture> {
   const hostOf = (name: string) => `${subnet}.${NAMES.indexOf(name) + 1}`;
   const flagsOf = (name: string) =>
     etcd ? [] : ["--host", hostOf(name), "--myport", "8001", "--tag", `host=${name}`];
@@ -224,8 +229,11 @@ async function start(
   return { cluster, etcd, disk, powerOff };
 }
 
-/** Deploys the example PostgreSQL on `grace`, and on `alan` a program that exits if it is down. */
-async function deployShop({ cluster }: Site): Promise<void> {
+/**
+ * Deploys the example PostgreSQL on `grace`, and on `alan` a program that exits when that database
+ * is down.
+ */
+async function deployShop({ cluster }: Fixture): Promise<void> {
   cpSync(`${import.meta.dirname}/../examples/postgres`, `${cluster.folder}/db`, {
     recursive: true,
   });

@@ -2,13 +2,15 @@
  * Proves that distributed transactions and queues survive PostgreSQL failovers. As in `bank.ts`,
  * clients transfer money between the databases `orders` and `stock`. Here `orders` is a
  * `muster postgres` database, whose primary is powered off, cut off and switched over under load.
- * `stock` stays in MariaDB, so the two ledgers differ if a failover loses a commit.
+ * `stock` stays in MariaDB, and both record each transfer, so their records differ if a failover
+ * loses a commit.
  *
  *     deno run -A scripts/prove/bank_failover.ts [--only jobs|queues] [--faults NAME,…]
  *
- * Queues on PostgreSQL cannot be transactional, so there are two stages. `jobs` adds two-phase and
- * one-phase jobs of the embedded queue engine to the transfers. `queues` adds ordinary jobs whose
- * queues are stored in the database that fails over.
+ * Queues on PostgreSQL cannot be transactional, so there are two stages. `jobs` adds transactional
+ * jobs, from queues in Muster's own state, to the transfers: two-phase jobs commit in both
+ * databases, and one-phase jobs in only one. `queues` adds ordinary jobs whose queues are stored in
+ * the database that fails over.
  *
  * It needs root, bubblewrap, Go, MariaDB, Debian's PostgreSQL, and Patroni 4.0.7 or later.
  *
@@ -39,7 +41,8 @@ for (const name of faults) assert(name in FAILOVERS, `No fault ${name}`);
 const stages = STAGES.filter(({ name }) => flags.only === undefined || name === flags.only);
 assert(stages.length > 0, `No stage ${flags.only}`);
 
-// This caches Go's modules, which cannot be downloaded in the lab's isolated network.
+// This caches Go's modules, which cannot be downloaded once `NetworkLab.enter` has restarted this
+// script in an isolated network namespace.
 if (!isInLab()) await buildGoProgram("/dev/null");
 await using lab = new DatabaseLab(await NetworkLab.enter(), false);
 await using bank = new ReplicatedBank(lab);
@@ -75,7 +78,10 @@ async function queues(): Promise<void> {
   await audit(bank, load.outcomes, 0);
 }
 
-/** Inflicts each fault, and then stops the load. Work must resume while a fault lasts. */
+/**
+ * Inflicts each fault, and then stops the load. `awaitWork` waits for the load to make progress,
+ * which it must do before each fault is repaired.
+ */
 async function inflictFaults(load: Load, awaitWork: () => Promise<unknown>): Promise<void> {
   await using _running = load;
   for (const name of faults) {

@@ -1,13 +1,14 @@
 /**
- * Proves that mutual exclusion holds on overloaded hosts. Three secured members run a singleton,
- * two replicas, locks and `muster run --on-master`. `ExclusiveWork` checks their guarantees (one
- * holder at a time, increasing fencing tokens) throughout these parts:
+ * Proves that mutual exclusion holds on overloaded hosts. Three secured members run a singleton (a
+ * program that must run on only one member), a service with two replicas, locks and `muster run
+ * --on-master`. `ExclusiveWork` checks their guarantees (one holder at a time, increasing fencing
+ * tokens) throughout these parts:
  *
  * - `loads`: with the disk or the CPU saturated, the singleton and the replicas keep running.
  * - `stalls`: a stall of all disks causes no election, and a long stall of the master's disk
- *   causes exactly one, while requests are still served. Then the master freezes.
- * - `mixed`: the same loads and faults with one, then two members of the last release, under a
- *   master of each version. Only the guarantees are checked.
+ *   causes exactly one, while requests are still served. Then the master is frozen (SIGSTOP).
+ * - `mixed`: the same loads and faults with one, then two members on Muster's last release,
+ *   under a master of each version. Only the guarantees are checked.
  *
  * `deno run -A scripts/prove/busy_host.ts [loads] [stalls] [mixed] [--load-seconds 30]`
  *
@@ -62,7 +63,7 @@ class Trial implements AsyncDisposable {
     this.#work = new ExclusiveWork(shop, (holds, violation) => this.#expect(holds, violation));
   }
 
-  /** Starts the cluster. The members named in `old` run the last release. */
+  /** Starts the cluster. The members named in `old` run Muster's last release. */
   async start(old: readonly string[] = []): Promise<void> {
     const { processes } = this.#shop.voters;
     processes.hasAllPermissions = true;
@@ -78,6 +79,7 @@ class Trial implements AsyncDisposable {
     }
   }
 
+  /** Makes one of `masters` the master, and then briefly blocks disk syncs on every member. */
   async stallAll(masters: readonly string[], expected: Expected = {}): Promise<void> {
     const master = await this.#elect(masters);
     await this.#observe(`All disks stall under ${master}`, SHORT_FAULT_MS, expected, async () => {
@@ -162,6 +164,7 @@ class Trial implements AsyncDisposable {
     }
   }
 
+  /** Sends each kind of request through every client for `ms`, and checks errors and latency. */
   async #request(
     clients: ClusterClient[],
     ms: number,

@@ -1,15 +1,17 @@
 /**
  * Sends the cluster's problems to Slack, mail and other channels. Only secured nodes load this, and
- * without a channel they load nothing but the part, its table and the protocol.
+ * without a channel they load nothing but `alerts.ts`, its table and the protocol.
  *
  *     problems ─► the master's ledger ─► outbox ─► a courier ─► each channel
  *                         └─ the table, for the next master
  *
- * Each channel is stored as a secret of `ALERTS_OWNER`, so key rotation and backups cover it.
+ * The ledger records which problems were seen and which alerts were sent. The outbox queues
+ * messages until a courier has delivered them. Each channel is stored as a cluster secret, so key
+ * rotation and backups cover it.
  *
  * | owns                                   | file              |
  * |----------------------------------------|-------------------|
- * | the part: services and lazy loading    | `alerts.ts`       |
+ * | the node's services, and lazy loading  | `alerts.ts`       |
  * | its dependencies and service names     | `dependencies.ts` |
  * | the replicated table                   | `alerts_table.ts` |
  * | operators' requests and views          | `protocol/`       |

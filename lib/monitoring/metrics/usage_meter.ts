@@ -38,6 +38,7 @@ export class UsageMeter {
 
   /** The metrics of a recent measurement, or an empty array if none is available. */
   async metrics(workers: Workers): Promise<Metric[]> {
+    // A CPU rate needs two measurements, so the first one is cached only briefly.
     const reuseMs = this.#previous === undefined ? USAGE_SHORTEST_MS : USAGE_REUSE_MS;
     if (this.#latestWithin(reuseMs) === undefined) {
       await (this.#measuring ?? this.#measure(workers));
@@ -62,7 +63,7 @@ export class UsageMeter {
     this.#measuring = promise;
     measureUsage([...workers.keys()], (usage) => {
       const programs = programsOf(workers, usage, this.#latest);
-      const countedMs = countedOf(usage, this.#latest);
+      const countedMs = cpuBaselinesOf(usage, this.#latest);
       this.#previous = this.#latestWithin(USAGE_STALE_MS);
       this.#latest = { ...usage, programs, countedMs, at: clock.now() };
       this.#isOverdue = false;
@@ -80,7 +81,10 @@ export class UsageMeter {
  * not count as new work. If a child is orphaned, the drop is permanent, so a second low reading
  * lowers the baseline.
  */
-function countedOf({ trees }: MachineUsage, before: Measurement | undefined): Map<number, Millis> {
+function cpuBaselinesOf(
+  { trees }: MachineUsage,
+  before: Measurement | undefined,
+): Map<number, Millis> {
   const countedMs = new Map<number, Millis>();
   for (const [pid, { cpuMs }] of trees) {
     countedMs.set(pid, Math.max(cpuMs, before?.trees.get(pid)?.cpuMs ?? 0));

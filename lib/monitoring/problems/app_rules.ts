@@ -11,7 +11,7 @@ import { type DownMembers, unavailableId, volumeFaults } from "./volume_rules.ts
 /** The state of the rest of the cluster, which the rules for one application consult. */
 export interface ClusterContext extends DownMembers {
   readonly apps: readonly AppView[];
-  /** What the members report about programs, by application. */
+  /** The programs that fail or answer with 5xx, by application name. */
   readonly programs: ReadonlyMap<string | undefined, readonly Symptom[]>;
 }
 
@@ -23,6 +23,7 @@ export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
     ...failedRollout(app),
     ...(app.volumes ?? []).flatMap((volume) => [...volumeFaults(app, volume, context)]),
     ...adviceFor(app),
+    // A held application was restored from a backup, and does not run until `muster resume`.
     ...app.isHeld ? [] : [
       ...memberFaults(app, context),
       ...missingReplicas(app, context),
@@ -37,7 +38,8 @@ export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
 /** The ids of the problems that would explain the failure of any program of an application. */
 export function appWideCauseIds({ name, volumes = [] }: AppView): string[] {
   return [
-    // A replicated volume is run by its program, so its outage is an effect and not a cause.
+    // A volume of kind `copies` is replicated by the application's own program, so its outage is an
+    // effect of that program's failure, and not a cause.
     ...volumes.filter(({ kind }) => kind !== "copies").map(unavailableId),
     problemId("DEPENDENCY_DOWN", name),
   ];
@@ -65,8 +67,11 @@ function* failedRollout(app: AppView): Iterable<Fault> {
   };
 }
 
+/**
+ * Reports the members that are behind (not on the live release), or on which that release fails.
+ */
 function* memberFaults(app: AppView, { programs }: ClusterContext): Iterable<Fault> {
-  const own = programs.get(app.name) ?? [];
+  const programSymptoms = programs.get(app.name) ?? [];
   const fault = (code: Fault["code"], text: string, some: AppMemberView[]): Fault => {
     const members = some.map(({ name }) => name);
     return {
@@ -87,13 +92,14 @@ function* memberFaults(app: AppView, { programs }: ClusterContext): Iterable<Fau
   // If a member's problem is a failing program, `program_rules.ts` has already reported it.
   const failing = app.members.filter(({ state, problem }) =>
     state === "current" && problem &&
-    !own.some(({ subject }) => problem.startsWith(`${subject.name} `))
+    !programSymptoms.some(({ subject }) => problem.startsWith(`${subject.name} `))
   );
   if (failing.length > 0) yield fault("APP_FAILING", "is failing", failing);
 }
 
 function* missingReplicas(app: AppView, { down }: ClusterContext): Iterable<Fault> {
   for (const { program, mode, wanted, missing } of app.placement ?? []) {
+    // `volume_rules.ts` reports the missing copies of a replicated volume.
     if (missing === 0 || mode === "copies") continue;
     const name = `${app.name}/${program}`;
     const members = placedOn(app, program);
@@ -125,6 +131,7 @@ function placedOn({ members }: AppView, program: string): string[] {
   return members.filter(({ programs }) => programs.includes(program)).map(({ name }) => name);
 }
 
+/** Reports the programs of other applications that this one uses, if they are down. */
 function* lostDependencies(app: AppView, context: ClusterContext): Iterable<Fault> {
   const outages = (app.privatePorts ?? [])
     .filter(({ program }) => programSubject(program).app !== app.name)
@@ -149,6 +156,7 @@ function outageOf(
   const owner = apps.find(({ name }) => program.startsWith(`${name}/`));
   const count = owner?.placement?.find((each) => `${owner.name}/${each.program}` === program);
   if (owner === undefined || count === undefined) return undefined;
+  // A volume of kind `source` is a directory that the operator has mounted.
   const volumes = owner.volumes?.filter(({ kind, problem }) => problem && kind !== "source") ?? [];
   const failsEverywhere = programs.get(owner.name)
     ?.some(({ subject, severity }) => subject.name === program && severity === "critical");
@@ -204,6 +212,7 @@ function* certificateFaults({ name: app, certificates = [] }: AppView): Iterable
 function* adviceFor(app: AppView): Iterable<Fault> {
   const subject = appSubject(app);
   for (const { kind, message: note } of app.problems ?? []) {
+    // `volume_rules.ts` reports the notes about volumes.
     const isOfVolume = app.volumes?.some(({ name }) => note.startsWith(`Volume ${name}: `));
     if (kind !== "note" || isOfVolume) continue;
     const message = `${app.name}: ${note}`;

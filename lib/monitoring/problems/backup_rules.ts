@@ -15,6 +15,10 @@ const COMMON_FIELDS = {
 const BACKUP_FAILED_ID = problemId("BACKUP_FAILED", COMMON_FIELDS.subject.name);
 const SET_UP = "muster backups setup --help";
 
+/**
+ * The problem code and the suggested command for each kind of fault. `unset`: backups are not set
+ * up. `none`: no backup is complete yet. `exposed`: their key was stolen. `note`: only advice.
+ */
 const KINDS: Readonly<Record<BackupFault["kind"], { code: ProblemCode; next: string }>> = {
   unset: { code: "NO_BACKUPS", next: SET_UP },
   none: { code: "NO_BACKUPS", next: "muster backups run" },
@@ -26,7 +30,7 @@ const KINDS: Readonly<Record<BackupFault["kind"], { code: ProblemCode; next: str
   note: { code: "BACKUP_NOTE", next: "muster backups list" },
 };
 
-/** One problem for each note, and for each other kind of fault that the master reports. */
+/** Yields one symptom for each note. Other faults are merged into one symptom for each kind. */
 export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
   if (!reports.status["security"] && hasLiveApps(reports)) {
     yield { ...COMMON_FIELDS, code: "NO_BACKUPS", message: UNSECURED_BACKUPS, next: SET_UP };
@@ -67,7 +71,8 @@ export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
 }
 
 /**
- * The possible causes of a backup's missing `part`, which is `volume:APP/NAME` or `release:APP`.
+ * The ids of the problems that would explain why a backup lacks `part`, which is `volume:APP/NAME`
+ * or `release:APP`.
  */
 function possibleCausesOf(part: string, { apps }: Reports): string[] {
   const [kind, name = ""] = part.split(":");

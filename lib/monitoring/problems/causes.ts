@@ -1,6 +1,7 @@
 /**
- * Root cause analysis. Each symptom names its possible causes, and is linked to the first one that
- * is actually present. That way a dead host is shown as one problem with many effects.
+ * Root cause analysis. Each symptom (a finding of one health check) names its possible causes, and
+ * is linked to the first one that is actually present. That way a dead host is shown as one problem
+ * with many effects.
  */
 import { appWideCauseIds } from "./app_rules.ts";
 import { FULL_DISK_BYTES } from "./limits.ts";

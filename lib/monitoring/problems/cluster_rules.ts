@@ -12,11 +12,15 @@ export function isHeld(reports: Reports): boolean {
   return reports.apps.value?.isHeld ?? notesOf(reports).some((note) => note.startsWith(HELD));
 }
 
-/** Reports a missing master, a hold, and failed checks. `down` names the members that are down. */
+/**
+ * Reports that there is no master, that the cluster is held, or that the status of applications or
+ * backups could not be fetched. `down` names the members that are down.
+ */
 export function* clusterSymptoms(reports: Reports, down: readonly string[]): Iterable<Symptom> {
   const { view: { master, members, stateIn }, apps, backups } = reports;
   const about = { subject: CLUSTER, sources: ["members"] } as const;
   if (master === null) {
+    // With the etcd backend (`stateIn` is set), an election needs no majority of the members.
     const lost = stateIn === undefined ? down : [];
     const without = lost.length > 0 ? ` without ${namesText(lost)}` : "";
     yield {
@@ -49,7 +53,10 @@ export function* clusterSymptoms(reports: Reports, down: readonly string[]): Ite
   }
 }
 
-/** Reports alert channels that fail or are exposed, and applications without any channel. */
+/**
+ * Reports alert channels that fail, or whose URL was stored under a stolen CA key. It also reports
+ * a cluster that runs applications but has no channel.
+ */
 export function* channelSymptoms(reports: Reports): Iterable<Symptom> {
   const { channels } = reports.channels.value ?? {};
   const isSecured = Boolean(reports.status["security"]);
@@ -89,13 +96,14 @@ export function* channelSymptoms(reports: Reports): Iterable<Symptom> {
 }
 
 /**
- * Turns the free-text notes in the contacted member's status into advice. A note is skipped as a
- * duplicate if it matches the message of a `found` symptom up to the first colon.
+ * Turns the free-text notes in the contacted member's status into symptoms of severity `advice`. A
+ * note is skipped as a duplicate if it matches the message of a `found` symptom up to the first
+ * colon.
  */
 export function noteSymptoms(reports: Reports, found: readonly Symptom[]): Symptom[] {
   const headOf = (text: string): string | undefined => text.split(": ")[0];
-  const said = new Set(found.map(({ message }) => headOf(message)));
-  return notesOf(reports).filter((note) => !said.has(headOf(note))).map((message) => ({
+  const knownHeads = new Set(found.map(({ message }) => headOf(message)));
+  return notesOf(reports).filter((note) => !knownHeads.has(headOf(note))).map((message) => ({
     code: "NODE_NOTE",
     subject: CLUSTER,
     key: message,

@@ -3,7 +3,10 @@ import type { Severity } from "./problem.ts";
 
 /** What all problems with one code have in common. */
 export interface CodeTraits {
-  /** The default severity. A rule may override it, and a root cause inherits its worst effect's. */
+  /**
+   * The default severity. A check in `*_rules.ts` may override it, and a root cause is raised to
+   * the severity of the worst problem that it causes.
+   */
   readonly severity: Severity;
   /** The equivalent Prometheus alerting rules, without their `Muster` prefix. */
   readonly rules?: readonly string[];

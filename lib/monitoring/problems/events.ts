@@ -9,7 +9,7 @@ import { programSubject } from "./program_rules.ts";
 import { command, problemId } from "./symptom.ts";
 import { volumeSubject } from "./volume_rules.ts";
 
-/** An application's events, however old. A `cause` may name a problem that is not listed. */
+/** An application's events, however old. A `cause` may name a problem that no longer exists. */
 export function eventsOf(app: AppView, now: number): ProblemEvent[] {
   return [...failovers(app), ...firstCronFailures(app), ...rolloutFailures(app, now)];
 }
@@ -63,6 +63,7 @@ function* rolloutFailures(app: AppView, now: number): Iterable<ProblemEvent> {
     next: command("releases", name),
     cause: problemId("ROLLOUT_FAILED", name),
   });
+  // `leftIn` names the step of the rollout that a member is not known to have completed.
   const migrating = rollout.members.find(({ leftIn }) => leftIn === "migrate");
   if (migrating !== undefined) {
     const what = `The migration of ${name} on ${migrating.name}`;

@@ -21,8 +21,9 @@ import { problemId, type Symptom } from "./symptom.ts";
 const WORST_FIRST: readonly Severity[] = ["critical", "warning", "advice"];
 
 /**
- * Computes the cluster's list of problems from its reports. It applies every rule, groups the
- * symptoms under their root causes, and marks the groups that planned work explains.
+ * Computes the cluster's list of problems from the reports of one survey (a poll of all members).
+ * It applies every rule in `*_rules.ts`, groups the symptoms that they find under their root
+ * causes, and marks the groups that planned work, such as a deploy, explains.
  *
  * @param seen the history of earlier surveys. Without it, error rates cover only ten seconds.
  */
@@ -39,6 +40,7 @@ export function findProblems(
   const plans = plansOf(reports, earlier);
 
   const all = Array.from(symptoms, ([id, symptom]) => problemOf(id, symptom, earlier));
+  // A family is a root cause together with all of its effects.
   const families = Map.groupBy(all, ({ id }) => roots.get(id));
   const groups = all.filter(({ id }) => families.has(id)).map((root) => {
     const family = (families.get(root.id) ?? []).sort(bySeverity);
@@ -124,8 +126,8 @@ function bySeverity(a: Problem, b: Problem): number {
 function recentEvents({ time, apps }: Reports, roots: ReadonlyMap<string, string>): ProblemEvent[] {
   return (apps.value?.apps ?? []).flatMap((app) => eventsOf(app, time))
     .filter(({ at }) => time - at < EVENT_LISTED_MS)
-    .map(({ cause: suspect = "", ...event }) => {
-      const cause = roots.get(suspect);
+    .map(({ cause: possibleCause = "", ...event }) => {
+      const cause = roots.get(possibleCause);
       return cause === undefined ? event : { ...event, cause };
     });
 }

@@ -1,23 +1,29 @@
 /** Limits and thresholds of the list of problems, each with its unit and reason. */
 
-/** Milliseconds for one report of the master: a status must not wait long for it. */
+/** Milliseconds to fetch one report from the master: `muster status` must not wait long. */
 export const MASTER_REPORT_MS = 2_000;
-/** Milliseconds for all members' reports: enough for two batches of calls to time out. */
+/** Milliseconds to fetch all members' metrics: enough for two batches of calls to time out. */
 export const MEMBER_REPORTS_MS = 4_000;
 /** Milliseconds for which a new master's reports are incomplete: it has to hear from everybody. */
 export const NEW_MASTER_MS = 15_000;
-/** Milliseconds between samples of counters: long enough for a quiet site to get some requests. */
+/** Milliseconds between samples of HTTP counters: enough for a quiet website to get requests. */
 export const COUNTER_SAMPLE_MS = 60_000;
 /** Samples of counters that are kept: five minutes, as in the Prometheus rules. */
 export const COUNTER_SAMPLES = 5;
-/** Milliseconds without a survey after which the history is discarded: it is out of date. */
+/** Milliseconds without a poll after which start times and samples are dropped: they are stale. */
 export const SURVEY_MEMORY_MS = 120_000;
-/** Milliseconds for which an event is listed: it outlasts an election, or a lost quorum. */
+/**
+ * Milliseconds for which an event, such as a failover, is listed: long enough that its alert is
+ * still sent after an election or a lost quorum.
+ */
 export const EVENT_LISTED_MS = 3_600_000;
 /** Names that a message lists before it says "and N more", so that it fits on one line. */
 export const NAMES_IN_MESSAGE = 5;
 
-/** Milliseconds for which a dead member explains a volume's missing primary: a slow failover. */
+/**
+ * Milliseconds for which a dead member explains a volume's missing primary: enough for a slow
+ * failover.
+ */
 export const EXPLAINED_FAILOVER_MS = 120_000;
 
 /**
@@ -48,7 +54,10 @@ export const TOLERATED_PROXY_RESTARTS = 3;
 export const WEB_ERROR_PERCENT = 5;
 /** Responses with a 5xx in ten seconds that are a problem at once: one or two may be chance. */
 export const RECENT_WEB_ERRORS = 3;
-/** Samples over which rarer errors must persist: a single burst spans at most two intervals. */
+/**
+ * Counter samples over which 5xx responses must persist if they are too few for
+ * `RECENT_WEB_ERRORS`: a single burst spans at most two of the intervals between samples.
+ */
 export const WEB_ERROR_SAMPLES = 4;
 /** Milliseconds until a decided transaction is stuck: recovery has had several tries by then. */
 export const STUCK_TRANSACTION_MS = 30_000;

@@ -39,6 +39,7 @@ export function downMembers(reports: Reports): Symptom[] {
     ...down(member.name, text),
     since: reports.stateSince.get(member.id) || undefined,
   });
+  // A member is `superseded` if it is gone and a later member has taken its name.
   const listed = reports.view.members.filter(({ removed, superseded }) => !removed && !superseded);
   return [
     ...listed.filter(({ state }) => state === "dead").map((each) => ({
@@ -75,8 +76,9 @@ function isStoppedButNeeded({ state, role, tags }: MemberView): boolean {
 }
 
 /**
- * The voters and volume holders that are missing from the member list. That list drops a dead
- * member after a day or a restart, although the cluster still depends on it.
+ * The voters, and the members that store a volume of a live release, that are missing from the
+ * member list. That list drops a dead member after a day or a restart, although the cluster still
+ * depends on it.
  */
 function forgottenMembers({ view, status: { voters }, apps }: Reports): string[] {
   const holders = (apps.value?.apps ?? [])
@@ -124,7 +126,7 @@ function* shortagesOf(member: MemberReport, { since }: SurveyHistory): Iterable<
   const { name } = member;
   const percent = (free: string, all: string): number =>
     Math.floor(100 * gaugeOf(member, free) / gaugeOf(member, all));
-  // An ongoing shortage needs more free space to end than it needed to begin, so it does not flap.
+  // The threshold is higher while a shortage is open (hysteresis), so that it does not flap.
   const enough = (code: Fault["code"]): number =>
     since.has(problemId(code, name)) ? SHORTAGE_END_PERCENT : SHORTAGE_PERCENT;
   const disk = [
@@ -238,6 +240,7 @@ function* faultsOf(
 
 function recentProxyRestarts(member: MemberReport, { counters }: SurveyHistory): number {
   const metric = "muster_http_proxy_restarts_total";
+  // If the member started within the sampled period, all of its proxy's restarts are recent.
   if (member.uptimeMs < COUNTER_SAMPLES * COUNTER_SAMPLE_MS) return gaugeOf(member, metric);
   const before = counters[0]?.find(({ id }) => id === member.id);
   return gaugeOf(member, metric) - gaugeOf(before, metric);

@@ -3,7 +3,9 @@
  *
  *     survey ─► reports ─► rules ─► symptoms ─► causes, planned work ─► problems
  *
- * Start at `find_problems.ts`. Everything but the survey is pure.
+ * A survey polls the master and all members for reports. Rules are health checks on those reports,
+ * and a symptom is what one rule finds. Start at `find_problems.ts`. Everything but the survey is
+ * pure.
  *
  * | owns                        | file                                  |
  * |-----------------------------|---------------------------------------|

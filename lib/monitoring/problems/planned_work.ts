@@ -42,12 +42,12 @@ export function plansOf(
   }
   const starts = members.filter((member) => gaugeOf(member, "muster_started_after_crash") !== 1)
     .map(({ name, uptimeMs }) => onMember("restart", name, time - uptimeMs));
-  const isInTime = ({ kind, since }: PlannedWork): boolean =>
+  const isRecent = ({ kind, since }: PlannedWork): boolean =>
     time - since < (kind === "restart" ? PLANNED_RESTART_MS : PLANNED_WORK_MS);
-  return { work: work.filter(isInTime), starts: starts.filter(isInTime) };
+  return { work: work.filter(isRecent), starts: starts.filter(isRecent) };
 }
 
-/** The planned work, if any, that explains a root problem which has lasted `ageMs`. */
+/** The planned work, if any, that explains a root cause which has lasted `ageMs`. */
 export function plannedWorkFor(
   symptom: Symptom,
   ageMs: number,
@@ -57,6 +57,7 @@ export function plannedWorkFor(
   const { inPlannedWork } = PROBLEM_CODES[code];
   // The problem's own age is limited too, or back-to-back deploys could hide it forever.
   if (inPlannedWork === undefined || ageMs >= PLANNED_WORK_MS) return undefined;
+  // A `lag` is a problem of a member that has to catch up, such as a missing replica or copy.
   const isLag = inPlannedWork === "lag";
   // Work on one member does not explain an outage that affects other members too.
   const isAbout = ({ subject: { kind, name } }: PlannedWork): boolean =>

@@ -26,7 +26,7 @@ export interface Subject {
    * `cluster`, the name is the kind.
    */
   readonly name: string;
-  /** The application that it is, or belongs to. */
+  /** The application that it belongs to; for an application, its own name. */
   readonly app?: string;
 }
 
@@ -53,9 +53,9 @@ export interface Finding {
   readonly subject: Subject;
   /** How urgent it is. */
   readonly severity: Severity;
-  /** One line that names the subject. It quotes neither programs nor secrets. */
+  /** One line that names the subject. It contains no program output and no secrets. */
   readonly message: string;
-  /** The command to run next. */
+  /** The command that an operator should run to investigate or fix it. */
   readonly next: string;
   /** The id of its root cause, which is a problem in the same list. */
   readonly cause?: string;
@@ -94,7 +94,7 @@ export interface ProblemEvent extends Finding {
 
 /** What is wrong with a cluster. */
 export interface ProblemList {
-  /** When the reports were gathered, by the contacted member's clock. */
+  /** When the reports were gathered, by the clock of the member that the survey connected to. */
   readonly time: number;
   /** The root causes by descending severity, each followed by its effects. */
   readonly problems: readonly Problem[];
@@ -102,7 +102,7 @@ export interface ProblemList {
   readonly events: readonly ProblemEvent[];
   /** The reports that could not be fetched, or are incomplete. */
   readonly missing: readonly Source[];
-  /** Whether the cluster is held after a restore. */
+  /** Whether the cluster was restored from a backup, and is waiting for `muster resume`. */
   readonly isHeld: boolean;
 }
 

@@ -17,6 +17,7 @@ const FAILURES = [
 
 /** The programs that crash, fail their checks or do not get ready. */
 export function* failingPrograms({ members }: Reports): Iterable<Symptom> {
+  // Healthy programs have this metric too, so a minimum of 0 finds all members that run it.
   const running = membersByProgram(members, "muster_program_crash_looping", 0);
   const failures = FAILURES.map(({ metric, text }) => ({
     text,
@@ -43,6 +44,7 @@ export function* webErrors(
   { members, apps }: Reports,
   { counters, since }: SurveyHistory,
 ): Iterable<Symptom> {
+  // A streak means that all of a program's latest requests on a member got a 5xx.
   const streaks = membersByProgram(members, "muster_http_failing", 1);
   const rates = requestsByProgram(members, "muster_http_requests_per_second");
   const totals = [...counters.slice(-WEB_ERROR_SAMPLES), members]
@@ -54,20 +56,20 @@ export function* webErrors(
   for (const [program, serving] of membersByProgram(members, "muster_http_port", 0)) {
     const streak = streaks.get(program);
     const rate = rates.get(program) ?? NO_REQUESTS;
-    const isAcute = hasHighErrorRate(rate) &&
+    const isSpike = hasHighErrorRate(rate) &&
       Math.round(rate.failed * ROLLING_WINDOW_MS / 1_000) >= RECENT_WEB_ERRORS;
     const isOpen = since.has(problemId("WEB_ERRORS", program));
-    const isLasting = hasSustainedErrors(
+    const isSustained = hasSustainedErrors(
       totals.map((each) => each.get(program) ?? NO_REQUESTS),
       isOpen,
     );
-    if (!streak && !isAcute && !isLasting) continue;
+    if (!streak && !isSpike && !isSustained) continue;
     const about = aboutProgram(program, streak ?? serving);
     if (inMaintenance?.includes(about.subject.app ?? "")) continue;
     yield {
       ...about,
       code: "WEB_ERRORS",
-      sources: isLasting ? [...about.sources, "counters"] : about.sources,
+      sources: isSustained ? [...about.sources, "counters"] : about.sources,
       message: streak
         ? `${program} has failed its latest requests with 5xx on ${namesText(streak)}`
         : `Over ${WEB_ERROR_PERCENT}% of the requests to ${program} fail with 5xx`,

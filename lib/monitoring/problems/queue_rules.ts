@@ -50,6 +50,8 @@ export function* queueSymptoms(master: MemberReport | undefined): Iterable<Sympt
 export function* transactionSymptoms(master: MemberReport | undefined): Iterable<Symptom> {
   const states = samplesOf(master, "muster_transaction_oldest_age_seconds")
     .filter(({ labels: { state }, value }) => {
+      // Two states are stuck at any age: `in-doubt` (the decision to commit or abort may be lost)
+      // and `hazard` (a database has lost work that it had to commit).
       const limitMs = state === "in-doubt" || state === "hazard" ? 0 : STUCK_TRANSACTION_MS;
       return state !== "active" && Number(value) * 1_000 > limitMs;
     })

@@ -5,7 +5,7 @@ import type { JsonObject } from "../../base/core/mod.ts";
 import type { MembersView, MetricSample } from "../../base/wire/mod.ts";
 import type { ChannelsReport } from "./problem.ts";
 
-/** A report, or why it is missing. It has neither if the cluster does not use that part. */
+/** A report, or why it is missing. It has neither if the cluster does not use that feature. */
 export interface Report<Value> {
   /** The report. */
   readonly value?: Value;
@@ -25,7 +25,7 @@ export interface MemberReport {
   readonly samples: ReadonlyMap<string, readonly MetricSample[]>;
 }
 
-/** All reports at one time. */
+/** The reports of one survey. The "contacted member" is the one that the survey connected to. */
 export interface Reports {
   /** In Unix milliseconds, by the contacted member's clock. */
   readonly time: number;
@@ -53,7 +53,7 @@ export interface Reports {
 export interface SurveyHistory {
   /** When each problem of the previous survey began, or was first seen, by id. */
   readonly since: ReadonlyMap<string, number>;
-  /** The members' counters, `COUNTER_SAMPLE_MS` apart and oldest first. */
+  /** Samples of the members' HTTP counters, `COUNTER_SAMPLE_MS` apart and oldest first. */
   readonly counters: readonly (readonly MemberReport[])[];
 }
 

@@ -18,6 +18,7 @@ import {
 import type { ChannelsReport, ProblemList } from "./problem.ts";
 import { hasLiveApps, type MemberReport, type Report, type Reports, samplesOf } from "./reports.ts";
 
+/** The cumulative metrics that are kept between surveys, to see how much they have grown. */
 const COUNTERS = ["muster_http_requests_total", "muster_http_proxy_restarts_total"];
 
 /** Surveys a cluster repeatedly, and keeps problems' start times and counters between surveys. */
@@ -27,7 +28,10 @@ export class ProblemSurvey {
   readonly #open = new Map<string, { since: number; sources: ProblemList["missing"] }>();
   #counters: MemberReport[][] = [];
   #sampledAt = -Infinity;
-  /** Once set, applications are still checked even if no member that can run them is listed. */
+  /**
+   * Whether any survey has found a live application. If so, applications are still checked when the
+   * member list no longer has a member with `--deploys`.
+   */
   #hasSeenApps = false;
 
   /** Sends no requests until `look` is called. */
@@ -60,6 +64,7 @@ export class ProblemSurvey {
   }
 
   #remember({ time, problems, missing }: ProblemList): void {
+    // A problem keeps its start time while a report that would show it is missing.
     for (const [id, { sources }] of this.#open) {
       if (!sources.some((source) => missing.includes(source))) this.#open.delete(id);
     }
@@ -97,8 +102,8 @@ export async function gatherReports(
     ask<BackupStatus>(isSecured, BACKUPS_SERVICE, "status"),
     ask<ChannelsReport>(isSecured, "muster.alerts-report", "report"),
   ]);
-  const isOld = list.value?.apps.some(({ problems }) => problems === undefined);
-  const apps = isOld ? { error: "the master's version is too old" } : list;
+  const isMasterTooOld = list.value?.apps.some(({ problems }) => problems === undefined);
+  const apps = isMasterTooOld ? { error: "the master's version is too old" } : list;
   return {
     time: timeOfView(view, clock.wallTime()),
     view,

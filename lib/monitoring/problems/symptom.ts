@@ -23,7 +23,7 @@ export interface Symptom extends Pick<Problem, "subject" | "message" | "next" | 
 /** The cluster as a whole. */
 export const CLUSTER: Subject = { kind: "cluster", name: "cluster" };
 
-/** The id of the problem with a code and a subject's name. */
+/** Builds a problem's id from its code and its subject's name, like `MEMBER_DOWN:ada`. */
 export function problemId(code: ProblemCode, name: string): string {
   return `${code}:${name}`;
 }

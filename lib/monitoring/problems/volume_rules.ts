@@ -55,6 +55,7 @@ export function* volumeFaults(
   }
 
   const isInLiveRelease = volume.path !== null;
+  // A held application was restored from a backup, and does not run until `muster resume`.
   if (replication === undefined || !isInLiveRelease || app.isHeld) return;
   const { wanted, copies, warnings } = replication;
   const ready = copies.length - unready.length;
@@ -62,7 +63,7 @@ export function* volumeFaults(
   if (problem === undefined && primary?.isFailing) {
     const message = `The primary of the volume ${subject.name} is failing`;
     const detail = primary.note;
-    // Members that are down hold only standbys here, so they cannot be the cause.
+    // The primary's member is up, so the members that are down cannot be the cause.
     yield {
       ...about,
       code: "VOLUME_UNAVAILABLE",

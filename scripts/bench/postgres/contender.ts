@@ -2,8 +2,9 @@ import type { IsolatedHost } from "../../prove/support/isolated_host.ts";
 import type { Roles } from "../../prove/postgres/database_lab.ts";
 
 /**
- * One side of the PostgreSQL failover benchmark: `muster postgres`, or its peer, Patroni on etcd.
- * Each runs a primary and two standbys, with the table `numbers` for the clients to write to.
+ * One side of the PostgreSQL failover benchmark: `muster postgres`, or the baseline (`peer`),
+ * Patroni on etcd. Each runs a primary and two standbys, with the table `numbers` for the clients
+ * to write to.
  */
 export interface Contender {
   readonly name: "muster" | "peer";
@@ -14,7 +15,7 @@ export interface Contender {
    * or etcd) to the asynchronous standby's host, so that the faults cause no Raft election.
    */
   settled(): Promise<Roles>;
-  /** Simulates a power failure: peers get no TCP reset. Returns a function that boots the host. */
+  /** Simulates a power failure: no TCP reset is sent. Returns a function that boots the host. */
   powerOff(host: IsolatedHost): Promise<() => Promise<void>>;
   /** Makes the synchronous standby the primary. */
   switchOver(roles: Roles): Promise<unknown>;

@@ -27,6 +27,7 @@ const MIN_SECONDS = 5;
 /** Patroni's `loop_wait`. A fault comes at a random point of that cycle. */
 const CYCLE_MS = 2_000;
 
+/** One value for `muster`, and one for `peer`, which is Patroni on etcd. */
 type Pair<T> = Readonly<Record<Contender["name"], T>>;
 
 /** The medians over all rounds, for both contenders. */
@@ -36,10 +37,11 @@ export interface PostgresReport {
   readonly pauseSeconds: Readonly<Record<string, Pair<number>>>;
 }
 
-/** Runs this module in a network lab. Returns null without root or a program that it needs. */
+/** Runs this module as a child process. Returns null unless it has root and all `PROGRAMS`. */
 export async function measurePostgres(flags: BenchFlags): Promise<PostgresReport | null> {
   if (Deno.uid() !== 0 || !PROGRAMS.every(programPath)) return null;
   const seconds = Math.max(MIN_SECONDS, Math.ceil(flags.seconds));
+  // The benchmark section `postgres` includes the faults; `pgbench` measures only throughput.
   const args = [seconds, flags.rounds, flags.sections.has("postgres")];
   const command = [Deno.execPath(), "run", "-A", import.meta.url, ...args.map(String)];
   const lines = (await outputOf(command, Deno.cwd())).trim().split("\n");
@@ -76,6 +78,7 @@ async function measure(
   const read = async (file: string) =>
     JSON.parse(await lab.run(`muster exec db -- cat data/pg/${file}`));
   await using peer = new PatroniOnEtcd(network);
+  // The peer gets the same PostgreSQL version and Patroni settings as Muster's database.
   await peer.create(await read("PG_VERSION"), await read("patroni.dynamic.json"));
   const both = { muster, peer };
   // pgbench comes last, since its dirty pages would prolong the next checkpoint.
@@ -90,6 +93,7 @@ function contenderOf(lab: DatabaseLab): Contender {
     name: "muster",
     url: lab.url,
     async settled(): Promise<Roles> {
+      // `lab.settled` needs clients that write. They are stopped when this function returns.
       await using _writers = lab.writers;
       await lab.startWriters();
       const roles = await lab.settled();

@@ -1,4 +1,13 @@
-/** The databases, clusters and C programs of the two-phase commit benchmark in `commits.ts`. */
+/**
+ * The databases, clusters and C programs of the two-phase commit benchmark in `commits.ts`. The
+ * programs are:
+ *
+ * - `bare`: the baseline, a client that prepares and commits in both databases without Muster.
+ * - `client`: a client that calls both services in one Muster transaction.
+ * - `switch`: a server whose database joins the transaction through an XA switch, the standard
+ *   interface between a transaction manager and a database.
+ * - `enlist`: the same server, but it joins by calling `muster_enlist` of Muster's own C API.
+ */
 import { DatabaseServer } from "../../../tests/support/database_server.ts";
 import { ProcessCluster } from "../../../tests/support/process_cluster.ts";
 import { until } from "../../../tests/messaging/transactions/support.ts";
@@ -26,7 +35,7 @@ const BUILD = `
 
 /** Two databases in one PostgreSQL, and the C programs that move money between them. */
 export class CommitBank {
-  /** Holds the programs `bare` and `client`, and the servers. */
+  /** Holds the four compiled programs. */
   readonly directory: string = Deno.makeTempDirSync({ prefix: "muster-bench-" });
   /** The databases, in the order of `SERVICES`. */
   readonly urls: readonly string[];
@@ -55,12 +64,16 @@ export class CommitBank {
     throw new Error("Cannot build the C programs: see Install in docs/c.md, and install libpq-dev");
   }
 
-  /** Starts durable members, and spreads the services over them. Returns the master's address. */
+  /**
+   * Starts `size` members with data directories, and spreads the services over them. Returns the
+   * master's address.
+   */
   async startCluster(server: "switch" | "enlist", size: number): Promise<string> {
     const processes = this.#stack.use(new ProcessCluster(await installedMain()));
     const cluster: DurableCluster = this.#stack.use(
       new DurableCluster({
         start: async ({ name, directory, port, address }, join) => {
+          // `places` lists the members started so far, so its length is this member's index.
           const services = SERVICES.filter((_, index) => index % size === cluster.places.length);
           const flags = ["--myport", String(port), "--data", directory];
           flags.push(...this.#configure(directory, server, services));
@@ -80,7 +93,7 @@ export class CommitBank {
     return master.address;
   }
 
-  /** Starts the clients of a program that is built from `commit_client.c`. */
+  /** Starts `CLIENTS` processes of `bare` or `client`. Each uses an account of its own. */
   startClients(program: string, env: Record<string, string> = {}): Transfers {
     const all = Array.from(
       { length: CLIENTS },

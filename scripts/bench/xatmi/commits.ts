@@ -1,8 +1,8 @@
 /**
  * Benchmarks two-phase commits from C clients across two XATMI servers, each with its own
- * PostgreSQL database. The servers join a transaction through the XA `switch`, or `enlist` with
- * Muster's own C API. The baseline is a client that prepares and commits in both databases itself,
- * without Muster. Linux only.
+ * PostgreSQL database. The servers are built in two variants: `switch` joins a transaction through
+ * the standard XA interface, and `enlist` through Muster's own C API. The baseline is a client that
+ * prepares and commits in both databases itself, without Muster. Linux only.
  *
  * @module
  */
@@ -41,6 +41,8 @@ export async function startContenders(bank: CommitBank): Promise<Record<string, 
       };
       const name = `${server}, ${size === 1 ? "1 node" : "3 nodes"}`;
       contenders[name] = bank.startClients(`${bank.directory}/client`, env);
+      // With a deferred log, the master logs nothing about a transaction until it decides the
+      // outcome. That is faster, but open transactions abort if the master changes.
       const deferring = { ...env, MUSTER_DEFER_LOG: "on" };
       contenders[`${name}, deferred log`] = bank.startClients(
         `${bank.directory}/client`,

@@ -12,6 +12,7 @@ export async function trees(): Promise<void> {
   const first = flagNumber("seed", 1);
   const failed = new Set<number>();
   for (let seed = first; seed < first + flagNumber("trees", 50); seed++) {
+    // The setups are each installed restic, with and without a sandbox.
     for (const setup of SETUPS) {
       const outcome = await roundTrip(seed, setup).then(JSON.stringify, (error) => {
         failed.add(seed);

@@ -16,8 +16,8 @@ const CONCURRENCY = 10;
 
 /**
  * The system under test of `bank_failover.ts`. It deploys the bank's Python and Go services as the
- * application `shop`. They move money between `orders`, which is the lab's replicated PostgreSQL,
- * and `stock`, a single MariaDB.
+ * application `shop`. They move money between `orders`, a PostgreSQL that Muster replicates on
+ * three hosts, and `stock`, a single MariaDB.
  */
 export class ReplicatedBank extends Bank implements AsyncDisposable {
   readonly databases: Bank["databases"][number][] = [{
@@ -25,7 +25,7 @@ export class ReplicatedBank extends Bank implements AsyncDisposable {
     prepared: async () =>
       (await this.#query("select gid from pg_prepared_xacts")).map(({ gid }) => String(gid)),
   }];
-  /** For each member, a client that tries it first. */
+  /** For each member, a client that connects to it, and falls back to the others. */
   readonly clients: ClusterClient[] = [];
   readonly #lab: DatabaseLab;
   readonly #stack = new AsyncDisposableStack();
@@ -35,7 +35,7 @@ export class ReplicatedBank extends Bank implements AsyncDisposable {
     this.#lab = lab;
   }
 
-  /** Starts the cluster and both databases, and gives each host a `resources.json`. */
+  /** Starts the cluster and both databases, and lists those in each host's `resources.json`. */
   async create(): Promise<void> {
     const lab = this.#lab;
     const mariadb = this.#stack.use(await DatabaseServer.start("mariadb"));
@@ -56,7 +56,10 @@ export class ReplicatedBank extends Bank implements AsyncDisposable {
     await lab.startWriters();
   }
 
-  /** Restarts all nodes with these flags. They run the database, so they must start without it. */
+  /**
+   * Restarts all nodes with these flags. The flags refer to the PostgreSQL that the nodes
+   * themselves run, so the nodes must be able to start while it is down.
+   */
   async restart(flags: string): Promise<void> {
     const { hosts, nodes, url, writers } = this.#lab;
     const seeds = hosts.map(({ address }) => address).join();

@@ -15,10 +15,10 @@ export interface KnownMember {
 }
 
 /**
- * Returns an item for each problem that has been gone for long enough. That time grows if the
- * problem flaps, which `recentResolutions` shows.
+ * Returns a message item for each problem that has been gone for long enough. That time grows if
+ * the problem flaps, which `recentResolutions` shows.
  *
- * A resolution also waits while a problem that it caused is counting towards an alert of its own.
+ * A resolution also waits if the problem caused another one that is still open and may soon alert.
  * Otherwise the channels would get an all-clear while something is still broken.
  */
 export function resolvedItems(

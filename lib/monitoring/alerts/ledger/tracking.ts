@@ -35,9 +35,9 @@ export interface Tracked extends Pick<Problem, "id" | "code" | "subject" | "sour
   readonly countedMs: Millis;
   /** Since when it is critical and unplanned. */
   readonly criticalSince: number | null;
-  /** Since when it is not listed, perhaps only because a report is missing. */
+  /** Since when surveys have not listed it, perhaps only because a member did not answer. */
   readonly unlistedSince: number | null;
-  /** Since when it is known to be gone. A report that goes missing later does not undo that. */
+  /** Since when it is known to be gone. A later survey with missing data does not reset this. */
   readonly goneSince: number | null;
   /** The last message about it. */
   readonly sent: Sent | null;
@@ -51,7 +51,9 @@ export interface Sent extends Pick<Problem, "message" | "severity"> {
   readonly since?: number;
   /** The number of alerts about the problem, for backoff. A reminder resets it to 1. */
   readonly count: number;
-  /** The subjects that the problem had taken down by then, and that are still down. */
+  /**
+   * The applications, members and other subjects that it had taken down, and that still are down.
+   */
   readonly victims: readonly string[];
   /** The victims in all messages about it, including those that have recovered. */
   readonly reported: readonly string[];
@@ -67,7 +69,7 @@ function victimOf({ subject: { app, kind, name } }: Pick<Problem, "subject">): s
   return app ?? `${kind}:${name}`;
 }
 
-/** Updates the timers from `list`, from which the caller has removed the severity `advice`. */
+/** Updates the timers from `list`, which must contain no problems of severity `advice`. */
 export function track(
   before: readonly Tracked[],
   list: ProblemList,
@@ -90,8 +92,8 @@ export function track(
 }
 
 /**
- * Whether a problem's member has long been unreachable, and another member now reports the same
- * problem. That is a new failure, so its tracking starts again.
+ * Whether the member that reported a problem has long been unreachable, and another member now
+ * reports the same problem. That is a new failure, so its tracking starts again.
  */
 function hasMoved(entry: Tracked, problem: Problem | undefined, now: number): boolean {
   return entry.goneSince === null && elapsed(entry.unlistedSince, now) >= RELAPSE_MS &&
@@ -109,7 +111,10 @@ function withoutRecovered(all: readonly Tracked[]): Tracked[] {
   }));
 }
 
-/** How long a problem must last to alert. If its cause has alerted, it gets time to recover. */
+/**
+ * How long a problem must last to alert. The effect of a problem that has already alerted waits
+ * longer, since it needs time to clear after that cause is fixed.
+ */
 export function alertDelayMs({ cause }: Tracked): Millis {
   return cause === null ? WAIT_MS : RECOVERY_WAIT_MS;
 }

@@ -23,7 +23,10 @@ import { CHANNEL_CA_CHARACTERS, CHANNEL_URL_CHARACTERS, LONGEST_SILENCE_MS } fro
 export const ALERTS_SERVICE = "muster.alerts";
 /** A channel's name. */
 export const CHANNEL_NAME = /^[a-z0-9][a-z0-9_-]{0,31}$/;
-/** The kinds of channel. Each is a message format, except `heartbeat`, which gets only pings. */
+/**
+ * The kinds of channel. Each is a message format, except `heartbeat`, which is an external monitor
+ * that gets periodic pings instead of alerts.
+ */
 export const CHANNEL_KINDS = [
   "slack",
   "discord",
@@ -73,7 +76,7 @@ export interface AlertsView {
   readonly channels: readonly ChannelView[];
   /** The silences that have not ended. */
   readonly silences: readonly Silence[];
-  /** Whether the cluster is held after a restore, and so sends nothing. */
+  /** Whether the cluster was restored and awaits `muster resume`. It sends nothing until then. */
   readonly isHeld: boolean;
 }
 

@@ -31,7 +31,7 @@ export class Courier {
     this.#onAttempt = onAttempt;
   }
 
-  /** Whether every channel, heartbeats aside, is failing with a message queued. False if none. */
+  /** Whether there are channels that get alerts, and each is failing with a message queued. */
   get isEveryChannelFailing(): boolean {
     const all = this.#recipients().map((name) => this.outbox.recipient(name));
     return all.length > 0 && all.every(({ error, waiting }) => error && waiting.length > 0);
@@ -65,7 +65,7 @@ export class Courier {
     for (const name of names) if (!this.#loops.has(name)) void this.#drain(name);
   }
 
-  /** Ends the pause of a channel that is known to work again. */
+  /** Wakes a channel's loop from its backoff, after the channel has passed a test or is removed. */
   retryNow(name: string): void {
     this.#loops.get(name)?.abort();
   }
@@ -119,6 +119,7 @@ export class Courier {
     this.#loops.delete(name);
   }
 
+  /** The channels that get alerts: all but the heartbeat URLs, which get only pings. */
   #recipients(): string[] {
     return storedChannels(this.#dependencies)
       .filter((each) => !isHeartbeat(each))

@@ -5,8 +5,8 @@ import { LOSS_FILE_BYTES } from "./limits.ts";
 
 /**
  * A file in the data directory which records that this voter has alerted about a lost majority. The
- * replicated state cannot be written then, and a voter that restarts must still send the
- * resolution. Disk errors are ignored, since at worst that resolution is not sent.
+ * replicated state cannot be written then, and a voter that restarts must still send the "resolved"
+ * message. Disk errors are ignored, since at worst that message is not sent.
  */
 export class LossFile {
   readonly #node: NodeContext;

@@ -13,14 +13,14 @@ import { LossFile } from "./loss_file.ts";
 /**
  * A voter's status, which voters exchange so that only one in each network partition alerts. It is
  * `connected` to a majority, is `waiting` for its alert to become due, is `reporting` the loss, or
- * is `unable` to report it because of a silence or failing channels.
+ * is `unable` to report it because an operator has silenced the alert or all channels are failing.
  */
 export type VoterStatus = "connected" | "waiting" | "reporting" | "unable";
 
 /**
- * Alerts when this voter cannot reach a majority of the voters, or etcd with that backend. It
- * cannot rely on a master or write replicated state then, so it has a ledger and an outbox of its
- * own.
+ * Alerts when this voter cannot reach a majority of the voters, or, with the etcd backend, cannot
+ * reach etcd. It cannot rely on a master or write replicated state then, so it keeps its own ledger
+ * (the record of problems and sent alerts) and its own outbox.
  */
 export class MajorityWatch {
   readonly #dependencies: AlertsDependencies;
@@ -72,7 +72,7 @@ export class MajorityWatch {
     if (isDelivered) await this.#file.update(ledger.tracked.find(({ sent }) => sent));
   }
 
-  /** With the etcd backend, every member that may vote counts as a voter. */
+  /** With the etcd backend (`stateIn` is set), every member that may vote counts as a voter. */
   #isVoter(id: NodeId): boolean {
     const { consensus, keys } = this.#dependencies;
     return consensus.stateIn === undefined ? consensus.view.voters.includes(id) : keys.mayVote(id);
@@ -84,7 +84,7 @@ export class MajorityWatch {
       await leaderCalls.call(ALERTS_PROBE_SERVICE, null, MEMBER_CALL_MS, this.#stopped, true);
       return true;
     } catch (error) {
-      // A master whose version lacks the probe service yields `NOT_READY`, so it is reachable.
+      // `NOT_READY` means that the master answered, but is too old to have the probe service.
       return ClusterError.from(error).code === "NOT_READY";
     }
   }

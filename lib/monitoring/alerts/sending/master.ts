@@ -18,7 +18,8 @@ import { isHeartbeat, storedChannels } from "./stored_channels.ts";
  * Polls the cluster for problems and sends alerts, while this node is the master.
  *
  * It works from memory and saves to the replicated table on a best-effort basis, so alerts still go
- * out when the state is full. If a message was sent but not saved, the next master sends it again.
+ * out when the replicated state has reached its size limit. If a message was sent but not saved,
+ * the next master sends it again.
  */
 export class AlertsMaster {
   readonly courier: Courier;
@@ -28,6 +29,7 @@ export class AlertsMaster {
   readonly #clock: Clock;
   readonly #survey: ProblemSurvey;
   readonly #saving = new Semaphore(1);
+  /** The record of open problems and sent alerts. If it is `null`, the next tick starts one. */
   #ledger: Ledger | null;
   #heartbeatAt: Millis = -Infinity;
 
@@ -43,7 +45,7 @@ export class AlertsMaster {
     this.courier = new Courier(dependencies, outbox, stopped, () => void this.save());
   }
 
-  /** Surveys the cluster, and sends what is due. */
+  /** Polls the cluster for problems, and sends the alerts and heartbeats that are due. */
   async tick(): Promise<void> {
     this.courier.flush();
     const list = await this.#survey.look(surveyAccess(this.#dependencies, this.stopped));
@@ -65,7 +67,7 @@ export class AlertsMaster {
     this.#sendHeartbeats();
   }
 
-  /** Forgets which alerts were sent, so that a first channel gets the problems that are open. */
+  /** Forgets which alerts were sent, so that open problems alert again once there is a channel. */
   reset(): void {
     this.#ledger = null;
   }
@@ -101,8 +103,8 @@ export class AlertsMaster {
 }
 
 /**
- * Lets the survey, which is written for clients, use this member's own connections. A member may
- * call every service that a client with the `see` right may.
+ * Lets `ProblemSurvey`, which is written for clients, use this member's own connections. A member
+ * may call every service that a client with the `see` right may.
  */
 function surveyAccess(dependencies: AlertsDependencies, signal: AbortSignal): SurveyAccess {
   const { node: { id }, members, rpc, consensus } = dependencies;
@@ -115,6 +117,7 @@ function surveyAccess(dependencies: AlertsDependencies, signal: AbortSignal): Su
     client,
     async ask({ type }) {
       if (type === "members") return members.all() as unknown as JsonObject;
+      // With the etcd backend, this checks etcd's health, which the status includes.
       await consensus.look?.();
       const request = { service: "muster.node", body: { type }, timeoutMs: MEMBER_CALL_MS };
       return await client.call(request) as JsonObject;

@@ -3,13 +3,13 @@
  *
  * | owns                                         | file                 |
  * |----------------------------------------------|----------------------|
- * | the loop on each member                      | `sender.ts`          |
- * | the master's surveys and heartbeats          | `master.ts`          |
+ * | the loops on each member                     | `sender.ts`          |
+ * | the master's polls and heartbeats            | `master.ts`          |
  * | operators' requests                          | `requests.ts`        |
  * | a voter's message about a lost majority      | `majority_watch.ts`  |
  * | that alert's record, for a restart           | `loss_file.ts`       |
  * | deliveries and retries                       | `courier.ts`         |
- * | the channels among the secrets               | `stored_channels.ts` |
+ * | storing channels as secrets                  | `stored_channels.ts` |
  * | bounds                                       | `limits.ts`          |
  *
  * @module

@@ -68,6 +68,7 @@ export class Requests {
     const { courier, stopped } = this.#master;
     const { name } = request;
     const channel = parseChannel(request);
+    // A cluster that was restored from a backup is held, and sends nothing, until `muster resume`.
     if (hold.isHeld) throw heldError("No test message is sent");
     this.#checkCanAdd(request);
     await this.#checkVersions();
@@ -79,9 +80,10 @@ export class Requests {
     });
     await this.#changes.run(async () => {
       this.#checkCanAdd(request);
-      // This empty write puts the table in use, which bars versions without alerts from the
-      // cluster. If such a member became the master, it would send nothing.
+      // This empty write marks the alerts table as used, which bars versions without alerts from
+      // the cluster. If such a member became the master, it would send nothing.
       await table.propose({ type: "alerts-write", fields: {} });
+      // If no channel has been getting alerts, the new one must hear of the problems already open.
       if (storedChannels(this.#dependencies).every(isHeartbeat)) this.#master.reset();
       await secrets.writer.set(ALERTS_OWNER, { [name]: encodeChannel(channel) });
     });

@@ -19,7 +19,10 @@ export class Sender {
   readonly #dependencies: AlertsDependencies;
   readonly #stopped: AbortSignal;
   readonly #role: MasterRole<{ master: AlertsMaster; requests: Requests }>;
-  /** The loops are separate, since the master's read may hang just when the majority is lost. */
+  /**
+   * The loops are separate because the master's tick reads the replicated table. That read may hang
+   * without a majority, which is just when the voter's tick must alert.
+   */
   readonly #loops = [
     { isRunning: false, tick: () => this.#tickAsMaster() },
     { isRunning: false, tick: () => this.#tickAsVoter() },
@@ -54,6 +57,7 @@ export class Sender {
     loop.isRunning = true;
     while (!this.#stopped.aborted && storedChannels(this.#dependencies).length > 0) {
       const nextAt = clock.now() + ALERTS_TICK_MS;
+      // A cluster restored from a backup is held, and sends nothing, until `muster resume`.
       if (node.phase === "member" && !hold.isHeld) {
         await loop.tick().catch((error) => this.#warn(error));
       }

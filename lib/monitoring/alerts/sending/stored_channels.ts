@@ -3,6 +3,7 @@ import { ALERTS_OWNER } from "../../../hosting/secrets/mod.ts";
 import type { Channel } from "../channels/mod.ts";
 import type { AlertsDependencies } from "../dependencies.ts";
 
+/** The kinds of channel that Muster 0.6.0 knows. */
 const KINDS_OF_0_6 = ["slack", "discord", "ntfy", "mail", "webhook", "heartbeat"];
 
 /** A channel in this member's copy of the secrets. */
