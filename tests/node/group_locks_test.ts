@@ -51,7 +51,7 @@ async function checkSingleton(folder: string, ...flags: string[]): Promise<void>
   assertNotMatch(await site.ok("ps"), /beat#1 +bob/);
 }
 
-Deno.test("a client cannot keep a singleton from starting, but a member of 0.5.0 excludes it", () =>
+Deno.test("a client cannot block a singleton, but a 0.5.0 member that runs it does", () =>
   inFolder((folder) => checkSingleton(folder)));
 
 Deno.test("with etcd, a client cannot keep a singleton from starting", {

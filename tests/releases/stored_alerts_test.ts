@@ -33,7 +33,7 @@ async function settingsOf(site: VersionedCluster): Promise<object> {
 }
 
 Deno.test(
-  "alerts of cdff3962 survive an upgrade",
+  "alerts stored by release cdff3962 survive an upgrade",
   { ignore, timeout: 300_000 },
   (t) =>
     inFolder(async (dir) => {
@@ -78,7 +78,7 @@ Deno.test(
       await site.switchTo(MAIN, "ada", "grace");
       hook.faults.clear();
 
-      await t.step("the channels keep their URLs and logins, and the silence its end", async () => {
+      await t.step("channel URLs and logins, and the silence's expiry, are kept", async () => {
         await untilPasses(async () => assertEquals(await settingsOf(site), settings));
         for (const kind of KINDS) {
           const before = hook.requests(kind).length;
@@ -91,12 +91,12 @@ Deno.test(
         await site.ok("alerts test mail");
       });
 
-      await t.step("the waiting message is delivered", async () => {
+      await t.step("the message that the old release could not deliver arrives", async () => {
         assertEquals(await skipTimeUntilSent("late", "firing"), firing);
       });
 
       await t.step(
-        "the open alert ends with its id and start, and does not fire again",
+        "the open alert is resolved with the same id and start time, and does not fire again",
         async () => {
           await site.start("alan", site.first);
           const { id, since } = await skipTimeUntilSent("webhook", "resolved");
@@ -105,7 +105,7 @@ Deno.test(
         },
       );
 
-      await t.step("a rollback keeps the settings, and fails a newer channel kind", async () => {
+      await t.step("a rollback keeps the settings; a newer kind of channel fails", async () => {
         await site.ok("alerts add chat --kind teams", hook.url("chat"));
         await site.ok("alerts test chat");
         await site.switchTo(released, "ada", "grace", "alan");

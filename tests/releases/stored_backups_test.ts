@@ -93,7 +93,7 @@ async function assertRecovers(repository: string, data: string, note: string): P
   assertEquals(await answerOf(node), `one sesame ${note}`);
 }
 
-Deno.test("backups of e6320a33 survive an upgrade", {
+Deno.test("backups made by release e6320a33 survive an upgrade", {
   ignore: !HAS_RELEASES || LACKS_RESTIC,
 }, (t) =>
   inFolder(async (dir) => {
@@ -112,6 +112,7 @@ Deno.test("backups of e6320a33 survive an upgrade", {
         await node.run("backups", "setup", repository, "--keep-daily", "33");
         await node.run("backups", "run");
       }
+      // The restore below sets these files aside instead of deleting them.
       writePages(data, "aside")[Symbol.dispose]();
       await node.run("volume", "restore", "wiki/pages");
       oldRuns = await completeRuns(node);
@@ -127,7 +128,7 @@ Deno.test("backups of e6320a33 survive an upgrade", {
       assertMatch(await node.run("backups", "verify"), /is complete/);
     });
 
-    await t.step("the copy that a restore set aside is adopted", async () => {
+    await t.step("the directory that the old restore set aside can be used again", async () => {
       await node.run("volume", "adopt", "wiki/pages", "ada", "--previous");
       assertEquals(await answerOf(node), "two sesame aside");
       assertPages(data, "aside");
@@ -141,7 +142,7 @@ Deno.test("backups of e6320a33 survive an upgrade", {
       await assertRecovers(repository, `${dir}/new`, "new");
     });
 
-    await t.step("a volume is restored by the time that the release listed", async () => {
+    await t.step("restore --at accepts a backup time as the old release printed it", async () => {
       await node.run("volume", "restore", "wiki/pages", "--at", oldRuns.at(-1)!);
       assertEquals(await answerOf(node), "two sesame old");
       assertPages(data, "old");

@@ -33,7 +33,7 @@ class Database {
     return { volumes: { data }, programs: { main } };
   }
 
-  /** The id, generation and rows of a copy. */
+  /** A copy's id, rows and generation, a number that rises when the volume is restored. */
   copy(number: number): Promise<JsonObject> {
     return post(`http://${TCP_HOSTS[0]}:${this.#port + number}/`);
   }
@@ -74,7 +74,7 @@ async function post(url: string, body: object = {}): Promise<JsonObject> {
   return JSON.parse(text);
 }
 
-Deno.test("copies and Patroni's store of cdff3962 survive an upgrade", {
+Deno.test("a volume's copies and Patroni's store from release cdff3962 survive an upgrade", {
   ignore: !HAS_RELEASES || NEEDS_RESTIC.ignore || Deno.build.os !== "linux",
   timeout: 300_000,
 }, (t) =>
@@ -98,11 +98,11 @@ Deno.test("copies and Patroni's store of cdff3962 survive an upgrade", {
     }
     const { ID: lease } = await untilPasses(() => db.store("lease/grant", { TTL: 3_600 }));
     await db.promote(2, lease);
-    const { rows: holder } = await untilPasses(() => db.primary());
-    await site.until("status", new RegExp(`primary on ${holder},`));
+    const { rows: primaryName } = await untilPasses(() => db.primary());
+    await site.until("status", new RegExp(`primary on ${primaryName},`));
     await site.backUp();
 
-    await t.step("the primary changes among both versions, under a master of each", async () => {
+    await t.step("any copy can become primary, whichever version the master runs", async () => {
       await assertKept(MAIN, "ada");
       for (const master of ["grace", "ada"]) {
         await untilPasses(() => site.ok(`transfer ${master}`));
@@ -119,7 +119,7 @@ Deno.test("copies and Patroni's store of cdff3962 survive an upgrade", {
     await t.step("a rollback keeps all copies", () => assertKept(released, ...NAMES));
 
     await t.step("the old release's backup restores the primary's rows", async () => {
-      await site.recover(...holder === "ada" ? [] : ["--map", `${holder}=ada`]);
-      await untilPasses(async () => assertEquals((await db.primary())["rows"], holder));
+      await site.recover(...primaryName === "ada" ? [] : ["--map", `${primaryName}=ada`]);
+      await untilPasses(async () => assertEquals((await db.primary())["rows"], primaryName));
     });
   }));

@@ -15,7 +15,7 @@ const FOUNDING = `mkdir -p /var/lib/muster; cd /var/lib/muster
   echo '1 {"node":"n","cluster":"c"}' >muster.record; echo t >admin.token; echo a`;
 
 /** A fake host that runs the steps of an older release or of this version. */
-class SharedHost extends FakeHost {
+class VersionedHost extends FakeHost {
   /** The release whose steps it runs; `null` for this version. */
   stepsOf: Release | null = null;
 
@@ -31,12 +31,13 @@ class SharedHost extends FakeHost {
 }
 
 for (const commit of ["e6320a33", LAST_RELEASE] as const) {
-  Deno.test(`a host that ${commit} set up is read, upgraded and rolled back`, {
+  Deno.test(`a host that release ${commit} set up is inspected, upgraded and rolled back`, {
     ignore: !HAS_RELEASES || NEEDS_BUBBLEWRAP.ignore,
   }, () =>
     inFolder(async (dir) => {
-      const host = new SharedHost(dir);
+      const host = new VersionedHost(dir);
       host.stepsOf = commit;
+      /** Checks which build of Muster runs, which are installed, and that the settings are kept. */
       const assertRuns = async (build: string, builds: string[]): Promise<void> => {
         const found = await host.inspect();
         assertEquals([found.build, found.builds, found.upgrade], [build, builds, ""]);

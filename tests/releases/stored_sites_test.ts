@@ -61,7 +61,7 @@ function blogImage(version: string): Uint8Array {
 }
 
 Deno.test(
-  "an environment and its passwords of cdff3962 survive an upgrade",
+  "a staging environment and its passwords from release cdff3962 survive an upgrade",
   { ignore },
   (t) =>
     inFolder(async (dir) => {
@@ -92,7 +92,7 @@ Deno.test(
       await site.ok("alerts add team", hook.url("team"));
       await site.backUp();
 
-      await t.step("this version serves old deploys, and deploys the same file", async () => {
+      await t.step("this version serves old deploys, and accepts their services.json", async () => {
         await site.switchTo(MAIN, "ada");
         await assertServes("two");
         await site.ok("rollback shop-staging");
@@ -105,7 +105,8 @@ Deno.test(
         await assertServes("three");
       });
 
-      await t.step("a backup of format 2 restores the sites and the alert channel", async () => {
+      await t.step("the old release's backup restores the sites and alert channel", async () => {
+        // A backup has format 2 once it contains alert channels.
         assertEquals(manifestFormat(site), 2);
         await site.recover();
         await assertServes("two");
@@ -117,7 +118,7 @@ Deno.test(
 );
 
 Deno.test(
-  "an image of cdff3962 survives an upgrade",
+  "an image deployed by release cdff3962 survives an upgrade",
   { ignore: ignore || NEEDS_IMAGES.ignore },
   (t) =>
     inFolder(async (dir) => {

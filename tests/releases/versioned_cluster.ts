@@ -87,7 +87,7 @@ export class VersionedCluster extends SecuredCluster {
     await this.ok("backups off");
   }
 
-  /** Simulates the loss of all members, and restores one of this version from `backUp`'s backup. */
+  /** Discards all members, and restores ada from `backUp`'s backup with the current version. */
   async recover(...flags: string[]): Promise<void> {
     await this.#stop();
     for (const name of this.nodes.keys()) {

@@ -26,7 +26,7 @@ function proverOf(folder: string, script: string) {
   };
 }
 
-Deno.test("a proof passes only if all its runs do, and only a pass is resumed", () =>
+Deno.test("a proof passes only if all its runs do, and resuming skips only passed proofs", () =>
   inFolder(async (folder) => {
     const prove = proverOf(folder, 'echo "exits with $1" >&2; exit "$1"');
     const needs = ["sh", "no-such-tool", "/no/such.h"];
@@ -86,7 +86,7 @@ Deno.test("an interruption or the time limit ends a proof and its children", () 
     assertEquals(await prove({}, { timeoutMs: 20 }), "failed: timed out: /it.log");
   }));
 
-Deno.test("an exclusive proof runs alone, and the others share the jobs", async () => {
+Deno.test("an exclusive proof runs alone, and the others in parallel up to the limit", async () => {
   const shared = { script: "" };
   const exclusive = { script: "", isExclusive: true } as const;
   const proofs = Object.entries({ a: shared, X: exclusive, b: shared, Y: exclusive, c: shared });
@@ -100,7 +100,7 @@ Deno.test("an exclusive proof runs alone, and the others share the jobs", async 
   assertMatch(starts.join(), /^X,Y,a,ab,b?c$/);
 });
 
-Deno.test("an unknown name is refused, also after --", async () => {
+Deno.test("an unknown proof name is refused, also after --", async () => {
   const main = import.meta.resolve("../../scripts/prove/runner/main.ts");
   const args = ["run", "-A", main, "--", "no-such-proof"];
   assertEquals((await new Deno.Command(Deno.execPath(), { args }).output()).code, 2);

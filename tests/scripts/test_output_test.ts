@@ -1,3 +1,5 @@
+// Tests how the test runner shortens the output of `deno test`, and decides whether a batch (a
+// group of test files that it runs together) has passed.
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { runBatch } from "../../scripts/dev/test_batch.ts";
 import { failuresIn, totalOf } from "../../scripts/dev/test_output.ts";

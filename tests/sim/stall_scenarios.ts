@@ -46,12 +46,12 @@ export const STALL_SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise<
     const master = masterOf(cluster);
     const term = termOf(cluster);
     cluster.stallDisk(othersOf(cluster, master)[0]!.number, 7_000);
-    await expectService(cluster, 8_000);
+    await expectResponsive(cluster, 8_000);
     expectTerm(cluster, term);
     cluster.stallDisk(master.number, 16_000);
-    await expectService(cluster, 6_500);
+    await expectResponsive(cluster, 6_500);
     promise(masterOf(cluster) !== master, "a master with a stalled disk stays");
-    await expectService(cluster, 11_000);
+    await expectResponsive(cluster, 11_000);
     expectTerm(cluster, term + 1);
     expectExplained(cluster, "handed over because its disk was stalled");
     return await cluster.finish();
@@ -161,7 +161,7 @@ function expectExplained(cluster: AgreementCluster, cause: string) {
 }
 
 /** Checks for `durationMs` that every member completes each write and read within a second. */
-async function expectService(cluster: AgreementCluster, durationMs: number) {
+async function expectResponsive(cluster: AgreementCluster, durationMs: number) {
   const { running, world } = cluster.members;
   for (const end = world.now + durationMs; world.now < end;) {
     for (const member of running) {

@@ -15,7 +15,7 @@ function characterAt(index: number): string {
   return String.fromCodePoint(index < FIRST_SURROGATE ? index : index + SURROGATES);
 }
 
-/** With this inverse, fast-check also tries its dangerous strings, such as `__proto__`. */
+/** The inverse of `characterAt`. fast-check needs it to try edge cases such as `__proto__`. */
 function indexOf(character: unknown): number {
   const codePoint = String(character).codePointAt(0) ?? 0;
   const index = codePoint < FIRST_SURROGATE ? codePoint : codePoint - SURROGATES;

@@ -1,8 +1,12 @@
 /**
- * The steps of `installed_test.ts` that test the XA switch for PostgreSQL, through which C servers
- * built with `buildserver -r PostgreSQL` take part in two-phase commits. A branch is one database
- * session's share of a transaction. `clerks.ts` explains the scripts, such as `begin book:#
- * commit`.
+ * The steps of `installed_test.ts` that test the XA switch (driver) for PostgreSQL, through which C
+ * servers built with `buildserver -r PostgreSQL` take part in two-phase commits. A branch is one
+ * database session's share of a transaction. `clerks.ts` explains the scripts, such as `begin
+ * book:# commit`.
+ *
+ * `book:#` inserts a numbered row. `sql:kept(#)` does so on a kept connection: one that the server
+ * got from `tpgetconn` at its start, and has not asked for again. `level` only reports whether a
+ * transaction is open. The server `pq` uses libpq, and `ecpg` uses embedded SQL.
  */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { Node } from "../../lib/mod.ts";
@@ -66,7 +70,7 @@ function inBranch(service: string, script: string): string {
 
 async function checkUse({ cwd, db, books, step }: Fixture): Promise<void> {
   const { node } = books;
-  await step("each call of a transaction sees its rows, on a kept connection", async () => {
+  await step("a later call sees its transaction's earlier rows, on a kept connection", async () => {
     const mine = "sql(select count(*) from ledger where xmin::text = txid_current()::text)";
     await Promise.all(
       ["pq", "ecpg", "threads"].flatMap((service) =>
@@ -88,7 +92,8 @@ async function checkUse({ cwd, db, books, step }: Fixture): Promise<void> {
     await books.commits("front", inBranch("threads", "call:pq(call:threads(book:#))"));
     await books.aborts("front", inBranch("threads", "call:pq(call:threads(sql:kept(#)))"), /only/);
   });
-  await step("AUTOTRAN, suspended transactions, and work outside them", async () => {
+  // The service `auto` has AUTOTRAN: it begins a transaction if its caller has none.
+  await step("AUTOTRAN is atomic, and suspending a transaction excludes later work", async () => {
     await books.commits("auto", "book:# call:ecpg(book:#)");
     await books.aborts("auto", "book:# call:ecpg(book:#) fail");
     const cases = [{ service: "pq", local: "book:#" }, {
@@ -126,7 +131,8 @@ async function checkUse({ cwd, db, books, step }: Fixture): Promise<void> {
       assertEquals(await books.commits("ecpg", `sql(${drop}) begin book:# commit ${pid}`), before);
     }
   });
-  await step("another login needs a grant to read, delete or lock the markers", async () => {
+  // A marker is a row that a branch inserts into `muster_xa_branches`, as proof of its commit.
+  await step("another login needs a GRANT to read, delete or lock the markers", async () => {
     await db.query(`create role other login password '${DATABASE_PASSWORD}'`, db.adminUrl);
     const XATMI_OPENINFO = db.url.replace("app:", "other:");
     for (const verb of ["table", "delete from", "select; lock"]) {
@@ -140,7 +146,7 @@ async function checkUse({ cwd, db, books, step }: Fixture): Promise<void> {
     await untilFinished(node);
     await other.stop();
   });
-  await step("a service that spoils its branch commits nothing, and serves the next", async () => {
+  await step("a service that breaks its branch commits nothing, and later calls work", async () => {
     const refuses = async (service: string, script: string, why: string) => {
       await books.aborts("front", inBranch(service, script), new RegExp(`TPEABORT.*${why}`));
       await books.commits("front", inBranch(service, "level"));
@@ -156,13 +162,16 @@ async function checkUse({ cwd, db, books, step }: Fixture): Promise<void> {
     await refuses("ecpg", "sql:exec(rollback) -book:# -sql:exec(commit)", "its own ROLLBACK");
     await refuses("ecpg", "sql:exec(disconnect) -book:# -sql:exec(commit)", "closed or reset");
   });
-  await step("a transaction that was left open does not join a branch", async () => {
+  await step("a local SQL transaction left open never becomes part of a branch", async () => {
     await books.commits("pq", "sql(begin; select 1) begin book:# commit");
     await books.aborts("pq", "sql(begin) book:# begin", /TPETRAN.*uncommitted changes/);
   });
 }
 
-/** Checks that the switch confirms nothing that a synchronous standby has not received. */
+/**
+ * Checks that the switch confirms nothing that a synchronous standby has not received. When in
+ * doubt, the switch writes a `barrier` row: once the standby has that, it has all earlier writes.
+ */
 async function checkStandby({ db, books, step }: Fixture): Promise<void> {
   const { node } = books;
   const admin = (text: string) => db.query(text, db.adminUrl);
@@ -207,14 +216,14 @@ async function checkStandby({ db, books, step }: Fixture): Promise<void> {
 }
 
 /** Offers a service whose vote runs `act` once a branch is prepared, and returns its name. */
-function offerVoter(node: Node, db: DatabaseServer, act: BranchAction): string {
+function offerParticipant(node: Node, db: DatabaseServer, act: BranchAction): string {
   const prepare = async () => {
     await until(async () => (await db.prepared()).length > 0);
     await act((await db.prepared())[0]!);
   };
-  const voter = crypto.randomUUID();
-  node.handle(voter, () => "", { transactional: hooks({ prepare }) });
-  return voter;
+  const participant = crypto.randomUUID();
+  node.handle(participant, () => "", { transactional: hooks({ prepare }) });
+  return participant;
 }
 
 /** Runs a script in a transaction, and `act` between the vote of its server and the decision. */
@@ -225,22 +234,24 @@ function commitAfter(
   script: string,
   act: BranchAction,
 ): Promise<{ finished: boolean }> {
-  const voter = offerVoter(node, db, act);
+  const participant = offerParticipant(node, db, act);
   return node.transact(async (tx) => {
     await tx.call(service, script, LONG_TIMEOUT);
-    await tx.call(voter, null, LONG_TIMEOUT);
+    await tx.call(participant, null, LONG_TIMEOUT);
   }, LONG_TIMEOUT);
 }
 
 async function checkFailures({ cwd, db, books, step }: Fixture): Promise<void> {
   const { node } = books;
-  await step("an absent branch is confirmed only if it has committed", async () => {
+  // The test finishes the prepared branch itself. If it rolls it back, the transaction becomes a
+  // hazard: it was decided to commit, but has lost a branch.
+  await step("a branch that has vanished is confirmed only if it has committed", async () => {
     const finish = (verb: string) => (branch: string) =>
       // Retry, because PostgreSQL lists a prepared branch just before its session releases it.
       until(() => db.query(`${verb} prepared '${branch}'`).then(() => true, () => false));
     await commitAfter(node, db, "pq", books.numbered("book:#", true), finish("commit"));
     await untilFinished(node);
-    const voter = offerVoter(node, db, finish("rollback"));
+    const participant = offerParticipant(node, db, finish("rollback"));
     await node.serve("go", clerk(cwd, "go", "go"));
     await untilRuns(node, "go", "level");
     const cases = [{ initiator: "pq", work: "book:#" }, {
@@ -248,7 +259,7 @@ async function checkFailures({ cwd, db, books, step }: Fixture): Promise<void> {
       work: "call:pq(book:#)",
     }];
     for (const { initiator, work } of cases) {
-      const script = books.numbered(`begin ${work} call:${voter} commit`, false);
+      const script = books.numbered(`begin ${work} call:${participant} commit`, false);
       await assertHazard(
         node,
         async () => /TPEHAZARD/.test(await runScript(node, initiator, script).catch(String)),
@@ -257,7 +268,7 @@ async function checkFailures({ cwd, db, books, step }: Fixture): Promise<void> {
     }
     await untilLogged(node, "pq", "has lost a branch that had to commit");
   });
-  await step("a server that waits for a hung server's branch finishes it", async () => {
+  await step("a server blocked by a hung server's aborted branch rolls it back", async () => {
     const far = await node.serve(
       "far",
       clerk(cwd, "pq", "far", "level", { XATMI_OPENINFO: db.url }),
@@ -270,7 +281,7 @@ async function checkFailures({ cwd, db, books, step }: Fixture): Promise<void> {
     }));
     await books.commits("pq", "begin sql(lock ledger) book:# commit");
   });
-  await step("a frozen session does not block its server, nor a hung server the rows", async () => {
+  await step("a frozen backend blocks no server, and a hung server's locks are freed", async () => {
     const frozen = [
       await runScript(node, "front", "sql(select pg_backend_pid())"),
       await runScript(node, "threads", "pid"),
@@ -313,7 +324,7 @@ async function checkFailures({ cwd, db, books, step }: Fixture): Promise<void> {
     await books.aborts("front", "begin", /TPETRAN.*max_prepared_transactions/);
     await db.restart();
   });
-  await step("a callback reopens a lost connection", async () => {
+  await step("a lost connection is reopened for a callback between requests", async () => {
     await untilRuns(node, "pq", "sql(select 1)");
     const end = "-sql(select pg_terminate_backend(pg_backend_pid()))";
     const entry = books.numbered("#", true);

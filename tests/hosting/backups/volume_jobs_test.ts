@@ -1,6 +1,10 @@
 /**
  * Backs up and restores one volume with the real restic: unusual files, files that change during
  * the backup, a disk that is nearly full, and `backup` commands with pipelines.
+ *
+ * `member.save` backs up the directory `live`, and `fetch` restores it into `restored`. A read is
+ * one pass of restic over the volume, `room` is the free disk space, and `note` is a backup's
+ * warning.
  */
 import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { spawnSync } from "node:child_process";
@@ -14,6 +18,7 @@ const MIB = 2 ** 20;
 const REFTABLE_GIT = installed("git").find((git) =>
   /ref-format/.test(spawnSync(git, ["init", "-h"]).output.join())
 );
+/** One setup for each installed restic, without a sandbox. */
 const EACH_RESTIC = SETUPS.filter(({ isIsolated }) => !isIsolated);
 
 /** Registers a test that runs with a new member for each setup, and is skipped if there is none. */
@@ -33,12 +38,12 @@ function test(
 for (const [at, setup] of SETUPS.entries()) {
   // Odd seeds add a concurrent writer. The seeds 0, 1, 3, 4 try it with and without a sandbox.
   const seed = at + Math.floor(at / 2);
-  Deno.test(`random tree ${seed} comes back equal with ${JSON.stringify(setup)}`, async () => {
+  Deno.test(`random file tree ${seed} is restored with ${JSON.stringify(setup)}`, async () => {
     await roundTrip(seed, setup);
   });
 }
 
-test("a file that is named like a journal stays, and is restored", async (member) => {
+test("a plain file named like an SQLite journal is left intact, and restored", async (member) => {
   await member.shell(
     `python3 -c 'import sqlite3; sqlite3.connect("trade").execute("CREATE TABLE t(n)")'
     echo bought > trade-journal`,
@@ -64,7 +69,7 @@ test("a directory that restic misses is read again, or the backup fails", async 
   await assertRejects(() => member.save(), Error, "photos/1 was moved");
 });
 
-test("files that change in every read are stored as of one moment, or named", async (member) => {
+test("files that keep changing are stored consistently, or with a warning", async (member) => {
   await member.shell("echo 0 > manifest; touch 0");
   member.beforeRead = () => member.shell("n=$(cat manifest); rm $n; echo 1$n > manifest");
   member.afterRead = () => member.shell("touch $(cat manifest)");
@@ -76,7 +81,7 @@ test("files that change in every read are stored as of one moment, or named", as
   assertMatch(String((await member.save()).note), /manifest.* changed/);
 });
 
-test("Git repositories under commits come back whole", async (member) => {
+test("Git repositories that get commits during a backup are restored intact", async (member) => {
   const git = `${REFTABLE_GIT} -c user.name=a -c user.email=a@example.com -c gc.auto=0`;
   const script = `commit() {
       for f in files reftable; do (cd $f; date +%N > n; ${git} add n; ${git} commit -qm n); done
@@ -92,7 +97,7 @@ test("Git repositories under commits come back whole", async (member) => {
   }
 }, REFTABLE_GIT ? EACH_RESTIC.slice(0, 1) : []);
 
-test("hard links and holes take no room", async (member) => {
+test("hard links and sparse files take no extra disk space when restored", async (member) => {
   await member.shell(`head -c 1M /dev/urandom > 0; for n in $(seq 45); do ln 0 $n; done
     echo start > image; truncate -s 40M image; echo end >> image; ln image twin; chmod 400 image`);
   member.room = 5 * MIB;
@@ -111,7 +116,7 @@ test("hard links and holes take no room", async (member) => {
   await assertRejects(() => member.fetch(saved), Error, "the disk lacks");
 }, EACH_RESTIC);
 
-test("a backup command fails with any stage of a pipeline", async (member) => {
+test("a backup command fails if any stage of a pipeline fails", async (member) => {
   const out = '> "$MUSTER_BACKUP_DIR/dump"';
   const broken = `(echo half; exit 3) | gzip ${out}`;
   for (const command of [broken, `${broken}; echo done`, ["bash", "-c", `${broken} && true`]]) {
@@ -137,7 +142,7 @@ test("a backup command that closes a pipe early runs once, as in sh", async (mem
   assertMatch(String(saved.note), /not checked/);
 });
 
-test("a temporary clone that vanishes in every read does not fail the backup", async (member) => {
+test("Git repositories that vanish during every read cause only a warning", async (member) => {
   const clone = () =>
     member.shell(
       `git init -q ${member.reads}; echo a | git -C ${member.reads} hash-object -w --stdin`,

@@ -32,7 +32,7 @@ async function traceOf(concurrency: number, seconds: Record<string, number>): Pr
   return trace;
 }
 
-Deno.test("a stuck backup command holds up no files, and other commands only briefly", async () => {
+Deno.test("a stuck backup command delays only other backup commands, and briefly", async () => {
   const volumes = { stuck: 600, dump: 5, files: 100 };
   assertEquals(await traceOf(4, volumes), [
     "0 files",
@@ -43,7 +43,7 @@ Deno.test("a stuck backup command holds up no files, and other commands only bri
   assertEquals(await traceOf(1, volumes), ["0 files", "100 stuck", "130 slow", "700 dump"]);
 });
 
-Deno.test("a backup command is repeated only if it lacked room beside another", async () => {
+Deno.test("a backup command is retried only if the disk filled up while another ran", async () => {
   assertEquals(await traceOf(4, { dump: 5, large: 5 }), ["0 dump", "5 large"]);
   assertEquals(await traceOf(4, { dump: 60, large: 5 }), [
     "0 dump",

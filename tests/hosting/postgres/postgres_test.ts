@@ -26,8 +26,9 @@ Deno.test(
   () => prove("lockout,exhausted-connections"),
 );
 
+// The database defaults to serializable isolation, which prevents failovers under 0.6.0's scripts.
 Deno.test(
-  "a serializable database of cdff3962 is updated, and loses no row with its primary's host",
+  "a database created by 0.6.0 is updated, and then loses no row when its primary's host dies",
   { ...options, ignore: ignore || !HAS_RELEASES },
   () => prove("upgrade,kill-primary"),
 );

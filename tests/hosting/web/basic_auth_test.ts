@@ -12,6 +12,7 @@ import { RELEASE, startMembers, WEB } from "./linked_members.ts";
 import { Proxy, test } from "./local_proxy.ts";
 
 const REFUSED = "401 This site needs a user name and a password";
+/** The options of a site that requires one of the logins in the secret `TESTERS`. */
 const PROTECTED = { basicAuth: "TESTERS" };
 const logins = readLogins("# testers\r\nada:pä:ss\r\n\r\nbob:other\r\n#eve:gone", "it");
 const ADA = header("ada:pä:ss");
@@ -29,7 +30,7 @@ function sendRaw(port: number, text: string) {
   return new RawClient(port, text).closed();
 }
 
-Deno.test("a secret admits exactly its lines, or is refused without being quoted", () => {
+Deno.test("only a secret's logins are accepted, and errors never quote an invalid secret", () => {
   // No error message has a "q" or an "ä", so either letter in one would be a leak of the secret.
   const word = fc.string({ unit: fc.constantFrom(..."qä:# \t$"), maxLength: 5 });
   const line = fc.oneof(word, fc.tuple(word, word).map(([a, b]) => `q${a}:${b}q`));
@@ -112,7 +113,9 @@ test("the maintenance page needs the password, and a missing secret admits nobod
   assertEquals(await ask(unset, "GET /", ADA), '503 The secret of "basicAuth" is not set');
 });
 
-test("a protected version does not stand in for a public one without the password", async () => {
+// During a switch of versions, the previous one (`standby`) gets the requests that the new one
+// cannot answer. Here route 0 is the previous version, and route 1 the new, public one.
+test("a request falls back to a protected previous version only with the password", async () => {
   await using worker = await startWorker("private");
   await using proxy = new Proxy({ waitMs: 1 });
   const port = await proxy.open([worker.port], PROTECTED, "web", { logins });
@@ -124,13 +127,14 @@ test("a protected version does not stand in for a public one without the passwor
   assertEquals(await ask(port, "GET /", ADA), "200 private");
 });
 
-test("a member checks the requests of a forwarder that still has a public release", async () => {
+// The forwarder has no worker, so it passes requests on to the member that has one.
+test("a forwarded request needs the password, even if the forwarder asks for none", async () => {
   await using old = await startWorker("public");
   await using worker = await startWorker("private");
   await using members = await startMembers([[], [old.port]]);
-  const [forwarder, holder] = members;
-  const release = { ...RELEASE, release: 2, port: holder.port, logins };
-  await holder.open([worker.port], { ...PROTECTED, forward: true }, WEB, release);
+  const [forwarder, receiver] = members;
+  const release = { ...RELEASE, release: 2, port: receiver.port, logins };
+  await receiver.open([worker.port], { ...PROTECTED, forward: true }, WEB, release);
   assertEquals(await ask(forwarder.port), REFUSED);
   const post = head("POST /", "Content-Length: 1", "Connection: close");
   assertMatch(await sendRaw(forwarder.port, `${post}x`), /^HTTP\/1.1 401 /);

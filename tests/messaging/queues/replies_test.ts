@@ -19,17 +19,22 @@ import { ProcessCluster } from "../../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../../support/release.ts";
 import { until } from "./postgres/checks.ts";
 
-const SEAL = "muster.xatmi";
+const XATMI_KEY = "muster.xatmi";
 
+/** An XATMI request. Its reply must carry the same `corrid`, the correlation id. */
 function message(body: string, replyqueue = "replies", failurequeue = "failures"): Json {
-  return { [SEAL]: { type: "STRING", body, corrid: btoa(body), replyqueue, failurequeue } };
+  return { [XATMI_KEY]: { type: "STRING", body, corrid: btoa(body), replyqueue, failurequeue } };
 }
 
 function reply(body: string, more = {}): Json {
-  return { [SEAL]: { type: "STRING", body, corrid: btoa(body), ...more } };
+  return { [XATMI_KEY]: { type: "STRING", body, corrid: btoa(body), ...more } };
 }
 
-/** Offers the service "s", and returns the requests that it gets. */
+/**
+ * Offers the service "s", and returns the requests that it gets. It echoes most of them, but
+ * "fail…" fails with a body, "empty" fails without one, "huge" gets an oversized reply, and
+ * "redirect" gets a reply that names another reply queue.
+ */
 function offer(node: Node): Json[] {
   const calls: Json[] = [];
   node.handle("s", (body: Json) => {
@@ -100,7 +105,7 @@ for (const transactional of [false, true]) {
     assertEquals([counts.done, counts.dead], [5, 8]);
   });
 
-  Deno.test(`${kind} waits for room for a reply, and uses no attempt`, async () => {
+  Deno.test(`${kind} waits while a reply queue is full, without counting a failure`, async () => {
     const { node, wait, run } = await simulated(1, { transactional, replies: "first-failure" });
     const limit = async (maxJobs: number) => {
       for (const name of ["replies", "failures"]) await wait(node.queue(name).alter({ maxJobs }));
@@ -131,13 +136,15 @@ for (const transactional of [false, true]) {
         ...await wait(bodiesIn(node, "replies")),
         ...await wait(bodiesIn(node, "failures")),
       ];
-      const answered = all.map((each) => (each as { [SEAL]: { body: string } })[SEAL].body);
+      const answered = all.map((each) =>
+        (each as { [XATMI_KEY]: { body: string } })[XATMI_KEY].body
+      );
       assertEquals(answered.sort(), texts.sort());
     }
   });
 }
 
-Deno.test("requests for a queue that stays full cost few log entries, and block no others", async () => {
+Deno.test("jobs with a full reply queue add few Raft entries, and block no others", async () => {
   const { cluster, node, wait, run } = await simulated(1, { replies: "success" });
   const entries = () => (node.statusView()["consensus"] as { lastIndex: number }).lastIndex;
   await wait(node.queue("replies").alter({ maxJobs: 1 }));
@@ -165,7 +172,7 @@ Deno.test("jobs that arrive together look up their reply queue once", async () =
   assertEquals([lookups, (await wait(bodiesIn(node, "replies"))).length], [1, 10]);
 });
 
-Deno.test("a transaction asks once for each right of each sender", async () => {
+Deno.test("a transaction checks each sender's access to each reply queue once", async () => {
   const asked: string[] = [];
   const never = { subscribe() {} };
   const queues = new Map([["q", { record: { options: { replies: "success" } } }]]);
@@ -193,7 +200,7 @@ Deno.test("replies need a service, and exclude one-phase commit", async () => {
   assertMatch(await refusal({ replies: true }), /first-failure/);
 });
 
-Deno.test("a reply reaches only a queue that its sender could use when it sent", async () => {
+Deno.test("a reply needs the requester's access to its queue, as of the request", async () => {
   await using cluster = new LocalCluster();
   const node = await cluster.found({
     secure: true,
@@ -260,7 +267,7 @@ Deno.test("a reply reaches only a queue that its sender could use when it sent",
 });
 
 Deno.test({
-  name: "a member of 0.5.0 blocks replies as a voter, and otherwise gets no such jobs",
+  name: "a 0.5.0 voter prevents enabling replies, and a 0.5.0 observer gets no job that needs one",
   ignore: !HAS_RELEASES,
   async fn() {
     await using released = new ProcessCluster(await mainOf("e6320a33"));

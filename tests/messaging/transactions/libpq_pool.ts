@@ -21,6 +21,7 @@ export async function checkLibpqPool(
   server: DatabaseServer,
   serve: (name: string, url: string) => Promise<unknown>,
 ): Promise<void> {
+  // A TCP proxy. After `link.silence()`, its open connections pass on nothing, but new ones work.
   await using link = await DatabaseLink.to(server);
   await serve("pool", link.url);
   await server.query("create table visit (id serial, backend int default pg_backend_pid())");
@@ -48,7 +49,9 @@ export async function checkLibpqPool(
     });
   });
 
-  await t.step("libpq keeps its guards after a handler has reset the session", async () => {
+  // The pool makes sessions read-only by default, so that a handler that rolls back cannot go on to
+  // write outside the distributed transaction.
+  await t.step("libpq still blocks stray writes after a handler resets the session", async () => {
     await run(["reset default_transaction_read_only"]);
     assertMatch((await failureOf(run(["rollback", visit]))).message, /read-only transaction/);
     await failureOf(run(["deallocate all"]));
@@ -75,7 +78,7 @@ export async function checkLibpqPool(
     await run([visit]);
   });
 
-  await t.step("libpq frees a handler from a silent server", async () => {
+  await t.step("libpq interrupts a query to a silent server, and the worker survives", async () => {
     const before = await run([]);
     node.handle("silence", () => link.silence());
     const steps = [["orders", visit], ["outside", "silence"], ["orders", visit]];

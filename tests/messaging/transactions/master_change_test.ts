@@ -1,7 +1,11 @@
 /**
  * Tests that transactions stay atomic when the master changes, in a simulated cluster of three. It
- * covers two shortcuts that run ahead of the Raft log: the option `deferLog`, and calls on the
- * master that start before their participant is logged.
+ * covers two shortcuts that run ahead of the Raft log:
+ *
+ * - With the option `deferLog`, a transaction stays in the master's memory until its decision.
+ * - A call on the master may start before its enlistment is logged: the entry that adds the service
+ *   to the transaction's participants. That needs an earlier participant on the same node, which
+ *   votes to abort if the entry is lost.
  */
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import type { DistributedTransaction } from "../../../lib/mod.ts";
@@ -13,6 +17,7 @@ async function inParallel(tx: DistributedTransaction, row: string): Promise<void
   tx.put(row, true);
 }
 
+/** Offers a service that does nothing, to be a transaction's first participant on node 2. */
 function serveFirst(bank: SimulatedBank): void {
   bank.node(2).handle("first", () => {}, { transactional: true });
 }
@@ -36,13 +41,14 @@ const CASES = [
 ];
 
 for (const { master, fault, deferLog, work, mayAbort } of CASES) {
-  const subject = deferLog ? "a deferred transaction" : "a transaction";
+  const subject = deferLog ? "a transaction with deferLog" : "a transaction";
   const result = mayAbort ? "is atomic" : "commits";
   Deno.test(`${subject} ${result} if master ${master} ${fault} at any step`, async () => {
     const bank = await SimulatedBank.of();
     const { world, a, b } = bank;
     serveFirst(bank);
-    // A cluster's first transaction needs every voter.
+    // Before a cluster's first transaction, every voter must confirm that its version supports
+    // transactions. So run one before any fault.
     await bank.run(bank.node(1).transact(() => {}));
     const outcomes = new Set<number>();
     let steps = 0;
@@ -86,7 +92,7 @@ for (const { master, fault, deferLog, work, mayAbort } of CASES) {
   });
 }
 
-Deno.test("a second call on the master runs while it is logged, and replies afterwards", async (t) => {
+Deno.test("a second call on the master runs early, but replies only once enlisted", async (t) => {
   const bank = await SimulatedBank.of();
   serveFirst(bank);
   let runs = 0;
@@ -96,6 +102,11 @@ Deno.test("a second call on the master runs while it is logged, and replies afte
   }, { transactional: true });
   await bank.run(bank.node(2).transact((tx) => tx.call("early", "first")));
 
+  /**
+   * Calls `early` on a master that is cut off, and so cannot log the enlistment. With `isSecond`,
+   * the transaction already has a participant there. `heal` ends the partition, and returns the
+   * call's outcome.
+   */
   async function callWhileCutOff(row: string, isSecond = true) {
     await makeMaster(bank, 2);
     const { id, tx } = await bank.ask({ op: "begin" });
@@ -115,13 +126,14 @@ Deno.test("a second call on the master runs while it is logged, and replies afte
     return { id, tx, heal };
   }
 
-  await t.step("the next master takes it over", async () => {
+  await t.step("the next master logs the enlistment, and the transaction commits", async () => {
     const { id, heal } = await callWhileCutOff("kept");
     assertEquals(await heal(), "replied");
     assertEquals((await bank.ask({ op: "commit", id })).outcome, "committed");
     assertEquals(bank.counts("kept"), [1, 0]);
   });
-  await t.step("it aborts if a parallel call has taken its number", async () => {
+  // Participants are numbered in log order. `early` has assumed the next number, which `b` gets.
+  await t.step("the transaction aborts if the next master enlists another call first", async () => {
     const { id, tx, heal } = await callWhileCutOff("lost");
     await bank.run(bank.node(3).call("b", "lost", { tx }));
     assertEquals(await heal(), "TX_ABORTED");
@@ -129,7 +141,7 @@ Deno.test("a second call on the master runs while it is logged, and replies afte
     await bank.settle();
     assertEquals(bank.counts("lost"), [0, 0]);
   });
-  await t.step("a first participant waits, since no vote would reveal its loss", async () => {
+  await t.step("a first call does not start until its enlistment is logged", async () => {
     const { id, heal } = await callWhileCutOff("waited", false);
     assertEquals(await heal(), "replied");
     assertEquals((await bank.ask({ op: "commit", id })).outcome, "committed");
@@ -145,7 +157,9 @@ Deno.test("a second call on the master runs while it is logged, and replies afte
   });
 });
 
-Deno.test("a deferred transaction is listed, outlasts sweeps and times out", async () => {
+// Recovery periodically rolls back database work whose transaction is unknown to the master. It
+// must spare these transactions, although the log does not have them.
+Deno.test("a transaction with deferLog is listed, survives recovery and times out", async () => {
   const bank = await SimulatedBank.of();
   await bank.run(bank.node(1).transact(() => {}));
   await bank.world.run(1_000);

@@ -1,7 +1,11 @@
 /**
  * Tests the recovery of transaction branches in a store that workers manage with their own commit
- * hooks. A stand-in is a worker that is asked to finish a branch in place of the original
- * participant. A hazard is a transaction that was decided, but has lost a branch.
+ * hooks. A branch is one participant's share of a transaction. A stand-in is a worker that is asked
+ * to finish a branch in place of the original participant. A hazard is a transaction that was
+ * decided, but has lost a branch.
+ *
+ * With the request `recover`, a worker reports its store's branches. The master answers which of
+ * them to commit or abort, and which to keep a record of.
  */
 import { assertEquals } from "@std/assert";
 import { ClusterError } from "../../../lib/mod.ts";
@@ -10,7 +14,7 @@ import { branchId } from "../../../lib/messaging/transactions/protocol/mod.ts";
 import { SimulatedBank } from "./simulated_bank.ts";
 import { hooks } from "./support.ts";
 
-Deno.test("a branch that a worker reports as open keeps its transaction's timeout", async () => {
+Deno.test("recovery does not abort an open branch unless its transaction has aborted", async () => {
   const bank = await SimulatedBank.of();
   const node = bank.node(1);
   for (const end of ["commit", "abort"] as const) {
@@ -28,7 +32,7 @@ Deno.test("a branch that a worker reports as open keeps its transaction's timeou
   assertEquals(bank.a.rows, ["row to commit"]);
 });
 
-Deno.test("a store keeps the evidence of a confirmed branch until all are finished", async () => {
+Deno.test("a store must remember a committed branch until its whole transaction ends", async () => {
   // Only worker processes can name a store in their vote. These participants run in the node, so
   // the test patches the name in.
   const { prepare } = HostedBranch.prototype;
@@ -68,7 +72,7 @@ Deno.test("no stand-in confirms a branch that its participant has reported lost"
   }
 });
 
-Deno.test("a loss that a member finds in its own retries reaches the master", async () => {
+Deno.test("the master learns of a lost branch that a member finds during a retry", async () => {
   const bank = await SimulatedBank.of();
   const node = bank.node(1);
   let requests = 0;

@@ -13,6 +13,7 @@ import { DatabaseLink } from "./database_link.ts";
 import { hooks, until } from "./support.ts";
 
 const WAITING = "from pg_stat_activity where wait_event = 'SyncRep'";
+// The ids of two branches. A branch is one participant's share of a distributed transaction.
 const COMMITTED = "muster_00000000-00000000-000000000001_0_0";
 const PREPARED = "muster_00000000-00000000-000000000002_0_0";
 
@@ -43,7 +44,7 @@ Deno.test(needing(["postgres"], "a commit that a failover undoes is repeated"), 
   node.handle("insert", async (_, context) => {
     await (await context.enlist("db")).query("insert into item values (1)");
   }, { transactional: true });
-  // The standby is lost after the vote was verified, and before the decision.
+  // Kill the standby after Muster has checked that the insert is prepared, but before the decision.
   const verified = Promise.withResolvers<void>();
   const { prepared } = PostgresResource.prototype;
   using _restore = { [Symbol.dispose]: () => PostgresResource.prototype.prepared = prepared };
@@ -72,7 +73,7 @@ Deno.test(needing(["postgres"], "a commit that a failover undoes is repeated"), 
   assertEquals(await standby.query("table item"), [{ id: 1 }]);
 });
 
-Deno.test(needing(["postgres"], "no read vouches for what the standby may lack"), async (t) => {
+Deno.test(needing(["postgres"], "reads confirm only what the standby has too"), async (t) => {
   await using server = await DatabaseServer.start("postgres");
   await server.revokeLogicalMessages();
   await server.query("alter role app set client_min_messages = error");
@@ -84,6 +85,7 @@ Deno.test(needing(["postgres"], "no read vouches for what the standby may lack")
   await server.query(`insert into muster_branches values ('${COMMITTED}');
     insert into muster_jobs values ('job', 'null')`);
   await server.query(`begin; prepare transaction '${PREPARED}'`);
+  /** The reads with which Muster verifies each of these facts in the database. */
   const reads: Record<string, () => Promise<unknown>> = {
     "a vote": () => resource.prepared([PREPARED]),
     "a branch's commit": () => resource.committed([COMMITTED]),
@@ -91,7 +93,7 @@ Deno.test(needing(["postgres"], "no read vouches for what the standby may lack")
     "a job's result": () => resource.jobs.marker("job"),
   };
 
-  await t.step("without a synchronous standby, they write nothing", async () => {
+  await t.step("without a synchronous standby, the reads write nothing", async () => {
     const lastWrite = () => server.query("select txid_snapshot_xmax(txid_current_snapshot())");
     await server.restart({ autovacuum: "off" });
     const before = await lastWrite();
@@ -99,7 +101,7 @@ Deno.test(needing(["postgres"], "no read vouches for what the standby may lack")
     assertEquals(await lastWrite(), before);
   });
 
-  await t.step("with one, they change no row, and work on a read-only primary", async () => {
+  await t.step("with a standby, reads change no row, and work on a read-only primary", async () => {
     await using _standby = await server.startStandby();
     await server.restart({ synchronous_standby_names: "*", default_transaction_read_only: "on" });
     const streaming = "select from pg_stat_replication where sync_state = 'sync'";
@@ -114,7 +116,7 @@ Deno.test(needing(["postgres"], "no read vouches for what the standby may lack")
   // No standby has this name, so every commit now waits until it is cancelled.
   await server.restart({ synchronous_standby_names: "absent" });
   for (const [name, read] of Object.entries(reads)) {
-    await t.step(`${name} waits, and fails if that wait is cancelled`, async () => {
+    await t.step(`reading ${name} waits, and fails if that wait is cancelled`, async () => {
       let isOver = false;
       await Promise.all([
         assertRejects(() => read().finally(() => isOver = true), Error, "synchronous standby"),
@@ -123,7 +125,7 @@ Deno.test(needing(["postgres"], "no read vouches for what the standby may lack")
     });
   }
 
-  await t.step("sweeps, and reads that find nothing, do not wait", async () => {
+  await t.step("listing all prepared branches, or finding nothing, needs no wait", async () => {
     assertEquals(await resource.prepared(), [PREPARED]);
     assertEquals(await resource.committed([PREPARED]), []);
   });

@@ -51,7 +51,7 @@ function send(
   return deliver(clock, parseChannel(given), message, new AbortController().signal);
 }
 
-Deno.test("a URL gives the channel's kind, and no refusal quotes it", () => {
+Deno.test("a channel's kind is detected from its URL, and no error quotes the URL", () => {
   const kinds = {
     slack: "https://hooks.slack.com/services/T/B/x",
     discord: "https://discord.com/api/webhooks/1/x?thread_id=2",
@@ -129,7 +129,9 @@ Deno.test("each service gets a message within its limits, with markup escaped", 
   assertEquals(hook.requests("heartbeat")[0]?.method, "GET");
 });
 
-Deno.test("other chats get the whole text, also under the kinds that 0.6.0 stored", async () => {
+// Version 0.6.0 stored Mattermost and Rocket.Chat channels with the kind `slack` or `webhook`, so
+// delivery must recognize them by their URLs.
+Deno.test("Mattermost, Rocket.Chat, Google Chat, Telegram and Teams get the text", async () => {
   await using hook = new Webhook();
   await send({ kind: "slack", url: hook.url(`hooks/${"a".repeat(26)}`) });
   await send({ kind: "webhook", url: hook.url(`hooks/${"a".repeat(17)}/token`) });
@@ -173,7 +175,7 @@ Deno.test("a 200 whose body reports a failure fails, but one with an endless bod
   await writer.close().catch(() => {});
 });
 
-Deno.test("receivers that may have worked with 0.6.0 get a warning, but are accepted", async () => {
+Deno.test("doubtful webhooks that may have worked with 0.6.0 get at most a warning", async () => {
   await using hook = new Webhook();
   assertEquals(parseChannel({ url: "https://hooks.slack.com/triggers/x" }).kind, "slack");
   const monitor = await send({ url: hook.url("api/push/0123456789?status=down") });
@@ -241,7 +243,7 @@ Deno.test("failing channels delay no other, and get their messages later", async
   assert(logged.length === 4 && !JSON.stringify(logged).includes(SECRET));
 });
 
-Deno.test("a silent mail server is given up, and its connection closed", async () => {
+Deno.test("delivery to a silent mail server times out, and closes the connection", async () => {
   using listener = Deno.listen({ hostname: "127.0.0.1", port: 0 });
   for (const scheme of ["smtp", "smtps"]) {
     const clock = new ManualClock();

@@ -29,6 +29,10 @@ function assertNoUrlShown({ shown, started }: SecuredCluster): void {
   assert(!JSON.stringify([shown, logs]).includes(SECRET));
 }
 
+/**
+ * Kills a member, and then freezes a second voter, or etcd. The channel `late` refuses messages at
+ * first, so the next master has to deliver its alert.
+ */
 async function loseMembers(folder: string, etcd?: EtcdServer): Promise<void> {
   await using hook = new Webhook();
   const backend = etcd ? ["--state", `etcd://${etcd.addresses.join()}/alerts`] : [];
@@ -87,6 +91,7 @@ function latestFormat(site: BackupSite): number {
     .format;
 }
 
+/** A restored cluster is held (paused), and must send nothing until all of it is resumed. */
 async function restore(folder: string): Promise<void> {
   await using hook = new Webhook();
   await using site = new BackupSite(folder);
@@ -165,12 +170,12 @@ Deno.test("alerts on real nodes", async (test) => {
     test.step({ ...together, name, ignore, fn: () => inFolder(check) });
   await Promise.all([
     step("a message survives a change of master, and a voter reports a lost majority", loseMembers),
-    step("the same with etcd, which is then lost", async (folder) => {
+    step("with etcd, a message survives too, and an etcd outage is reported", async (folder) => {
       await using etcd = await EtcdServer.start();
       await loseMembers(folder, etcd);
     }, ETCD_VERSION === undefined),
     step("a restore brings channels back, silent until resumed", restore, NEEDS_RESTIC.ignore),
-    step("channels survive mistakes, a key rotation and a restart", manageChannels),
+    step("bad commands fail, and channels survive a CA rotation and a crash", manageChannels),
     step("an unsecured cluster says why it has no alerts", async () => {
       await using cluster = new ProcessCluster();
       const { address } = await cluster.start("ada");

@@ -1,4 +1,10 @@
-/** Tests when alerts, reminders and resolutions are sent, by replaying problems in virtual time. */
+/**
+ * Tests when alerts, reminders and resolutions are sent, by replaying problems in virtual time.
+ *
+ * The master polls the cluster's problems in surveys, and its ledger records what it has seen and
+ * sent. A problem normally alerts after 60 s, and is resolved once it has been gone for 30 s. One
+ * that names another as its `cause` is an effect, and is listed in that cause's alert.
+ */
 import { assert, assertEquals } from "@std/assert";
 import { OUTBOX_MESSAGES } from "../../../lib/monitoring/alerts/ledger/limits.ts";
 import {
@@ -88,7 +94,8 @@ Deno.test("a warning is sent again once it causes something critical", () => {
   assertEquals(sent, ["60 firing ada", "160 firing ada web"]);
 });
 
-Deno.test("brief problems, advice, planned work and held clusters send nothing", () => {
+// Advice is the lowest severity. `isHeld` means that the cluster is paused after a restore.
+Deno.test("brief problems, advice, planned work and paused clusters send nothing", () => {
   const advice = { ...HOST, severity: "advice" } as const;
   const planned = { ...WEB, planned: { kind: "deploy", subject: WEB.subject, since: 0 } } as const;
   const timeline = new Timeline().pass(55, [WEB]).pass(345).pass(55, [WEB]).pass(345, [advice])
@@ -96,7 +103,7 @@ Deno.test("brief problems, advice, planned work and held clusters send nothing",
   assertEquals(timeline.pass(100, [advice, EFFECT]).sent, ["1560 firing web"]);
 });
 
-Deno.test("a new master continues a wait, but does not count a long time without a master", () => {
+Deno.test("a new master sends a pending alert on time, but delays an overdue one by 30 s", () => {
   for (const { at, sent } of [{ at: 50, sent: 60 }, { at: 600, sent: 630 }]) {
     const timeline = new Timeline().pass(10, [HOST]);
     timeline.now = at;
@@ -124,7 +131,7 @@ function victim(app: string): Problem {
   return problem(app, { cause: "ada", subject: { kind: "app", name: app, app } });
 }
 
-Deno.test("a victim that was never reported waits for ten minutes at most", () => {
+Deno.test("a newly affected application is reported within ten minutes", () => {
   const victims = Array.from({ length: 1_000 }, (_, index) => victim(`app${index}`));
   const timeline = new Timeline();
   for (let count = 0; count < 7; count++) {
@@ -137,7 +144,7 @@ Deno.test("a victim that was never reported waits for ten minutes at most", () =
   assert(flood.pass(DAY / 4, [HOST, ...victims]).sent.length <= 6);
 });
 
-Deno.test("rare missed surveys send nothing, and do not hide a death", () => {
+Deno.test("a host that seems down for 5 s every 4 minutes alerts only once it stays down", () => {
   const timeline = new Timeline();
   while (timeline.now < 7_200) timeline.pass(5, [HOST]).pass(235);
   assertEquals(timeline.pass(100, [HOST]).sent, ["7260 firing ada"]);
@@ -150,7 +157,9 @@ Deno.test("a new outage does not inherit the start time of an earlier one", () =
   assertEquals(timeline.pass(100, [WEB]).items.map(({ since }) => since), [135_000]);
 });
 
-Deno.test("a host's third recovery is sent in time, with what it has left broken", () => {
+// Further resolutions would count as flapping, and be delayed. This one waits only for the three
+// minutes that `web` gets to recover after its host.
+Deno.test("a host's third outage is resolved as usual, and what is still down alerts", () => {
   const timeline = new Timeline().pass(100, [problem("job")]).pass(100);
   for (let count = 0; count < 2; count++) timeline.pass(100, [HOST]).pass(50);
   timeline.pass(100, [HOST, EFFECT]).pass(200, [WEB]);
@@ -180,23 +189,24 @@ Deno.test("a resolution says that a member has not come back, and what is still 
   }
 });
 
-Deno.test("short outages add up", () => {
+Deno.test("outages that are each too short to alert add up to an alert", () => {
   const { sent } = new Timeline().pass(50, [HOST]).pass(40).pass(50, [HOST]);
   assertEquals(sent, ["105 firing ada"]);
 });
 
-Deno.test("a problem that was lost with its member is sent when another member has it", () => {
+// `sources` are the reports that show a problem, and `missing` those that a survey could not fetch.
+Deno.test("a problem alerts again if its member stops reporting and another one shows it", () => {
   const { sent } = new Timeline().pass(100, [{ ...WEB, sources: ["member:bob"] }])
     .pass(900, [], { missing: ["member:bob"] }).pass(100, [{ ...WEB, sources: ["member:ada"] }]);
   assertEquals(sent, ["60 firing web", "1060 firing web"]);
 });
 
-Deno.test("a missing report resolves nothing", () => {
+Deno.test("a problem is not resolved while the report that showed it cannot be fetched", () => {
   const { sent } = new Timeline().pass(100, [WEB]).pass(900, [], { missing: ["apps"] }).pass(60);
   assertEquals(sent, ["60 firing web", "1030 resolved web"]);
 });
 
-Deno.test("a silence covers a subject with its effects, and only postpones", () => {
+Deno.test("a silence postpones the alerts of a subject and its effects until it expires", () => {
   const cases = [
     { subject: "ada", sent: ["60 firing job", "200 firing ada web"] },
     { subject: "shop", sent: ["60 firing ada", "200 firing ada web, firing job"] },
@@ -230,7 +240,7 @@ Deno.test("a problem that flaps for a day is reported, in few messages", () => {
   }
 });
 
-Deno.test("1,000 failing programs give a few messages, and do not delay a dead host's", () => {
+Deno.test("1,000 failing programs send few messages, and do not delay a dead host's alert", () => {
   const programs = Array.from({ length: 1_000 }, (_, index) => problem(`p${index}`));
   const together = new Timeline().pass(100, programs).pass(100).sent;
   assert(together.length === 2 && together[0]?.endsWith("+990"));

@@ -33,10 +33,11 @@ async function sendersOf(isLostAt: (second: number) => boolean): Promise<string[
   return senders;
 }
 
-Deno.test("one of two voters reports a loss and its end, even if the majority flaps", async () => {
+Deno.test("one voter sends the alert and its resolution, even if the majority flaps", async () => {
   assertEquals(await sendersOf((second) => second < 200 && second !== 100), ["ada", "ada"]);
 });
 
-Deno.test("a voter that has deferred does not report one failed probe later", async () => {
+// grace leaves the first outage to ada, so its duration must not count toward an alert of her own.
+Deno.test("after an outage, one failed probe does not make the other voter alert", async () => {
   assertEquals(await sendersOf((second) => second < 200 || second === 400), ["ada", "ada"]);
 });

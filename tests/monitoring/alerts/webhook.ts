@@ -44,7 +44,7 @@ export class Webhook implements AsyncDisposable {
     return this.received.filter((each) => nameOf(each) === name);
   }
 
-  /** The messages that an endpoint has accepted, except tests. */
+  /** The messages that an endpoint has accepted, except test alerts. */
   messages(name: string): (Message & { title: string; description: string })[] {
     return this.requests(name).filter((each) => this.#accepted.has(each))
       .map(({ body }) => JSON.parse(body)).filter(({ isTest }) => !isTest);

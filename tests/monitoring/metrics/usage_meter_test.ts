@@ -5,11 +5,12 @@ import { USAGE_WAIT_MS } from "../../../lib/monitoring/metrics/limits.ts";
 import { UsageMeter } from "../../../lib/monitoring/metrics/usage_meter.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
-Deno.test("a program's CPU time outlasts its workers, and a measurement is reused", async () => {
+Deno.test("a program's CPU total includes past workers; a recent reading is reused", async () => {
   const clock = new ManualClock();
   let usage: MachineUsage;
   const meter = new UsageMeter({ clock, measureUsage: (_, callback) => callback(usage) });
   const steps = [
+    // `pid` and `cpuMs` are the reading. `seconds` and `cores` are the expected total and rate.
     { at: 0, pid: 1, cpuMs: 4_000, seconds: 4, cores: undefined },
     { at: 10_000, pid: 1, cpuMs: 9_000, seconds: 9, cores: 0.5 },
     { at: 11_000, pid: 1, cpuMs: 9_900, seconds: 9, cores: 0.5 },
@@ -25,7 +26,7 @@ Deno.test("a program's CPU time outlasts its workers, and a measurement is reuse
   }
 });
 
-Deno.test("a measurement that hangs delays one reply, and no other starts", async () => {
+Deno.test("a hung measurement delays one reply, and no second measurement starts", async () => {
   const clock = new ManualClock();
   let started = 0;
   const meter = new UsageMeter({ clock, measureUsage: () => started++ });

@@ -12,7 +12,7 @@ async function listOf(world: DeployWorld): Promise<ProblemList> {
   return JSON.parse(await world.succeed("status", "--json")).attention;
 }
 
-/** The root problems that an alert would send. */
+/** The ids of the problems that would alert: root causes that are neither planned nor advice. */
 async function alarmsOf(world: DeployWorld): Promise<string[]> {
   return (await listOf(world)).problems
     .filter(({ cause, severity, planned }) => !cause && !planned && severity !== "advice")
@@ -48,10 +48,11 @@ Deno.test("a crash loop and a dead master are one steady problem each, until the
   await assertSteadyAlarms();
 });
 
-Deno.test("only a cron program's first failure is an event, and so is a failed revert", async () => {
+Deno.test("a cron program's first failure and a failure to undo a deploy are events", async () => {
   using world = await DeployWorld.of(THREE_NODES);
   const codes = async () => (await listOf(world)).events.map(({ code }) => code);
   const file = { programs: { app: DAEMON, sum: { command: "sum", cron: "0 0 29 2 *" } } };
+  // The machines on which each program fails.
   const fails = { sum: [1, 2, 3], app: [] };
   assertRun(await world.deploy({ version: "v1", fails }, file), 0);
   for (const expected of [["CRON_FIRST_FAILURE"], []]) {
@@ -72,7 +73,7 @@ Deno.test("only a cron program's first failure is an event, and so is a failed r
   assertEquals(await codes(), ["REVERT_FAILED"]);
 });
 
-Deno.test("a cron run that ends with a clean stop of its node is only advice", async () => {
+Deno.test("a cron run interrupted by its node's clean stop has the severity advice", async () => {
   using world = await DeployWorld.of(THREE_NODES);
   const file = { programs: { sum: { command: "sum", cron: "0 0 29 2 *" } } };
   assertRun(await world.deploy({ version: "v1", hangs: "sum" }, file), 0);

@@ -1,4 +1,9 @@
-/** Tests the rules, root causes and planned work of `findProblems` on fabricated reports. */
+/**
+ * Tests the rules, root causes and planned work of `findProblems` on fabricated reports.
+ *
+ * Reports are what one survey (poll) of the cluster returns. A problem does not alert if planned
+ * work, such as a deploy, explains it, or if it has the lowest severity, `advice`.
+ */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { DEPLOYS_TAG } from "../../../lib/hosting/apps/protocol/mod.ts";
 import { problemLines } from "../../../lib/cli/output/problem_lines.ts";
@@ -21,6 +26,7 @@ const OUTPUT = "password=hunter2";
 interface Scenario {
   /** The metrics that ada reports. */
   readonly metrics?: Metric[];
+  /** The state of bob. A `forgotten` member is no longer in the member list. */
   readonly bob?: "dead" | "left" | "forgotten";
   /** How long ago bob's state changed. */
   readonly agoMs?: number;
@@ -51,7 +57,7 @@ function reportsOf(scenario: Scenario): Reports {
   } as unknown as Reports;
 }
 
-function rootsIn(scenario: Scenario): string[] {
+function rootCausesIn(scenario: Scenario): string[] {
   return findProblems(reportsOf(scenario)).problems.flatMap(({ id, cause }) => cause ? [] : id);
 }
 
@@ -62,7 +68,7 @@ const PORT: Metric = ["muster_http_port", 80, WEB];
 const MAIL = { queue: "mail" };
 const ADA = { name: "ada", state: "current", programs: ["web"] };
 const DATA = { app: "shop", name: "data", path: "data", copies: [] };
-const ONE_COPY = {
+const ONE_COPY_READY = {
   wanted: 2,
   warnings: [OUTPUT],
   copies: [{ member: ADA, isReady: true }, { member: { name: "bob" }, isReady: false }],
@@ -88,8 +94,8 @@ const FIRING: Record<string, Scenario> = {
   DiskLow: { metrics: disk(9e9) },
   ReleaseBehind: { apps: [{ members: [{ ...ADA, state: "behind", problem: OUTPUT }] }] },
   ReplicasMissing: { apps: [{ placement: [{ program: "web", wanted: 2, missing: 1 }] }] },
-  NoPrimary: { apps: [{ volumes: [{ ...DATA, problem: OUTPUT, replication: ONE_COPY }] }] },
-  CopyMissing: { apps: [{ volumes: [{ ...DATA, replication: ONE_COPY }] }] },
+  NoPrimary: { apps: [{ volumes: [{ ...DATA, problem: OUTPUT, replication: ONE_COPY_READY }] }] },
+  CopyMissing: { apps: [{ volumes: [{ ...DATA, replication: ONE_COPY_READY }] }] },
   SinglePointOfFailure: {
     apps: [{ members: [ADA, ADA], risks: [{ ...ADA, member: ADA, effect: "stops", uses: [] }] }],
   },
@@ -114,12 +120,12 @@ const FIRING: Record<string, Scenario> = {
 };
 
 Deno.test("each Prometheus rule has a problem, which quotes output only in its detail", () => {
-  assertEquals(rootsIn({ apps: [{}], metrics: [RUNNING, PORT, ...disk(1e10)] }), []);
+  assertEquals(rootCausesIn({ apps: [{}], metrics: [RUNNING, PORT, ...disk(1e10)] }), []);
   const names = ALERT_RULES.map(({ name }) => name.replace(/^Muster/, ""));
   assertEquals(Object.keys(FIRING).sort(), names.sort());
   for (const [rule, scenario] of Object.entries(FIRING)) {
     const [code] = Object.entries(PROBLEM_CODES).find(([, { rules }]) => rules?.includes(rule))!;
-    assertEquals(rootsIn(scenario).map((id) => id.split(":")[0]), [code], rule);
+    assertEquals(rootCausesIn(scenario).map((id) => id.split(":")[0]), [code], rule);
     for (const { detail: _detail, ...sent } of findProblems(reportsOf(scenario)).problems) {
       assert(!JSON.stringify(sent).includes(OUTPUT), rule);
     }
@@ -127,15 +133,15 @@ Deno.test("each Prometheus rule has a problem, which quotes output only in its d
 });
 
 Deno.test("an unreachable queue database is a problem, which explains blocked cron programs", () => {
-  assertEquals(rootsIn({ metrics: [["muster_queue_database_up", 1]] }), []);
+  assertEquals(rootCausesIn({ metrics: [["muster_queue_database_up", 1]] }), []);
   const scenario: Scenario = {
     ...FIRING["CronBlocked"],
     metrics: [["muster_queue_database_up", 0]],
   };
-  assertEquals(rootsIn(scenario), ["QUEUE_DATABASE_DOWN:cluster"]);
+  assertEquals(rootCausesIn(scenario), ["QUEUE_DATABASE_DOWN:cluster"]);
 });
 
-Deno.test("the reference has every code", () => {
+Deno.test("the reference page documents every problem code", () => {
   const page = Deno.readTextFileSync(
     new URL("../../../docs/reference/problems.md", import.meta.url),
   );
@@ -160,7 +166,7 @@ const DATABASE_ON_BOB: Scenario = {
   },
 };
 
-Deno.test("a database's dead host is one problem, also once it is forgotten", () => {
+Deno.test("a database's dead host is the only root cause, even once it is `forgotten`", () => {
   for (const bob of ["dead", "forgotten"] as const) {
     const [root, ...effects] = findProblems(reportsOf({ ...DATABASE_ON_BOB, bob })).problems;
     assertEquals([root?.id, root?.severity, root?.planned], [
@@ -173,8 +179,8 @@ Deno.test("a database's dead host is one problem, also once it is forgotten", ()
 });
 
 Deno.test("a dead host or a low disk hides no unrelated crash loop, but a full disk explains it", () => {
-  assertEquals(rootsIn({ bob: "dead", metrics: [LOOPING, ...disk(1e9)] }).length, 3);
-  assertEquals(rootsIn({ metrics: [LOOPING, ...disk(0)] }), ["DISK_LOW:ada"]);
+  assertEquals(rootCausesIn({ bob: "dead", metrics: [LOOPING, ...disk(1e9)] }).length, 3);
+  assertEquals(rootCausesIn({ metrics: [LOOPING, ...disk(0)] }), ["DISK_LOW:ada"]);
 });
 
 Deno.test("applications that use each other still have a root cause", () => {
@@ -183,10 +189,10 @@ Deno.test("applications that use each other still have a root cause", () => {
     { placement, privatePorts: [{ program: "blog/web" }] },
     { name: "blog", placement, privatePorts: [WEB] },
   ];
-  assertEquals(rootsIn({ apps }).length, 1);
+  assertEquals(rootCausesIn({ apps }).length, 1);
 });
 
-Deno.test("planned work accounts for its own subject, for a bounded time", () => {
+Deno.test("planned work explains only the problems that it can cause, for a limited time", () => {
   const stopped: Scenario = { ...DATABASE_ON_BOB, bob: "left" };
   const drained: Scenario = { bob: "dead", drained: [{ name: "bob" }] };
   const rollout = { startedAt: NOW, endedAt: null, members: [] };
@@ -218,7 +224,7 @@ Deno.test("planned work accounts for its own subject, for a bounded time", () =>
   }
 });
 
-Deno.test("a missing report resolves nothing", () => {
+Deno.test("a problem is not over while the report that showed it cannot be fetched", () => {
   const healthy = reportsOf({});
   const timedOut = {
     ...healthy,
@@ -234,7 +240,7 @@ Deno.test("a missing report resolves nothing", () => {
   }
 });
 
-Deno.test("a shortage of memory keeps its start time, and ends with a margin", () => {
+Deno.test("low memory keeps its start time, and ends at a higher threshold than it begins", () => {
   const earlier = { since: new Map([["MEMORY_LOW:ada", 7]]), counters: [] };
   const starts = (available: number, seen?: typeof earlier) => {
     const metrics: Metric[] = [
@@ -249,7 +255,7 @@ Deno.test("a shortage of memory keeps its start time, and ends with a margin", (
   assertEquals(starts(12, earlier), []);
 });
 
-Deno.test("a quiet site's errors count if they last, but not after one burst", () => {
+Deno.test("on a low-traffic site, lasting errors are a problem, but one burst is not", () => {
   const countAfter = (...errors: number[]): number => {
     const surveys = errors.map((total, minute) =>
       reportsOf({
@@ -266,9 +272,9 @@ Deno.test("a quiet site's errors count if they last, but not after one burst", (
   assertEquals([countAfter(0, 1, 2, 3, 3), countAfter(0, 0, 50, 99, 99)], [1, 0]);
 });
 
-Deno.test("a failover is listed for a while, under the member that died", () => {
+Deno.test("a failover is listed for a while, with the dead member as its cause", () => {
   const causesAt = (at: number) => {
-    const replication = { ...ONE_COPY, failover: { at, from: "bob", to: "ada" } };
+    const replication = { ...ONE_COPY_READY, failover: { at, from: "bob", to: "ada" } };
     const reports = reportsOf({ bob: "dead", apps: [{ volumes: [{ ...DATA, replication }] }] });
     return findProblems(reports).events.map(({ cause }) => cause);
   };
@@ -276,13 +282,17 @@ Deno.test("a failover is listed for a while, under the member that died", () => 
 });
 
 Deno.test("a channel that fails is a problem, and having none is advice", () => {
-  assertEquals(rootsIn({ channels: [{ name: "ops", error: "500" }] }), ["CHANNEL_FAILING:ops"]);
-  assertEquals(rootsIn({ channels: [], apps: [{}] }), ["NO_CHANNEL:cluster"]);
-  assertEquals(rootsIn({ channels: [{ isHeartbeat: true }], apps: [{}] }), ["NO_CHANNEL:cluster"]);
-  assertEquals(rootsIn({ channels: [] }), []);
+  assertEquals(rootCausesIn({ channels: [{ name: "ops", error: "500" }] }), [
+    "CHANNEL_FAILING:ops",
+  ]);
+  assertEquals(rootCausesIn({ channels: [], apps: [{}] }), ["NO_CHANNEL:cluster"]);
+  assertEquals(rootCausesIn({ channels: [{ isHeartbeat: true }], apps: [{}] }), [
+    "NO_CHANNEL:cluster",
+  ]);
+  assertEquals(rootCausesIn({ channels: [] }), []);
 });
 
-Deno.test("status shows a screen of 1,000 failing programs, whose names stay text", () => {
+Deno.test("status lists 20 of 1,000 failing programs, and shell-quotes names in commands", () => {
   const metrics = Array.from(
     { length: 1_000 },
     (_, n): Metric => [LOOPING[0], 1, { program: `a';${n}` }],
@@ -299,19 +309,19 @@ Deno.test("one stopped copy of three explains a missing primary only during a fa
     bob: "left",
     apps: [{ volumes: [{ ...DATA, problem: "", replication }] }],
   };
-  assertEquals(rootsIn(scenario), ["MEMBER_DOWN:bob"]);
+  assertEquals(rootCausesIn(scenario), ["MEMBER_DOWN:bob"]);
   const [first] = findProblems(reportsOf({ ...scenario, agoMs: 300_000 })).problems;
   assertEquals([first?.id, first?.planned], ["VOLUME_UNAVAILABLE:shop/data", undefined]);
 });
 
-Deno.test("a failing primary, and copies of which none can take over, are more than advice", () => {
+Deno.test("a failing primary is a problem, and so is having no standby that can take over", () => {
   const rootsWith = (primary: object, standby: object) => {
     const copies = [
       { member: ADA, role: "primary", isReady: true, ...primary },
       { member: { name: "bob" }, role: "standby", isReady: true, canTakeOver: true, ...standby },
     ];
     const replication = { wanted: 2, copies, warnings: [] };
-    return rootsIn({ apps: [{ volumes: [{ ...DATA, replication }] }] });
+    return rootCausesIn({ apps: [{ volumes: [{ ...DATA, replication }] }] });
   };
   assertEquals(rootsWith({}, {}), []);
   assertEquals(rootsWith({ isReady: false, isFailing: true }, {}), [
@@ -320,13 +330,13 @@ Deno.test("a failing primary, and copies of which none can take over, are more t
   assertEquals(rootsWith({}, { canTakeOver: false }), ["COPY_MISSING:shop/data"]);
 });
 
-Deno.test("a survey without earlier counters does not end a problem of rates", () => {
+Deno.test("a problem based on a rate is not over without earlier counters to compare", () => {
   const problem = findProblems(reportsOf(FIRING["ProxyFailing"]!)).problems[0]!;
   assertEquals(isOver(problem, findProblems(reportsOf({}))), false);
 });
 
-Deno.test("catching up is planned after a clean stop, but not after a crash", () => {
-  const replication = { ...ONE_COPY, copies: [{ member: ADA, isReady: false }] };
+Deno.test("a copy that is not ready yet counts as planned after a restart, but not a crash", () => {
+  const replication = { ...ONE_COPY_READY, copies: [{ member: ADA, isReady: false }] };
   const kindAfter = (crash: number) => {
     const metrics: Metric[] = [["muster_started_after_crash", crash]];
     const reports = reportsOf({ metrics, apps: [{ volumes: [{ ...DATA, replication }] }] });

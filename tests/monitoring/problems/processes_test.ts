@@ -26,7 +26,7 @@ const WEB = `Deno.serve({ hostname: "127.0.0.1", port: +process.env.PORT }, asyn
   return new Response("", { status: size ? 200 : 503 });
 })`;
 
-Deno.test("a database's silent host is one problem, on the etcd backend if there is one", {
+Deno.test("a database's frozen host is the only root cause, with etcd if that is installed", {
   ignore: Deno.build.os !== "linux",
   timeout: 300_000,
 }, () =>

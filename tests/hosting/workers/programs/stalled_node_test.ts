@@ -17,7 +17,7 @@ interface Case {
   readonly begin?: (machine: ProgramMachine) => Promise<unknown>;
   /** The time that the worker then has left, roughly. */
   readonly leftMs: Millis;
-  /** The event that shows the timeout. `-NAME` is the end of that process. */
+  /** The event that shows the timeout. `-NAME` means that the process NAME has ended. */
   readonly timeoutEvent: RegExp;
 }
 
@@ -62,9 +62,10 @@ const CASES: readonly Case[] = [
 ];
 
 for (const { awaited, options, begin, leftMs, timeoutEvent } of CASES) {
-  Deno.test(`a stall of the node does not use up the time for ${awaited}`, async () => {
+  Deno.test(`a stall of the node does not count toward the timeout of ${awaited}`, async () => {
     for (const stalledMs of [5_000, 40_000]) {
       const machine = new ProgramMachine();
+      // Start a program named "it". Below, `take` returns the events since its last call.
       machine.become({ it: { command: ["daemon", "it"], ...options } }).catch(() => {});
       await machine.pass(300);
       await begin?.(machine);

@@ -1,6 +1,6 @@
 /**
- * Tests when a start stops waiting for a program in a singleton group. Such a group runs only on
- * the member that holds its lock, here ada, while the others stand by.
+ * Tests when `muster start` stops waiting for a program in a singleton group. Such a group runs
+ * only on the member that holds its lock, here ada, while the others stand by.
  */
 import { assertEquals } from "@std/assert";
 import { isSettled } from "../../../../lib/messaging/client/surveys/awaited_start.ts";
@@ -10,7 +10,7 @@ function grouped(id: string, program: string, state: MemberProgram["state"]): Me
   return { member: { id, name: id }, program, state, group: "jobs" } as MemberProgram;
 }
 
-Deno.test("a standby starts if the group's holder runs its program, or does not have it", () => {
+Deno.test("the wait ends if the member with the lock runs the program, or does not have it", () => {
   const standby = grouped("bob", "beat", "waiting");
   const other = grouped("ada", "mail", "running");
   assertEquals(isSettled(standby, [standby]), false);

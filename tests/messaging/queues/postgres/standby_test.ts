@@ -59,7 +59,7 @@ Deno.test(needing(["postgres"], "nothing is acknowledged that the standby may la
   assertEquals(job.state, "ready");
 });
 
-Deno.test(needing(["postgres"], "members join whose private ports differ by host"), async () => {
+Deno.test(needing(["postgres"], "members may use different loopback database hosts"), async () => {
   await using server = await DatabaseServer.start("postgres");
   await using cluster = new LocalCluster();
   const master = await cluster.found({ queues: server.url });
