@@ -21,7 +21,7 @@ export class Activity {
   emit(event: NodeEvent): void {
     // Program output is unbounded, and available through `muster logs`.
     if (event.event === "line") return;
-    // An application's error may contain private data, and this list needs only the `see`
+    // An application's error may contain private data, and reading this list needs only the `see`
     // permission.
     if (quotesApplication(event)) {
       event = { ...event, message: "A handler failed: see this node's log" } as NodeEvent;
@@ -29,6 +29,7 @@ export class Activity {
     // List a bulk action once: purging a million jobs would push all other events out of the
     // buffer.
     if (this.#bulkActions.continues(event, this.#clock.now())) return;
+    // A job id that the job's producer chose may contain private data too.
     event = withoutProducerIds(event);
     const { event: name, ...rest } = event as unknown as JsonObject;
     const time = new Date(this.#clock.wallTime()).toISOString();

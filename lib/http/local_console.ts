@@ -90,9 +90,10 @@ export class LocalConsole implements AsyncDisposable {
   }
 
   /**
-   * Follows the cluster's events through one member after another, until `signal` aborts.
+   * Feeds the cluster's events to the activity list until `signal` aborts. If its member fails, it
+   * continues through another.
    *
-   * @throws {ClusterError} if the token is refused, or another cluster has taken the addresses.
+   * @throws {ClusterError} if the token is refused, or a different cluster now answers.
    */
   async follow(signal: AbortSignal): Promise<void> {
     const events = new WatchEvents(this.#activity.names);
@@ -157,7 +158,7 @@ export class LocalConsole implements AsyncDisposable {
     if (isJsonObject(grant) && Array.isArray(grant["rules"])) {
       return { principal: String(grant["principal"]), rules: grant["rules"].map(String) };
     }
-    // Members before 0.6 do not report rules.
+    // Members older than version 0.6 do not report a token's permissions.
     return { principal: `client:${tokenId}`, rules: null };
   }
 }

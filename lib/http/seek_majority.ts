@@ -4,11 +4,13 @@ import { readMembersView } from "../base/wire/mod.ts";
 import { CONSOLE_MASTER_CHECK_MS, CONSOLE_SWITCHES } from "./limits.ts";
 
 /**
- * Keeps `muster console` on the majority side of a network partition, until `signal` aborts. If its
- * member has no live master at two checks in a row, it disconnects, so that the client fails over.
+ * Keeps `muster console` on the majority side of a network partition, until `signal` aborts. If the
+ * member that it is connected to sees no live master at two checks in a row, it disconnects, so
+ * that the client fails over.
  *
- * An isolated member normally tells its remote clients to move (`lib/cluster/admin/isolation.ts`).
- * A client that comes through an SSH tunnel looks local, and gets no such notice.
+ * An isolated member normally tells its remote clients to switch members
+ * (`lib/cluster/admin/isolation.ts`). A client that comes through an SSH tunnel looks local, and
+ * gets no such notice.
  *
  * @param member returns the current connection, or else connects to the next member.
  */
@@ -17,7 +19,7 @@ export async function seekMajority(
   member: () => Promise<Client>,
   signal: AbortSignal,
 ): Promise<void> {
-  let suspected: Client | undefined;
+  let withoutMaster: Client | undefined;
   let switches = 0;
   while (true) {
     await sleep(clock, CONSOLE_MASTER_CHECK_MS, signal);
@@ -25,10 +27,10 @@ export async function seekMajority(
     try {
       const client = await member();
       if (await hasMaster(client)) {
-        suspected = undefined;
+        withoutMaster = undefined;
         switches = 0;
-      } else if (client !== suspected) {
-        suspected = client;
+      } else if (client !== withoutMaster) {
+        withoutMaster = client;
       } else if (switches < CONSOLE_SWITCHES) {
         switches++;
         client.leave();

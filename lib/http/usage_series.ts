@@ -25,19 +25,19 @@ export function usageIn({ members, programs = [] }: NumbersView): Map<UsageSubje
   }
   // The programs of a deployed application are named `APP/PROGRAM`.
   const deployed = programs.filter(({ program }) => program.includes("/"));
-  for (const [app, copies] of Map.groupBy(deployed, ({ program }) => program.split("/")[0])) {
-    usage.push([`app ${app}`, totalOf(copies)]);
+  for (const [app, instances] of Map.groupBy(deployed, ({ program }) => program.split("/")[0])) {
+    usage.push([`app ${app}`, totalOf(instances)]);
   }
-  for (const [name, copies] of Map.groupBy(programs, ({ program }) => program)) {
-    usage.push([`program ${name}`, totalOf(copies)]);
+  for (const [name, instances] of Map.groupBy(programs, ({ program }) => program)) {
+    usage.push([`program ${name}`, totalOf(instances)]);
   }
   return new Map(usage.slice(0, HISTORY_USAGES));
 }
 
-function totalOf(copies: readonly ProgramNumbers[]): Values {
-  const cpus = copies.flatMap(({ cpu }) => cpu ?? []);
+function totalOf(instances: readonly ProgramNumbers[]): Values {
+  const cpus = instances.flatMap(({ cpu }) => cpu ?? []);
   return {
     cpu: cpus.length === 0 ? null : cpus.reduce((sum, cpu) => sum + cpu),
-    memoryBytes: copies.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0),
+    memoryBytes: instances.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0),
   };
 }

@@ -1,4 +1,4 @@
-"""Runs Patroni with our session settings, for which its configuration has no option.
+"""Runs Patroni, patched to connect with the settings in sessions.py. It has no option for that.
 
 Its sessions would otherwise inherit the server's settings. With a serializable default isolation,
 for example, it could not query a standby, and so would never promote one.

@@ -10,6 +10,7 @@ import sys
 
 from layout import installed_majors
 
+# The required Python modules, each with the Debian package that provides it.
 MODULES = {"patroni": "patroni", "etcd": "python3-etcd", "psycopg2": "python3-psycopg2"}
 OLDEST_PATRONI = [4, 0, 7]
 OLDEST_POSTGRES = 15

@@ -20,7 +20,7 @@ from layout import (
 )
 from sessions import TRANSIENT_ERRORS
 
-# The old primary writes all its changed pages before it hands over.
+# The timeout for a switchover. It is long, because the old primary first writes all changed pages.
 SWITCHOVER_SECONDS = 300
 
 
@@ -39,7 +39,7 @@ def synchronous_standby(state: Any) -> str | None:
 
 
 def failover_wait() -> str | None:
-    """A message naming the copies that a failover waits for; `None` if this one is eligible."""
+    """Says why this copy may not be promoted, and which copies may. `None` if this one may."""
     sync = json.loads(store.get(f"{store.PATRONI}sync") or "{}")
     names = [sync.get("leader") or "", *(sync.get("sync_standby") or "").split(",")]
     candidates = sorted(filter(is_copy, names))

@@ -41,15 +41,16 @@ from layout import (
 from monitor import Monitor
 from sessions import TRANSIENT_ERRORS
 
-# The store's key for the superuser's password and the major version. The first copy chooses them
-# when a database is created, restored or adopted.
+# The key, in Patroni's key-value store, of the superuser's password and the major version. They are
+# chosen by the first copy: the one that starts as the primary when a database is created, restored,
+# or recovered with `muster volume adopt`.
 SHARED_KEY = "/muster/shared"
 RETRY_SECONDS = 2
-# For how long a standby may make no progress beside a live primary, before it is cloned again.
+# A standby is cloned again after this long without progress while the primary is reachable.
 STUCK_SECONDS = 60
 # The time that Patroni gets to stop. It equals `stopTimeoutMs` in mod.ts.
 STOP_SECONDS = 120
-# A stuck recovery can ignore the request to stop, and killing a standby loses nothing.
+# The shorter time for a stuck standby: it may ignore the request, and killing it loses nothing.
 STUCK_STOP_SECONDS = 10
 
 Result = TypeVar("Result")
@@ -70,6 +71,7 @@ def main() -> None:
         def clone() -> None:
             monitor.failure = None
             monitor.activity = "it is cloning the primary"
+            # Until `kept_wal` is closed, the primary keeps the WAL that the clone needs.
             kept_wal.enter_context(closing(files.clone(major)))
 
         if not (DATA / "PG_VERSION").exists():
@@ -103,6 +105,7 @@ def prepare() -> tuple[str, str]:
     if stored is None:
         raise Failure("the store has lost its keys: run muster volume adopt")
     shared = json.loads(stored)
+    # This raises `Failure` if that version is not installed.
     program("postgres", shared["major"])
     write_file(PASSWORD_FILE, f"*:*:*:{USER}:{shared['password']}\n")
     if is_first:
@@ -196,7 +199,7 @@ def is_repairing(patroni: int) -> bool:
 
 
 def progress_of(monitor: Monitor) -> set[str]:
-    """The positions of a standby. A value that has not been seen before is progress."""
+    """A standby's WAL positions and open WAL files. A value not seen before means progress."""
     log_state = monitor.state.get("xlog", {})
     positions = {str(log_state.get(each)) for each in ("received_location", "replayed_location")}
     if log_state:

@@ -9,6 +9,7 @@ from typing import Any
 import psycopg2
 from layout import Failure
 
+# libpq takes the address from $PGHOST and $PGPORT, which the node's proxy routes to the primary.
 PRIMARY = "postgres:///postgres"
 CONNECT_SECONDS = 20
 TRANSIENT_ERRORS = (Failure, OSError, HTTPException, psycopg2.Error)
@@ -71,5 +72,5 @@ def query(
 
 
 def cause_of(error: Exception) -> str:
-    """The message on one line, without libpq's introduction."""
+    """The error's message on one line, without the text up to and including "FATAL:"."""
     return " ".join(str(error).rpartition("FATAL:")[2].split())

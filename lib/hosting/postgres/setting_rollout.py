@@ -25,7 +25,7 @@ RESTART_SECONDS = 300
 STEP_SECONDS = 60
 POLL_SECONDS = 0.5
 
-# The last line for a setting in the configuration files is the one that counts.
+# Selects each setting's last line in the configuration files, which overrides any earlier ones.
 LINES = """
 SELECT DISTINCT ON (1) lower(line.name), sourcefile, setting, applied, error, vartype, unit
 FROM pg_file_settings line
@@ -51,7 +51,11 @@ class Rollout:
         self._were_running = set(self._running())
 
     def apply(self, wanted: dict[str, Any], resets: list[str]) -> list[str]:
-        """Returns the copies that now use the settings. Raises `Failure` if they break a copy."""
+        """Returns the copies that now use the settings. Raises `Failure` if they break a copy.
+
+        `wanted` has the new values, with `None` for a default. `resets` names the settings whose
+        ALTER SYSTEM overrides are to be cleared.
+        """
         self.await_reload()
         self._await_each(lambda name: self._write_files(name, wanted, resets))
         self.await_reload()
@@ -63,7 +67,7 @@ class Rollout:
         return confirmed
 
     def await_reload(self) -> None:
-        """Waits until each Patroni has read the store twice more."""
+        """Waits until each Patroni has read the store twice more, as its `dcs_last_seen` shows."""
         seen: dict[str, set[int]] = {name: set() for name in self.members}
 
         def observe(name: str) -> None:
@@ -114,6 +118,7 @@ class Rollout:
             raise Failure(f"{title} has gone down after its restart: see muster logs")
 
     def _confirm(self, name: str, wanted: dict[str, Any]) -> None:
+        """Raises `Failure` unless a copy has the wanted values in effect, and is still ready."""
         lines = {setting: line for setting, *line in query(self.members[name]["conn_url"], LINES)}
         for setting, value in wanted.items():
             _confirm_line(setting, value, lines.get(setting))
@@ -139,7 +144,8 @@ class Rollout:
     def _await_each(self, step: Callable[[str], None]) -> list[str]:
         """Retries a step until it has succeeded for each copy, and returns those copies.
 
-        A copy that did not run before the change is given up at the time limit.
+        If a copy still fails at the timeout, this raises `Failure`. A copy that was already down
+        before the change is removed from `members` instead.
         """
         deadline = time.monotonic() + STEP_SECONDS
         done: set[str] = set()
@@ -167,7 +173,7 @@ class Rollout:
 
 
 def _confirm_line(setting: str, value: Any, line: list[Any] | None) -> None:
-    """Raises `Failure` unless a row of `LINES` shows the value, or for `None` a default."""
+    """Raises `Failure` unless a row of `LINES` has `value`. `None` expects the default."""
     if line is None:
         if value is not None:
             raise Failure(f"Patroni has left out {setting}")

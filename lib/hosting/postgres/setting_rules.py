@@ -31,8 +31,8 @@ def _is_off_or_long(milliseconds: str) -> bool:
 
 SHORT_TIMEOUT = "would end replication connections: give at least 1s, with its unit"
 SLOW_LOGIN = "would make the copies' connections time out"
-# Settings whose damage may not show until a copy has to reconnect. Each has a test for the safe
-# values, which it gets in the setting's base unit, and the consequence of the other values.
+# Settings whose damage may not show until a copy has to reconnect. Each has a function that says
+# whether a value (in the setting's base unit) is safe, and the error text for an unsafe one.
 LIMITS: dict[str, tuple[Callable[[str], bool], str]] = {
     "dynamic_library_path": (
         lambda value: any(_has_wal_receiver(each) for each in value.split(":")),
@@ -82,7 +82,8 @@ def check(name: str, value: str, copy_count: int) -> None:
     if PER_SESSION.fullmatch(name):
         advice = f": set default_{name}" if name.startswith("transaction") else ""
         raise Failure(f"{name} has no effect as a server setting{advice}")
-    # PostgreSQL validates the flag whichever setting it prints, so "port" is only a placeholder.
+    # `postgres -C` validates all its flags, whichever setting it is asked to print. Where the
+    # parsed value is not needed, "port" is a placeholder.
     parsed = configured_value(name if name in LIMITS else "port", f"--{name}={value}")
     if name in LIMITS:
         is_safe, consequence = LIMITS[name]

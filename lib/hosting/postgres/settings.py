@@ -20,7 +20,7 @@ def show() -> None:
 
 
 def change(assignments: list[str]) -> None:
-    """Sets `NAME=VALUE`, and resets `NAME=`. If that breaks a copy, all is undone."""
+    """Applies each `NAME=VALUE`; `NAME=` resets a setting. Rolls back if that breaks a copy."""
     pairs = (each.partition("=") for each in assignments)
     given = {name.lower(): value for name, _, value in pairs}
     rollout = Rollout()

@@ -15,12 +15,12 @@ import store
 from layout import DATA, Failure, cached_settings, copy_number, is_copy, local_url, log
 from sessions import PRIMARY, TRANSIENT_ERRORS, query
 
-# For how long the slot of an absent copy stays. `max_slot_wal_keep_size` limits its WAL.
-ABSENT_SECONDS = 7 * 24 * 3600
-# The TTL that is used instead while all absent copies have been replaced, and so never return.
-REPLACED_SECONDS = 21
+# How long Patroni keeps the slot of a copy that is down. `max_slot_wal_keep_size` limits its WAL.
+ABSENT_TTL_SECONDS = 7 * 24 * 3600
+# The short TTL for when every absent copy has been replaced by a new one, and will never return.
+REPLACED_TTL_SECONDS = 21
 # The timeout for a slot to reach all copies. Patroni restarts each standby to add a logical slot.
-COPY_SECONDS = 120
+PROPAGATION_SECONDS = 120
 LOGICAL = {"type": "logical"}
 
 # Selects the users' slots. It omits those of the copies, the short-lived ones that a subscription
@@ -38,7 +38,7 @@ def add_defaults(settings: dict[str, Any]) -> None:
 
     By default it drops an absent copy's slot after 30 minutes, and a user's at each restart.
     """
-    settings.setdefault("member_slots_ttl", ABSENT_SECONDS)
+    settings.setdefault("member_slots_ttl", ABSENT_TTL_SECONDS)
     ignored = settings.get("ignore_slots") or []
     if LOGICAL not in ignored:
         settings["ignore_slots"] = [*ignored, LOGICAL]
@@ -51,20 +51,20 @@ def expire_replaced() -> None:
     """
     current = cached_settings().get("member_slots_ttl")
     copies = {os.environ["MUSTER_COPY_ID"], *filter(is_copy, _names_on_disk())}
-    wanted = ABSENT_SECONDS
+    wanted = ABSENT_TTL_SECONDS
     # A replacement has the number of the copy that it replaces, but another id.
     has_replaced_copy = len({copy_number(name) for name in copies}) < len(copies)
     if has_replaced_copy:
         present = {copy_number(name) for name in store.members()}
         if all(copy_number(name) in present for name in copies):
-            wanted = REPLACED_SECONDS
+            wanted = REPLACED_TTL_SECONDS
     # Any other TTL was set by an operator, and is left alone.
-    if current != wanted and current in (ABSENT_SECONDS, REPLACED_SECONDS):
+    if current != wanted and current in (ABSENT_TTL_SECONDS, REPLACED_TTL_SECONDS):
         store.edit_settings(lambda settings: settings.update(member_slots_ttl=wanted))
 
 
 def unreplicated() -> list[str]:
-    """The users' slots on this copy that the other copies do not get."""
+    """The users' slots on this copy that Patroni has not been told to keep on all copies."""
     kept = cached_settings().get("slots") or {}
     # Most databases have none, and need no session to find that out.
     if all(is_copy(name) or name in kept for name in _names_on_disk()):
@@ -104,7 +104,7 @@ def keep(name: str) -> None:
         settings["slots"] = {**(settings.get("slots") or {}), name: slot}
 
     store.edit_settings(add)
-    deadline = time.monotonic() + COPY_SECONDS
+    deadline = time.monotonic() + PROPAGATION_SECONDS
     while not all(_has_slot(member, name) for member in store.members().values()):
         if time.monotonic() > deadline:
             raise Failure(f"a copy does not have the slot {name} yet: see muster logs")
@@ -119,6 +119,7 @@ def release(name: str) -> None:
 
 
 def _kept() -> list[str]:
+    """The names of the slots that Patroni maintains on all copies."""
     return sorted(store.settings().get("slots") or {})
 
 

@@ -24,7 +24,10 @@ def get(key: str) -> str | None:
 
 
 def swap(key: str, before: str | None, after: str) -> bool:
-    """Sets a key if it still has the value `before`, or with `None` if it does not exist."""
+    """Compare-and-swap: sets a key to `after` if its value is `before`, and returns whether it did.
+
+    If `before` is `None`, the key must not exist yet.
+    """
     condition: dict[str, object] = {"target": "CREATE", "create_revision": 0}
     if before is not None:
         condition = {"target": "VALUE", "value": _encode(before)}
@@ -36,6 +39,7 @@ def swap(key: str, before: str | None, after: str) -> bool:
 
 def members() -> dict[str, Any]:
     """What each running Patroni says about itself, by the id of its copy."""
+    # "0" follows "/" in ASCII, so this range is every key under "members/".
     bounds = {"key": _encode(f"{PATRONI}members/"), "range_end": _encode(f"{PATRONI}members0")}
     found = {}
     for each in _call("kv/range", bounds).get("kvs", []):

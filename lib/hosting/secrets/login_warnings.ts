@@ -1,6 +1,7 @@
 /**
- * Warns about likely mistakes in the secret that holds a site's `basicAuth` logins. Each line is
- * taken literally as `user:password`, so quotes or another tool's syntax become part of the login.
+ * Warns about likely mistakes in the secret that holds a web program's `basicAuth` logins. Each
+ * line is taken literally as `user:password`, so quotes or another tool's syntax become part of the
+ * login.
  */
 import { adviceFor, type Mistake } from "../../base/core/mod.ts";
 
@@ -11,7 +12,7 @@ const MISTAKES: readonly Mistake[] = [
   { pattern: /^(-|curl |[^:]*=)/, advice: "has a dash, a command or NAME= before the user" },
   { pattern: /^[^:]+:\$(\{\w+\}|[A-Z_]+)$/, advice: "has a variable, which is not expanded" },
   {
-    // These are the forms of Compose labels, nginx and Caddy.
+    // Passwords as they are encoded in Docker Compose labels, and for nginx and Caddy.
     pattern: /^[^:]+:(\$\$(apr1|2[abxy])\$|\$argon2|\{(SSHA|PLAIN)\}|JDJ[hi5]JD)/,
     advice: "has an encoded password, not the password itself",
   },

@@ -1,6 +1,6 @@
 /**
- * Parses the secret that holds a site's logins for HTTP Basic authentication (`basicAuth`). This
- * runs in the node, so that the proxy process is given only digests of the logins.
+ * Parses the secret that holds a web program's logins for HTTP Basic authentication (`basicAuth`).
+ * This runs in the node, so that the proxy process is given only digests of the logins.
  */
 import { hash } from "node:crypto";
 import { ClusterError } from "../../base/core/mod.ts";

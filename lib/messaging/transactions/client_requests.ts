@@ -15,7 +15,8 @@ interface Dependencies {
 
 /**
  * Forwards a request to the master, and removes from the reply what the caller may not read. Only
- * `stage`, which adds job operations to a participant's vote, is served on this node.
+ * `stage` is served on this node, which keeps the staged queue operations until the master asks for
+ * votes in the first phase of the commit.
  */
 export function serveClient(
   { clock, roles, coordination }: Dependencies,
@@ -31,8 +32,9 @@ export function serveClient(
   const timeoutMs = Math.max(1, 0.9 * (deadline - clock.now()));
   return coordination.sendTraced({ request, principal }, timeoutMs, traceparent).catch(
     (error) => {
-      // The master accepts `isOperator` only from voters. So an abort is first tried without it,
-      // which lets a transaction's owner abort through any member.
+      // `isOperator` allows aborting another client's transaction, but the master accepts it only
+      // from voters. So an abort is first tried without it, which lets a transaction's owner abort
+      // through any member.
       const mayAbortAsOperator = request.op === "abort" && error.code === "FORBIDDEN" &&
         rights?.allows({ action: "operate" }) === true;
       if (!mayAbortAsOperator) throw error;

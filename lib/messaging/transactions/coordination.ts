@@ -28,10 +28,11 @@ const RETRY_MS = 20;
 /** The requests that every transaction makes. On the master they bypass the RPC layer. */
 const FREQUENT_OPS: ReadonlySet<string> = new Set(["begin", "enlist", "commit"]);
 
-/** What `Coordination` shares with the rest of the part. */
+/** What `Coordination` shares with the rest of the node's transactions component. */
 interface Shared {
   readonly settings: () => TransactionSettings | undefined;
   readonly members: Members;
+  /** Tracks the requests that this node serves for itself, without RPC. */
   readonly local: LocalRequests;
   readonly stopped: AbortSignal;
   /** The result of `load`, once it has one. */
@@ -64,7 +65,8 @@ export class Coordination {
       // are then retried there, instead of waiting for this node's log writes.
       if (leader !== node.id) this.#shared.local.abandon(MASTER_SERVICE, notMaster);
     });
-    // A new master may learn only from entries that it applies later that transactions are in use.
+    // A new master may not yet have applied the log entries that show that transactions are in use,
+    // so it checks again as it applies more.
     if (state.log !== undefined) consensus.onApplied.subscribe(() => this.#resume());
   }
 
@@ -129,10 +131,12 @@ export class Coordination {
     );
   }
 
+  /** Throws if a voter keeps its Raft log only in memory, unless the settings allow that. */
   #checkDurable(): void {
     const { consensus: { counts }, state } = this.#below;
     if (this.#shared.settings()?.allowsVolatile === true || state.log === undefined) return;
     if (counts === undefined) throw notMaster();
+    // A committed entry is in at least `copies` logs, of which at least `disks` are on disk.
     if (counts.disks >= counts.copies) return;
     throw new ClusterError(
       "NOT_SUPPORTED",
@@ -141,7 +145,11 @@ export class Coordination {
     );
   }
 
-  /** Finishes what earlier masters have left, without waiting for a request. */
+  /**
+   * Starts the coordinator on a new master without waiting for a request, so that it finishes the
+   * transactions of earlier masters. It does nothing if the cluster has never had a transaction, or
+   * is held (paused after a restore from a backup).
+   */
   #resume(): void {
     const { consensus, state } = this.#below;
     if (!this.#master.isDue || this.#below.hold.isHeld) return;

@@ -13,7 +13,10 @@ export class DeferredRecords {
   /** The ids whose `begin` was proposed to the log. Their later changes must be logged too. */
   readonly #proposed = new Set<string>();
 
-  /** Applies a command in memory; `undefined` if it has to be logged. */
+  /**
+   * Applies an `enlist` command, which adds a participant, in memory. Returns `undefined` if the
+   * command has to be logged instead, as all other commands do.
+   */
   apply(command: TxCommand): TxRecord | undefined {
     const before = this.records.get(command.id);
     if (before === undefined || command.op !== "enlist") return undefined;

@@ -8,13 +8,13 @@ import type { Hold, SharedState } from "../../cluster/state/mod.ts";
 import type { Resource } from "./resource_keeper.ts";
 import type { TransactionBackend } from "./store.ts";
 
-/** The parts that transactions build on. */
+/** The node components that transactions build on. */
 export interface TransactionDependencies {
   /** The member list. */
   readonly membership: MembershipService;
   /** The master and the voters. */
   readonly consensus: Leadership;
-  /** The shared state. A backend without a Raft log brings its own store. */
+  /** The shared state. The etcd backend has no Raft log, and keeps records in `transactions`. */
   readonly state: SharedState & { readonly transactions?: TransactionBackend };
   /** Whether the cluster is paused after a restore from a backup, which blocks transactions. */
   readonly hold: Hold;
@@ -28,8 +28,8 @@ export interface TransactionDependencies {
 
 /** A node's settings for transactions. */
 export interface TransactionSettings {
-  /** The databases that it can reach, by name. */
+  /** The databases that the node can reach, by name. */
   readonly resources: ReadonlyMap<string, Resource>;
-  /** Whether voters without data directories may log decisions. */
+  /** Whether transactions are allowed even if a voter has no data directory. */
   readonly allowsVolatile: boolean;
 }

@@ -15,23 +15,27 @@ import type * as Roles from "./roles.ts";
 /** The roles that a node plays once it uses transactions. */
 export interface LoadedRoles {
   readonly code: typeof Roles;
-  /** Tracks the work, or branches, that this node's services do in transactions. */
+  /** Tracks the branches on this node. A branch is one participant's share of a transaction. */
   readonly host: Roles.BranchHost;
-  /** Begins and commits the transactions of this node's own program. */
+  /** Begins and commits the transactions of the program that embeds this node. */
   readonly initiator: Roles.Initiator;
   /** Runs the jobs that commit in one phase, in a single database. */
   readonly attempts: Roles.JobAttempts;
-  /** By resource name: these look up, fence and recover such jobs in their database. */
+  /**
+   * One for each database, by resource name. It finds out whether such a job has committed, and can
+   * fence an attempt, so that it can no longer commit.
+   */
   readonly finishers: ReadonlyMap<string, JobDatabase>;
 }
 
-/** What `LazyRoles` shares with the rest of the part. */
+/** What `LazyRoles` shares with the rest of the node's transactions component. */
 interface Shared {
   readonly local: LocalRequests;
   readonly stopped: AbortSignal;
   readonly askMaster: AskMaster;
   /** A function, because `Coordination` is constructed later. */
   readonly coordination: () => Coordination;
+  /** This node's databases, by resource name. */
   readonly keepers: () => ReadonlyMap<string, ResourceKeeper>;
   readonly serveAsMember: (request: MemberRequest) => Promise<unknown>;
 }
@@ -107,6 +111,8 @@ export class LazyRoles {
     const { askMaster, coordination, local } = this.#shared;
     return new code.BranchHost(this.#node, this.#below.rpc, askMaster, (request) => {
       const { master } = coordination();
+      // On the master, a participant's call can start while the entry that enlists it (adds it to
+      // the transaction) is still being logged. `stored` resolves once it has been.
       const early = master && code.enlistEarly(master, request);
       if (early === undefined) return undefined;
       // If this node stops being the master before the entry is logged, the next one is asked.
@@ -122,7 +128,8 @@ export class LazyRoles {
     const { coordination } = this.#shared;
     return new code.Initiator(this.#node.ports.clock, {
       ask: async (given, timeoutMs, traceparent) => {
-        // This is the program's input, and a master on this node does not check it again.
+        // The request comes from user code, so it is copied through JSON and validated here. If
+        // this node is the master, nothing validates it later.
         const request = parseTxRequest(travelled("The body for", TX_SERVICE, given));
         return await coordination().sendTraced({ request }, timeoutMs, traceparent);
       },

@@ -24,8 +24,8 @@ interface Dependencies {
 }
 
 /**
- * Registers a handler. If it is `transactional`, it becomes a participant, and the branches that it
- * had prepared before a restart are recovered in the background.
+ * Registers a handler. If it is `transactional`, it becomes a participant, and the branches (its
+ * shares of transactions) that it had prepared before a restart are recovered in the background.
  *
  * @returns a function that withdraws the handler.
  */
@@ -36,8 +36,8 @@ export function offerHandler(
   options: HandleOptions,
 ): () => void {
   const { concurrency, queue, schema, cache, subscribe, transactional } = options;
-  const plain = { concurrency, queue, schema, cache, subscribe };
-  if (!transactional) return registry.handle(service, handler, plain);
+  const commonOptions = { concurrency, queue, schema, cache, subscribe };
+  if (!transactional) return registry.handle(service, handler, commonOptions);
   if (transactional !== true) checkParticipantHooks(transactional);
   const loading = roles.load().then(({ code }) =>
     new code.Participant(
@@ -49,6 +49,7 @@ export function offerHandler(
   const call: ParticipantChannel["call"] = async (body, context, fate) => {
     // A control call asks the participant to prepare, commit or abort, and runs no handler.
     const isControl = context.service === BRANCH_SERVICE;
+    // From here on the handler may run, so the caller cannot assume that a retry is safe.
     if (!isControl) fate.isUnstarted = false;
     const participant = await loading;
     if (isControl) return await participant.control(body);
@@ -65,9 +66,9 @@ export function offerHandler(
       release: await registry.occupy(service, context),
     }),
   };
-  const withdraw = registry.handle(service, handler, { ...plain, participants });
+  const withdraw = registry.handle(service, handler, { ...commonOptions, participants });
   loading.then((participant) => stopped.aborted ? [] : participant.recover()).then(
-    (gids) => registry.transactions?.recover({ call }, [service], gids),
+    (branchIds) => registry.transactions?.recover({ call }, [service], branchIds),
     (error) => warnOfRecovery(node, service, error),
   );
   return withdraw;

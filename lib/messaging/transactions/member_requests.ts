@@ -1,4 +1,8 @@
-/** Serves what the master asks of a member: votes, decisions, and work in its databases. */
+/**
+ * Serves the master's two-phase commit requests on a member: to vote, to apply a decision, or to
+ * act on one of its databases. A `gid` identifies a branch, one participant's share of a
+ * transaction.
+ */
 import { ClusterError, messageOf } from "../../base/core/mod.ts";
 import type { LazyRoles } from "./lazy_roles.ts";
 import type { MemberRequest } from "./members.ts";
@@ -12,7 +16,9 @@ interface Dependencies {
   readonly masterName: () => string;
 }
 
-/** Passes a request to the host of this node's branches, or to the database that it names. */
+/**
+ * Passes a request to `host`, which tracks this node's branches, or to the database that it names.
+ */
 export async function serveAsMember(
   { roles, keepers, masterName }: Dependencies,
   request: MemberRequest,

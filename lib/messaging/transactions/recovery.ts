@@ -1,7 +1,8 @@
 /**
  * The master's side of two-phase commit recovery. A branch is one participant's share of a
- * transaction. Members and workers periodically list the unfinished branches in their databases,
- * and the master tells them which to commit, abort or leave alone.
+ * transaction, and a `gid` is its id. Members and workers periodically list the unfinished branches
+ * in their databases, and the master tells them which to commit, abort or leave alone. It decides
+ * from the ledger, the replicated table of transactions.
  */
 import type { ClusterError } from "../../base/core/mod.ts";
 import { decisionOf, type TxRecord, type Verdict } from "./coordinator/mod.ts";
@@ -17,8 +18,9 @@ import {
 } from "./protocol/mod.ts";
 
 /**
- * Decides what to do with a branch that was found. The caller must have confirmed the master's
- * leadership after the branch was listed, or a stale master could abort a newer transaction.
+ * Decides what to do with an unfinished branch that a member or worker has listed. The caller must
+ * have confirmed the master's leadership after the branch was listed, or a stale master could abort
+ * a newer transaction.
  */
 export async function judge(
   master: Master,
@@ -27,11 +29,11 @@ export async function judge(
 ): Promise<Verdict> {
   const id = parseGid(branch.gid)?.id ?? "";
   const verdict = verdictOf(master, id);
-  const isListed = master.store.ledger.records.get(id)?.branches
+  const isInLedger = master.store.ledger.records.get(id)?.branches
     .some(({ gid }) => gid === branch.gid);
   // The outcome is unknown, so the branch is recorded for an operator to resolve. If the ledger is
   // full, new transactions are refused for a while to make room.
-  if (verdict === "in-doubt" && isPrepared && !isListed) {
+  if (verdict === "in-doubt" && isPrepared && !isInLedger) {
     const { clock } = master.context.node.ports;
     const now = Math.round(clock.wallTime());
     await master.apply({ op: "adopt", id, branch, now }).catch(({ code }: ClusterError) => {
@@ -46,13 +48,15 @@ export async function judge(
 
 function verdictOf(master: Master, id: string): Verdict {
   const { store, context: { cluster } } = master;
-  // A transaction with `deferLog` is not in the ledger yet, which would presume it aborted.
+  // With the option `deferLog`, an active transaction may exist only in the master's memory. The
+  // ledger would not find it, and would presume that it has aborted.
   if (master.recordOf(id)?.state === "active") return "wait";
   return store.ledger.verdict(id, { cluster, epoch: store.epoch });
 }
 
 /**
- * Handles a worker's report on its store, a database that workers on several members share.
+ * Handles a worker's report on its store, a database that workers on several members share. A
+ * worker confirms a branch by reporting it as `finished`.
  *
  * @returns the branches to `commit` and to `abort` there. These include unconfirmed branches that
  *   are no longer prepared, since a worker can die between its commit and its confirmation. `keep`
@@ -65,6 +69,7 @@ export async function recoverStore(
 ): Promise<Record<Decision | "keep", string[]>> {
   const verdicts = new Map<string, Verdict | undefined>();
   const listed = [...prepared, ...open].filter((gid) => parseGid(gid)?.branch === gid);
+  // This checks that this node is still the master, as `judge` requires.
   if (listed.length > 0) await master.confirm();
   await Promise.all(listed.map(async (gid) => {
     verdicts.set(gid, await judge(master, { gid, resource: null, store }, prepared.includes(gid)));

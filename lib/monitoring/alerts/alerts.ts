@@ -25,7 +25,7 @@ import type { Sender } from "./sending/mod.ts";
  * sending code on demand, so a cluster without alert channels runs no timers for it.
  */
 export class Alerts implements Part {
-  /** The part's name. */
+  /** The component's name. */
   readonly name = "alerts";
   /** The services. No reply includes a channel's URL, which contains credentials. */
   readonly services: SystemServices = {
@@ -62,7 +62,10 @@ export class Alerts implements Part {
   readonly #stopped = new AbortController();
   #sender: Promise<Sender> | undefined;
 
-  /** Starts sending when a channel appears. `onChange` also fires for those loaded at a restart. */
+  /**
+   * Starts sending once there is a channel: a destination, such as a webhook, which is stored as a
+   * secret. `onChange` also fires for the secrets that are loaded at a restart.
+   */
   constructor(node: NodeContext, below: AlertsParts) {
     this.#dependencies = { ...below, node, table: below.state.table(ALERTS_TABLE) };
     below.secrets.onChange.subscribe((owner) => {
@@ -75,14 +78,15 @@ export class Alerts implements Part {
   }
 
   /**
-   * Puts the alerts table in use, which bars versions without alerts from the cluster. Adding a
-   * channel does the same; a restore, which brings channels back, calls this on the master.
+   * Makes an empty write to mark the table as used, so that Muster versions without alerts cannot
+   * be members. Adding a channel has the same effect. The master calls this when it restores a
+   * backup that has channels.
    */
   async enable(): Promise<void> {
     await this.#dependencies.table.propose({ type: "alerts-write", fields: {} });
   }
 
-  /** Cancels deliveries, which the next master repeats. */
+  /** Cancels the deliveries in flight. The next master sends those messages again. */
   stop(): void {
     this.#stopped.abort();
   }
@@ -99,7 +103,7 @@ export class Alerts implements Part {
 
   /**
    * Serves a relayed request on the master. The relaying member has checked the client's rights,
-   * and except for `list`, only members that may vote are trusted to do that.
+   * and except for `list`, only members that are eligible to be voters are trusted to do that.
    */
   async #serve(body: Json, { from }: ServedCall): Promise<object> {
     const { keys } = this.#dependencies;
@@ -111,7 +115,10 @@ export class Alerts implements Part {
     return await (await this.#load()).serve(request);
   }
 
-  /** Builds the `ChannelsReport`. A member without a copy of the state asks the master for it. */
+  /**
+   * Builds the `ChannelsReport`: each channel's status, and when each open problem began. A member
+   * that does not replicate the state asks the master for it.
+   */
   async #report(signal: AbortSignal): Promise<Json> {
     const { consensus, state, secrets, table } = this.#dependencies;
     if (!consensus.hasCopyHere) {

@@ -14,8 +14,11 @@ import type { Silence } from "./protocol/mod.ts";
 /** All that the cluster stores about alerts, except the channels, which are secrets. */
 export interface AlertsRecord {
   readonly silences: readonly Silence[];
+  /** Which problems have been seen, and which alerts were sent. */
   readonly ledger: Ledger | null;
+  /** The messages that some channel has yet to get. */
   readonly messages: readonly Message[];
+  /** Each channel's delivery queue and status. */
   readonly recipients: readonly Recipient[];
 }
 

@@ -2,7 +2,8 @@
  * HTTP Basic authentication (RFC 7617).
  *
  * When one member's proxy forwards a request to another's, the credentials stay in it, and both
- * check them. During a deploy, the first member may still run a release that needs no login.
+ * check them. The second cannot rely on the first, which during a deploy may still run a release
+ * that needs no login.
  */
 import { Buffer } from "node:buffer";
 import { hash, timingSafeEqual } from "node:crypto";
@@ -28,7 +29,7 @@ const NO_LOGINS: OwnAnswer = {
 export class BasicAuth {
   readonly #digests: readonly Buffer[];
 
-  /** `logins` are from `readLogins`. Without any, nobody is admitted. */
+  /** `logins` are SHA-256 digests from `readLogins`. Without any, nobody is admitted. */
   constructor(logins: readonly string[] = []) {
     this.#digests = logins.map((digest) => Buffer.from(digest, "hex"));
   }
@@ -46,7 +47,7 @@ export class BasicAuth {
   }
 }
 
-/** Removes every `Authorization` from alternating names and values. */
+/** Removes every `Authorization` header from a flat array: `[name, value, name, value, …]`. */
 export function removeCredentials(headers: string[]): void {
   for (let index = headers.length - 2; index >= 0; index -= 2) {
     if (headers[index]?.toLowerCase() === "authorization") headers.splice(index, 2);
@@ -54,8 +55,8 @@ export function removeCredentials(headers: string[]): void {
 }
 
 /**
- * A response's headers with `Cache-Control: private`. The worker never saw the credentials, so it
- * may have allowed a shared cache to give the response to anybody.
+ * A response's headers with `Cache-Control: private`. The proxy hides the credentials from the
+ * worker, which may therefore have allowed a shared cache to give the response to anybody.
  */
 export function withPrivateCaching(headers: readonly string[]): string[] {
   const directives = ["private"];

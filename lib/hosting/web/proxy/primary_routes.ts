@@ -18,6 +18,7 @@ export interface Claim {
 interface Route {
   readonly program: string;
   readonly copy: string;
+  /** The primary's side of each relayed connection. */
   readonly ends: Set<RelayEnd>;
 }
 

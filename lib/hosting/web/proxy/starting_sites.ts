@@ -1,5 +1,6 @@
 /**
- * Decides which requests and TLS handshakes the proxy holds until their site has started.
+ * Decides which requests and TLS handshakes the proxy delays until their site has started. A site
+ * is a web program, with the host names and path prefix that it serves.
  *
  * Sites can share a port, which opens with the first of them, so that a slow site does not delay
  * the others. The clients of a site that is still starting must then wait. Otherwise they would get

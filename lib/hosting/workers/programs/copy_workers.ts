@@ -24,6 +24,7 @@ interface Watched {
   readonly ports: Record<string, number> & { PORT: number };
   readonly ended: AbortController;
   answer?: Omit<CopyStatus, "id"> | undefined;
+  /** Why the program's `check` has not passed; `undefined` if it has, or if there is none. */
   checkFailure?: string | undefined;
 }
 
@@ -119,10 +120,11 @@ export class CopyWorkers extends TcpWorkers {
       if (isRefreshDue || withoutLag(answer) !== withoutLag(watched.answer)) {
         watched.answer = answer;
       }
+      // A copy gets no clients until the cluster's state records that there has been a primary.
       const isRouted = answer?.isPrimary === true && this.#copy.isRecorded();
       if (isRefreshDue || isRouted !== wasRouted) this.setRouted(worker, isRouted, this.#copy.id);
       wasRouted = isRouted;
-      // The wait is capped, so that a stall of this node counts as only one missed answer.
+      // The time counted is capped, so that a stall of this node counts as only one missed answer.
       const waitedMs = Math.min(clock.now() - askedAt, CHECK_TIMEOUT_MS) + COPY_POLL_MS;
       silentMs = answer === undefined ? silentMs + waitedMs : 0;
       if (silentMs >= COPY_SILENT_MS) this.#kill(worker);
@@ -130,7 +132,7 @@ export class CopyWorkers extends TcpWorkers {
     }
   }
 
-  /** Kills an unresponsive worker. A worker that is already stopping gets its stop timeout. */
+  /** Kills an unresponsive worker. One that is already stopping is left to its stop timeout. */
   #kill(number: WorkerNumber): void {
     const worker = this.#program.workerOf(number);
     if (worker === undefined || worker.isKilled) return;

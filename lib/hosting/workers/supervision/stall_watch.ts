@@ -18,7 +18,7 @@ export class StallWatch implements Machine<ProgramInput, ProgramEffect> {
     this.#program = program;
   }
 
-  /** Reports any stall to the program, and then passes the input on. */
+  /** Extends the workers' deadlines by any stall (`excuse`), and then passes the input on. */
   handle(now: Millis, input: ProgramInput): ProgramEffect[] {
     const program = this.#program;
     const stalledMs = now - (this.#dueAt ?? now);

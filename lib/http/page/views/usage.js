@@ -86,7 +86,11 @@ export function ProgramUsage({ kind, name }) {
   );
 }
 
-/** @param {{ program: string, member: { name: string } }} copy A program on one member. */
+/**
+ * The CPU and memory usage of a program on one member.
+ *
+ * @param {{ program: string, member: { name: string } }} instance
+ */
 export function usageOf({ program, member }) {
   return store.numbers?.programs?.find((each) =>
     each.program === program && each.member === member.name
@@ -115,6 +119,8 @@ function programsCard(programs) {
 }
 
 /**
+ * Formats the used percentage and the total size; `null` if a value is missing.
+ *
  * @param {Value} size
  * @param {Value} free
  */

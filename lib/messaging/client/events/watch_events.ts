@@ -7,7 +7,7 @@ import {
 import { readMembersView } from "../../../base/wire/mod.ts";
 import type { MemberNames } from "./event_text.ts";
 
-/** The cause given for an event that was missed during a failover. */
+/** The cause given for an event that was missed while the client switched members. */
 const SEEN_LATE = "noticed after switching to another member";
 
 /**
@@ -32,6 +32,7 @@ export class WatchEvents {
     return type === "watch" ? this.#begin(rest) : [];
   }
 
+  /** Compares a new watch's member list with the known states, and returns the missed events. */
   #begin(answer: JsonObject): JsonObject[] {
     const { members, master, term } = readMembersView(answer);
     const known = this.#states;

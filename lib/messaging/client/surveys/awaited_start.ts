@@ -16,7 +16,7 @@ import { clusterLocks } from "./cluster_locks.ts";
 import { clusterPrograms, type MemberProgram } from "./cluster_programs.ts";
 import { ASKED_MS, START_POLL_MS, START_WAIT_MS } from "./limits.ts";
 
-/** The programs that a member's reply to a start shows as waiting instead of running. */
+/** The programs that are `waiting`, according to a member's reply to a start request. */
 export function waitingIn(member: AskedMember, reply: JsonObject = {}): MemberProgram[] {
   return readPrograms({ programs: reply["programs"] ?? [reply["program"]] })
     .filter(({ state }) => state === "waiting")
@@ -57,11 +57,11 @@ export async function awaitStart(
  */
 export function isSettled(wanted: MemberProgram, programs: readonly MemberProgram[]): boolean {
   const started = programs.filter(({ state }) => state !== "waiting" && state !== "stopped");
-  const copies = programs.filter(({ program }) => program === wanted.program);
+  const instances = programs.filter(({ program }) => program === wanted.program);
   return started.some(({ program, group, member }) => {
     if (wanted.group === null) return program === wanted.program && member.id === wanted.member.id;
-    const hasCopy = copies.some((copy) => copy.member.id === member.id);
-    return hasCopy ? program === wanted.program : group === wanted.group;
+    const hasProgram = instances.some((each) => each.member.id === member.id);
+    return hasProgram ? program === wanted.program : group === wanted.group;
   });
 }
 

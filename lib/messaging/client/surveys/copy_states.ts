@@ -1,7 +1,7 @@
 /**
  * Paces the rolling restart of a replicated program, such as a database. Such a program sets
  * `tcp.primary`, and runs as one primary copy and its standbys. The next copy may be stopped only
- * when the last one is back.
+ * when the previous one is ready again.
  */
 import { type Clock, ClusterError, sleep } from "../../../base/core/mod.ts";
 import { stopObstacle } from "../../../base/wire/mod.ts";
@@ -9,7 +9,7 @@ import type { SurveyAccess } from "./asked_members.ts";
 import { clusterPrograms, type MemberProgram } from "./cluster_programs.ts";
 import { COPIES_CHECK_MS, COPIES_RETURN_MS } from "./limits.ts";
 
-/** Why no copy of these programs should be stopped now. Stopped ones are left out. */
+/** The reasons why it is unsafe to stop another copy now. Copies already stopped are ignored. */
 function copyObstacles(programs: readonly MemberProgram[]): string[] {
   const running = programs.flatMap(({ copy, state, program, member }) =>
     copy === undefined || state === "stopped" ? [] : { ...copy, program, member }
@@ -37,15 +37,15 @@ export async function awaitCopies(
   if (primary === undefined || !before.some(({ copy }) => copy?.isReady)) return;
   // If the primary was unready before, any primary counts as ready. It may still serve its clients,
   // and the same cause may keep the next primary unready too.
-  const excusePrimary = (each: MemberProgram): MemberProgram =>
+  const assumePrimaryReady = (each: MemberProgram): MemberProgram =>
     each.copy?.isPrimary && !primary.isReady
       ? { ...each, copy: { ...each.copy, isReady: true } }
       : each;
-  const ready = before.map(excusePrimary).filter(({ copy }) => copy?.isReady);
+  const ready = before.map(assumePrimaryReady).filter(({ copy }) => copy?.isReady);
   const giveUpAt = clock.now() + COPIES_RETURN_MS;
   while (true) {
     const { programs } = await clusterPrograms(access);
-    const copies = programs.map(excusePrimary).filter(({ program, copy }) =>
+    const copies = programs.map(assumePrimaryReady).filter(({ program, copy }) =>
       before.some((each) => each.program === program) &&
       (copy?.isReady || ready.some((each) => each.copy?.id === copy?.id))
     );

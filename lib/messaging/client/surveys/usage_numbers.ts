@@ -1,9 +1,12 @@
 /** Extracts the CPU, memory and disk usage of hosts and programs from a member's metrics. */
 import type { MetricSample } from "../../../base/wire/mod.ts";
 
-/** A member's host, within the limits of its cgroup. Unreported values are `null`. */
+/**
+ * The capacity and usage of a member's host, within its cgroup's limits. Unreported values are
+ * `null`.
+ */
 export interface HostNumbers {
-  /** CPU cores; a fraction under a quota. */
+  /** The number of CPU cores, which a CPU quota can make fractional. */
   readonly cores: number | null;
   /** Cores in use. `null` until the member has been polled twice. */
   readonly cpu: number | null;
@@ -17,9 +20,9 @@ export interface HostNumbers {
   readonly freeDiskBytes: number | null;
 }
 
-/** What a program's workers and their descendants use on one member. */
+/** What a program's workers and their subprocesses use on one member. */
 export interface ProgramNumbers {
-  /** Its name. */
+  /** The program's name. */
   readonly program: string;
   /** The member's name. */
   readonly member: string;

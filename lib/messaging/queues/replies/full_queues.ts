@@ -5,7 +5,7 @@ import type { Millis } from "../../../base/core/mod.ts";
 const SHORTEST_PAUSE_MS = 1_000;
 /** The longest pause, and so the longest that a job stays delayed once there is room. */
 const LONGEST_PAUSE_MS = 30_000;
-/** A pause, as a fraction of the time that has been waited. */
+/** Between those bounds, a pause is this fraction of the time waited so far. */
 const PAUSE_FRACTION = 1 / 4;
 
 /** The pause before the next try. It grows, because each try is written to the Raft log. */

@@ -1,6 +1,7 @@
 /**
  * Runs the jobs of queues with the `replies` option: it calls the queue's service, and puts the
- * answer into the reply queue or failure queue that the job's message names.
+ * answer into the reply queue or failure queue that the job's body names. That body is a message of
+ * XATMI, the C API of Oracle Tuxedo.
  */
 import {
   type Clock,
@@ -54,7 +55,10 @@ export function wantsReplies({ replies, body, schedule }: HeldJob): boolean {
   return replies === "all" || queuesNamedBy(body).length > 0;
 }
 
-/** Runs such jobs. One log entry both ends a job and enqueues its reply, so the two are atomic. */
+/**
+ * Runs the jobs for which `wantsReplies` is true. One Raft log entry both ends a job and enqueues
+ * its reply, so the two are atomic.
+ */
 export class JobReplies {
   readonly #clock: Clock;
   readonly #client: QueueClient;
@@ -76,9 +80,13 @@ export class JobReplies {
     this.#warnings = new RateLimitedWarnings(node.ports.clock, node.events);
   }
 
-  /** Calls the service, and settles the job or throws what failed the attempt. */
+  /**
+   * Calls the service, and marks the job done or dead, or postpones it while its reply queue is
+   * full. Otherwise it throws the error that failed this attempt.
+   */
   async run(job: HeldJob, call: CallService, transact: Transact): Promise<void> {
     const replyQueue = queueNamedBy(job.body, "replyqueue");
+    // With `all`, a failure that the service returns is enqueued too, and ends the job.
     const failureQueue = job.replies === "all" ? queueNamedBy(job.body, "failurequeue") : undefined;
     for (const name of [replyQueue, failureQueue]) {
       // `replyQueues` lists the queues whose rights were confirmed when the job was enqueued.
@@ -115,6 +123,7 @@ export class JobReplies {
       const reply = await call({ ...requestOf(job.body), tx }) ?? null;
       checkSuccess(reply);
       const result = utf8Bytes(JSON.stringify(reply)) <= RESULT_BYTES ? reply : null;
+      // This does not finish the job. It only throws if the result cannot be stored.
       job.doneWith(result);
       return { result, jobs: jobsToEnqueue(replyTo(job.body, reply), target) };
     };
@@ -164,8 +173,8 @@ export class JobReplies {
   }
 
   /**
-   * Retries `end` while a queue is full or the master changes. Releasing the job instead would lose
-   * the service's answer.
+   * Retries `end`, which marks the job done or dead, while a queue is full or the master changes.
+   * Returning the job to its queue instead would lose the service's answer.
    */
   async #settleWithRetries(job: HeldJob, end: () => Promise<void>): Promise<void> {
     const since = this.#clock.now();

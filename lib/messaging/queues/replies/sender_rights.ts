@@ -4,7 +4,7 @@ import type { MembershipService } from "../../../cluster/membership/mod.ts";
 import { isLive } from "../../../cluster/membership/swim/mod.ts";
 import type { Rpc, SystemServices } from "../../../base/rpc/mod.ts";
 
-/** The system service that tells whether a principal may enqueue, as far as that member knows. */
+/** The service by which a member says whether a principal (a client or program) may enqueue. */
 const SENDER_SERVICE = "muster.queue-sender";
 /** Milliseconds to wait for a member's answer. A transaction's commit may be delayed that long. */
 const ANSWER_MS = 2_000;

@@ -33,12 +33,16 @@ export function requestOf(message: Json): { body: Json; meta?: Fields } {
   if ("body" in descriptor) return { body: descriptor["body"] ?? null, meta };
   if (Object.keys(fields).length > 0) return { body: fields, meta };
   if ("data" in descriptor || "members" in descriptor) {
+    // The buffer's contents are only in `meta`, so `required` refuses workers that cannot read it.
     return { body: null, meta: { ...meta, required: true } };
   }
   return { body: "type" in descriptor ? fields : null, meta };
 }
 
-/** Throws for a `TPFAIL` that came as a reply, because its buffer was too long for an error. */
+/**
+ * Throws if a reply is really a `TPFAIL`. A failure is sent as a reply when its buffer is too long
+ * to fit in an error.
+ */
 export function checkSuccess(reply: Json): void {
   const { failed, urcode = 0 } = descriptorOf(reply) ?? {};
   if (failed !== true) return;
@@ -46,7 +50,7 @@ export function checkSuccess(reply: Json): void {
   throw ClusterError.from({ code: SERVICE_FAILED, message, details: { body: reply } });
 }
 
-/** The job that carries a service's reply to `message`. */
+/** The job that carries a service's reply to `message`. `urcode` is XATMI's user return code. */
 export function replyTo(message: Json, reply: Json, urcode?: Json): NewJob {
   const request = descriptorOf(message) ?? {};
   const buffer = descriptorOf(reply) ?? describe(reply, request);
@@ -80,6 +84,7 @@ function describe(reply: Json, request: Fields): Fields {
   if (!isJsonObject(reply)) {
     return { type: typeof reply === "string" ? "STRING" : "JSON", body: reply };
   }
+  // FML32 and UBF buffers have named fields, as do C structs, whose name is in `subtype`.
   const hasFields = request["type"] === "FML32" || request["type"] === "UBF" ||
     "subtype" in request;
   return hasFields ? pick(request, ["type", "as", "subtype"]) : { type: "JSON" };

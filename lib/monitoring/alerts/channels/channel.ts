@@ -12,7 +12,7 @@ import {
 
 /** A destination for alerts. It is stored as a secret. */
 export interface Channel {
-  /** The format. */
+  /** The message format, or `heartbeat` for regular pings to an uptime monitor. */
   readonly kind: ChannelKind;
   /** The address, with any credentials. */
   readonly url: string;
@@ -91,7 +91,7 @@ export function credentialsOf(url: URL): { user: string; pass: string } | undefi
   return { user: decode(url.username), pass: decode(url.password) };
 }
 
-/** The options in an SMTP URL. */
+/** The options in an SMTP URL. `isPlain` means without TLS. */
 export function mailOptionsOf(url: URL): { from: string; to: string[]; isPlain: boolean } {
   // `URLSearchParams` would decode the plus sign in an address like ops+a@example.com as a space.
   const options = new URLSearchParams(url.search.replaceAll("+", "%2B"));

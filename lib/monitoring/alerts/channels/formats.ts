@@ -16,7 +16,10 @@ import { textOf, titleOf } from "./text.ts";
 const SUPPRESS_EMBEDS = 1 << 2;
 const NTFY_PRIORITY = { default: 3, high: 4 };
 
-/** The URL and the JSON body to post. A heartbeat has no body, and is sent as a `GET`. */
+/**
+ * The URL and the JSON body to post. A heartbeat, which pings an uptime monitor, has no body, and
+ * is sent as a `GET`.
+ */
 export function requestOf(channel: Channel, message: Message): { url: URL; body?: object } {
   const url = new URL(channel.url);
   const title = titleOf(message);
@@ -61,7 +64,7 @@ export function requestOf(channel: Channel, message: Message): { url: URL; body?
       return { url, body: { text: codeBlockOf(message) } };
     case "telegram": {
       // A URL copied from an example may have `text` or `parse_mode` in its query. The options move
-      // to the body, where the first is overwritten and the second is left out.
+      // to the body, where `text` is overwritten and `parse_mode` is left out.
       const { parse_mode: _markup, ...options } = Object.fromEntries(url.searchParams);
       url.search = "";
       return { url, body: { ...options, text: textOf(message, CHAT_TEXT_BYTES) } };

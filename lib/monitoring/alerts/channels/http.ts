@@ -24,7 +24,7 @@ const FAILED_ANSWERS: readonly { pattern: RegExp; meaning: string }[] = [
   },
   { pattern: /^\{\s*"errcode"\s*:\s*-?[1-9]/, meaning: "its reply reports a failure" },
 ];
-/** Matches `"ok": false`. That is a failure from a chat, but a custom webhook may not mean one. */
+/** Matches `"ok": false`. From a chat service that is a failure; from other URLs, a warning. */
 const NEGATIVE_ANSWER = /^\{[^{]*"(?:ok|success)"\s*:\s*false/;
 /** Matches HTML. It suggests a wrong URL, but only warns, since some webhooks reply with a page. */
 const WEB_PAGE = /^<(?:!doctype html|html)/i;

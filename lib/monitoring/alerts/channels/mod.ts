@@ -1,6 +1,6 @@
 /**
- * Delivers one message to one channel. Errors are in our own words, since those of a runtime or a
- * server may quote the URL or the password.
+ * Delivers one alert message to one channel, such as a chat or a mailbox. Errors have fixed texts,
+ * since those of Deno or a server may quote the URL or the password.
  *
  * | owns                                   | file                |
  * |----------------------------------------|---------------------|

@@ -71,7 +71,7 @@ const RECEIVERS: readonly Receiver[] = [{
   advice: `Mail needs ${MAIL_FORM}, or smtps:// for port 465`,
 }];
 
-/** Chats whose own format we do not send. */
+/** The services whose message format is not supported, by host name. */
 const UNSUPPORTED: Readonly<Record<string, string>> = {
   "oapi.dingtalk.com": "DingTalk",
   "open.feishu.cn": "Feishu",
@@ -81,6 +81,7 @@ const UNSUPPORTED: Readonly<Record<string, string>> = {
 };
 
 const SLACK_WORKFLOW = /^hooks\.slack(-gov)?\.com\/(triggers|workflows)\//;
+// The URLs of uptime monitors, which expect regular pings (heartbeats) instead of messages.
 const HEALTHCHECKS = /^hc-ping\.com\/|\/ping\/[\da-f-]{36}(\/|$)/;
 const UPTIME_KUMA = /\/api\/push\/[a-z\d]{10}([a-z\d]{22})?$/i;
 const OTHER_MONITORS =

@@ -21,8 +21,8 @@ import {
 
 /**
  * Returns an item for each root cause that is due, which also lists the problems and events that it
- * caused. The first alert normally waits until the problem has lasted for a while. Events are sent
- * immediately, though, so a problem that caused one skips that delay.
+ * caused. The first alert normally waits until the problem has lasted for a while. Events, such as
+ * a failover, are sent immediately, though, so a problem that caused one skips that delay.
  */
 export function firingItems(
   entries: readonly Tracked[],
@@ -32,7 +32,7 @@ export function firingItems(
 ): Item[] {
   const tracked = new Map(entries.map((entry) => [entry.id, entry]));
   const byCause = Map.groupBy<string | undefined, Finding>(problems, ({ cause }) => cause);
-  const staysCritical = ({ id }: Finding) =>
+  const hasStayedCritical = ({ id }: Finding) =>
     elapsed(tracked.get(id)?.criticalSince, now) >= WAIT_MS;
   const roots = byCause.get(undefined) ?? [];
   // When one reminder is due, all are sent, so that they make a single daily message.
@@ -47,7 +47,7 @@ export function firingItems(
     const isFiring = entry.sent === null
       ? caused.length > 0 ||
         entry.countedMs + elapsed(entry.countsSince, now) >= alertDelayMs(entry)
-      : hasSpread(entry.sent, [root, ...effects].filter(staysCritical), now);
+      : hasSpread(entry.sent, [root, ...effects].filter(hasStayedCritical), now);
     if (isFiring) return itemOf("firing", root, entry.since, effects);
     if (hasRelapsed(entry, now)) {
       const message = `${root.message} (again, for ${formatAge(elapsed(entry.since, now))})`;
@@ -70,12 +70,14 @@ function hasRelapsed({ sent, since, countsSince }: Tracked, now: number): boolea
 /**
  * Whether a problem should alert again because it has taken down more applications or members
  * ("victims"). If earlier alerts named all of them, they are flapping, and the alert backs off
- * exponentially. A victim that was never reported waits at most `MESSAGE_INTERVAL_MS`.
+ * exponentially. If one of them has never been reported, the backoff is capped at
+ * `MESSAGE_INTERVAL_MS`.
  */
 function hasSpread(sent: Sent, lasting: readonly Finding[], now: number): boolean {
   const added = victimsOf(lasting).filter((victim) => !sent.victims.includes(victim));
   if (added.length === 0) return false;
-  // Once `reported` is full, it may have dropped names, so every victim counts as a repeat.
+  // `reported` lists the victims of all earlier alerts. Once it is full, it may have dropped names,
+  // so every victim counts as a repeat.
   const isRepeat = sent.reported.length >= TRACKED ||
     added.every((victim) => sent.reported.includes(victim));
   const backoffMs = flapBackoffMs(sent.count - 1);

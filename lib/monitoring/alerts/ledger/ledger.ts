@@ -59,7 +59,7 @@ export function afterTakeover(ledger: Ledger, now: number): Ledger {
   return { ...ledger, tracked };
 }
 
-/** Whether a silence covers a subject. */
+/** Whether an operator has silenced the alerts about a subject, such as a member or a program. */
 export function isSilenced(silences: readonly Silence[], about: Subject, now: number): boolean {
   return silences.some(({ subject, until }) =>
     now < until && (subject === null || subject === about.name || subject === about.app)
@@ -82,12 +82,13 @@ export function advance(
   const now = list.time;
   const isMuted = ({ subject }: Pick<Finding, "subject">) => isSilenced(silences, subject, now);
   const { mutedEvents, events } = newEvents(before, list, isMuted);
+  // A problem does not alert while planned work, such as a deploy, explains it.
   const problems = list.problems.filter((each) => !isMuted(each) && each.planned === undefined);
   const ledger: Ledger = {
     ...withEvents(before, mutedEvents),
     tracked: track(before.tracked, list, isMuted),
     ends: before.ends.filter(({ at }) => now - at < FLAP_MEMORY_MS),
-    // Urgent messages bypass the rate limit, so the delay that they cause for others is capped.
+    // Urgent messages spend tokens even when the bucket is empty. This cap cancels that debt.
     restedAt: Math.min(before.restedAt, now + MESSAGE_BURST * MESSAGE_INTERVAL_MS),
   };
 

@@ -3,13 +3,19 @@
 /** Milliseconds that a problem must last before it alerts: restarts and elections take less. */
 export const WAIT_MS = 60_000;
 /**
- * Milliseconds that a problem must outlast its reported cause before it alerts by itself: a crash
- * loop takes two minutes to clear.
+ * Milliseconds that a problem gets to clear once its cause, which has alerted, is over. After that
+ * it alerts by itself. A crash loop takes two minutes to clear.
  */
 export const RECOVERY_WAIT_MS = 180_000;
-/** Milliseconds between short outages within which their durations add up, as in a reboot loop. */
+/**
+ * Milliseconds for which a problem that cleared before its alert is remembered. If it returns by
+ * then, its durations add up towards `WAIT_MS`, so that a reboot loop alerts.
+ */
 export const RELAPSE_MS = 300_000;
-/** Percent of the time between outages that is taken off their sum, so rare ones never add up. */
+/**
+ * Percent of the time between two outages that is subtracted from their summed duration, so that
+ * rare, short outages never alert.
+ */
 export const DECAY_PERCENT = 10;
 /** Milliseconds that a problem must be gone to be resolved: a program runs between its crashes. */
 export const CLEAR_MS = 30_000;
@@ -23,7 +29,10 @@ export const LONGEST_CLEAR_MS = 6 * 3_600_000;
 export const FLAP_MEMORY_MS = 86_400_000;
 /** Milliseconds between reminders: more frequent ones get ignored. */
 export const REMINDER_MS = 86_400_000;
-/** Milliseconds that an unresolved problem must be back to alert again: longer than a reboot. */
+/**
+ * Milliseconds that a problem must last to alert again, if it cleared and returned before its
+ * resolution was sent. A reboot takes less.
+ */
 export const REPEAT_WAIT_MS = 180_000;
 /** Milliseconds up to which `REPEAT_WAIT_MS` doubles: an hour's outage always deserves an alert. */
 export const LONGEST_REPEAT_WAIT_MS = 3_600_000;
@@ -33,11 +42,11 @@ export const MESSAGE_BURST = 6;
 export const MESSAGE_INTERVAL_MS = 600_000;
 /** Entries in each of the ledger's lists: with the etcd backend, they must all fit in one key. */
 export const TRACKED = 384;
-/** Tracked problems with one code, so that failing programs leave room for a dead host. */
+/** Tracked problems of one kind (`code`), so that failing programs leave room for a dead host. */
 export const TRACKED_PER_CODE = 64;
 /** Problems that one message describes. For the rest, it gives only their number. */
 export const MESSAGE_ITEMS = 10;
-/** Effects that a message lists under each problem: `muster status` shows the rest. */
+/** Consequences that a message lists under each problem: `muster status` shows the rest. */
 export const ITEM_EFFECTS = 5;
 /** Characters of one line in a message, so that a problem with its effects fits any channel. */
 export const LINE_CHARACTERS = 240;

@@ -18,13 +18,13 @@ export interface Item {
   readonly since: number;
   /** When it ended, if it has. */
   readonly endedAt?: number;
-  /** Set if it has ended only because its member is no longer in the cluster. */
+  /** Set if it has ended only because its member was removed, or expired from the member list. */
   readonly outcome?: "removed" | "forgotten";
   /** A one-line description. */
   readonly message: string;
-  /** The command to run next. */
+  /** The command that the operator should run next. */
   readonly next: string | null;
-  /** A line for each problem that it causes or, once it has ended, has left behind. */
+  /** A line for each problem that it has caused. A resolution lists those that remain. */
   readonly effects: readonly string[];
 }
 
@@ -84,7 +84,7 @@ export function effectLines(effects: readonly Finding[]): string[] {
   return lines;
 }
 
-/** Whether something is down. */
+/** Whether a problem or event is critical, which means that something is down. */
 export function isCritical({ severity }: Pick<Finding, "severity">): boolean {
   return severity === "critical";
 }

@@ -64,7 +64,7 @@ export class Outbox {
     return message && { ...message, dropped };
   }
 
-  /** Records a delivery. Tests and heartbeats count too, although they are never queued. */
+  /** Records a delivery. Test messages and heartbeat pings count too, but are never queued. */
   delivered(name: string, message: Message, now: number): void {
     const { waiting, dropped } = this.recipient(name);
     this.#update(name, {
