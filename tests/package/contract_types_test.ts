@@ -11,7 +11,10 @@ Deno.test("tsc finds mistakes against a contract, and says what the manual quote
   );
   const manual = await Deno.readTextFile(new URL("docs/contracts.md", TOP));
   const quoted = [...manual.matchAll(/^(cluster\.call.*)\n((?: {2}.*\n)+)/gm)];
-  await Deno.writeTextFile(`${cwd}/cases.mts`, cases.replace("../../lib/mod.ts", "@muster/muster"));
+  await Deno.writeTextFile(
+    `${cwd}/cases.mts`,
+    cases.replace("../../../lib/mod.ts", "@muster/muster"),
+  );
   await Deno.writeTextFile(
     `${cwd}/quoted.mts`,
     `import { connect, defineContract, typeOnly } from "@muster/muster/client";
