@@ -120,7 +120,8 @@ async function queryHealth(
     const timeoutMs = Math.min(leftMs, quorumReadMs(profile));
     // Any key will do: a linearizable read needs a fresh response from a majority.
     const body: Json = { op: "get", key: "health" };
-    // A voter may be relaying for the node that is checked. The read must still go to that node.
+    // An observer must not see an admin token, so the client may be connected through a voter. The
+    // read must still go to the node that is checked.
     const relayed = id === client.node.id ? {} : { node: id };
     const error = await client.call({ service: KEY_VALUE_SERVICE, body, timeoutMs, ...relayed })
       .then(() => undefined, (thrown) => ClusterError.from(thrown));
@@ -152,8 +153,8 @@ async function queryHealth(
 }
 
 /**
- * The reasons why the optional requirements of `check` are not met. They catch a node that has just
- * restarted: it regains its vote only after a second or two, and its programs must start.
+ * The reasons why the optional requirements of `check` are not met. A node that has just restarted
+ * can pass the quorum read before it counts as a live voter, and before its programs are ready.
  */
 async function unmetRequirements(
   access: ClusterAccess,
@@ -177,7 +178,8 @@ async function unmetRequirements(
   // still report which program is not ready.
   const programs = await askServing(access, node, { op: "ps" }, CALL_TIMEOUT_MS).then(readPrograms)
     .catch((error: ClusterError) => {
-      // The token may lack the right to ask, and an older node may not support the request.
+      // Only a missing reply counts as unhealthy. Other errors are ignored: the token may lack the
+      // permission, and an older node may not support the request.
       if (error.code === "TIMEOUT" || error.code === "UNREACHABLE") missing.push(error.message);
       return [];
     });

@@ -97,8 +97,8 @@ export const OPERATIONS: Record<string, Scenario> = {
   },
 
   /**
-   * A standby is down during an undeploy, and then boots alone with stale data. When the database
-   * is created again, it must still have every row.
+   * A standby misses some writes and an undeploy, and boots while no other copy runs. The recreated
+   * database must not start from its stale data. The scenario runner checks for lost rows.
    */
   async undeploy(lab, { asynchronous }) {
     const powerOn = await lab.powerOff(asynchronous);
@@ -179,7 +179,8 @@ export const OPERATIONS: Record<string, Scenario> = {
 
   /**
    * Two hosts are lost for good. The cluster is rebuilt from the synchronous standby, which crashed
-   * just after a switchover began a new PostgreSQL timeline.
+   * just after a switchover began a new PostgreSQL timeline. Ordinary crash recovery would miss
+   * that timeline, and lose its commits.
    */
   async "lose-two"(lab) {
     await lab.run("muster postgres switchover db");
@@ -234,7 +235,9 @@ export const OPERATIONS: Record<string, Scenario> = {
     await lab.run("muster undeploy wiki; muster undeploy old");
   },
 
-  /** Restores a backup. Only rows that were acknowledged before the backup must survive. */
+  /**
+   * Restores a backup. Rows acknowledged before the backup must survive; later ones may be lost.
+   */
   async restore(lab) {
     const repository = await Deno.makeTempDir({ prefix: "muster-backups-" });
     await using _ = { [Symbol.asyncDispose]: () => Deno.remove(repository, { recursive: true }) };

@@ -114,7 +114,8 @@ test("the maintenance page needs the password, and a missing secret admits nobod
 });
 
 // During a switch of versions, the previous one (`standby`) gets the requests that the new one
-// cannot answer. Here route 0 is the previous version, and route 1 the new, public one.
+// cannot answer. Routes are numbered as they open: 0 is the previous version, and 1 the new one,
+// which needs no password.
 test("a request falls back to a protected previous version only with the password", async () => {
   await using worker = await startWorker("private");
   await using proxy = new Proxy({ waitMs: 1 });

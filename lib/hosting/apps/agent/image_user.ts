@@ -3,8 +3,9 @@ import { posix } from "node:path";
 import { type ImageUser, isWithin } from "../../../base/core/mod.ts";
 
 /**
- * The user id if the image suggests no user other than root. The sandbox has only one user, so as
- * root, an entrypoint that restarts itself through `gosu` to drop privileges would loop for ever.
+ * The user id if the image suggests no user other than root. It is not 0, because `setuid` does
+ * nothing in the sandbox: an entrypoint that restarts itself through `gosu` until it is no longer
+ * root would loop for ever.
  */
 const DEFAULT_ID = 1_000;
 /** The name that we add to `/etc/passwd` or `/etc/group` for an id that the image lacks. */
@@ -45,8 +46,8 @@ export function chooseUser(
   // An image that expects root keeps its files in `/root`. If a volume is mounted there, the user
   // who replaces root needs the same home, or the files would be written outside the volume.
   const hasRootVolume = accounts.resolved.some((path) => isWithin(path, "/root"));
-  // The entrypoint may itself switch to the account with `DEFAULT_ID`. If that account's home
-  // overlaps a volume, the data belongs there, so the home must not change.
+  // The fallback user, `DEFAULT_ID`, also gets `/root` as its home, unless its own home overlaps a
+  // volume. The image then keeps its data there, so that home must stay.
   const keepsOwnHome = chosen !== undefined || overlapsVolume(accounts, ownHome);
   const usesRootHome = wanted === undefined && expectsRoot && (hasRootVolume || !keepsOwnHome);
   const home = usesRootHome ? "/root" : ownHome || "/";

@@ -56,7 +56,8 @@ export class MajorityWatch {
     const isLost = this.#isVoter(node.id) && !await this.#reachesMajority();
     const shouldDefer = isLost && !this.#ledger.tracked[0]?.sent &&
       await this.#isReportedByAnother();
-    // Another voter reports this outage, so its duration must not count towards a later alert here.
+    // Another voter reports this outage, so forget it. The ledger adds up short outages, and would
+    // otherwise alert too early for the next one.
     if (shouldDefer) this.#ledger = { ...this.#ledger, tracked: [] };
     const time = Math.floor(node.ports.clock.wallTime());
     const problems = isLost ? [this.#problem()] : [];
@@ -72,7 +73,10 @@ export class MajorityWatch {
     if (isDelivered) await this.#file.update(ledger.tracked.find(({ sent }) => sent));
   }
 
-  /** With the etcd backend (`stateIn` is set), every member that may vote counts as a voter. */
+  /**
+   * With the etcd backend (`stateIn` is set), there are no Raft voters, so every member that was
+   * admitted as a voter counts.
+   */
   #isVoter(id: NodeId): boolean {
     const { consensus, keys } = this.#dependencies;
     return consensus.stateIn === undefined ? consensus.view.voters.includes(id) : keys.mayVote(id);

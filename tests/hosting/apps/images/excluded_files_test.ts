@@ -20,7 +20,7 @@ interface Case {
   readonly path: string;
   /** Its contents in the project. The default is a secret. */
   readonly local?: string;
-  /** Its path in the image, with one character for each byte. The default is under `app/`. */
+  /** Its path in the image, as UTF-8 bytes in a Latin-1 string. The default is under `app/`. */
   readonly stored?: string;
   /** Its contents in the image, if they differ. */
   readonly contents?: string;

@@ -75,7 +75,7 @@ export async function createMember({ restic, isIsolated }: Setup): Promise<Membe
   const startCommand = processes.startCommand.bind(processes);
   const intercept: typeof startCommand = async (start, events) => {
     const env = { PATH: `${dirname(restic)}:/usr/bin:/bin` };
-    // The member's search for restic must find the version under test.
+    // The member probes for restic with `command -v`. This `PATH` finds the version under test.
     if (start.isProbe) return await startCommand({ ...start, env }, events);
     if (start.command.includes("backup")) {
       member.reads++;

@@ -32,7 +32,7 @@ export async function checkListening(
   if (sockets.some(({ port }) => port === listen)) {
     return `it listens on port ${listen} only at localhost: in an image, listen on 0.0.0.0`;
   }
-  // pasta itself listens on the ports that lead out to the host.
+  // Omit the ports that pasta forwards to the host: those sockets are not the program's.
   for (const { port, inside = port } of network.reachable()) open.delete(inside);
   const others = [...open].slice(0, NAMED_PORTS).join(", ");
   const advice = others && `, but on ${others}: set "listen"`;

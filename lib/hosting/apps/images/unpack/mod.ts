@@ -5,7 +5,8 @@
  *     blob ─ decompress.ts ─ tar_reader.ts ─ layer_tree.ts ─ tar_writer.ts ─ `tar` in a sandbox
  *
  * `tar` sees only headers that we wrote, so each entry is checked and counted before it reaches the
- * disk. `unpack_layer.ts` joins the stages, and `owners.ts` finds who owned a directory.
+ * disk. `unpack_layer.ts` joins the stages, and `owners.ts` looks up a directory's owner in the
+ * image.
  *
  * Unlike with Podman, a single user owns every unpacked file and can read and write it. The layer's
  * devices, set-id bits and extended attributes are dropped.

@@ -85,7 +85,8 @@ export function prepareCopy(path: string): string {
  * Copies a file with its holes and attributes. Stops early once `isWanted` returns false.
  *
  * `Deno.copyFile` cannot be used, because it opens and closes the source before it copies. Closing
- * any descriptor of a file releases the process's POSIX locks on it, such as SQLite's.
+ * any descriptor of a file releases the process's POSIX locks on it, and `sqlite.ts` must hold its
+ * lock throughout the copy.
  */
 export function copyFile(path: string, isWanted: () => boolean = () => true): void {
   using source = Deno.openSync(`data/${path}`);
@@ -127,7 +128,8 @@ export function keepAttributes({ mode, uid, gid, mtime }: Deno.FileInfo, path: s
   try {
     Deno.chownSync(path, uid, gid);
   } catch {
-    // Only root outside a sandbox may change owners. In other cases all files have one owner.
+    // Only root outside a sandbox may change owners. Without root or in a sandbox, all of a
+    // volume's files have one owner, so the error is harmless.
   }
   if (mtime && !Number.isNaN(mtime.getTime())) Deno.utimeSync(path, mtime, mtime);
   Deno.chmodSync(path, Number(mode) & 0o7777);
