@@ -33,7 +33,8 @@ export function failuresIn(lines: readonly string[]): string[] {
   const plain = lines.map((line) => stripVTControlCharacters(line));
   const report = plain.findIndex((line) => FAILURE_REPORT.test(line));
   const start = report === -1 ? lines.length - CRASH_LINES : report;
-  return lines.filter((_, index) => index >= start || FAILED_TEST.test(plain[index] ?? ""));
+  const isFailure = (line: string): boolean => FAILED_TEST.test(line) || EARLY_EXIT.test(line);
+  return lines.filter((_, index) => index >= start || isFailure(plain[index] ?? ""));
 }
 
 /** Adds up the summaries of several runs, as in `24 passed, 0 failed, 1 ignored`. */

@@ -38,3 +38,9 @@ Deno.test("a batch fails if one of its files exits or is killed while it loads",
       assertEquals(hasPassed, code === "", lines.join("\n"));
     }
   }));
+
+Deno.test("the short output has an early exit, even if many tests pass after it", () => {
+  const note = "exited from outside any test";
+  const passes = Array<string>(20).fill("passes ... ok (1ms)");
+  assertEquals(failuresIn([note, ...passes, "ok | 20 passed | 0 failed (20ms)"])[0], note);
+});
