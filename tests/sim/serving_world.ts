@@ -96,8 +96,8 @@ export class ServingWorld {
   async serve(member: SimMember): Promise<void> {
     const { run } = Programs.prototype;
     const found = (programs: Programs) => this.#programs.set(member.number, programs);
-    // What a file does to them is asked for at the node's own machine: nothing else leads there.
     using _restore = { [Symbol.dispose]: () => void (Programs.prototype.run = run) };
+    // A node does not expose its `Programs`, so this patch captures the instance.
     Programs.prototype.run = function (plan) {
       found(this);
       return run.call(this, plan);

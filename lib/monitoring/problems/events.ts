@@ -9,7 +9,7 @@ import { programSubject } from "./program_rules.ts";
 import { command, problemId } from "./symptom.ts";
 import { volumeSubject } from "./volume_rules.ts";
 
-/** An application's events, however old. A `cause` may name a problem that no longer exists. */
+/** An application's events, however old. A `cause` may name a problem that does not exist. */
 export function eventsOf(app: AppView, now: number): ProblemEvent[] {
   return [...failovers(app), ...firstCronFailures(app), ...rolloutFailures(app, now)];
 }

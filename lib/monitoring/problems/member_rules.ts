@@ -39,7 +39,8 @@ export function downMembers(reports: Reports): Symptom[] {
     ...down(member.name, text),
     since: reports.stateSince.get(member.id) || undefined,
   });
-  // A member is `superseded` if it is gone and a later member has taken its name.
+  // A member is `superseded` if it is gone and a later member has taken its name. For a voter, that
+  // member must have the same address too.
   const listed = reports.view.members.filter(({ removed, superseded }) => !removed && !superseded);
   return [
     ...listed.filter(({ state }) => state === "dead").map((each) => ({

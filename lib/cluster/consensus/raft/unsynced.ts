@@ -25,8 +25,7 @@ export interface Write {
 }
 
 /**
- * The writes that are being synced to disk, oldest first, and the
- * messages that wait for them.
+ * The writes that are being synced to disk, oldest first, and the messages that wait for them.
  *
  * To its receiver, a held message is the same as one that was sent after a blocking write and then
  * delayed, which Raft tolerates.

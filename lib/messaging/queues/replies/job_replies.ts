@@ -86,7 +86,7 @@ export class JobReplies {
    */
   async run(job: HeldJob, call: CallService, transact: Transact): Promise<void> {
     const replyQueue = queueNamedBy(job.body, "replyqueue");
-    // With `all`, a failure that the service returns is enqueued too, and ends the job.
+    // With `all`, a `TPFAIL` that has a buffer is enqueued too, and marks the job dead.
     const failureQueue = job.replies === "all" ? queueNamedBy(job.body, "failurequeue") : undefined;
     for (const name of [replyQueue, failureQueue]) {
       // `replyQueues` lists the queues whose rights were confirmed when the job was enqueued.
