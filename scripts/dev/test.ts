@@ -58,7 +58,8 @@ try {
 } finally {
   await Deno.remove(directory, { recursive: true });
 }
-Deno.exitCode = printTotal();
+// The deadline's timer would keep this process alive.
+Deno.exit(printTotal());
 
 /** Runs three sets of tests side by side, so that no core idles while tests wait. */
 async function runSlow(): Promise<void> {

@@ -44,3 +44,12 @@ Deno.test("the short output has an early exit, even if many tests pass after it"
   const passes = Array<string>(20).fill("passes ... ok (1ms)");
   assertEquals(failuresIn([note, ...passes, "ok | 20 passed | 0 failed (20ms)"])[0], note);
 });
+
+Deno.test("the runner prints two lines for passing tests, and exits", async () => {
+  const { code, stdout } = await new Deno.Command(Deno.execPath(), {
+    args: ["run", "-A", "scripts/dev/test.ts", "--shard=1/5000"],
+    signal: AbortSignal.timeout(60_000),
+  }).output();
+  assertMatch(new TextDecoder().decode(stdout), /^Running 1 .*\nTests ok: [1-9].*\n$/);
+  assertEquals(code, 0);
+});
