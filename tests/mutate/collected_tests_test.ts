@@ -43,3 +43,15 @@ Deno.test("a test fails by itself, by a step, or by taking too long", async () =
   }
   assertEquals(outcomes, ["failed", "failed", "failed", "failed", "passed", "timed out"]);
 });
+
+Deno.test("afterEach hooks run after each collected test, also after a failure", async () => {
+  const tests: CollectedTest[] = [];
+  const test = collector(tests);
+  const events: string[] = [];
+  test("passes", () => {});
+  test.afterEach(() => void events.push("hook"));
+  test("fails", () => Promise.reject(new Error("no")));
+  test.ignore("is left out", () => {});
+  for (const each of tests) events.push(await outcomeOf(each, 60_000));
+  assertEquals(events, ["hook", "passed", "hook", "failed"]);
+});

@@ -17,6 +17,15 @@ export interface CollectedTest {
  * that each can be run as often as there are slips.
  */
 export function collector(tests: CollectedTest[]): typeof Deno.test {
+  const afterEachHooks: (() => unknown)[] = [];
+  const afterEach = (hook: () => unknown): void => void afterEachHooks.push(hook);
+  const withHooks = (run: Run): Run => async (...args) => {
+    try {
+      await run(...args);
+    } finally {
+      for (const hook of afterEachHooks) await hook();
+    }
+  };
   const register = (...given: unknown[]) => {
     const options = Object.assign({}, ...given.filter((each) => typeof each === "object")) as {
       name?: string;
@@ -25,7 +34,8 @@ export function collector(tests: CollectedTest[]): typeof Deno.test {
     };
     const run = given.find((each) => typeof each === "function") as Run | undefined ?? options.fn;
     const name = given.find((each) => typeof each === "string") ?? options.name ?? run?.name;
-    if (run !== undefined && options.ignore !== true) tests.push({ name: String(name), run });
+    if (run === undefined || options.ignore === true) return;
+    tests.push({ name: String(name), run: withHooks(run) });
   };
   const each = (cases: readonly unknown[]) => (name: string, ...given: unknown[]) => {
     const run = given.pop() as Run;
@@ -34,7 +44,11 @@ export function collector(tests: CollectedTest[]): typeof Deno.test {
       register(name, ...given, (context: unknown) => run(...values, context));
     }
   };
-  return Object.assign(register, { each }) as unknown as typeof Deno.test;
+  return Object.assign(register, {
+    each,
+    afterEach,
+    ignore: () => {},
+  }) as unknown as typeof Deno.test;
 }
 
 /** What was thrown where nobody waits for it, since a test began. */
