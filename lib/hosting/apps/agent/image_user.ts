@@ -46,8 +46,8 @@ export function chooseUser(
   // An image that expects root keeps its files in `/root`. If a volume is mounted there, the user
   // who replaces root needs the same home, or the files would be written outside the volume.
   const hasRootVolume = accounts.resolved.some((path) => isWithin(path, "/root"));
-  // The fallback user, `DEFAULT_ID`, also gets `/root` as its home, unless its own home overlaps a
-  // volume. The image then keeps its data there, so that home must stay.
+  // Without such a volume, only the fallback user, `DEFAULT_ID`, gets `/root` as its home. It keeps
+  // its own home if that overlaps a volume, because the image stores its data there.
   const keepsOwnHome = chosen !== undefined || overlapsVolume(accounts, ownHome);
   const usesRootHome = wanted === undefined && expectsRoot && (hasRootVolume || !keepsOwnHome);
   const home = usesRootHome ? "/root" : ownHome || "/";
