@@ -8,7 +8,13 @@ import {
   relayedRequests,
   type RequestTarget,
 } from "../cluster/admin/mod.ts";
-import { APP_FIELDS_0_6_GATE, APP_FIELDS_GATE, APP_TABLE, Apps } from "../hosting/apps/mod.ts";
+import {
+  APP_FIELDS_0_6_GATE,
+  APP_FIELDS_0_7_GATE,
+  APP_FIELDS_GATE,
+  APP_TABLE,
+  Apps,
+} from "../hosting/apps/mod.ts";
 import { Bootstrap, OtherClusters, Reception } from "../cluster/bootstrap/mod.ts";
 import { type Leadership, VoterNames } from "../cluster/consensus/mod.ts";
 import { MembershipService } from "../cluster/membership/mod.ts";
@@ -89,6 +95,7 @@ export const OWN_TABLES: readonly TableKind[] = [
   HOLD_TABLE,
   DEQUEUE_GATE,
   APP_FIELDS_0_6_GATE,
+  APP_FIELDS_0_7_GATE,
   REPLIES_GATE,
 ];
 

@@ -25,6 +25,7 @@ export const CAPABILITIES = [
   "apps-0.5",
   "transactions-0.5",
   "apps-0.6",
+  "apps-0.7",
 ] as const;
 
 /** The name of a protocol extension. */

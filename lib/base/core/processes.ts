@@ -69,6 +69,32 @@ export interface Isolation {
   readonly keepsProcessIds?: boolean;
   /** Replaces the host's system directories: see {@linkcode Processes.enableImages}. */
   readonly image?: ImageRoot;
+  /** The name of its {@linkcode ProcessFence}. It does not start unless that has a lease. */
+  readonly fence?: string;
+}
+
+/**
+ * The sandboxes that can write the same files, whichever code started them. Each is killed when
+ * the fence's lease ends, even if we are frozen, and at once if we die.
+ */
+export interface ProcessFence extends Disposable {
+  /** Whether none of its processes is left. */
+  readonly isEmpty: boolean;
+  /**
+   * Stops all its processes, and resolves once none is inside a system call that could still write.
+   * New sandboxes wait meanwhile. They all go on after `limitMs`, whatever happens to us.
+   *
+   * @throws {Error} if they could not all be stopped in that time. They then run again.
+   */
+  pause(limitMs: number): Promise<ProcessPause>;
+  /** The inode numbers of the files that its processes have mapped shared and could write. */
+  mappedInodes(): Promise<ReadonlySet<string>>;
+}
+
+/** A pause of the processes of a {@linkcode ProcessFence}. */
+export interface ProcessPause {
+  /** Ends it. Resolves to whether no process has run since it began. It may be called again. */
+  resume(): Promise<boolean>;
 }
 
 /** A container image as the root of a sandbox. Each process gets a writable layer of its own. */
@@ -297,6 +323,8 @@ export interface Processes {
    * @throws {ClusterError} `NOT_PERMITTED`, with the cause and the fix.
    */
   isolate?(data: string, options: IsolationOptions): Promise<readonly string[]>;
+  /** Enables `Isolation.fence` for a name, until the result is disposed of. */
+  openFence?(name: string, lease: ProgramLease): ProcessFence;
   /**
    * Tries a sandbox in an image, and enables `Isolation.image`. Only a success is remembered.
    *

@@ -18,6 +18,9 @@ export const APP_FIELDS_GATE: TableKind = /* @__PURE__ */ featureGate("appfields
 /** Likewise for version 0.6.0. */
 export const APP_FIELDS_0_6_GATE: TableKind = /* @__PURE__ */ featureGate("appfields6");
 
+/** Likewise for version 0.7.0. */
+export const APP_FIELDS_0_7_GATE: TableKind = /* @__PURE__ */ featureGate("appfields7");
+
 /** A change of the release table. */
 export type AppCommand = WriteCommand | DrainCommand;
 

@@ -39,6 +39,7 @@
  */
 export {
   APP_FIELDS_0_6_GATE,
+  APP_FIELDS_0_7_GATE,
   APP_FIELDS_GATE,
   APP_TABLE,
   type AppCommand,

@@ -43,6 +43,7 @@ import { APPLICATION_BYTES, IMAGE_DAEMON_START_MS, NOTED_VARIABLES } from "./lim
 import { checkPrivatePorts } from "./private_ports.ts";
 import { releasePath } from "./release_paths.ts";
 import { checkReplicas } from "./replica_rules.ts";
+import { checkStandby, type StandbyOptions } from "./standby_rules.ts";
 import { checkVolumes } from "./volume_rules.ts";
 
 /** A validated application file. It is plain JSON, and valid as an application file again. */
@@ -59,6 +60,8 @@ export interface Application extends ImageFields {
   readonly uses?: readonly string[];
   /** The volumes by name; absent if there are none. */
   readonly volumes?: Readonly<Record<string, VolumeOptions>>;
+  /** Absent without a standby: see `standbyOptionsOf`. */
+  readonly standby?: true | Partial<StandbyOptions>;
   /** The paths of `VOLUME` that need no volume; absent if there are none. */
   readonly ephemeral?: readonly string[];
   /** Runs on every member, in the release directory. */
@@ -120,6 +123,7 @@ const MARKS = {
   environmentOf: "needsEnvironments",
   image: "needsImage",
   runtime: "needsRuntime",
+  standby: "needsStandby",
 } as const;
 
 /** Marks the programs of a release that was deployed without `admin`, in the same way. */
@@ -146,7 +150,9 @@ export function readApplication(given: unknown): Application {
   const top = new FieldReader(APPLICATION_FIELDS, file, inFile);
   const { name, hookTimeoutMs } = file;
   const used = (Object.keys(MARKS) as (keyof typeof MARKS)[])
-    .filter((field) => Object.keys(top.value(field) ?? {}).length > 0);
+    .filter((field) =>
+      field === "standby" ? file.standby : Object.keys(top.value(field) ?? {}).length > 0
+    );
   const hooks = HOOKS.flatMap((hook) => {
     const given = file[hook];
     if (file.image && hook === "migrate" && typeof given === "string") {
@@ -199,6 +205,7 @@ export function readApplication(given: unknown): Application {
   const twice = shared?.find((name) => Object.hasOwn(application.env ?? {}, name));
   if (twice !== undefined) throw top.wrong("secrets", `"env" also sets ${twice}`);
   checkCopies(programsOf(application), application.volumes);
+  checkStandby(application);
   checkReplicas(programsOf(application), application.volumes);
   checkPlacement(programsOf(application));
   checkProxySecrets(programsOf(application), shared ?? []);

@@ -42,6 +42,7 @@ import {
 import { VOLUME_COPIES } from "../../workers/mod.ts";
 import { IMAGE_SOURCE_FIELD, type ImageFields } from "./image_source.ts";
 import { releasePath } from "./release_paths.ts";
+import { STANDBY_FIELDS, type StandbyOptions } from "./standby_rules.ts";
 
 /** A directory that outlasts releases. */
 export interface VolumeOptions {
@@ -77,6 +78,8 @@ export interface ApplicationFile extends ServicesFile, ImageFields {
   uses?: readonly string[];
   /** The volumes, by name. */
   volumes?: Readonly<Record<string, VolumeOptions>>;
+  /** Whether another member keeps a copy of the volumes, and takes over. */
+  standby?: boolean | Partial<StandbyOptions>;
   /** The paths of `VOLUME` that need no volume. */
   ephemeral?: readonly string[];
   /** Runs on every member, in the release directory. */
@@ -345,6 +348,16 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     names: { ...APP_NAME, noun: "volume name" },
     since: "0.4.0",
     fields: VOLUME_FIELDS,
+  },
+  standby: {
+    schema: { type: ["boolean", "object"] },
+    expected: 'true, false, or an object like {"afterMs": 60000}',
+    description: "Copies the volumes asynchronously to another member, which takes over if " +
+      "theirs fails; it needs `--isolate`.",
+    default: false,
+    isApplicationOnly: true,
+    since: "0.7.0",
+    fields: STANDBY_FIELDS,
   },
   image: {
     ...IMAGE_SOURCE_FIELD,

@@ -13,6 +13,7 @@
  * | recognizing schedulers by their commands     | `schedulers.ts`        |
  * | paths that the file names in a release       | `release_paths.ts`     |
  * | validating replicated volumes (`copies`)     | `copy_rules.ts`        |
+ * | the field `standby`                          | `standby_rules.ts`     |
  * | expanding `http.domain`                      | `domain.ts`            |
  * | applying one of `environments`               | `environments.ts`      |
  * | the names that two applications share        | `shared_names.ts`      |
@@ -41,6 +42,12 @@ export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
 export { overlaps } from "./release_paths.ts";
 export * from "./schedulers.ts";
 export { sharedNames } from "./shared_names.ts";
+export {
+  defaultVolumesOf,
+  type StandbyFields,
+  type StandbyOptions,
+  standbyOptionsOf,
+} from "./standby_rules.ts";
 export { backupCommandOf, volumePathWarnings } from "./volume_rules.ts";
 export {
   copyPortsOf,

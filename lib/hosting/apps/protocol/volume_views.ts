@@ -46,6 +46,43 @@ export interface Failover {
   readonly to: string;
 }
 
+/** The asynchronous copy of an application's volumes on a second member. */
+export interface StandbyView {
+  /** The member that keeps it; `null` while there is none. */
+  readonly member: { readonly id: NodeId; readonly name: string } | null;
+  /**
+   * - `ready`: it would take over by itself.
+   * - `filling`: it waits for its first round, or for the first after `migrate`.
+   * - `behind`: it is older than `maxLossMs`, so only a command promotes it.
+   * - `away`: its member is down or silent.
+   * - `unplaced`: no other member can keep it.
+   * - `taking-over`: the holder has failed, and its lease is running out.
+   * - `undecided`: nothing runs until a command chooses a copy, as `problem` says.
+   */
+  readonly state:
+    | "ready"
+    | "filling"
+    | "behind"
+    | "away"
+    | "unplaced"
+    | "taking-over"
+    | "undecided";
+  /** The time since the moment that its files are from; `null` if unknown. */
+  readonly ageMs: number | null;
+  /** For how long the last round paused the programs; `null` if unknown. */
+  readonly pausedMs: number | null;
+  /** Why rounds fail or it cannot take over, and what to do, in one line. */
+  readonly problem?: string;
+  /** The last time that a standby took over from a holder that had failed. */
+  readonly failover?: StandbyFailover;
+}
+
+/** A promotion of a standby that may have lost writes. `from` and `to` are the two holders. */
+export interface StandbyFailover extends Failover {
+  /** Writes after this moment may be missing. In Unix milliseconds, by the old holder's clock. */
+  readonly lostSince: number;
+}
+
 /** A member's directory for a volume. */
 export interface VolumeCopyView {
   /** The member. */
@@ -86,6 +123,8 @@ export interface VolumeView {
   readonly previousCopies?: readonly PreviousCopyView[];
   /** Set for the kind `copies`. */
   readonly replication?: ReplicationView;
+  /** Set for each default volume of a live release with `standby`. It is the same for all. */
+  readonly standby?: StandbyView;
   /** The name of the member that it is being moved to. */
   readonly movingTo?: string;
   /** Why the last move failed. */

@@ -11,7 +11,12 @@ import type { MembershipService } from "../../../../cluster/membership/mod.ts";
 import { COMPENSATION_GATE } from "../../../../messaging/queues/mod.ts";
 import type { TableKind } from "../../../../cluster/state/store/mod.ts";
 import { type FieldVersion, versionedFields } from "../../../workers/configuration/mod.ts";
-import { APP_FIELDS_0_6_GATE, APP_FIELDS_GATE, APP_TABLE } from "../../app_table.ts";
+import {
+  APP_FIELDS_0_6_GATE,
+  APP_FIELDS_0_7_GATE,
+  APP_FIELDS_GATE,
+  APP_TABLE,
+} from "../../app_table.ts";
 import { copiedVolume } from "../../copies/mod.ts";
 import { type Application, APPLICATION_FIELDS, needsIsolation } from "../../config/mod.ts";
 import { staticDirectories } from "../../files/mod.ts";
@@ -27,13 +32,14 @@ const VERSIONS: Record<FieldVersion, { capability: Capability; gate: TableKind }
   "0.4.0": { capability: "operations", gate: COMPENSATION_GATE },
   "0.5.0": { capability: "apps-0.5", gate: APP_FIELDS_GATE },
   "0.6.0": { capability: "apps-0.6", gate: APP_FIELDS_0_6_GATE },
+  "0.7.0": { capability: "apps-0.7", gate: APP_FIELDS_0_7_GATE },
 };
 
 /**
  * The capabilities that are required even of approved non-voters and of members that are down, and
  * that a rollback checks as well as a deploy.
  */
-const STRICT: readonly Capability[] = ["apps-0.5", "apps-0.6"];
+const STRICT: readonly Capability[] = ["apps-0.5", "apps-0.6", "apps-0.7"];
 
 /** The operations that store nothing. */
 const READS: readonly AppRequest["op"][] = ["list", "show", "follow", "volumes", "drain-status"];

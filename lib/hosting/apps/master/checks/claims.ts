@@ -2,7 +2,13 @@
 import { posix } from "node:path";
 import { siteHosts, sitePrefix } from "../../../../base/core/mod.ts";
 import type { ProgramPlan } from "../../../workers/mod.ts";
-import { type Application, imageSourceOf, parseReference, programsOf } from "../../config/mod.ts";
+import {
+  type Application,
+  imageSourceOf,
+  parseReference,
+  programsOf,
+  standbyOptionsOf,
+} from "../../config/mod.ts";
 import { NAMED_CLAIMS, OUTPUT_LINE_CHARACTERS } from "../../limits.ts";
 
 /** One thing that a file claims. */
@@ -55,6 +61,8 @@ export function* claimsOf(
     yield* optionsOf(text, { ...backup === false && { backup }, backupTimeoutMs });
     yield* optionsOf(text, { copies: options.copies });
   }
+  // A standby takes disk space on a second member, and a failover can lose writes.
+  yield* optionsOf("a standby", standbyOptionsOf(application) ?? {});
   for (const [name, options] of Object.entries(application.queues)) {
     const { to, transactional, onePhase, replies, topics, ...limits } = options;
     const text = `the queue ${quoted(name)}`;

@@ -1,0 +1,70 @@
+/** The field `standby`, which keeps a second copy of an application's volumes on another member. */
+import { type FieldTable, milliseconds } from "../../workers/configuration/mod.ts";
+import type { VolumeOptions } from "./fields.ts";
+
+/** The long form of `standby`. */
+export interface StandbyOptions {
+  /** Milliseconds for which the volumes' member is gone before the standby takes over. */
+  readonly afterMs: number;
+  /** Milliseconds of writes that an automatic failover may lose. */
+  readonly maxLossMs: number;
+  /** Milliseconds for which a round may pause the programs. */
+  readonly pauseMs: number;
+}
+
+/** The fields of an application that decide on its standby. */
+export interface StandbyFields {
+  /** The volumes, by name. */
+  readonly volumes?: Readonly<Record<string, VolumeOptions>>;
+  /** As it was written. */
+  readonly standby?: boolean | Partial<StandbyOptions>;
+}
+
+const DEFAULTS: StandbyOptions = { afterMs: 30_000, maxLossMs: 300_000, pauseMs: 1_000 };
+const DAY_MS = 86_400_000;
+
+/** The fields of the long form. */
+export const STANDBY_FIELDS: FieldTable<Partial<StandbyOptions>> = {
+  afterMs: {
+    // The old holder's lease takes 15 s to expire, and an election must not count as its failure.
+    ...milliseconds(20_000, DAY_MS),
+    description: "How long the member with the volumes is gone before the standby takes over.",
+    default: DEFAULTS.afterMs,
+  },
+  maxLossMs: {
+    // Less would not cover the time between two rounds plus the holder's lease.
+    ...milliseconds(30_000, DAY_MS),
+    description: "A standby that is further behind than this takes over only by a command.",
+    default: DEFAULTS.maxLossMs,
+  },
+  pauseMs: {
+    ...milliseconds(10, 10_000),
+    description: "The longest time for which the programs are paused to copy changing files.",
+    default: DEFAULTS.pauseMs,
+  },
+};
+
+/** An application's standby options with their defaults; `undefined` if it has no standby. */
+export function standbyOptionsOf(application: StandbyFields = {}): StandbyOptions | undefined {
+  const { standby = false } = application;
+  if (standby === false) return undefined;
+  return standby === true ? DEFAULTS : { ...DEFAULTS, ...standby };
+}
+
+/** The names of the volumes that are kept on one member. A standby copies exactly these. */
+export function defaultVolumesOf({ volumes = {} }: StandbyFields = {}): string[] {
+  return Object.entries(volumes)
+    .filter(([, { perMember, source, copies }]) => !perMember && !source && !copies)
+    .map(([name]) => name).sort();
+}
+
+/** Refuses a standby that would have nothing to copy. */
+export function checkStandby(application: StandbyFields): void {
+  if (!application.standby || defaultVolumesOf(application).length > 0) return;
+  const hasCopies = Object.values(application.volumes ?? {}).some(({ copies }) => copies);
+  throw new TypeError(
+    hasCopies
+      ? '"standby" cannot be combined with "copies", whose program replicates its files itself'
+      : '"standby" copies volumes, so it needs one in "volumes" without "perMember" or "source"',
+  );
+}
