@@ -28,7 +28,7 @@ export async function startCommand(
   { window, lease }: CommandOptions = {},
   spawner: Spawner,
 ): Promise<RunningCommand> {
-  const terminal = window && await PseudoTerminal.prepare(start.command, window);
+  const terminal = window && await PseudoTerminal.prepare(start, window);
   // An image may lack the tools for a terminal, so its sandbox brings them.
   const command = terminal && !start.isolation?.image ? terminal.command : start.command;
   const { stopTimeoutMs = PROGRAM_GRACE_MS } = start;

@@ -16,6 +16,8 @@
  * | a program with pipes                       | `system_processes.ts`                      |
  * | spawning it, on record before it runs      | `spawner.ts`, `gate.ts`, `launch.ts`       |
  * | stopping it if we die or its lease ends    | `guard.ts`                                 |
+ * | the sandboxes under one lease              | `fences.ts`                                |
+ * | pausing them                               | `pause/`                                   |
  * | ranking it below the node                  | `priorities.ts`                            |
  * | resetting signals that the node ignores    | `default_signals.ts`                       |
  * | passing text and variables through a shell | `shell_words.ts`                           |

@@ -1,6 +1,7 @@
-import { ClusterError, type TerminalWindow } from "../../core/mod.ts";
+import { ClusterError, type ProgramStart, type TerminalWindow } from "../../core/mod.ts";
 import { withoutSecrets } from "./environment.ts";
 import { programIn } from "./sandbox_processes.ts";
+import { behindShell } from "./sandbox_scripts.ts";
 import { shellQuoted } from "./shell_words.ts";
 
 /**
@@ -27,21 +28,19 @@ export class PseudoTerminal {
   #isResizing = false;
   #endTimer: ReturnType<typeof setTimeout> | undefined;
 
-  private constructor(script: string, command: readonly string[], window: TerminalWindow) {
+  private constructor(script: string, start: ProgramStart, window: TerminalWindow) {
+    const run = `exec ${start.command.map(shellQuoted).join(" ")} 3>&-`;
     const inner = "SHELL=$MUSTER_SHELL; unset MUSTER_SHELL; " +
       `command -p stty iutf8 ${sizeWords(window).join(" ")}; command -p tty >&3; ` +
-      `exec ${command.map(shellQuoted).join(" ")} 3>&-`;
+      (start.isolation?.fence === undefined ? run : behindShell(run));
     this.command = ["/bin/sh", "-c", OUTER, "sh", script, inner];
   }
 
   /** Throws `NOT_SUPPORTED` if our own `PATH` has no `script`, or that of BSD or BusyBox. */
-  static async prepare(
-    command: readonly string[],
-    window: TerminalWindow,
-  ): Promise<PseudoTerminal> {
+  static async prepare(start: ProgramStart, window: TerminalWindow): Promise<PseudoTerminal> {
     const find = "script --version | grep -q util-linux && command -v script";
     const script = (await run("sh", ["-c", find])).trim();
-    if (script !== "") return new PseudoTerminal(script, command, window);
+    if (script !== "") return new PseudoTerminal(script, start, window);
     const reason = 'A terminal needs the program "script" of util-linux on the member: install ' +
       "it (bsdutils on Debian, util-linux-script on Fedora), or leave out -t";
     throw new ClusterError("NOT_SUPPORTED", reason);

@@ -97,7 +97,8 @@ export class Sandbox {
     const preamble = startScript(start.command, cwd, env);
     const command = [
       ...["/bin/sh", "-c", OUTER, "muster-isolate", ...this.#command, "--bind", homeSource, HOME],
-      ...keepsProcessIds ? [] : OWN_PROCESSES,
+      // A fence needs the PID namespace to find every process.
+      ...keepsProcessIds && isolation.fence === undefined ? [] : OWN_PROCESSES,
       ...hidesRoot && this.#host.facts.uid === "0" ? ["--uid", "65534"] : [],
       ...this.#links.mounts(),
       ...[release, ...volumes].flatMap((path) => ["--bind", path, path]),

@@ -1,7 +1,7 @@
 import { type ProcessRow, processTable } from "./process_table.ts";
 
 /** The processes from a group's leader down to the program's parent: see `Sandbox`. */
-const WRAPPERS = 4;
+export const WRAPPERS = 4;
 
 /** A sandbox's own processes, and its program once that has started. */
 export function sandboxProcesses(

@@ -1,7 +1,9 @@
 import type { Millis, ProgramStart, TerminalWindow } from "../../core/mod.ts";
 import { DefaultSignals } from "./default_signals.ts";
 import { environmentOf } from "./environment.ts";
+import { type Fence, Fences } from "./fences.ts";
 import { Gate } from "./gate.ts";
+import { KILL_WAIT_MS } from "./group_exit.ts";
 import type { GroupRecord } from "./group_record.ts";
 import { Guard, ifShellRuns, type StopPolicy } from "./guard.ts";
 import { type Launch, spawnPiped } from "./launch.ts";
@@ -33,7 +35,7 @@ export interface Spawned {
  * 1. Its guard starts.
  * 2. It is spawned, but waits for its preamble, in a gate or a sandbox.
  * 3. Its group is named to the guard, and written to the data directory.
- * 4. It gets its preamble, and runs.
+ * 4. It gets its preamble, once its fence is not paused, and runs.
  *
  * Without `sh` there is neither guard nor gate, and only the data directory has it, a moment late.
  */
@@ -42,6 +44,7 @@ export class Spawner {
   record: GroupRecord | undefined;
   /** Set on a node that isolates programs. */
   sandbox: Sandbox | undefined;
+  readonly fences = new Fences();
   #gate: Gate | undefined;
   #priorities: Priorities | undefined;
   #signals: DefaultSignals | undefined;
@@ -49,10 +52,13 @@ export class Spawner {
   /** Throws `CannotRun` if it cannot be started. */
   spawn(start: ProgramStart, policy: StopPolicy, window?: TerminalWindow): Spawned {
     const { priority = "program" } = start;
+    let fence: Fence | undefined;
     let guard: Guard | undefined;
     let launch: Launch | undefined;
     let child: Deno.ChildProcess;
     try {
+      if (start.isolation?.fence !== undefined) fence = this.fences.leased(start.isolation.fence);
+      policy = fence?.limit(policy) ?? policy;
       if (policy.lease?.leftMs === 0) throw new Error("its lease has ended");
       launch = this.#launchOf({ ...start, env: { ...start.env, ...policy.mark } }, window);
       if (launch.preamble !== undefined) {
@@ -69,8 +75,11 @@ export class Spawner {
       throw cannotRun(start.command[0] ?? "", error, start.cwd);
     }
     if (start.isolation !== undefined) this.sandbox?.maintain(child);
-    if (guard !== undefined) this.#priorities?.lowerSession(child, guard, priority);
-    const input = this.#release(child, guard, start, policy, launch.preamble);
+    if (guard !== undefined) {
+      this.#priorities?.lowerSession(child, guard, priority);
+      fence?.add({ leader: child.pid, hasTerminal: window !== undefined }, guard);
+    }
+    const input = this.#release(child, guard, start, policy, launch.preamble, fence);
     const forget = async () => {
       const released = launch.release?.();
       const removed = start.isProbe ? undefined : this.record?.remove(child.pid);
@@ -78,6 +87,7 @@ export class Spawner {
         released,
         input,
         guard?.dismiss(),
+        fence && atMost(KILL_WAIT_MS, fence.remove(child.pid)),
         removed && atMost(RECORD_WAIT_MS, removed),
       ]);
     };
@@ -101,6 +111,7 @@ export class Spawner {
     { stopSignal, isProbe }: ProgramStart,
     { delayMs = 0, stopTimeoutMs, mark, lease }: StopPolicy,
     preamble: string | undefined,
+    fence: Fence | undefined,
   ): Spawned["input"] {
     const input = stdin.getWriter();
     // Ignore a broken pipe: the program's exit is reported separately.
@@ -116,6 +127,7 @@ export class Spawner {
     if (recorded !== undefined && mark === undefined) await guard?.forgoGrace();
     const restored = recorded?.then((isRecorded) => isRecorded ? guard?.restoreGrace() : undefined);
     if (restored !== undefined) await atMost(RECORD_WAIT_MS, restored);
+    await fence?.admit(pid);
     // We may have been frozen meanwhile.
     if (lease?.leftMs === 0) await guard?.renew();
     else if (preamble !== undefined) {

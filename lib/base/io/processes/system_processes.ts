@@ -6,6 +6,7 @@ import {
   Masker,
   type OwnNetwork,
   type Processes,
+  type ProcessFence,
   type ProcessHandler,
   PROGRAM_GRACE_MS,
   type ProgramEnd,
@@ -67,6 +68,11 @@ export class SystemProcesses implements Processes {
   async isolate(data: string, options: IsolationOptions): Promise<readonly string[]> {
     this.#spawner.sandbox = await (await import("./sandbox.ts")).Sandbox.open(data, options);
     return this.#spawner.sandbox.warnings;
+  }
+
+  /** See `Processes.openFence`. */
+  openFence(name: string, lease: ProgramLease): ProcessFence {
+    return this.#spawner.fences.open(name, lease);
   }
 
   /** See `Processes.enableImages`. */

@@ -9,7 +9,7 @@ import {
   utf8Bytes,
 } from "../../../core/mod.ts";
 import { environmentOf } from "../environment.ts";
-import { innerScript, startScript } from "../sandbox_scripts.ts";
+import { behindShell, innerScript, startScript } from "../sandbox_scripts.ts";
 import { shellLine, shellQuoted } from "../shell_words.ts";
 import { type HostTools, type ToolName, TOOLS } from "./host_tools.ts";
 
@@ -47,7 +47,10 @@ export function entryOf(
   const command = image.tools ? toolScript(start.command, image.tools, tools) : start.command;
   const run = startScript(command, start.cwd, env, tools.command("env"));
   const accounts = accountScripts(image, tools);
-  const runProgram = window ? inTerminal(run, env["MUSTER_EXEC_ID"] ?? "", window, tools) : run;
+  const pausable = start.isolation?.fence === undefined ? run : behindShell(run);
+  const runProgram = window
+    ? inTerminal(pausable, env["MUSTER_EXEC_ID"] ?? "", window, tools)
+    : run;
   const cwd = shellQuoted(start.cwd);
   // As in Docker, the working directory is created if the image lacks it.
   const createCwd = image.cwd

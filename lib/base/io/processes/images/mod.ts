@@ -17,5 +17,6 @@
  *
  * @module
  */
+export { SYSTEM_PATH } from "./host_tools.ts";
 export { ImageSandbox } from "./image_sandbox.ts";
 export { checkListening } from "./listeners.ts";

@@ -1,0 +1,136 @@
+/** Keeps track of the sandboxes of each `ProcessFence`, and gives them its lease. */
+import type { Millis, ProcessFence, ProcessPause, ProgramLease } from "../../core/mod.ts";
+import { groupExit } from "./group_exit.ts";
+import type { Guard, StopPolicy } from "./guard.ts";
+import type { Pause, SandboxGroup } from "./pause/mod.ts";
+import { groupSignals } from "./process_group.ts";
+
+/** A sandbox that may still have processes. */
+interface Member extends SandboxGroup {
+  readonly fence: string;
+  readonly guard: Guard;
+  /** Whether it may run its program. Until then, a pause need not stop it. */
+  isAdmitted: boolean;
+}
+
+/** The open fences of a node. */
+export class Fences {
+  readonly #open = new Map<string, Fence>();
+  /** Shared, so that a fence that is opened again knows of sandboxes that are still dying. */
+  readonly #members = new Map<number, Member>();
+
+  /** See `Processes.openFence`. */
+  open(name: string, lease: ProgramLease): ProcessFence {
+    if (this.#open.has(name)) throw new Error(`The fence ${name} is already open`);
+    const fence = new Fence(name, lease, this.#members, () => this.#open.delete(name));
+    this.#open.set(name, fence);
+    return fence;
+  }
+
+  /** The fence for a new sandbox. Throws unless it has a lease. */
+  leased(name: string): Fence {
+    const fence = this.#open.get(name);
+    if (fence !== undefined && fence.leftMs > 0) return fence;
+    throw new Error("this member has no lease on its volumes");
+  }
+}
+
+/**
+ * See `ProcessFence`. Each sandbox's guard enforces the lease by killing its process group. That
+ * includes process 1 of its PID namespace, whose death kills the processes that left the group.
+ */
+export class Fence implements ProcessFence {
+  readonly #name: string;
+  readonly #members: Map<number, Member>;
+  readonly #unsubscribe: () => void;
+  readonly #onClosed: () => void;
+  #lease: ProgramLease | undefined;
+  #pause: Pause | undefined;
+
+  constructor(
+    name: string,
+    lease: ProgramLease,
+    members: Map<number, Member>,
+    onClosed: () => void,
+  ) {
+    this.#name = name;
+    this.#lease = lease;
+    this.#members = members;
+    this.#onClosed = onClosed;
+    this.#unsubscribe = lease.onRenewed.subscribe(() => this.#renew());
+  }
+
+  get leftMs(): Millis {
+    return Math.max(0, this.#lease?.leftMs ?? 0);
+  }
+
+  get isEmpty(): boolean {
+    return this.#own().length === 0;
+  }
+
+  /** The same policy, with a lease that ends no later than the fence's. */
+  limit(policy: StopPolicy): StopPolicy {
+    const earlier = () => Math.min(this.leftMs, policy.lease?.leftMs ?? Infinity);
+    const lease = {
+      get leftMs(): Millis {
+        return earlier();
+      },
+    };
+    return { ...policy, lease };
+  }
+
+  /** Adds a sandbox that waits for its preamble. */
+  add(sandbox: SandboxGroup, guard: Guard): void {
+    this.#members.set(sandbox.leader, { ...sandbox, fence: this.#name, guard, isAdmitted: false });
+  }
+
+  /** Waits for the end of any pause. Later pauses include the sandbox. */
+  async admit(leader: number): Promise<void> {
+    while (this.#pause !== undefined) await this.#pause.ended;
+    const member = this.#members.get(leader);
+    if (member !== undefined) member.isAdmitted = true;
+  }
+
+  /** Removes a killed sandbox once its process 1 has ended, which outlasts all its others. */
+  async remove(leader: number): Promise<void> {
+    const signals = groupSignals();
+    if (signals !== undefined) await groupExit(signals, leader, () => Infinity);
+    this.#members.delete(leader);
+  }
+
+  async pause(limitMs: Millis): Promise<ProcessPause> {
+    const { Pause } = await import("./pause/mod.ts");
+    while (this.#pause !== undefined) await this.#pause.ended;
+    const pause = new Pause(this.#admitted(), limitMs);
+    this.#pause = pause;
+    // Registered first, so it runs before any waiter resumes.
+    void pause.ended.then(() => this.#pause = undefined);
+    await pause.begin();
+    return pause;
+  }
+
+  async mappedInodes(): Promise<ReadonlySet<string>> {
+    const { mappedInodes } = await import("./pause/mod.ts");
+    return await this.#pause?.mappedInodes() ?? await mappedInodes(this.#admitted());
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#lease === undefined) return;
+    this.#lease = undefined;
+    this.#unsubscribe();
+    this.#onClosed();
+    this.#renew();
+  }
+
+  #renew(): void {
+    for (const { guard } of this.#own()) void guard.renew();
+  }
+
+  #own(): Member[] {
+    return [...this.#members.values()].filter(({ fence }) => fence === this.#name);
+  }
+
+  #admitted(): Member[] {
+    return this.#own().filter(({ isAdmitted }) => isAdmitted);
+  }
+}

@@ -1,0 +1,57 @@
+import type { Millis } from "../../../core/mod.ts";
+import { PauseShell } from "./pause_shell.ts";
+import { readTrees, type SandboxGroup, type TreeProcess } from "./process_trees.ts";
+
+/** Milliseconds for reading the maps. It takes a few, unless a process hangs on its disk. */
+const MAPS_MS: Millis = 30_000;
+/** A shared, writable mapping in proc_pid_maps(5), up to its inode number. */
+const SHARED_WRITABLE = "^[^ ]+ .w.s [^ ]+ [^ ]+ [0-9]+";
+
+/** See `ProcessFence.mappedInodes`. */
+export async function mappedInodes(
+  sandboxes: readonly SandboxGroup[],
+): Promise<ReadonlySet<string>> {
+  if (sandboxes.length === 0) return new Set();
+  const shell = new PauseShell(MAPS_MS, "the memory maps of its programs were not read in time");
+  try {
+    const first = await readTrees(shell, sandboxes);
+    const inodes = await readMaps(shell, [...first.values()]);
+    // A listing can miss a process whose parent or sibling exits at that moment.
+    const second = await readTrees(shell, sandboxes);
+    const missed = [...second.values()].filter(({ pid }) => first.get(pid)?.name === undefined);
+    const hidden = missed.find(({ pid, name }) => name === undefined && first.has(pid));
+    if (hidden !== undefined) throw unreadable(hidden.pid);
+    return inodes.union(await readMaps(shell, missed));
+  } finally {
+    await shell.end();
+  }
+}
+
+/**
+ * The inodes that these processes have mapped shared and writable. We own their user namespace, so
+ * we can also read the maps of one that has made itself non-dumpable.
+ */
+export async function readMaps(
+  shell: PauseShell,
+  processes: readonly TreeProcess[],
+): Promise<Set<string>> {
+  // A process's own file is empty once its first thread has ended.
+  const files = processes
+    .flatMap(({ pid, threads: [first] }) => first ? `/proc/${pid}/task/${first.id}/maps` : []);
+  if (files.length === 0) return new Set();
+  const text = await shell.run(
+    `grep -ahoE '${SHARED_WRITABLE}' ${files.join(" ")} 2>&1; [ $? -le 2 ] || echo grep: killed`,
+  );
+  const lines = text.split("\n").filter((line) => line !== "");
+  const failure = lines.find((line) => !/ \d+$|: No such (file|process)/.test(line));
+  if (failure === undefined) return new Set(text.match(/(?<= )\d+$/gm));
+  const [, pid] = /\/proc\/(\d+)\/.*Permission denied/.exec(failure) ?? [];
+  if (pid !== undefined) throw unreadable(Number(pid));
+  throw new Error(`the memory maps of its programs cannot be read: ${failure}`);
+}
+
+function unreadable(pid: number): Error {
+  return new Error(
+    `the memory map of process ${pid} cannot be read: let the node's user read its executable`,
+  );
+}
