@@ -18,6 +18,7 @@ export const PURE_PATHS: readonly string[] = [
   "lib/hosting/apps/patroni_store/master/operations.ts",
   "lib/hosting/apps/placement/",
   "lib/hosting/apps/rollout/",
+  "lib/hosting/apps/standby/rules/",
   "lib/hosting/certificates/schedule.ts",
   "lib/hosting/workers/supervision/",
   "lib/hosting/workers/switching/",

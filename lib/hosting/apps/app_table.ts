@@ -96,8 +96,14 @@ export class AppTable implements ReplicatedTable {
     return { type: "done", changed: true };
   }
 
-  /** Marks the rollouts in progress, and the copies, whose later steps may have been lost. */
+  /** Marks the rollouts in progress, copies and standbys, whose later steps may have been lost. */
   advanced(): void {
+    for (const [app, record] of this.apps) {
+      if (!record.standby) continue;
+      const { takeover: _takeover, handover: _handover, ...kept } = record.standby;
+      const standby = { ...kept, isEligible: false, needsAdoption: true as const };
+      this.apps.set(app, { ...record, version: record.version + 1, standby });
+    }
     for (const [app, record] of this.apps) {
       const [name = "", volume] = copiedVolume(record) ?? [];
       if (volume === undefined) continue;

@@ -47,8 +47,10 @@ import {
   CONTACT_SERVICE,
   DEPLOYS_TAG,
   ISOLATED_COMMAND_SERVICE,
+  LEASE_SERVICE,
   MASTER_SERVICE,
   PULL_SERVICE,
+  STANDBY_SERVICE,
   SYNC_SERVICE,
   VOLUMES_SERVICE,
 } from "./sync.ts";
@@ -133,6 +135,15 @@ export class Apps implements Part {
     [VOLUMES_SERVICE]: {
       from: "voter",
       serve: (body, call) => this.#accepted().volumes.serve(body, call),
+    },
+    [LEASE_SERVICE]: {
+      from: "member",
+      serve: async (body, { from }) =>
+        await (await this.#driver.begin()).standbys.renew(from as NodeId, body),
+    },
+    [STANDBY_SERVICE]: {
+      from: "voter",
+      serve: (body, call) => this.#accepted().standbys.serve(body, call),
     },
     [IMAGES_SERVICE]: {
       from: "anyone",
@@ -236,6 +247,7 @@ export class Apps implements Part {
       },
       joined: () => this.#accepting?.joined(),
       drain: () => this.#accepting?.cron.drain(),
+      flush: () => this.#accepting?.standbys.flush(),
       stop: () => this.#accepting?.stop(),
       status: () => this.#accepting?.readiness() ?? { unstarted: [] },
       metrics: (): Iterable<Metric> => this.#accepting?.metrics() ?? [],
@@ -312,7 +324,8 @@ export class Apps implements Part {
       this.#below.membership.members().some(({ tags }) => DEPLOYS_TAG in tags);
     if (!isUsed) return undefined;
     const gateway = this.#accepting && import("./patroni_store/gateway/mod.ts");
-    return Promise.all([import("./master/mod.ts"), import("./exec/mod.ts"), gateway]);
+    const rounds = this.#accepting?.isolates && import("./standby/rounds/mod.ts");
+    return Promise.all([import("./master/mod.ts"), import("./exec/mod.ts"), gateway, rounds]);
   }
 
   /** Ends the master's work. */

@@ -27,6 +27,7 @@
  * | Patroni's store, for programs with `etcd`   | `patroni_store/`                  |
  * | volumes                                     | `volumes/`                        |
  * | the rules of volumes with `copies`          | `copies/`                         |
+ * | the second copy of volumes, and failover    | `standby/`                        |
  * | reading and validating `services.json`      | `config/`                         |
  * | the files of releases                       | `files/`                          |
  * | container images and their layers           | `images/`                         |

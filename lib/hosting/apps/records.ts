@@ -9,6 +9,7 @@ import type {
   MaintenanceView,
   ReleaseImage,
   RolloutView,
+  StandbyFailover,
   VolumeKind,
 } from "./protocol/mod.ts";
 
@@ -143,6 +144,46 @@ export interface VolumeRecord {
   readonly restoredAt?: number;
   /** Why the last move failed. */
   readonly moveFailure?: string;
+  /** The epoch that began with the last promotion of its standby. */
+  readonly promotedEpoch?: number;
+}
+
+/** The ids and epochs of some volumes, by name. */
+export type Markers = Readonly<Record<string, Pick<VolumeRecord, "id" | "epoch">>>;
+
+/** The state of an application's standby: see `standby/mod.ts`. */
+export interface StandbyRecord {
+  /** The generation: the live release's default volumes. A promotion moves them all. */
+  readonly volumes: Markers;
+  /** The only member that gets the lease. */
+  readonly holder: NamedMember;
+  /** The member that gets the rounds. */
+  readonly member?: NamedMember | undefined;
+  /**
+   * The record's version at the last change that calls for a new round. The holder labels each
+   * round with the barrier that it knew at the start, which proves that the round began later.
+   */
+  readonly barrier: number;
+  /** Whether `member` has had a round. That also shows that all writers are under the lease. */
+  readonly hasRound: boolean;
+  /** Whether `member` may be promoted without a command. */
+  readonly isEligible: boolean;
+  /** Set from the start of `migrate` until a round has followed its end. */
+  readonly migration?: "running" | "ended" | undefined;
+  /** While it is set, no lease is granted. */
+  readonly takeover?: "automatic" | "commanded" | undefined;
+  /** A planned promotion. In `prepare` the programs still run, and in `stop` none may start. */
+  readonly handover?:
+    | { readonly step: "prepare" | "stop"; readonly cause: "drain" | "move" }
+    | undefined;
+  /** When `member` handed over, in Unix milliseconds. Its own files then serve as a first round. */
+  readonly handedOverAt?: number | undefined;
+  /** Why the last handover or commanded takeover failed. */
+  readonly failure?: string | undefined;
+  /** Set after the cluster's state has gone back, and so may have lost a promotion. */
+  readonly needsAdoption?: true;
+  /** The last takeover. Only views and alerts depend on it. */
+  readonly failover?: StandbyFailover | undefined;
 }
 
 /** The directories of a volume with `copies`. */
@@ -216,6 +257,8 @@ export interface AppRecord {
   readonly maintenance?: MaintenanceView | null;
   /** Absent until it has had a volume. */
   readonly volumes?: VolumeRecords;
+  /** Set while the live release has `standby`. */
+  readonly standby?: StandbyRecord | null;
   /** The digest of the image that was live at the last undeploy, and so has written `volumes`. */
   readonly undeployedDigest?: string | null;
   /** By number, for the live release and that of a rollout, unless tags alone decide. */

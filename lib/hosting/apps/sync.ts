@@ -14,6 +14,10 @@ export const COMMAND_SERVICE = "muster.apps-command";
 export const ISOLATED_COMMAND_SERVICE = "muster.apps-isolated-command";
 /** A member's service for the master's requests about volumes: it takes a `VolumeRequest`. */
 export const VOLUMES_SERVICE = "muster.apps-volumes";
+/** The master's service for holders of volumes with a standby: it takes a `HolderReport`. */
+export const LEASE_SERVICE = "muster.apps-lease";
+/** A member's service as a standby: it takes a `StandbyRequest`. */
+export const STANDBY_SERVICE = "muster.apps-standby";
 /** A member's service for a pull that a voter has authorized: it takes a `PullOrder`. */
 export const PULL_SERVICE = "muster.apps-pull";
 /** A member's service that tells another how its proxy is reached: a `PeerContact`, or `null`. */

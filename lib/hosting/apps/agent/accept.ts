@@ -25,7 +25,8 @@ import { type MemberFiles, openReleaseFiles } from "../files/mod.ts";
 import type { AppDependencies } from "../dependencies.ts";
 import { DEPLOY_CALL_MS } from "../limits.ts";
 import type { LiveCommand } from "../live_command.ts";
-import { ACCESS_SERVICE, DEPLOYS_TAG, SYNC_SERVICE } from "../sync.ts";
+import { ACCESS_SERVICE, DEPLOYS_TAG, LEASE_SERVICE, SYNC_SERVICE } from "../sync.ts";
+import { MemberStandbys } from "../standby/member/mod.ts";
 import { Commands } from "../exec/mod.ts";
 import { ProxyPeers, type ProxyPortOptions } from "../peers/mod.ts";
 import { MemberVolumes, VolumeDisk, VolumeService } from "../volumes/mod.ts";
@@ -50,6 +51,8 @@ export interface Accepting {
   readonly volumes: VolumeService;
   /** Their directories. */
   readonly held: MemberVolumes;
+  /** Its part in standbys. */
+  readonly standbys: MemberStandbys;
   /** Prepares a one-off process in an application's release. */
   command(app: string, signal: AbortSignal): Promise<LiveCommand>;
   /** Connects its proxy to the other members' proxies. */
@@ -124,13 +127,27 @@ export async function acceptDeploys(
   const imageDependencies = { files, processes, isolates: isolation !== undefined, secrets };
   const pulls = new PullService(imageDependencies);
   let gateway: Promise<EtcdGateway> | undefined;
-  const agent = new Agent(
+  const relayedMaster = relayedCalls(below, master);
+  const standbys = new MemberStandbys({
+    node,
+    processes,
+    isolates: isolation !== undefined,
+    volumes: held,
+    members: rpc.client,
+    requestLease: (report, timeoutMs, signal) =>
+      relayedMaster(LEASE_SERVICE, report, timeoutMs, signal, true),
+    useOf: (place) => agent.useOf(place),
+    isFenced: (app) => agent.isFenced(app),
+    log: (app, level, text) => logs.add({ app, release: 0, source: "standby", level, text }),
+  });
+  const agent: Agent = new Agent(
     {
       node,
       tags,
       store: files,
       images: new UnpackedLayers(imageDependencies),
       volumes: held,
+      standbys,
       processes,
       isolates: isolation !== undefined,
       tcpHost,
@@ -140,7 +157,7 @@ export async function acceptDeploys(
       secrets,
       certify: below.certificates()?.certify,
       gateway: () =>
-        gateway ??= startGateway(below, master).catch((error) => {
+        gateway ??= startGateway(relayedMaster).catch((error) => {
           gateway = undefined;
           throw error;
         }),
@@ -167,12 +184,14 @@ export async function acceptDeploys(
   });
   const volumes = new VolumeService(node, processes, held, (place) => agent.useOf(place));
   await held.disk.cleanUp();
+  await standbys.load();
   return {
     isolates: isolation !== undefined,
     files,
     pulls,
     volumes,
     held,
+    standbys,
     command: (app, signal) => agent.command(app, {}, signal),
     commands,
     logs,
@@ -190,7 +209,7 @@ export async function acceptDeploys(
       master.stop();
       await Promise.all([
         commands.stop(),
-        volumes.stop(),
+        standbys.stop().then(() => volumes.stop()),
         agent.stop(),
         peers.stop(),
         pulls.stop(),
@@ -214,23 +233,27 @@ export async function acceptDeploys(
 }
 
 /**
- * Starts the etcd gateway for programs such as Patroni, which forwards their requests to the
- * master.
+ * Calls the master on behalf of programs, which must not stop because one connection is broken.
  *
  * At first the calls use `direct`, which needs a direct connection to check the master's
  * certificate. Once Raft has had a leader here, only voters say who the master is. The check is
  * then unnecessary, and calls may be relayed around a broken connection.
  */
-async function startGateway(
+function relayedCalls(
   { consensus, state }: AppDependencies,
   direct: LeaderCalls,
-): Promise<EtcdGateway> {
-  const { EtcdGateway } = await import("../patroni_store/gateway/mod.ts");
+): LeaderCalls["call"] {
   let master = direct;
-  return await EtcdGateway.start((...call) => {
+  return (...call) => {
     if (consensus.hasRaftLeader) master = state.leaderCalls;
-    return master.call(STORE_SERVICE, ...call);
-  });
+    return master.call(...call);
+  };
+}
+
+/** Starts the etcd gateway for programs such as Patroni, which forwards to the master. */
+async function startGateway(callMaster: LeaderCalls["call"]): Promise<EtcdGateway> {
+  const { EtcdGateway } = await import("../patroni_store/gateway/mod.ts");
+  return await EtcdGateway.start((...call) => callMaster(STORE_SERVICE, ...call));
 }
 
 /** `check` throws if programs cannot be run, and warns if their children cannot be signalled. */

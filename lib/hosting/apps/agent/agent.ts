@@ -145,6 +145,11 @@ export class Agent {
     return this.#apps.get(app)?.reconciler.local.useOf(name);
   }
 
+  /** See `LocalApp.isFenced`. */
+  isFenced(app: string): boolean {
+    return this.#apps.get(app)?.reconciler.local.isFenced === true;
+  }
+
   /** The applications that run here. None counts as current until the master has answered. */
   applications(): ReturnType<CronDependencies["applications"]> {
     const isActive = this.#hasHeard && this.#dependencies.node.phase === "member";
@@ -273,6 +278,7 @@ export class Agent {
 
   #assign(assignments: readonly Assignment[]): void {
     this.#hasHeard = true;
+    this.#dependencies.standbys.assign(assignments);
     for (const [app, { reconciler }] of this.#apps) {
       if (assignments.some((each) => each.app === app)) continue;
       reconciler.assign({ app, run: null, keep: [] });

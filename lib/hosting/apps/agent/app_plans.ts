@@ -85,8 +85,11 @@ export class AppPlans {
   }
 
   /** Resolves if a process in a release's directory would see the current data of its volumes. */
-  checkVolumes({ application }: ReleaseContents, directory: string): Promise<void> {
-    return this.#dependencies.volumes.check(application, directory, this.#state.volumes);
+  async checkVolumes({ application }: ReleaseContents, directory: string): Promise<void> {
+    const { standbys, volumes } = this.#dependencies;
+    const records = this.#state.volumes;
+    if (application.standby !== undefined) await standbys.check(application, records);
+    await volumes.check(application, directory, records);
   }
 
   /**
@@ -265,7 +268,9 @@ export class AppPlans {
     if (!isolates) return undefined;
     const volumes = Object.entries(declared)
       .map(([name, { source }]) => disk.directoryOf({ app: this.#name, name, source }));
-    const plain = { release: directory, home: store.homeOf(this.#name), volumes };
+    const isFenced = release.application.standby !== undefined && volumes.length > 0;
+    const home = store.homeOf(this.#name);
+    const plain = { release: directory, home, volumes, ...isFenced && { fence: this.#name } };
     return this.images.sandbox(release, plain, program, isWorker);
   }
 

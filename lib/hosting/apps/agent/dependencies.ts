@@ -5,6 +5,7 @@ import type { ProgramPlan, Workers } from "../../workers/mod.ts";
 import type { CronLine } from "../cron/mod.ts";
 import type { EtcdGateway } from "../patroni_store/gateway/mod.ts";
 import type { ReleaseStore } from "../files/mod.ts";
+import type { MemberStandbys } from "../standby/member/mod.ts";
 import type { MemberVolumes } from "../volumes/mod.ts";
 import type { ProxyPeers } from "../peers/mod.ts";
 import type { UnpackedLayers } from "../images/mod.ts";
@@ -16,6 +17,7 @@ export interface AgentDependencies {
   readonly store: ReleaseStore;
   readonly images: UnpackedLayers;
   readonly volumes: MemberVolumes;
+  readonly standbys: Pick<MemberStandbys, "assign" | "check">;
   readonly processes: Processes;
   /** Whether every process of an application runs in a sandbox. */
   readonly isolates: boolean;

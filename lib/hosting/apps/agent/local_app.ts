@@ -256,6 +256,12 @@ export class LocalApp {
     return this.held().some(uses) ? "commands" : this.#active.some(uses) ? "programs" : undefined;
   }
 
+  /** Whether all its processes run under a standby's lease, and would after a reboot too. */
+  get isFenced(): boolean {
+    return [this.state.running?.release, ...this.#active, ...this.held()]
+      .every((release) => release?.application.standby !== undefined);
+  }
+
   /** The releases that commands are running in. */
   held(): ReleaseContents[] {
     return [...this.#held].map(({ release }) => release);

@@ -39,6 +39,7 @@ import { CopyKeeper, obsoleteDrains, Placer, Roster, surveyGroups } from "./memb
 import { declare } from "./declarations.ts";
 import { DeclaredQueues } from "./declared_queues.ts";
 import { lostSecrets, pendingSecrets, untriedSecrets } from "./secret_versions.ts";
+import { StandbyKeeper } from "./standby/mod.ts";
 import { isAvailable, started, strayNote } from "./starts.ts";
 
 /** What the master works with. */
@@ -67,6 +68,8 @@ export class Driver {
   readonly placer: Placer;
   /** Adds and drops the copies of replicated volumes, and records their primaries. */
   readonly copies: CopyKeeper;
+  /** Grants the leases of applications with a standby, and promotes it. */
+  readonly standbys: StandbyKeeper;
   /** The runs of programs with `cron`. */
   readonly cron: CronSurvey;
   /** The queues and schedules of applications. */
@@ -92,6 +95,7 @@ export class Driver {
     const { node, queues, table, membership } = dependencies;
     this.placer = new Placer({ clock: node.ports.clock, membership, roster: this.roster, table });
     this.copies = new CopyKeeper(dependencies, this.roster, this.placer, () => this.#wake());
+    this.standbys = new StandbyKeeper(dependencies, this, () => this.#wake());
     this.cron = new CronSurvey(node.ports.clock, queues, () => table.copy.apps, over);
     const records = { copy: () => table.copy.apps, read: () => this.read() };
     this.queues = new DeclaredQueues(node, queues, records, over);
@@ -364,10 +368,12 @@ export class Driver {
     if (lost.length < (record.lostSecrets?.length ?? 0)) {
       return await this.write(record, { ...record, lostSecrets: lost });
     }
+    const withStandby = this.standbys.step(record);
+    if (withStandby !== record) return await this.write(record, this.placer.step(withStandby));
     const moved = this.#moves.step(record, (id) => this.roster.host(id));
     const settled = this.placer.step(settle(this.copies.step(moved), this.#surroundings(record)));
     if (settled !== record) return await this.write(record, settled);
-    if (movingVolume(record) !== undefined) return;
+    if (movingVolume(record) !== undefined || this.standbys.holdsRollouts(record)) return;
     const rollout = rolloutOf(record);
     if (rollout === undefined) this.#waits.delete(record.name);
     const next = rollout === undefined

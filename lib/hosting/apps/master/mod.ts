@@ -10,6 +10,7 @@
  * | declared queues that are paused or unused        | `declared_queues.ts` |
  * | operators' requests                              | `requests/`          |
  * | operators' requests about volumes                | `volumes/`           |
+ * | leases, failovers and handovers                  | `standby/`           |
  * | the rules that a release must pass               | `checks/`            |
  * | the members, and placement on them               | `members/`           |
  * | views, problems and warnings                     | `status/`            |
@@ -29,6 +30,7 @@ export type {
 export { type Declaration, declare } from "./declarations.ts";
 export { Driver, type MasterDependencies } from "./driver.ts";
 export { type Operator, OperatorRequest } from "./requests/mod.ts";
+export type { StandbyKeeper } from "./standby/mod.ts";
 export type { DeclaredQueues } from "./declared_queues.ts";
 export { type RestoreTarget, VolumeRestores } from "./volumes/mod.ts";
 export type { AppStores, StoreTable } from "../patroni_store/master/mod.ts";

@@ -3,7 +3,14 @@ import { ClusterError, isoTime, type NodeId } from "../../../base/core/mod.ts";
 import { type Application, programsOf } from "../config/mod.ts";
 import { KEPT_ROLLOUTS } from "../limits.ts";
 import { APP_MEMBERS, type RolloutMember } from "../protocol/mod.ts";
-import { type AppRecord, isAdmitted, type Release, type Rollout, rolloutOf } from "../records.ts";
+import {
+  type AppRecord,
+  isAdmitted,
+  type Release,
+  type Rollout,
+  rolloutOf,
+  type VolumeRecord,
+} from "../records.ts";
 import { movingVolume } from "../volumes/mod.ts";
 import { isEligible, unitOf } from "../placement/mod.ts";
 import type { Host } from "./members/mod.ts";
@@ -25,7 +32,11 @@ export function newRecord(name: string): AppRecord {
  * started a rollout since the one numbered `after`.
  */
 export function checkIdle(record: AppRecord, after = Infinity): void {
-  const [name, { holder, movingTo } = {}] = movingVolume(record) ?? [];
+  if (record.standby?.takeover) {
+    const reason = `The standby of ${record.name} is taking over; try again in a few seconds`;
+    throw new ClusterError("ROLLOUT_CONFLICT", reason);
+  }
+  const [name, { holder, movingTo } = {}] = movingVolume(record) ?? handedOverVolume(record) ?? [];
   if (name !== undefined) {
     throw new ClusterError(
       "ROLLOUT_CONFLICT",
@@ -53,6 +64,15 @@ export function checkIdle(record: AppRecord, after = Infinity): void {
       : `${record.name} changed during the upload, through ${named}; deploy again to replace it`,
     { details: { app: record.name, rollout: number } },
   );
+}
+
+/** One of the volumes of a handover to the standby, described like a move. */
+function handedOverVolume(
+  { standby }: AppRecord,
+): [string, Pick<VolumeRecord, "holder" | "movingTo">] | undefined {
+  if (!standby?.handover || standby.member === undefined) return undefined;
+  const [name = ""] = Object.keys(standby.volumes);
+  return [name, { holder: standby.holder, movingTo: standby.member }];
 }
 
 /** Says why no `migrate` can start now, if an earlier one may still be running. */

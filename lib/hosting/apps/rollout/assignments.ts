@@ -10,6 +10,7 @@ import {
   releaseOf,
   type Rollout,
   rolloutOf,
+  type StandbyRecord,
   type StrayMigration,
   type Target,
   type VolumeRecords,
@@ -64,6 +65,8 @@ export interface Assignment {
   readonly keep: readonly { readonly number: number; readonly files: ReleaseFiles }[];
   /** Which directories are its volumes. */
   readonly volumes?: VolumeRecords;
+  /** Who holds them and who stands by, if it has a standby. */
+  readonly standby?: StandbyRecord;
   /** The ports of the programs in `uses`. A used port cannot change, so the stamp lacks them. */
   readonly usedPorts?: readonly PrivatePort[];
   /** The sites of the live release, which `run` omits while it is held or being replaced. */
@@ -151,6 +154,7 @@ export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Ass
     run: deploymentOf(record, record.live),
     keep,
     ...volumes && { volumes },
+    ...record.standby && { standby: record.standby },
     ...record.maintenance && { isInMaintenance: true as const },
   };
   if (stray?.node === node) return { ...idle, task: { ...strayTask(stray), to: idle.run } };
@@ -182,11 +186,12 @@ export function identityOf(deployment: Deployment | null): string {
 /** A string that changes whenever the assignments do. */
 export function stampOf(assignments: readonly Assignment[]): string {
   return assignments.map((
-    { app, run, task, keep, isDrained, isInMaintenance, liveSites, volumes = {} },
+    { app, run, task, keep, isDrained, isInMaintenance, liveSites, standby, volumes = {} },
   ) =>
     [app, identityOf(run), task?.key, keep.map(({ number }) => number)]
       .concat(run?.placement ? JSON.stringify(run.placement) : [], isDrained ? "drained" : [])
       .concat(isInMaintenance ? "maintenance" : [], liveSites && !run ? "reserved" : [])
+      .concat(JSON.stringify(standby) ?? [])
       .concat(Object.values(volumes).map(({ id, epoch }) => `${id}/${epoch}`))
       .concat(Object.values(volumes).flatMap(({ copies }) => JSON.stringify(copies) ?? [])).join(
         " ",

@@ -15,6 +15,7 @@ import type { MemberProgress, RolloutMember, RolloutStep } from "../protocol/mod
 import {
   afterFailure,
   type AppRecord,
+  holdersOf,
   type Release,
   releaseOf,
   type Rollout,
@@ -380,10 +381,23 @@ function switchNext(record: AppRecord, rollout: Rollout, observed: Observed): Ap
     const failed = { ...member, state: "failed", problem } as const;
     return replace(record, { ...rollout, members: members.with(members.indexOf(member), failed) });
   }
+  const absent = next === undefined ? absentHolder(record, rollout) : undefined;
+  if (absent !== undefined) {
+    const message = `${absent} has the volumes, and was not up to switch to the release`;
+    return replace(record, fail(rollout, message));
+  }
   if (next === undefined) {
     return end(record, { ...rollout, members: namingUntried(record, rollout, observed) }, observed);
   }
   return replace(record, { ...rollout, members: withState(members, next.id, "switching") });
+}
+
+/** The holder that has missed a deploy. Its standby would start a release that nobody has tried. */
+function absentHolder(record: AppRecord, { kind, to, members }: Rollout): string | undefined {
+  const application = releaseOf(record, to)?.application;
+  if (kind !== "deploy" || application?.standby === undefined) return undefined;
+  const switched = members.filter(({ state }) => state === "switched").map(({ id }) => id);
+  return holdersOf(record, application).find(({ id }) => !switched.includes(id))?.name;
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Volumes: directories that outlast releases. Muster does not replicate them, so the danger is a
- * second copy that is empty or outdated. `../copies/` has the rules for a program that does.
+ * Volumes: directories that outlast releases. The danger is a second copy that is empty or
+ * outdated. `../standby/` replicates them, and `../copies/` has the rules for a program that does.
  *
  * An application's record names each volume's id, epoch and holder, and a marker on disk has an id
  * and an epoch too. A process starts only on the holder, with the same id, and a marker whose epoch
@@ -44,7 +44,7 @@ export type {
   VolumeRequest,
 } from "./messages.ts";
 export * from "./moves.ts";
-export type { HomeInput } from "./home.ts";
+export { type HomeInput, strandedProgram } from "./home.ts";
 export * from "./placement.ts";
 export { discardRestored, stageRestored } from "./replacement.ts";
 export * from "./rules.ts";

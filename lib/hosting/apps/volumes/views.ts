@@ -1,5 +1,5 @@
 import { copyText, copyViews, primaryOf } from "../copies/mod.ts";
-import type { VolumeCopyView, VolumeView } from "../protocol/mod.ts";
+import type { StandbyView, VolumeCopyView, VolumeView } from "../protocol/mod.ts";
 import {
   type AppRecord,
   type CopySet,
@@ -13,7 +13,11 @@ import { isCopyOn, named, pathOf } from "./rules.ts";
 import { copyOn, eligibleHosts, namesOf, previousOn, type VolumeHost } from "./survey.ts";
 
 /** An application's volumes: those on record, and any other that a member has a directory for. */
-export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): VolumeView[] {
+export function volumeViews(
+  record: AppRecord,
+  hosts: readonly VolumeHost[],
+  standby?: StandbyView,
+): VolumeView[] {
   const app = record.name;
   const live = releaseOf(record, record.live)?.application;
   const holders = holdersOf(record, live).map(({ id }) => id);
@@ -55,10 +59,18 @@ export function volumeViews(record: AppRecord, hosts: readonly VolumeHost[]): Vo
       ...moveFailure && { moveFailure },
       ...restoredAt && { restoredAt },
       ...problem && { problem },
+      ...standby && options && kind === "single" && { standby, ...promotionOf(record) },
       ...volume?.copies && replicationOf(record, name, volume.copies, hosts, options !== undefined),
       ...replacement?.problem && { problem: `its restore is stuck: ${replacement.problem}` },
     };
   });
+}
+
+/** A promotion of the standby looks like a move, so that the same commands can follow it. */
+function promotionOf({ standby }: AppRecord): Pick<VolumeView, "movingTo" | "moveFailure"> {
+  const { member, handover, takeover, failure } = standby ?? {};
+  if (member !== undefined && (handover || takeover)) return { movingTo: member.name };
+  return failure === undefined ? {} : { moveFailure: failure };
 }
 
 function strandedText(subject: string, member: string): string {

@@ -17,6 +17,12 @@ const MARKER = ".muster-volume";
 const SEEDED = `${MARKER}.seeded`;
 const SETUP = `${MARKER}.setup`;
 const POSITION = ".muster-position";
+const ROUND_NUMBER = ".standby-sent";
+
+/** In the place of a volume's name: the directory of a standby's round. */
+export const STORED_ROUND = ".standby-in";
+/** Likewise, the directory in which a holder prepares rounds. */
+export const STAGED_ROUND = ".standby-out";
 
 /** A directory that exists. */
 export interface Found {
@@ -42,6 +48,9 @@ export interface Scratch extends AsyncDisposable {
  *     volumes/APP/NAME.restored/       likewise, a copy from a backup that is not in use yet
  *     volumes/APP/NAME.previous-TIME/  likewise, a copy that a restore or move has set aside
  *     volumes/APP/NAME/copies/         during a backup, consistent copies of some of the files
+ *     volumes/APP/.standby-in/         on a standby, its round
+ *     volumes/APP/.standby-out/        on a holder, the files that it copied during a pause
+ *     volumes/APP/.standby-sent        the number of the last round that it began to send
  *     volumes/.muster-tmp/             copies that are arriving, or being deleted
  *     SOURCE/.muster-volume            a mount's marker, which is absent while it is not mounted
  */
@@ -75,7 +84,7 @@ export class VolumeDisk {
 
   /** Where a volume's files are. */
   directoryOf(place: VolumePlace): string {
-    return place.source ?? `${this.#homeOf(place)}/data`;
+    return place.source ?? `${this.homeOf(place)}/data`;
   }
 
   /** The volumes that may have a directory in the data directory, with this `suffix`. */
@@ -137,7 +146,7 @@ export class VolumeDisk {
   async #readMarker(place: VolumePlace): Promise<Marker | undefined> {
     const buffer = new Uint8Array(MARKER_BYTES);
     const files = this.filesIn(place.source);
-    const bytes = await files.readAt(`${this.#homeOf(place)}/${MARKER}`, 0, buffer);
+    const bytes = await files.readAt(`${this.homeOf(place)}/${MARKER}`, 0, buffer);
     return parseMarker(new TextDecoder().decode(buffer.subarray(0, bytes)));
   }
 
@@ -176,15 +185,15 @@ export class VolumeDisk {
 
   /** Replaces the marker of an existing directory, atomically and durably. */
   mark(place: VolumePlace, marker: Marker): Promise<void> {
-    return this.#writeMarker(this.filesIn(place.source), this.#homeOf(place), marker);
+    return this.#writeMarker(this.filesIn(place.source), this.homeOf(place), marker);
   }
 
   /** Removes a marker whose directory is gone, so that it cannot vouch for a new, empty one. */
   async unmarkIfLost(place: VolumePlace): Promise<void> {
-    const marker = `${this.#homeOf(place)}/${MARKER}`;
+    const marker = `${this.homeOf(place)}/${MARKER}`;
     if (!this.files.info(marker) || this.files.info(this.directoryOf(place))) return;
     await this.files.remove(marker);
-    await this.files.syncDirectory(this.#homeOf(place));
+    await this.files.syncDirectory(this.homeOf(place));
   }
 
   #writeMarker(files: EntryOperations, home: string, marker: Marker): Promise<void> {
@@ -206,7 +215,7 @@ export class VolumeDisk {
     fill?: (directory: string) => Promise<void>,
   ): Promise<void> {
     const { files } = this;
-    const [home, unfinished] = [this.#homeOf(place), await this.#temporary()];
+    const [home, unfinished] = [this.homeOf(place), await this.#temporary()];
     try {
       await this.#ensure(`${unfinished}/data`, 0o755);
       await fill?.(`${unfinished}/data`);
@@ -239,16 +248,16 @@ export class VolumeDisk {
 
   /** Whether it is too late for an image to fill a copy. */
   isSeeded(place: VolumePlace): boolean {
-    return this.files.info(`${this.#homeOf(place)}/${SEEDED}`) !== undefined;
+    return this.files.info(`${this.homeOf(place)}/${SEEDED}`) !== undefined;
   }
 
   /** Records durably that no image may fill this copy any more. */
   async markSeeded(place: VolumePlace): Promise<void> {
     if (this.isSeeded(place)) return;
     // The seeded files are synced first, or a power failure could keep the mark and lose the files.
-    await this.files.syncDirectory(this.#homeOf(place));
-    await this.files.create(`${this.#homeOf(place)}/${SEEDED}`, 0o644, []);
-    await this.files.syncDirectory(this.#homeOf(place));
+    await this.files.syncDirectory(this.homeOf(place));
+    await this.files.create(`${this.homeOf(place)}/${SEEDED}`, 0o644, []);
+    await this.files.syncDirectory(this.homeOf(place));
   }
 
   /**
@@ -256,7 +265,7 @@ export class VolumeDisk {
    * recorded, and `undefined` once the setup has succeeded.
    */
   async readSetup(place: VolumePlace): Promise<string | undefined> {
-    const path = `${this.#homeOf(place)}/${SETUP}`;
+    const path = `${this.homeOf(place)}/${SETUP}`;
     if (this.files.info(path) === undefined) return undefined;
     const buffer = new Uint8Array(MARKER_BYTES);
     return new TextDecoder().decode(buffer.subarray(0, await this.files.readAt(path, 0, buffer)));
@@ -264,15 +273,15 @@ export class VolumeDisk {
 
   /** Replaces the fingerprint in a copy's setup file durably. */
   writeSetup(place: VolumePlace, fingerprint: string): Promise<void> {
-    return this.#replaceFile(this.files, `${this.#homeOf(place)}/${SETUP}`, fingerprint);
+    return this.#replaceFile(this.files, `${this.homeOf(place)}/${SETUP}`, fingerprint);
   }
 
   /** Records durably that a copy needs no first setup. */
   async endSetup(place: VolumePlace): Promise<void> {
-    const path = `${this.#homeOf(place)}/${SETUP}`;
+    const path = `${this.homeOf(place)}/${SETUP}`;
     if (this.files.info(path) === undefined) return;
     await this.files.remove(path);
-    await this.files.syncDirectory(this.#homeOf(place));
+    await this.files.syncDirectory(this.homeOf(place));
   }
 
   /** Whether a copy has no files. */
@@ -282,27 +291,70 @@ export class VolumeDisk {
 
   /** Deletes a copy in the data directory: at once by its name, and its files in the background. */
   async delete({ app, name }: VolumePlace): Promise<void> {
-    if (this.files.info(this.#homeOf({ app, name })) === undefined) return;
+    if (this.files.info(this.homeOf({ app, name })) === undefined) return;
     const doomed = await this.#temporary();
-    await this.files.rename(this.#homeOf({ app, name }), doomed);
+    await this.files.rename(this.homeOf({ app, name }), doomed);
     await this.files.syncDirectory(`${this.#root}/${app}`);
     this.#removeLater(doomed);
   }
 
   /** Frees the name of `copy`, and keeps its files as the newest previous copy of a volume. */
   async setAside(volume: VolumePlace, copy: VolumePlace = volume): Promise<void> {
-    const names = await this.files.list(this.#homeOf(copy));
+    const names = await this.files.list(this.homeOf(copy));
     // An operator may have given the directory `data` another name.
     const hasFiles = names.some((name) => name !== "copies" && !name.startsWith(MARKER));
     if (!hasFiles) return await this.delete(copy);
+    await this.rename(copy, await this.nextPrevious(volume));
+  }
+
+  /** The place for a volume's next previous copy. */
+  async nextPrevious(volume: VolumePlace): Promise<VolumePlace> {
     const [newest] = await this.previous(volume);
-    const id = nextPreviousId(this.#ports.clock.wallTime(), newest?.id);
-    await this.rename(copy, previousOf({ ...volume, id }));
+    return previousOf({ ...volume, id: nextPreviousId(this.#ports.clock.wallTime(), newest?.id) });
+  }
+
+  /**
+   * Creates a copy from files that may exist nowhere else. Unlike in `create`, they never pass
+   * through the temporary directory, which a restart empties.
+   */
+  async moveIn(
+    place: VolumePlace,
+    marker: Marker,
+    rename: (to: string) => Promise<void>,
+  ): Promise<void> {
+    await this.#ensure(this.homeOf(place));
+    await this.mark(place, marker);
+    await rename(this.directoryOf(place));
+  }
+
+  /** Creates the directory of an application's volumes, if it is missing. */
+  ensureApp(app: string): Promise<void> {
+    return this.#ensure(`${this.#root}/${app}`);
+  }
+
+  /** The applications that have a stored or staged round here. */
+  async appsWithRounds(): Promise<string[]> {
+    return (await this.files.list(this.#root)).filter(isAppName).filter((app) =>
+      [STORED_ROUND, STAGED_ROUND].some((name) => this.files.info(this.homeOf({ app, name })))
+    );
+  }
+
+  /** The number of the last round that this member began to send; 0 before the first. */
+  async lastRoundSent(app: string): Promise<number> {
+    const buffer = new Uint8Array(MARKER_BYTES);
+    const bytes = await this.files.readAt(`${this.#root}/${app}/${ROUND_NUMBER}`, 0, buffer);
+    return parseInt(new TextDecoder().decode(buffer.subarray(0, bytes))) || 0;
+  }
+
+  /** Sets `lastRoundSent` durably, also on a full disk, from which a drain is the way out. */
+  recordRoundSent(app: string, number: number): Promise<void> {
+    const files = this.files.withReserve?.(posix.dirname(this.#root)) ?? this.files;
+    return this.#replaceFile(files, `${this.#root}/${app}/${ROUND_NUMBER}`, `${number}\n`);
   }
 
   /** Gives a copy in the data directory another name. It fails if a copy has that name. */
   async rename(from: VolumePlace, to: VolumePlace): Promise<void> {
-    await this.files.rename(this.#homeOf(from), this.#homeOf(to));
+    await this.files.rename(this.homeOf(from), this.homeOf(to));
     await this.files.syncDirectory(`${this.#root}/${to.app}`);
   }
 
@@ -311,7 +363,7 @@ export class VolumeDisk {
   /** Likewise, `copies` beside a volume's files. */
   scratch(place: VolumePlace): Promise<Scratch>;
   async scratch(place?: VolumePlace): Promise<Scratch> {
-    const path = place ? `${this.#homeOf(place)}/copies` : await this.#temporary();
+    const path = place ? `${this.homeOf(place)}/copies` : await this.#temporary();
     await this.files.remove(path);
     await this.files.createDirectory(path, 0o700);
     return { path, [Symbol.asyncDispose]: () => this.files.remove(path).catch(() => {}) };
@@ -335,7 +387,8 @@ export class VolumeDisk {
     this.#removals = this.#removals.then(() => this.files.remove(path)).catch(() => {});
   }
 
-  #homeOf({ app, name, source }: VolumePlace): string {
+  /** The directory with a copy's marker. */
+  homeOf({ app, name, source }: VolumePlace): string {
     return source ?? `${this.#root}/${app}/${name}`;
   }
 

@@ -18,6 +18,7 @@ import { type AppRecord, type NamedMember, releaseOf, rolloutOf } from "../../re
 import type { AppReport } from "../../rollout/mod.ts";
 import { namesOf } from "../../volumes/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
+import { drainProgress, retryHandovers } from "../standby/mod.ts";
 
 /** Starts or undoes a drain, or only describes it. */
 export async function serveDrain(
@@ -35,6 +36,7 @@ export async function serveDrain(
     }
     await driver.propose({ type: "apps-drain", ...member, isDrained: !request.undo });
   }
+  if (request.op === "drain" && !request.undo) await retryHandovers(driver, member.id);
   const apps = await driver.read();
   const isDrained = table.copy.drains.has(member.id);
   const isAlive = isLive(dependencies.membership.member(member.id)?.state ?? "dead");
@@ -92,8 +94,9 @@ function leftOn(
   { id, name }: NamedMember,
   isAlive: boolean,
   record: AppRecord,
-  { placer, roster, copies }: Driver,
+  driver: Driver,
 ): Left[] {
+  const { placer, roster, copies } = driver;
   const input = placer.liveInput(record);
   const member = input.members.find((each) => each.id === id);
   if (member === undefined || !member.isAdmitted) return [];
@@ -106,6 +109,8 @@ function leftOn(
     const reason = `waiting for ${name} to report to the master`;
     return [{ program: `${record.name}/*`, state: "moving", reason }];
   }
+  const [state, reason = ""] = drainProgress(driver, record, id) ?? [];
+  if (state !== undefined) return [{ program: `${record.name}/*`, state, reason }];
   const main = input.programs.find(({ plan }) => plan.tcp?.primary);
   if (main !== undefined) {
     const [state, reason = ""] = primaryHandover(copies.views(record), id, input.drained) ?? [];

@@ -16,7 +16,14 @@ import {
 } from "../../config/mod.ts";
 import { APPS } from "../../limits.ts";
 import { checkVotersIsolate, type ReleaseImage } from "../../protocol/mod.ts";
-import { type AppRecord, hasVolumes, releaseOf, rolloutOf } from "../../records.ts";
+import {
+  type AppRecord,
+  hasVolumes,
+  holdersOf,
+  type NamedMember,
+  releaseOf,
+  rolloutOf,
+} from "../../records.ts";
 import type { VolumePlan } from "../../volumes/mod.ts";
 import {
   checkForwarded,
@@ -148,6 +155,7 @@ export class ReleaseChecks {
     if (secret !== undefined) this.#checkIsolated(`The secret ${secret}, until an admin sets it,`);
     const volumes = await new VolumeRequests(dependencies, this.#driver, apps)
       .plan(kind, record, application, volumeOn);
+    if (application.standby && volumes) this.#checkHoldersVote(holdersOf(volumes, application));
     if (volumes?.chosen !== undefined) this.#versions.checkChosenHolder(record);
     const live = releaseOf(record, record.live)?.application;
     const adopted = await checkDeclarations(dependencies.queues, application, live);
@@ -201,15 +209,16 @@ export class ReleaseChecks {
     if (needsIsolation(application)) {
       this.#checkIsolated(`Release ${number}, which no admin deployed,`);
     }
-    for (const field of ["image", "runtime"] as const) {
+    for (const field of ["image", "runtime", "standby"] as const) {
       if (application[field] !== undefined) this.#checkIsolated(`"${field}"`);
     }
     if (usesEtcd(application)) this.#checkPatroniStore();
     const hasCopies = Object.values(application.volumes ?? {}).some(({ copies }) => copies);
     // Muster would not notice a restore of an external etcd, and would trust its outdated record of
     // which copies are current.
-    if (hasCopies && this.#dependencies.state.log === undefined) {
-      throw new ClusterError("NOT_SUPPORTED", '"copies" does not work with the etcd backend');
+    if ((hasCopies || application.standby) && this.#dependencies.state.log === undefined) {
+      const field = hasCopies ? "copies" : "standby";
+      throw new ClusterError("NOT_SUPPORTED", `"${field}" does not work with the etcd backend`);
     }
   }
 
@@ -231,6 +240,14 @@ export class ReleaseChecks {
       ? '"etcd" does not work with the etcd backend: connect the program to that etcd'
       : '"etcd" needs a secured cluster: create one with --secure';
     throw new ClusterError("NOT_SUPPORTED", reason);
+  }
+
+  /** A standby runs whatever files its holder sends, so it must be able to trust that member. */
+  #checkHoldersVote(holders: readonly NamedMember[]): void {
+    const holder = holders.find(({ id }) => this.#driver.roster.host(id)?.isTrusted === false);
+    if (holder === undefined) return;
+    const reason = `"standby" needs the volumes on a member that may vote, unlike ${holder.name}`;
+    throw new ClusterError("BAD_REQUEST", reason);
   }
 
   #checkIsolated(what: string): void {

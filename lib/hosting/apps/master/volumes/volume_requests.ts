@@ -36,6 +36,7 @@ import {
 import { movedCopy, movesWithFiles } from "./copy_requests.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { firstStartNotes, setupStateOn } from "./first_starts.ts";
+import { adoptWithStandby, moveByHandover } from "../standby/mod.ts";
 import { checkIdle, newRecord, strayNote } from "../starts.ts";
 
 /** The master's decisions about volumes. Each rests on a fresh survey of the members. */
@@ -60,7 +61,11 @@ export class VolumeRequests {
     const wanted = records.filter(hasVolumes);
     if (wanted.length === 0) return [];
     const hosts = await this.survey(wanted.flatMap(liveOf), { timeoutMs: VOLUME_VIEW_MS });
-    return wanted.flatMap((record) => volumeViews(record, hosts));
+    return wanted.flatMap((record) => this.#viewsOf(record, hosts));
+  }
+
+  #viewsOf(record: AppRecord, hosts: readonly VolumeHost[]): VolumeView[] {
+    return volumeViews(record, hosts, this.#driver.standbys.view(record));
   }
 
   /** See `planVolumes`. An application that has never had a volume needs no plan. */
@@ -98,7 +103,7 @@ export class VolumeRequests {
       .map((copy) => copy.app);
     const names = [...new Set([...this.#apps.keys(), ...onDisk])].sort();
     const volumes = names.filter((name) => name === (app ?? name))
-      .flatMap((name) => volumeViews(this.recordOf(name), hosts));
+      .flatMap((name) => this.#viewsOf(this.recordOf(name), hosts));
     return { volumes, silent: hosts.filter(({ copies }) => !copies).map(({ name }) => name) };
   }
 
@@ -117,6 +122,7 @@ export class VolumeRequests {
       throw refuse(`it is being restored on ${movingTo?.name}: start that member, or remove it`);
     }
     if (from !== undefined && !volume.copies) throw refuse('--from is for a volume with "copies"');
+    if (await moveByHandover(this.#driver, record, name, target)) return target.id;
     if (volume.copies && !movingTo) {
       if (volume.copies.needsAdoption) throw refuse("it waits for muster volume adopt");
       const copies = this.#driver.copies.views(record);
@@ -184,9 +190,12 @@ export class VolumeRequests {
     if (known === undefined && this.isFull(record)) {
       throw refuse("there are too many volumes: delete one");
     }
-    checkQuiet(record);
+    // A standby can be promoted even if its holder was lost in the middle of a deploy.
+    if (!record.standby) checkQuiet(record);
     const hosts = await this.survey(liveOf(record));
     const target = this.hostIn(hosts, node);
+    if (await adoptWithStandby(this.#driver, record, name, target, hosts)) return {};
+    checkQuiet(record);
     const intact = hosts.filter((host) =>
       host.id === (holder ?? host).id && known && isCopyOf(known, copyOn(host, place)?.marker)
     );

@@ -1,0 +1,66 @@
+/** What `muster drain` does and shows for an application with a standby. */
+import type { NodeId } from "../../../../base/core/mod.ts";
+import { isSupervised, programsOf } from "../../config/mod.ts";
+import { type AppRecord, type NamedMember, releaseOf } from "../../records.ts";
+import { drainTarget, HOLDER_SILENT_MS } from "../../standby/mod.ts";
+import type { Driver } from "../driver.ts";
+
+/** Lets a new `drain` try the handovers again that have failed on a member. */
+export async function retryHandovers(driver: Driver, member: NodeId): Promise<void> {
+  for (const record of [...(await driver.read()).values()]) {
+    const { standby } = record;
+    if (standby?.holder.id !== member || standby.failure === undefined) continue;
+    await driver.write(record, { ...record, standby: { ...standby, failure: undefined } });
+  }
+}
+
+/** How far a drained member is with handing an application over; `undefined` if it has no part. */
+export function drainProgress(
+  driver: Driver,
+  record: AppRecord,
+  member: NodeId,
+): readonly ["moving" | "stuck", reason: string] | undefined {
+  const { standby } = record;
+  if (!standby) return undefined;
+  const { holder, handover, failure, handedOverAt, needsAdoption } = standby;
+  if (standby.member?.id === member && (handedOverAt !== undefined || handover)) {
+    return handover ? ["moving", "waiting for its move"] : startProgress(driver, record, holder);
+  }
+  if (holder.id !== member) return undefined;
+  if (handover) return ["moving", `handing its volumes over to ${standby.member?.name}`];
+  if (failure !== undefined) return ["stuck", `its volumes were not handed over: ${failure}`];
+  if (!driver.roster.hasAllReports()) return ["moving", "waiting for the members to report"];
+  const observed = driver.standbys.observe(record);
+  const { state, problem } = driver.standbys.view(record) ?? {};
+  if (needsAdoption || observed.report?.loss || observed.silentMs >= HOLDER_SILENT_MS) {
+    const willFailOver = state === "taking-over" || (state === "ready" && problem === undefined);
+    if (willFailOver) return ["moving", "waiting for its standby to take over"];
+    return ["stuck", problem ?? `${holder.name} does not answer`];
+  }
+  if (drainTarget(standby, observed) === undefined) {
+    return ["stuck", "no other member can take its volumes"];
+  }
+  const awaited = observed.report?.hasCommands ? "a command or cron run to end" : "its handover";
+  return ["moving", `waiting for ${awaited}`];
+}
+
+/** A drain has not succeeded until the programs run on the new holder. */
+function startProgress(
+  { roster }: Driver,
+  record: AppRecord,
+  holder: NamedMember,
+): ReturnType<typeof drainProgress> {
+  const host = roster.host(holder.id);
+  if (!host?.isPresent) return ["stuck", `its volumes are on ${holder.name}, which is down`];
+  const { programs = [], isCurrent, problem } =
+    host.reports.find(({ app }) => app === record.name) ?? {};
+  const live = releaseOf(record, record.live)?.application;
+  const reports = (live ? programsOf(live).filter(isSupervised) : [])
+    .map(({ plan }) => programs.find(({ name }) => name === plan.name));
+  if (reports.every((report) => report?.isReady)) return undefined;
+  const hasFailed = reports.some((report) => report?.isFailing) || (!isCurrent && problem);
+  if (hasFailed) {
+    return ["stuck", `it does not start on ${holder.name}: ${problem ?? "see muster ps"}`];
+  }
+  return ["moving", `waiting until it is ready on ${holder.name}`];
+}

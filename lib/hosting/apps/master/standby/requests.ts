@@ -1,0 +1,124 @@
+/** What operators' requests mean for an application with a standby. */
+import { ClusterError } from "../../../../base/core/mod.ts";
+import type { AppRecord, StandbyRecord } from "../../records.ts";
+import {
+  currentStandby,
+  failHandover,
+  isHolderWorking,
+  promotionObstacle,
+  startHandover,
+  startTakeover,
+  withMember,
+  withStandby,
+} from "../../standby/mod.ts";
+import { copyOn, isCopyOf, named, type VolumeHost, withVolume } from "../../volumes/mod.ts";
+import type { Driver } from "../driver.ts";
+import { checkIdle, strayNote } from "../starts.ts";
+
+/**
+ * Starts a handover for `volume move`, or cancels one if `target` is the holder.
+ *
+ * @returns `false` if the volume needs an ordinary move: it has no standby, or goes to a member
+ * that only a later release will match.
+ */
+export async function moveByHandover(
+  driver: Driver,
+  record: AppRecord,
+  volume: string,
+  { id, name, isTrusted }: VolumeHost,
+): Promise<boolean> {
+  const standby = currentStandby(record);
+  if (standby === undefined || !named(standby.volumes, volume)) return false;
+  const { holder, member, handover } = standby;
+  const refuse = (why: string) => refusal(`Cannot move ${record.name}/${volume}: ${why}`);
+  if (handover && id === holder.id) {
+    await driver.write(record, failHandover(record, standby, "it was canceled"));
+  }
+  if (id === holder.id || (handover && id === member?.id)) return true;
+  checkIdle(record);
+  const observed = await driver.standbys.observeReported(record);
+  if (!isHolderWorking(standby, observed)) {
+    throw refuse(driver.standbys.view(record)?.problem ?? `${holder.name} does not answer`);
+  }
+  const { isPresent, isDrained, unfit, hasRelease } = observed.host(id);
+  if (!isPresent) throw refuse(`${name} does not answer`);
+  if (!isTrusted || !driver.roster.host(id)?.isolates) {
+    throw refuse(`with "standby", ${name} must be able to vote, and have --isolate`);
+  }
+  if (unfit !== undefined) return false;
+  if (isDrained) throw refuse(`${name} is drained: first run muster drain ${name} --undo`);
+  if (!hasRelease) {
+    throw refuse(`${name} lacks the live release: see muster releases ${record.name}`);
+  }
+  const stray = strayNote(record);
+  if (stray !== undefined) throw refuse(stray);
+  await driver.write(record, startHandover(record, standby, { id, name }, "move"));
+  return true;
+}
+
+/**
+ * Chooses between the holder's files and the standby's, for `volume adopt`.
+ *
+ * @returns `false` if it is an ordinary adoption.
+ */
+export async function adoptWithStandby(
+  driver: Driver,
+  record: AppRecord,
+  volume: string,
+  target: VolumeHost,
+  hosts: readonly VolumeHost[],
+): Promise<boolean> {
+  const standby = currentStandby(record);
+  if (standby === undefined || !named(standby.volumes, volume)) return false;
+  const title = `${record.name}/${volume}`;
+  if (target.id === standby.holder.id) return await confirmHolder(driver, record, standby, hosts);
+  const hasOwnFiles = copyOn(target, { app: record.name, name: volume }) !== undefined;
+  if (target.id !== standby.member?.id || hasOwnFiles) return false;
+  if (standby.takeover !== undefined) return true;
+  const refuse = (why: string) => refusal(`Cannot adopt ${title}: ${why}`);
+  await driver.standbys.askStandby(record);
+  const observed = await driver.standbys.observeReported(record);
+  if (isHolderWorking(standby, observed)) {
+    const move = `muster volume move ${title} ${target.name}`;
+    throw refuse(`it is intact on ${standby.holder.name}: ${move} loses no writes`);
+  }
+  const obstacle = promotionObstacle(standby, observed);
+  if (obstacle === undefined) {
+    await driver.write(record, startTakeover(record, standby, "commanded"));
+    return true;
+  }
+  if (standby.hasRound || observed.stored?.round === undefined) throw refuse(obstacle);
+  // The round is from before a volume was added. Without its role, the member sets it aside.
+  await driver.write(record, withStandby(record, withMember(standby, undefined)));
+  throw refuse(`${obstacle}. What it has is now kept as previous copies: add --previous`);
+}
+
+/** Begins a generation with the holder's files, if they are in doubt but all there. */
+async function confirmHolder(
+  driver: Driver,
+  record: AppRecord,
+  standby: StandbyRecord,
+  hosts: readonly VolumeHost[],
+): Promise<boolean> {
+  if (!standby.needsAdoption && !driver.standbys.observe(record).report?.loss) return false;
+  const holder = hosts.find(({ id }) => id === standby.holder.id);
+  let confirmed = record;
+  for (const name of Object.keys(standby.volumes)) {
+    const place = { app: record.name, name };
+    const volume = named(record.volumes, name);
+    if (volume === undefined || !isCopyOf(volume, copyOn(holder, place)?.marker)) return false;
+    const newer = hosts.find((host) => (copyOn(host, place)?.marker?.epoch ?? 0) > volume.epoch);
+    if (newer !== undefined) {
+      const advice = `adopt that, or first rename ${copyOn(newer, place)?.directory} there`;
+      throw refusal(`Cannot adopt ${place.app}/${name}: ${newer.name} has a newer copy: ${advice}`);
+    }
+    // The next epoch is skipped: a promotion that the state has lost may have used it.
+    confirmed = withVolume(confirmed, name, { ...volume, epoch: volume.epoch + 2 });
+  }
+  await driver.write(record, confirmed);
+  return true;
+}
+
+function refusal(reason: string): ClusterError {
+  return new ClusterError("BAD_REQUEST", reason);
+}

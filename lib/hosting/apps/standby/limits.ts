@@ -1,0 +1,28 @@
+/** The bounds of standbys, each with its unit and rationale. */
+
+/** Milliseconds between renewals of a holder's lease: several can fail during an election. */
+export const LEASE_RENEW_MS = 2_000;
+/** Milliseconds that a lease lasts, from when it was requested: as long as a singleton's. */
+export const HOLDER_LEASE_MS = 11_000;
+/** Milliseconds until a lease counts as ended: its guards count whole seconds, and may be late. */
+export const LEASE_EXPIRY_MS = HOLDER_LEASE_MS + 4_000;
+/** Milliseconds for one renewal, so that a second attempt fits into the lease. */
+export const LEASE_CALL_MS = 4_500;
+/** Milliseconds without a renewal until a holder counts as silent: two have been missed. */
+export const HOLDER_SILENT_MS = 5_000;
+/** Milliseconds until an absent standby is replaced: a slow reboot should not cost a full copy. */
+export const STANDBY_REPLACE_MS = 300_000;
+/** Milliseconds for a standby to describe its round: a restarted holder waits this long for it. */
+export const DESCRIBE_MS = 3_000;
+/** Milliseconds between the starts of two rounds, which a failover typically loses at most. */
+export const ROUND_INTERVAL_MS = 10_000;
+/** Times a round's duration that pass until the next starts, so that rounds take a tenth. */
+export const ROUND_REST_FACTOR = 10;
+/** Milliseconds for which a handover may keep programs stopped: as long as a stuck move. */
+export const HANDOVER_STOP_MS = 600_000;
+/** Milliseconds between checks for a step of a handover, while requests are waiting. */
+export const HANDOVER_POLL_MS = 25;
+/** Characters of a round's error that are reported: a path, a reason and a remedy. */
+export const ROUND_ERROR_CHARACTERS = 600;
+/** Milliseconds that stopped programs wait for a command which started just before a handover. */
+export const HANDOVER_COMMAND_MS = 5_000;

@@ -1,0 +1,39 @@
+import type { Json, Millis, Processes, Signal } from "../../../../base/core/mod.ts";
+import type { NodeContext } from "../../../../base/part/mod.ts";
+import type { MemberCalls } from "../../../../base/rpc/mod.ts";
+import type { Assignment } from "../../rollout/mod.ts";
+import type { MemberVolumes, VolumePlace, VolumeUse } from "../../volumes/mod.ts";
+
+/** What a member needs to be a holder or a standby. */
+export interface StandbyDependencies {
+  /** This node. */
+  readonly node: NodeContext;
+  /** Starts tools, and fences programs. */
+  readonly processes: Processes;
+  /** Whether the node has `--isolate`. */
+  readonly isolates: boolean;
+  /** The directories of its volumes. */
+  readonly volumes: MemberVolumes;
+  /** Calls other members. */
+  readonly members: MemberCalls;
+  /** Calls the master's `LEASE_SERVICE`. */
+  requestLease(report: Json, timeoutMs: Millis, signal: AbortSignal): Promise<Json>;
+  /** What may have a volume's files open. */
+  useOf(place: VolumePlace): VolumeUse;
+  /** Whether every release of an application that has or may get processes here has `standby`. */
+  isFenced(app: string): boolean;
+  /** Adds a line to an application's log. */
+  log(app: string, level: "info" | "warning", text: string): void;
+}
+
+/** The same for one application. */
+export interface AppContext extends StandbyDependencies {
+  /** Its name. */
+  readonly app: string;
+  /** Emitted after each new assignment. */
+  readonly onAssigned: Signal;
+  /** Aborted when the node stops, or the application is gone. */
+  readonly over: AbortSignal;
+  /** The master's last word on it; empty if it is no longer deployed. */
+  assignment(): Partial<Assignment>;
+}

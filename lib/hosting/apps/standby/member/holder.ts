@@ -1,0 +1,136 @@
+import {
+  diskMessageOf,
+  type Json,
+  type Millis,
+  type ProcessFence,
+  Signal,
+} from "../../../../base/core/mod.ts";
+import { nextEvent } from "../../dependencies.ts";
+import { DEPLOY_RETRY_MS } from "../../limits.ts";
+import { HOLDER_LEASE_MS, LEASE_CALL_MS, LEASE_RENEW_MS } from "../limits.ts";
+import type { HolderReport } from "../messages.ts";
+import type { AppContext } from "./dependencies.ts";
+import { HolderLease } from "./holder_lease.ts";
+import type { LocalCopies } from "./local_copies.ts";
+import { OutgoingRounds } from "./outgoing_rounds.ts";
+
+/** Keeps the lease of an application whose volumes are on this member, and reports its rounds. */
+export class Holder {
+  readonly #context: AppContext;
+  readonly #copies: LocalCopies;
+  readonly #lease: HolderLease;
+  /** Absent, like `#rounds`, without `--isolate`. */
+  readonly #fence: ProcessFence | undefined;
+  readonly #rounds: OutgoingRounds | undefined;
+  readonly #onNews = new Signal();
+  /** Whether the next report should not wait for its usual time. */
+  #hasNews = false;
+  /** The request in flight. It resolves to whether the master answered. */
+  #renewal: Promise<boolean> | undefined;
+  /** When a process last needed the lease. */
+  #wantedAt: Millis = -Infinity;
+  /** The barrier of the handover for which the lease has been given up. */
+  #givenUpAt: number | undefined;
+  #loss: HolderReport["loss"];
+
+  constructor(context: AppContext, copies: LocalCopies) {
+    const { app, node, isolates, processes } = context;
+    this.#context = context;
+    this.#copies = copies;
+    this.#lease = new HolderLease(node.ports.clock);
+    this.#fence = isolates ? processes.openFence?.(app, this.#lease) : undefined;
+    this.#rounds = this.#fence && new OutgoingRounds(context, copies, this.#fence, {
+      ended: () => this.#reportSoon(),
+      giveUpLease: (barrier) => {
+        this.#givenUpAt = barrier;
+        this.#lease.giveUp();
+      },
+    });
+  }
+
+  /** Whether no process has the lease, or is about to start with it. */
+  get isIdle(): boolean {
+    const unwantedMs = this.#context.node.ports.clock.now() - this.#wantedAt;
+    return this.#fence?.isEmpty !== false && unwantedMs > HOLDER_LEASE_MS;
+  }
+
+  /** Gets the lease if it is not held. Returns why no process may start, after "the volume X". */
+  async acquire(): Promise<string | undefined> {
+    const { node, assignment } = this.#context;
+    if (this.#fence === undefined) return "has a standby, which needs --isolate";
+    this.#wantedAt = node.ports.clock.now();
+    if (this.#lease.leftMs === 0) {
+      const failure = await this.#copies.settle().catch(diskMessageOf);
+      if (failure !== undefined) return `cannot be taken over from its standby: ${failure}`;
+      // A request in flight may be from before this member could have the lease.
+      await this.#renewal;
+      if (this.#lease.leftMs === 0) await this.#renew();
+    }
+    const { handover, member, needsAdoption } = assignment().standby ?? {};
+    if (handover?.step === "stop") return `is being moved to ${member?.name}`;
+    if (needsAdoption) return "waits for muster volume adopt";
+    if (this.#loss !== undefined) return `cannot be used: the files here ${this.#loss}`;
+    if (this.#lease.leftMs > 0) return undefined;
+    return "has a standby, so it waits for the master";
+  }
+
+  /** Sends one more round. */
+  async flush(): Promise<void> {
+    await this.#rounds?.flush();
+  }
+
+  /** Works until the context is over. */
+  async run(): Promise<void> {
+    if (this.#rounds === undefined) return;
+    const unsubscribe = this.#context.onAssigned.subscribe(() => this.#reportSoon());
+    await Promise.all([this.#rounds.run(), this.#keepRenewing()]);
+    unsubscribe();
+    await this.#renewal;
+    this.#fence?.[Symbol.dispose]();
+  }
+
+  #reportSoon(): void {
+    this.#hasNews = true;
+    this.#onNews.emit();
+  }
+
+  async #keepRenewing(): Promise<void> {
+    const { node, assignment, over } = this.#context;
+    while (!over.aborted) {
+      await this.#renewal;
+      this.#hasNews = false;
+      const { standby } = assignment();
+      // The rollout that adds or removes `standby` has processes with a lease, but no record.
+      const isNeeded = standby ? standby.holder.id === node.id : !this.isIdle;
+      const hasFailed = isNeeded && !await this.#renew();
+      if (this.#hasNews) continue;
+      const pauseMs = hasFailed ? DEPLOY_RETRY_MS : LEASE_RENEW_MS;
+      await nextEvent(node.ports.clock, this.#onNews, pauseMs, over);
+    }
+  }
+
+  #renew(): Promise<boolean> {
+    return this.#renewal ??= this.#request().then(() => true, () => false)
+      .finally(() => this.#renewal = undefined);
+  }
+
+  async #request(): Promise<void> {
+    const { node, requestLease, assignment, over } = this.#context;
+    const report = await this.#report();
+    const requestedAt = node.ports.clock.now();
+    const isGranted = await requestLease(report as unknown as Json, LEASE_CALL_MS, over) === true;
+    const { standby } = assignment();
+    const isGivenUp = standby !== undefined &&
+      (standby.barrier === this.#givenUpAt || standby.holder.id !== node.id);
+    if (isGranted && !isGivenUp) this.#lease.extend(requestedAt);
+  }
+
+  async #report(): Promise<HolderReport> {
+    const { app, assignment, useOf } = this.#context;
+    const status = await this.#rounds?.status();
+    this.#loss = status?.loss;
+    const hasCommands = Object.keys(assignment().standby?.volumes ?? {})
+      .some((name) => useOf({ app, name }) === "commands");
+    return { app, hasCommands, ...status };
+  }
+}

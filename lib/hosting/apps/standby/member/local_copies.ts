@@ -1,0 +1,191 @@
+import { ClusterError, diskMessageOf, isoTime, Semaphore } from "../../../../base/core/mod.ts";
+import type { ServedCall } from "../../../../base/rpc/mod.ts";
+import { nextEvent } from "../../dependencies.ts";
+import { DEPLOY_TICK_MS } from "../../limits.ts";
+import type { Assignment } from "../../rollout/mod.ts";
+import { type Marker, named, PREVIOUS_COPIES, STORED_ROUND } from "../../volumes/mod.ts";
+import type { StoredRound } from "../messages.ts";
+import type { Round, RoundStore } from "../rounds/mod.ts";
+import { generationOf } from "../rules/mod.ts";
+import type { AppContext } from "./dependencies.ts";
+
+/**
+ * Receives an application's rounds, and *settles* its directories: it moves each to where the
+ * record wants it. Every move is one rename, so a crash between two of them loses nothing.
+ *
+ *                    promotion                      failover
+ *     stored round ────────────► the volume ─────────────────► previous copy
+ *          │       ◄────────────                                     ▲
+ *          │         handover                                        │
+ *          └───────── no longer the standby of that generation ──────┘
+ */
+export class LocalCopies {
+  readonly #context: AppContext;
+  /** Serializes the changes of the stored round. */
+  readonly #turn = new Semaphore(1);
+  #store: Promise<RoundStore> | undefined;
+  /** The `layoutOf` that the directories match. */
+  #settledLayout: string | undefined;
+  #receiving = new AbortController();
+  #hasHeardHolder = false;
+
+  constructor(context: AppContext) {
+    this.#context = context;
+  }
+
+  /** Whether the directories match the last assignment. */
+  get isSettled(): boolean {
+    return this.#settledLayout === layoutOf(this.#context.assignment());
+  }
+
+  /** Keeps the directories settled, until the context is over. */
+  async run(): Promise<void> {
+    const { app, node, onAssigned, over, log } = this.#context;
+    for (let warned: string | undefined; !over.aborted;) {
+      const failure = await this.settle().then(() => undefined, diskMessageOf);
+      if (failure && failure !== warned) log(app, "warning", `Cannot move a copy: ${failure}`);
+      warned = failure;
+      await nextEvent(node.ports.clock, onAssigned, DEPLOY_TICK_MS, over);
+    }
+    await this.#turn.run(() => Promise.resolve());
+  }
+
+  /** Makes the directories match the last assignment, or throws why they cannot yet. */
+  async settle(): Promise<void> {
+    while (!this.isSettled) {
+      this.#receiving.abort(new Error("the standby or its generation has changed"));
+      await this.#turn.run(async () => {
+        if (this.isSettled) return;
+        const assignment = this.#context.assignment();
+        await this.#arrange(assignment);
+        this.#settledLayout = layoutOf(assignment);
+      });
+    }
+  }
+
+  /** What this member has as the standby. */
+  async describe(): Promise<StoredRound> {
+    await this.settle();
+    const round = await (await this.#openStore()).read();
+    const { number = 0, capturedAt = 0, volumes } = round ?? {};
+    return {
+      ...volumes && { round: { number, capturedAt, volumes } },
+      hasHeardHolder: this.#hasHeardHolder,
+    };
+  }
+
+  /** Stores a round. It interrupts an earlier one, which the holder must have given up. */
+  async receive(
+    { generation, number }: { readonly generation: string; readonly number: number },
+    call: ServedCall,
+  ): Promise<void> {
+    const { app, node, assignment, volumes: { disk }, over } = this.#context;
+    await this.settle();
+    const { holder, member, volumes = {}, needsAdoption } = assignment().standby ?? {};
+    const isExpected = holder?.id === call.from && member?.id === node.id && !needsAdoption &&
+      generationOf(volumes) === generation && call.pipe !== undefined;
+    if (!isExpected) {
+      throw new ClusterError("FORBIDDEN", "Only the holder sends rounds, as streams");
+    }
+    this.#receiving.abort(new Error("a later round has begun"));
+    this.#receiving = new AbortController();
+    const signal = AbortSignal.any([this.#receiving.signal, call.signal, over]);
+    await this.#turn.run(async () => {
+      signal.throwIfAborted();
+      const store = await this.#openStore();
+      const stored = await store.read();
+      if (number <= (stored?.number ?? 0)) throw new Error("it has a later round");
+      // Any new round can end as a previous copy, which only an operator deletes.
+      for (const name of Object.keys(volumes).filter((name) => !named(stored?.volumes, name))) {
+        if ((await disk.previous({ app, name })).length < PREVIOUS_COPIES) continue;
+        throw new Error(`it has ${PREVIOUS_COPIES} previous copies of ${name}: delete one`);
+      }
+      await disk.ensureApp(app);
+      await store.receive({ number, volumes }, call, signal);
+    }).catch((cause) => {
+      throw new ClusterError("STORE_FAILED", diskMessageOf(cause), { cause });
+    });
+    this.#hasHeardHolder = true;
+  }
+
+  #openStore(): Promise<RoundStore> {
+    const { app, node: { ports }, processes, volumes: { disk } } = this.#context;
+    const directory = disk.homeOf({ app, name: STORED_ROUND });
+    return this.#store ??= import("../rounds/mod.ts")
+      .then(({ RoundStore }) => new RoundStore({ ports, processes, files: disk.files, directory }));
+  }
+
+  async #arrange(assignment: Partial<Assignment>): Promise<void> {
+    const { app, node, volumes: { changes, disk } } = this.#context;
+    const { standby } = assignment;
+    const store = await this.#openStore();
+    const round = await store.read();
+    for (const [name, marker] of Object.entries(round?.volumes ?? {})) {
+      await changes.run(() => this.#placeStored(assignment, round as Round, name, marker));
+    }
+    for (const name of Object.keys(standby?.volumes ?? {})) {
+      await changes.run(() => this.#retireOwn(assignment, name));
+    }
+    if (standby?.member?.id === node.id || await store.read() !== undefined) return;
+    this.#store = undefined;
+    await disk.delete({ app, name: STORED_ROUND });
+  }
+
+  /** Promotes one volume of the stored round, or sets it aside unless rounds are to replace it. */
+  async #placeStored(
+    { standby, volumes }: Partial<Assignment>,
+    { capturedAt }: Round,
+    name: string,
+    { id, epoch }: Marker,
+  ): Promise<void> {
+    const { app, node, volumes: { disk }, log } = this.#context;
+    const expected = standby?.member?.id === node.id ? named(standby.volumes, name) : undefined;
+    if (expected?.id === id && expected.epoch === epoch) return;
+    const store = await this.#openStore();
+    const take = (to: string) => store.take(name, to);
+    const volume = named(volumes, name);
+    const copy = `The standby's copy of ${name}, from ${isoTime(capturedAt)},`;
+    const isPromoted = volume?.holder?.id === node.id && volume.id === id &&
+      volume.epoch === epoch + 1 && volume.promotedEpoch === volume.epoch;
+    if (isPromoted) {
+      await disk.setAside({ app, name });
+      await disk.moveIn({ app, name }, volume, take);
+      return log(app, "info", `${copy} is now the volume`);
+    }
+    const previous = await disk.nextPrevious({ app, name });
+    await disk.moveIn(previous, { id, epoch }, take);
+    log(app, "info", `${copy} is kept as a previous copy in ${disk.directoryOf(previous)}`);
+  }
+
+  /** Moves a former holder's files away from where programs would find them. */
+  async #retireOwn({ standby, volumes }: Partial<Assignment>, name: string): Promise<void> {
+    const { app, node, volumes: { disk }, useOf, log } = this.#context;
+    const place = { app, name };
+    const volume = named(volumes, name);
+    if (!standby || !volume || volume.holder?.id === node.id || volume.movingTo) return;
+    const { marker } = await disk.find(place) ?? {};
+    if (marker?.id !== volume.id || marker.epoch >= volume.epoch) return;
+    if (useOf(place) !== undefined) throw new Error(`the programs on ${name} are still stopping`);
+    const store = await this.#openStore();
+    const { member, handedOverAt: capturedAt } = standby;
+    const isStored = named((await store.read())?.volumes, name) !== undefined;
+    if (member?.id === node.id && capturedAt !== undefined && !isStored) {
+      const round = { number: 0, capturedAt, volumes: standby.volumes };
+      await store.keep(round, name, disk.directoryOf(place));
+      // Usually only the marker is left, which this deletes.
+      return await disk.setAside(place);
+    }
+    const previous = await disk.nextPrevious(place);
+    await disk.rename(place, previous);
+    const text = `${name} is now on ${volume.holder?.name}. Its old files may have writes that ` +
+      `never reached the standby: fetch those from ${
+        disk.directoryOf(previous)
+      } on ${node.self.name}`;
+    log(app, "warning", text);
+  }
+}
+
+/** A string that changes whenever a directory may have to move. */
+function layoutOf({ standby, volumes = {} }: Partial<Assignment>): string {
+  return [standby?.member?.id, generationOf(standby?.volumes ?? {}), generationOf(volumes)].join();
+}

@@ -1,0 +1,137 @@
+import { ClusterError, type Json, Signal, sleep } from "../../../../base/core/mod.ts";
+import type { ServedCall } from "../../../../base/rpc/mod.ts";
+import { type Application, defaultVolumesOf } from "../../config/mod.ts";
+import { nextEvent } from "../../dependencies.ts";
+import { DEPLOY_TICK_MS } from "../../limits.ts";
+import type { VolumeRecords } from "../../records.ts";
+import type { Assignment } from "../../rollout/mod.ts";
+import { named, UnusableVolume } from "../../volumes/mod.ts";
+import { DESCRIBE_MS } from "../limits.ts";
+import { parseStandbyRequest, type StandbyRequest } from "../messages.ts";
+import { generationOf } from "../rules/mod.ts";
+import type { AppContext, StandbyDependencies } from "./dependencies.ts";
+import { Holder } from "./holder.ts";
+import { LocalCopies } from "./local_copies.ts";
+
+/** Both roles of one application. Either is idle while this member does not have it. */
+interface Roles {
+  readonly copies: LocalCopies;
+  readonly holder: Holder;
+}
+
+/** This member's part in the standbys of all applications. It is idle until one has a standby. */
+export class MemberStandbys {
+  readonly #dependencies: StandbyDependencies;
+  readonly #onAssigned = new Signal();
+  readonly #over = new AbortController();
+  readonly #apps = new Map<string, Roles>();
+  readonly #running = new Set<Promise<void>>();
+  /** `undefined` until the master has answered. */
+  #assignments: ReadonlyMap<string, Assignment> | undefined;
+  /** The applications with rounds from an earlier run, until the master has answered. */
+  #foundOnDisk: string[] = [];
+
+  /** Does nothing before `assign`. */
+  constructor(dependencies: StandbyDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Looks for the rounds of an earlier run, which the cluster may have forgotten since. */
+  async load(): Promise<void> {
+    this.#foundOnDisk = await this.#dependencies.volumes.disk.appsWithRounds().catch(() => []);
+  }
+
+  /** Takes all of this member's assignments. */
+  assign(assignments: readonly Assignment[]): void {
+    this.#assignments = new Map(assignments.map((each) => [each.app, each]));
+    for (const app of this.#foundOnDisk.splice(0)) this.#rolesOf(app);
+    for (const { app, standby } of assignments) if (standby) this.#rolesOf(app);
+    this.#onAssigned.emit();
+  }
+
+  /**
+   * Resolves unless the standby keeps a process from starting on an application's volumes. By
+   * then, a round that has been promoted is in place.
+   *
+   * @throws {UnusableVolume} if this member is their holder, but has no lease.
+   */
+  async check(application: Application, records: VolumeRecords | undefined): Promise<void> {
+    const held = defaultVolumesOf(application)
+      .find((name) => named(records, name)?.holder?.id === this.#dependencies.node.id);
+    if (held === undefined) return;
+    const obstacle = this.#assignments === undefined
+      ? "has a standby, so it waits for the master"
+      : await this.#rolesOf(application.name).holder.acquire();
+    if (obstacle !== undefined) throw new UnusableVolume(held, obstacle);
+  }
+
+  /** Serves a request to this member as a standby. */
+  async serve(body: Json, call: ServedCall): Promise<Json> {
+    const request = parseStandbyRequest(body);
+    await this.#awaitRole(request, call.signal);
+    const { copies } = this.#rolesOf(request.app);
+    if (request.op === "describe") return await copies.describe() as unknown as Json;
+    await copies.receive(request, call);
+    return null;
+  }
+
+  /** Sends a last round of each application that this member holds, as the node leaves. */
+  flush(): Promise<void> | undefined {
+    if (this.#apps.size === 0) return undefined;
+    return Promise.all(this.#apps.values().map(({ holder }) => holder.flush())).then(() => {});
+  }
+
+  /** Ends all rounds and leases. */
+  async stop(): Promise<void> {
+    this.#over.abort();
+    await Promise.all(this.#running);
+  }
+
+  /** The caller may have heard that this member is the standby a moment before the member has. */
+  async #awaitRole({ app, generation }: StandbyRequest, signal: AbortSignal): Promise<void> {
+    const { id, self, ports: { clock } } = this.#dependencies.node;
+    const giveUpAt = clock.now() + DESCRIBE_MS / 2;
+    while (!signal.aborted && !this.#over.signal.aborted) {
+      const standby = this.#assignments?.get(app)?.standby;
+      if (standby?.member?.id === id && generationOf(standby.volumes) === generation) return;
+      if (clock.now() >= giveUpAt) break;
+      await nextEvent(clock, this.#onAssigned, giveUpAt - clock.now(), signal, this.#over.signal);
+    }
+    throw new ClusterError("NOT_READY", `${self.name} has not heard that it is the standby`);
+  }
+
+  #rolesOf(app: string): Roles {
+    const known = this.#apps.get(app);
+    if (known !== undefined) return known;
+    const unused = new AbortController();
+    const context: AppContext = {
+      ...this.#dependencies,
+      app,
+      onAssigned: this.#onAssigned,
+      over: AbortSignal.any([unused.signal, this.#over.signal]),
+      assignment: () => this.#assignments?.get(app) ?? {},
+    };
+    const copies = new LocalCopies(context);
+    const roles = { copies, holder: new Holder(context, copies) };
+    this.#apps.set(app, roles);
+    const running = this.#run(context, roles, unused).finally(() => this.#running.delete(running));
+    this.#running.add(running);
+    return roles;
+  }
+
+  /** Runs both roles, until the application is gone and has left nothing to do. */
+  async #run(
+    { app, node, over }: AppContext,
+    roles: Roles,
+    unused: AbortController,
+  ): Promise<void> {
+    const { copies, holder } = roles;
+    const ended = Promise.all([copies.run(), holder.run()]);
+    while (!over.aborted) {
+      await sleep(node.ports.clock, DEPLOY_TICK_MS, over);
+      if (!this.#assignments?.has(app) && copies.isSettled && holder.isIdle) unused.abort();
+    }
+    await ended;
+    this.#apps.delete(app);
+  }
+}

@@ -1,0 +1,197 @@
+import {
+  diskMessageOf,
+  type Millis,
+  type ProcessFence,
+  Semaphore,
+  sleep,
+} from "../../../../base/core/mod.ts";
+import { standbyOptionsOf } from "../../config/mod.ts";
+import { nextEvent } from "../../dependencies.ts";
+import { DEPLOY_TICK_MS } from "../../limits.ts";
+import type { StandbyRecord } from "../../records.ts";
+import { STAGED_ROUND } from "../../volumes/mod.ts";
+import {
+  HANDOVER_COMMAND_MS,
+  HANDOVER_POLL_MS,
+  ROUND_ERROR_CHARACTERS,
+  ROUND_INTERVAL_MS,
+  ROUND_REST_FACTOR,
+} from "../limits.ts";
+import type { HolderReport, RoundFailure } from "../messages.ts";
+import { generationOf, markersOf } from "../rules/mod.ts";
+import type { AppContext } from "./dependencies.ts";
+import type { LocalCopies } from "./local_copies.ts";
+import { StandbyLink } from "./standby_link.ts";
+
+/** What rounds need of the holder's lease. */
+export interface RoundEvents {
+  /** A round has succeeded or failed. */
+  ended(): void;
+  /** The programs have stopped for the handover at this barrier. */
+  giveUpLease(barrier: number): void;
+}
+
+/** Decides when the holder sends a round: regularly, and at once after each new barrier. */
+export class OutgoingRounds {
+  readonly #context: AppContext;
+  readonly #copies: LocalCopies;
+  readonly #fence: ProcessFence;
+  readonly #events: RoundEvents;
+  readonly #turn = new Semaphore(1);
+  /** The standby that rounds go to now. */
+  #link: StandbyLink | undefined;
+  /** Resolves once a restarted holder has compared its files with the standby's, if it can. */
+  readonly #compared: Promise<unknown>;
+  #failure: RoundFailure | undefined;
+  #triedBarrier: number | undefined;
+  #dueAt: Millis = 0;
+  #lastDurationMs: Millis = 0;
+
+  constructor(context: AppContext, copies: LocalCopies, fence: ProcessFence, events: RoundEvents) {
+    this.#context = context;
+    this.#copies = copies;
+    this.#fence = fence;
+    this.#events = events;
+    this.#followRecord();
+    this.#compared = Promise.resolve(this.#link?.compare()).catch(() => {});
+  }
+
+  /** What the master needs to know of the files and their rounds. */
+  async status(): Promise<Pick<HolderReport, "round" | "failure" | "loss">> {
+    await this.#compared;
+    const standby = this.#held();
+    await this.#copies.settle();
+    const isMissing = standby !== undefined && await this.#isMissing(standby);
+    const round = this.#link?.confirmed();
+    return {
+      ...round && { round },
+      ...this.#failure && { failure: this.#failure },
+      ...this.#link?.isBehind && { loss: "are older than the standby's" },
+      ...isMissing && { loss: "are missing" },
+    };
+  }
+
+  /** Sends a round now, after any that is in progress. */
+  flush(): Promise<void> {
+    return this.#turn.run(() => this.#attempt());
+  }
+
+  /** Works until the context is over. */
+  async run(): Promise<void> {
+    const { node: { ports: { clock } }, onAssigned, over } = this.#context;
+    const unsubscribe = onAssigned.subscribe(() => this.#followRecord());
+    await this.#compared;
+    while (!over.aborted) {
+      if (this.#isDue()) await this.flush();
+      else {
+        const dueInMs = this.#dueAt - clock.now();
+        await nextEvent(clock, onAssigned, dueInMs > 0 ? dueInMs : DEPLOY_TICK_MS, over);
+      }
+    }
+    unsubscribe();
+    await this.#turn.run(async () => await this.#link?.close());
+  }
+
+  /** The standby's record, while this member is the holder and no restore is replacing a volume. */
+  #held(): StandbyRecord | undefined {
+    const { standby, volumes } = this.#context.assignment();
+    if (standby?.holder.id !== this.#context.node.id || standby.needsAdoption) return undefined;
+    const recorded = markersOf(Object.keys(standby.volumes), volumes);
+    return generationOf(recorded) === generationOf(standby.volumes) ? standby : undefined;
+  }
+
+  /** Drops the link, with any round in progress, when the standby or the generation changes. */
+  #followRecord(): void {
+    const { app, volumes: { disk } } = this.#context;
+    const standby = this.#held();
+    const old = this.#link;
+    if (standby !== undefined && old?.serves(standby)) return;
+    old?.abort();
+    this.#failure = undefined;
+    this.#link = standby?.member &&
+      new StandbyLink(this.#context, this.#fence, standby.member, standby.volumes);
+    // If the staged files cannot be deleted, the next assignment tries again.
+    this.#turn.run(async () => {
+      await old?.close();
+      if (this.#link === undefined) await disk.delete({ app, name: STAGED_ROUND });
+    }).catch(() => {});
+  }
+
+  #isDue(): boolean {
+    const standby = this.#held();
+    if (standby === undefined || this.#link === undefined) return false;
+    if (standby.barrier !== this.#triedBarrier) return true;
+    return standby.handover?.step !== "stop" && this.#context.node.ports.clock.now() >= this.#dueAt;
+  }
+
+  async #isMissing({ volumes }: StandbyRecord): Promise<boolean> {
+    const { app, volumes: { disk } } = this.#context;
+    for (const [name, { id }] of Object.entries(volumes)) {
+      if ((await disk.find({ app, name }))?.marker?.id !== id) return true;
+    }
+    return false;
+  }
+
+  /** Sends one round, and records how it went. It never rejects. */
+  async #attempt(): Promise<void> {
+    const { app, node: { ports: { clock } }, assignment, log, over } = this.#context;
+    const standby = this.#held();
+    const link = this.#link;
+    if (standby === undefined || link === undefined) return;
+    const { barrier, handover } = standby;
+    const options = standbyOptionsOf(assignment().run?.release.application);
+    const startedAt = clock.now();
+    this.#triedBarrier = barrier;
+    let hasBegun = false;
+    try {
+      if (options === undefined) throw new Error("the application is not running");
+      await this.#copies.settle();
+      if (handover?.step === "stop" && !await this.#releaseOnceStopped(standby)) return;
+      await link.compare();
+      await link.verify();
+      hasBegun = true;
+      await link.send(barrier, options.pauseMs);
+      if (this.#failure) log(app, "info", `Rounds reach the standby on ${link.member.name} again`);
+      this.#failure = undefined;
+    } catch (error) {
+      if (link !== this.#link || over.aborted) return;
+      const message = `a round to ${link.member.name} failed: ${diskMessageOf(error)}`
+        .replace(/\s+/g, " ").slice(0, ROUND_ERROR_CHARACTERS).toWellFormed();
+      if (message !== this.#failure?.message) log(app, "warning", `The standby ages: ${message}`);
+      this.#failure = { barrier, message, hasBegun };
+    } finally {
+      this.#dueAt = hasBegun && options
+        ? this.#scheduleAfter(startedAt, options.maxLossMs)
+        : clock.now() + DEPLOY_TICK_MS;
+      this.#events.ended();
+    }
+  }
+
+  /** Returns when the next round is due. One long round, like the first, does not delay it. */
+  #scheduleAfter(startedAt: Millis, maxLossMs: Millis): Millis {
+    const durationMs = this.#context.node.ports.clock.now() - startedAt;
+    const usualMs = Math.min(durationMs, this.#lastDurationMs);
+    this.#lastDurationMs = durationMs;
+    // Resting must not cost the standby its eligibility.
+    const restedMs = Math.min(ROUND_REST_FACTOR * usualMs, maxLossMs / 3);
+    return startedAt + Math.max(ROUND_INTERVAL_MS, restedMs);
+  }
+
+  /** Gives up the lease when the programs have stopped. Returns `false` if the handover ended. */
+  async #releaseOnceStopped({ volumes, barrier }: StandbyRecord): Promise<boolean> {
+    const { app, node, useOf, over } = this.#context;
+    const giveUpAt = node.ports.clock.now() + HANDOVER_COMMAND_MS;
+    while (!over.aborted && this.#held()?.barrier === barrier) {
+      const uses = Object.keys(volumes).flatMap((name) => useOf({ app, name }) ?? []);
+      if (uses.length === 0 && this.#fence.isEmpty) {
+        this.#events.giveUpLease(barrier);
+        return true;
+      }
+      if (uses.includes("commands") && node.ports.clock.now() >= giveUpAt) {
+        throw new Error("a command or cron run is using the volumes");
+      }
+      await sleep(node.ports.clock, HANDOVER_POLL_MS, over);
+    }
+    return false;
+  }
+}

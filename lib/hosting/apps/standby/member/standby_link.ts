@@ -1,0 +1,119 @@
+import type { Millis, ProcessFence } from "../../../../base/core/mod.ts";
+import { openStream, type Stream } from "../../../../base/streams/mod.ts";
+import type { Markers, NamedMember, StandbyRecord } from "../../records.ts";
+import { STANDBY_SERVICE } from "../../sync.ts";
+import { STAGED_ROUND } from "../../volumes/mod.ts";
+import { type ConfirmedRound, describeStandby } from "../messages.ts";
+import type { RoundSender } from "../rounds/mod.ts";
+import { generationOf } from "../rules/mod.ts";
+import type { AppContext } from "./dependencies.ts";
+
+/**
+ * Sends the rounds of one generation to one standby.
+ *
+ * A round's number is stored beside the volumes before the round is sent. A standby with a higher
+ * number therefore shows that the holder's disk has gone back in time.
+ */
+export class StandbyLink {
+  readonly member: NamedMember;
+  /** Set once the standby has been seen to have later files than the holder. */
+  isBehind = false;
+  readonly #context: AppContext;
+  readonly #fence: ProcessFence;
+  readonly #volumes: Markers;
+  readonly #generation: string;
+  readonly #abort = new AbortController();
+  readonly #signal: AbortSignal;
+  #sender: RoundSender | undefined;
+  /** The standby's round. `at` is the moment of its files, on the monotonic clock. */
+  #last: Pick<ConfirmedRound, "number" | "barrier" | "pausedMs"> & { at: Millis } | undefined;
+
+  constructor(context: AppContext, fence: ProcessFence, member: NamedMember, volumes: Markers) {
+    this.member = member;
+    this.#context = context;
+    this.#fence = fence;
+    this.#volumes = volumes;
+    this.#generation = generationOf(volumes);
+    this.#signal = AbortSignal.any([this.#abort.signal, context.over]);
+  }
+
+  /** Whether a record still asks for this link. */
+  serves({ member, volumes }: StandbyRecord): boolean {
+    return member?.id === this.member.id && generationOf(volumes) === this.#generation;
+  }
+
+  /** The round that the standby is known to have. */
+  confirmed(): ConfirmedRound | undefined {
+    if (this.#last === undefined) return undefined;
+    const { at, ...round } = this.#last;
+    const ageMs = Math.ceil(this.#context.node.ports.clock.now() - at);
+    return { ...round, ageMs, member: this.member.id, generation: this.#generation };
+  }
+
+  /** Asks the standby what it has. Throws if no round may be sent to it. */
+  async compare(): Promise<void> {
+    const { app, members, volumes: { disk }, node: { ports: { clock } } } = this.#context;
+    const wanted = { app, generation: this.#generation };
+    const { round } = await describeStandby(members, this.member.id, wanted, this.#signal);
+    this.isBehind ||= (round?.number ?? 0) > await disk.lastRoundSent(app);
+    if (this.isBehind) throw new Error("it has later files than the holder");
+    if (this.#last !== undefined && this.#last.number <= (round?.number ?? -1)) return;
+    // This node has restarted, or the standby has lost a round. The round's time is from this
+    // machine's clock, and without a barrier it can keep a standby eligible but not make it so.
+    const ageMs = clock.wallTime() - (round?.capturedAt ?? Infinity);
+    const isUsable = round && ageMs >= 0 && generationOf(round.volumes) === this.#generation;
+    this.#last = isUsable
+      ? { number: round.number, barrier: 0, pausedMs: 0, at: clock.now() - ageMs }
+      : undefined;
+  }
+
+  /** Throws unless the files here are this generation's, and only fenced processes write them. */
+  async verify(): Promise<void> {
+    const { app, volumes: { disk }, isFenced } = this.#context;
+    for (const [name, { id, epoch }] of Object.entries(this.#volumes)) {
+      const { marker } = await disk.find({ app, name }) ?? {};
+      if (marker?.id !== id || marker.epoch > epoch) throw new Error(`${name} is missing here`);
+    }
+    if (!isFenced(app)) throw new Error('a process of a release without "standby" still runs');
+    this.#signal.throwIfAborted();
+  }
+
+  /** Sends a round. `compare` and `verify` must have succeeded just before. */
+  async send(barrier: number, pauseMs: Millis): Promise<void> {
+    const { app, node: { ports }, processes, volumes: { disk } } = this.#context;
+    const { RoundSender } = await import("../rounds/mod.ts");
+    const directory = disk.homeOf({ app, name: STAGED_ROUND });
+    this.#sender ??= new RoundSender({ ports, processes, files: disk.files, directory });
+    const number = await disk.lastRoundSent(app) + 1;
+    await disk.recordRoundSent(app, number);
+    const { capturedAtMonotonic: at, pausedMs } = await this.#sender.send({
+      number,
+      volumes: this.#volumes,
+      directoryOf: (name) => disk.directoryOf({ app, name }),
+      fence: this.#fence,
+      pauseMs,
+      open: (signal) => this.#open(number, signal),
+      verify: () => this.verify(),
+    }, this.#signal);
+    this.#last = { number, barrier, pausedMs: Math.ceil(pausedMs), at };
+  }
+
+  /** Interrupts the round in progress, and any later one. */
+  abort(): void {
+    this.#abort.abort();
+  }
+
+  /** Ends its processes. No round may be in progress. */
+  async close(): Promise<void> {
+    await this.#sender?.stop();
+  }
+
+  #open(number: number, signal: AbortSignal): Stream {
+    const { app, members, node } = this.#context;
+    const body = { op: "receive", app, generation: this.#generation, number };
+    return openStream({ signal, idleMs: 0 }, (options) => {
+      options.pipe.watchIdle(node.ports.clock, STANDBY_SERVICE);
+      return members.call(this.member.id, { service: STANDBY_SERVICE, body, ...options });
+    });
+  }
+}

@@ -1,0 +1,67 @@
+import { defaultVolumesOf, type StandbyOptions, standbyOptionsOf } from "../../config/mod.ts";
+import {
+  type AppRecord,
+  type Markers,
+  type NamedMember,
+  releaseOf,
+  type StandbyRecord,
+  type VolumeRecords,
+} from "../../records.ts";
+
+/** Names a generation. Every restore, adoption, move and promotion raises an epoch, and ends it. */
+export function generationOf(volumes: Markers): string {
+  return Object.entries(volumes).map(([name, { id, epoch }]) => `${name}/${id}/${epoch}`).sort()
+    .join(" ");
+}
+
+/** The recorded ids and epochs of these volumes. */
+export function markersOf(names: readonly string[], records: VolumeRecords = {}): Markers {
+  const wanted = Object.entries(records).filter(([name]) => names.includes(name));
+  return Object.fromEntries(wanted.map(([name, { id, epoch }]) => [name, { id, epoch }]));
+}
+
+/** The volumes that a standby should have now. */
+export function liveMarkers(record: AppRecord): Markers {
+  return markersOf(defaultVolumesOf(releaseOf(record, record.live)?.application), record.volumes);
+}
+
+/** The live release's standby options, if it has any. */
+export function liveOptions(record: AppRecord): StandbyOptions | undefined {
+  return standbyOptionsOf(releaseOf(record, record.live)?.application);
+}
+
+/** The standby's record, unless it is of an earlier generation, as during a restore. */
+export function currentStandby(record: AppRecord): StandbyRecord | undefined {
+  const { standby } = record;
+  if (!standby || generationOf(standby.volumes) !== generationOf(liveMarkers(record))) return;
+  return standby;
+}
+
+/** Replaces the standby's record, and raises its barrier: the holder then sends a round at once. */
+export function withStandby(record: AppRecord, standby: Omit<StandbyRecord, "barrier">): AppRecord {
+  return { ...record, standby: { ...standby, barrier: record.version + 1 } };
+}
+
+/** Gives the role of the standby to a member that has no round yet, or to none. */
+export function withMember(standby: StandbyRecord, member: NamedMember | undefined): StandbyRecord {
+  return { ...standby, member, hasRound: false, isEligible: false, handedOverAt: undefined };
+}
+
+/** Makes `holder` the holder of all the standby's volumes, which begins a generation. */
+export function promote(
+  record: AppRecord,
+  standby: StandbyRecord,
+  holder: NamedMember,
+  next: Pick<StandbyRecord, "member" | "hasRound" | "handedOverAt" | "failover">,
+): AppRecord {
+  const names = Object.keys(standby.volumes);
+  const entries = Object.entries(record.volumes ?? {}).map(([name, volume]) => {
+    if (!names.includes(name)) return [name, volume] as const;
+    const { moveFailure: _failure, ...kept } = volume;
+    const epoch = volume.epoch + 1;
+    return [name, { ...kept, holder, epoch, promotedEpoch: epoch }] as const;
+  });
+  const volumes = Object.fromEntries(entries);
+  const promoted = { ...next, holder, volumes: markersOf(names, volumes), isEligible: false };
+  return withStandby({ ...record, volumes }, promoted);
+}

@@ -1,0 +1,90 @@
+/** A handover promotes the standby after a last round from a stopped application. */
+import { type AppRecord, type NamedMember, rolloutOf, type StandbyRecord } from "../../records.ts";
+import { HANDOVER_STOP_MS, HOLDER_LEASE_MS } from "../limits.ts";
+import { promote, withMember, withStandby } from "./changes.ts";
+import { confirmedRound } from "./lease.ts";
+import { isHolderWorking, type StandbyObserved } from "./observed.ts";
+
+/** Starts a handover to `target`, which first becomes the standby if it is not. */
+export function startHandover(
+  record: AppRecord,
+  standby: StandbyRecord,
+  target: NamedMember,
+  cause: "drain" | "move",
+): AppRecord {
+  const placed = target.id === standby.member?.id ? standby : withMember(standby, target);
+  const handover = { step: "prepare", cause } as const;
+  return withStandby(record, { ...placed, handover, failure: undefined });
+}
+
+/** Ends a handover without a promotion. The programs start again on the holder. */
+export function failHandover(record: AppRecord, standby: StandbyRecord, why: string): AppRecord {
+  return withStandby(record, { ...standby, handover: undefined, failure: why });
+}
+
+/** The member that a drained holder would hand over to: the standby, if that can take it. */
+export function drainTarget(
+  { member }: StandbyRecord,
+  observed: StandbyObserved,
+): NamedMember | undefined {
+  const candidates = observed.candidates();
+  return candidates.find(({ id }) => id === member?.id) ?? candidates[0];
+}
+
+/** Starts a handover from a drained holder, and takes any handover one step further. */
+export function stepHandover(
+  record: AppRecord,
+  standby: StandbyRecord,
+  observed: StandbyObserved,
+): AppRecord {
+  const { holder, member, handover, barrier, failover } = standby;
+  if (handover === undefined || member === undefined) return followDrain(record, standby, observed);
+  const obstacle = obstacleOf(standby, member, observed);
+  if (obstacle !== undefined) return failHandover(record, standby, obstacle);
+  const { report, wallTime } = observed;
+  const isConfirmed = confirmedRound(standby, report)?.barrier === barrier;
+  if (!observed.host(member.id).hasRelease) return record;
+  if (handover.step === "prepare") {
+    // A round may have failed only because the programs write too much during its pause.
+    const hasTried = isConfirmed || report?.failure?.barrier === barrier;
+    if (!hasTried || report?.hasCommands) return record;
+    return withStandby(record, { ...standby, handover: { ...handover, step: "stop" } });
+  }
+  // At this barrier, the holder begins a round only once it has given up its lease.
+  if (!isConfirmed) return record;
+  const swapped = { member: holder, hasRound: true, handedOverAt: wallTime, failover };
+  return promote(record, standby, member, swapped);
+}
+
+/** A handover that has failed is not repeated unasked, since each attempt stops the programs. */
+function followDrain(
+  record: AppRecord,
+  standby: StandbyRecord,
+  observed: StandbyObserved,
+): AppRecord {
+  const isWanted = observed.host(standby.holder.id).isDrained && standby.failure === undefined;
+  const isBusy = rolloutOf(record) || standby.migration === "running" || standby.takeover ||
+    observed.report?.hasCommands;
+  if (!isWanted || isBusy || !isHolderWorking(standby, observed)) return record;
+  const target = drainTarget(standby, observed);
+  return target === undefined ? record : startHandover(record, standby, target, "drain");
+}
+
+/** Why a handover cannot go on. */
+function obstacleOf(
+  { holder, handover, barrier }: StandbyRecord,
+  target: NamedMember,
+  { host, report, silentMs, waitedMs }: StandbyObserved,
+): string | undefined {
+  const isStopped = handover?.step === "stop";
+  const { isPresent, isDrained } = host(holder.id);
+  if (silentMs >= HOLDER_LEASE_MS || !isPresent) return `${holder.name} is down or silent`;
+  if (report?.loss) return `the files on ${holder.name} ${report.loss}`;
+  if (!host(target.id).isPresent) return `${target.name} is down or silent`;
+  const unfit = host(target.id).unfit;
+  if (unfit !== undefined) return `${target.name} cannot run the programs: ${unfit}`;
+  if (handover?.cause === "drain" && !isDrained) return "the drain was undone";
+  const failure = report?.failure?.barrier === barrier ? report.failure : undefined;
+  if (failure !== undefined && (isStopped || !failure.hasBegun)) return failure.message;
+  return isStopped && waitedMs >= HANDOVER_STOP_MS ? "the last round is stuck" : undefined;
+}

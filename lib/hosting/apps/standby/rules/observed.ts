@@ -1,0 +1,46 @@
+import type { Millis, NodeId } from "../../../../base/core/mod.ts";
+import type { NamedMember, StandbyRecord } from "../../records.ts";
+import { HOLDER_SILENT_MS } from "../limits.ts";
+import type { HolderReport, StoredRound } from "../messages.ts";
+
+/** A member, as it matters to one application's standby. */
+export interface StandbyHost {
+  /** Whether it is up and reports. */
+  readonly isPresent: boolean;
+  /** Whether it stopped gracefully. */
+  readonly hasLeft: boolean;
+  /** Whether it is drained. */
+  readonly isDrained: boolean;
+  /** The time since its last report; `Infinity` if it has been removed. */
+  readonly silentMs: Millis;
+  /** Why it could never run the application, as in "it may not vote". Unknown until it reports. */
+  readonly unfit: string | undefined;
+  /** Whether it has switched to the live release, or to that of a rollout. */
+  readonly hasRelease: boolean;
+}
+
+/** What the master observes, apart from the record. A new master starts all its times at 0. */
+export interface StandbyObserved {
+  /** Unix milliseconds. */
+  readonly wallTime: number;
+  /** For how long this master has seen the same `barrier`, and the same holder of the volumes. */
+  readonly waitedMs: Millis;
+  /** The holder's last report to this master. */
+  readonly report: HolderReport | undefined;
+  /** The time since that report. */
+  readonly silentMs: Millis;
+  /** A recent answer of the standby. It is asked only while the holder is not working. */
+  readonly stored: StoredRound | undefined;
+  /** Describes a member. */
+  host(id: NodeId): StandbyHost;
+  /** The members other than the holder that could be a new standby, the best first. */
+  candidates(): readonly NamedMember[];
+}
+
+/** Whether the holder renews its lease, and has the current files. */
+export function isHolderWorking(
+  { needsAdoption }: StandbyRecord,
+  { report, silentMs }: StandbyObserved,
+): boolean {
+  return report !== undefined && !report.loss && silentMs < HOLDER_SILENT_MS && !needsAdoption;
+}

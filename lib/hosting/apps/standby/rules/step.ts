@@ -1,0 +1,97 @@
+import {
+  type AppRecord,
+  holdersOf,
+  releaseOf,
+  rolloutOf,
+  type StandbyRecord,
+} from "../../records.ts";
+import { HOLDER_LEASE_MS, LEASE_EXPIRY_MS, STANDBY_REPLACE_MS } from "../limits.ts";
+import { currentStandby, liveMarkers, liveOptions, withMember, withStandby } from "./changes.ts";
+import { stepHandover } from "./handover.ts";
+import { isHolderWorking, type StandbyObserved } from "./observed.ts";
+import { stepTakeover } from "./takeover.ts";
+
+/** Makes at most one change. It must see every version of a record before a rollout advances. */
+export function stepStandby(record: AppRecord, observed: StandbyObserved): AppRecord {
+  if (!isWanted(record)) return record.standby ? { ...record, standby: null } : record;
+  const standby = currentStandby(record);
+  if (standby === undefined) return beginGeneration(record, observed);
+  for (const rule of [followMigration, stepHandover, stepTakeover, chooseMember]) {
+    const next = rule(record, standby, observed);
+    if (next !== record) return next;
+  }
+  return record;
+}
+
+/**
+ * Whether a deploy should wait until the standby has what `migrate` wrote. If that is not in sight
+ * the deploy goes on, which is safe because the standby stays ineligible.
+ */
+export function awaitsRound(record: AppRecord, observed: StandbyObserved): boolean {
+  const { migration, member, barrier } = currentStandby(record) ?? {};
+  const { step, canceledBy } = rolloutOf(record) ?? {};
+  if (migration !== "ended" || member === undefined || step !== "declare" || canceledBy) {
+    return false;
+  }
+  const { host, report, silentMs, waitedMs } = observed;
+  const isHopeless = !host(member.id).isPresent || silentMs >= HOLDER_LEASE_MS ||
+    report?.loss !== undefined || report?.failure?.barrier === barrier;
+  return !isHopeless && waitedMs < (liveOptions(record)?.maxLossMs ?? 0);
+}
+
+/**
+ * The processes of a release without `standby` have no lease. So the standby ends as soon as a
+ * rollout may start one of them on the volumes.
+ */
+function isWanted(record: AppRecord): boolean {
+  if (liveOptions(record) === undefined) return false;
+  const rollout = rolloutOf(record);
+  if (rollout === undefined) return true;
+  const furthestStep = rollout.failure?.step ?? rollout.step;
+  return ["copy", "build", "install"].includes(furthestStep) ||
+    releaseOf(record, rollout.to)?.application.standby !== undefined;
+}
+
+/** Starts over with the volumes as they are recorded now, once they are all on one member. */
+function beginGeneration(record: AppRecord, { host, waitedMs }: StandbyObserved): AppRecord {
+  const [holder, ...others] = holdersOf(record, releaseOf(record, record.live)?.application);
+  const isMoving = Object.values(record.volumes ?? {}).some(({ movingTo }) => movingTo);
+  if (holder === undefined || others.length > 0 || isMoving) return record;
+  const { holder: former = holder, member, failover } = record.standby ?? {};
+  // A restore does not wait for a holder that has been removed, although it may still have a lease.
+  const mayStillRun = former.id !== holder.id && !host(former.id).isPresent;
+  if (mayStillRun && waitedMs < LEASE_EXPIRY_MS) return record;
+  const isKept = member !== undefined && member.id !== holder.id && host(member.id).isPresent;
+  return withStandby(record, {
+    holder,
+    volumes: liveMarkers(record),
+    member: isKept ? member : undefined,
+    hasRound: false,
+    isEligible: false,
+    failover,
+  });
+}
+
+/** A round from before the end of `migrate` must not be promoted under the new code. */
+function followMigration(record: AppRecord, standby: StandbyRecord): AppRecord {
+  const isRunning = rolloutOf(record)?.step === "migrate" ||
+    record.strayMigration?.node === standby.holder.id;
+  if (isRunning === (standby.migration === "running")) return record;
+  if (!isRunning) return withStandby(record, { ...standby, migration: "ended" });
+  return { ...record, standby: { ...standby, isEligible: false, migration: "running" } };
+}
+
+/** Replaces a missing standby, but only while the holder can fill a new one. */
+function chooseMember(
+  record: AppRecord,
+  standby: StandbyRecord,
+  observed: StandbyObserved,
+): AppRecord {
+  if (standby.handover || standby.takeover || !isHolderWorking(standby, observed)) return record;
+  const current = standby.member && observed.host(standby.member.id);
+  const isUseless = current?.unfit !== undefined || current?.silentMs === Infinity;
+  if (current !== undefined && !isUseless && current.silentMs < STANDBY_REPLACE_MS) return record;
+  const [next] = observed.candidates();
+  if (next === undefined && !isUseless) return record;
+  return withStandby(record, withMember(standby, next));
+}

@@ -1,0 +1,71 @@
+import type { StandbyView } from "../../protocol/mod.ts";
+import type { AppRecord, StandbyRecord } from "../../records.ts";
+import { HOLDER_LEASE_MS } from "../limits.ts";
+import { currentStandby, liveOptions } from "./changes.ts";
+import { confirmedRound } from "./lease.ts";
+import type { StandbyObserved } from "./observed.ts";
+import { promotionObstacle } from "./takeover.ts";
+
+/** Describes the standby of an application whose live release asks for one. */
+export function standbyView(record: AppRecord, observed: StandbyObserved): StandbyView | undefined {
+  if (liveOptions(record) === undefined) return undefined;
+  const standby = currentStandby(record);
+  if (standby === undefined) return { member: null, state: "filling", ageMs: null, pausedMs: null };
+  const { member = null, failover } = standby;
+  const round = confirmedRound(standby, observed.report);
+  const capturedAt = observed.stored?.round?.capturedAt;
+  // Without the holder, only a comparison of two machines' clocks can tell.
+  const storedAgeMs = capturedAt === undefined ? null : Math.max(0, observed.wallTime - capturedAt);
+  const state = stateOf(standby, observed);
+  const problem = problemOf(record.name, standby, state, observed);
+  return {
+    member,
+    state,
+    ageMs: round === undefined ? storedAgeMs : Math.round(round.ageMs + observed.silentMs),
+    pausedMs: round?.pausedMs ?? null,
+    ...problem && { problem },
+    ...failover && { failover },
+  };
+}
+
+function stateOf(standby: StandbyRecord, observed: StandbyObserved): StandbyView["state"] {
+  const { member, takeover, needsAdoption, isEligible, hasRound, migration } = standby;
+  if (takeover !== undefined) return "taking-over";
+  if (needsAdoption || (observed.report?.loss && !isEligible)) return "undecided";
+  if (member === undefined) return observed.candidates().length > 0 ? "filling" : "unplaced";
+  if (!observed.host(member.id).isPresent) return "away";
+  if (isEligible) return "ready";
+  return hasRound && migration === undefined ? "behind" : "filling";
+}
+
+function problemOf(
+  app: string,
+  standby: StandbyRecord,
+  state: StandbyView["state"],
+  observed: StandbyObserved,
+): string | undefined {
+  const { holder, member, volumes, needsAdoption, isEligible, migration } = standby;
+  const { report, silentMs } = observed;
+  const adopt = `muster volume adopt ${app}/${Object.keys(volumes)[0]}`;
+  if (state === "taking-over") return undefined;
+  if (needsAdoption) {
+    return "the cluster's state has gone back, so it does not know which copy is the latest: " +
+      `choose one with ${adopt} NODE`;
+  }
+  if (report?.loss || silentMs >= HOLDER_LEASE_MS) {
+    const failure = report?.loss
+      ? `the files on ${holder.name} ${report.loss}`
+      : `${holder.name} does not answer`;
+    const obstacle = promotionObstacle(standby, observed);
+    if (obstacle !== undefined) return `${failure}, and ${obstacle}`;
+    if (isEligible) return undefined;
+    const doubt = migration ? "may lack what migrate wrote" : "may be too far behind";
+    return `${failure}, and the standby ${doubt}: to promote it and lose the later writes, run ` +
+      `${adopt} ${member?.name}`;
+  }
+  if (state === "unplaced") {
+    return 'it needs another member that may vote, has --isolate, matches "on" and is not drained';
+  }
+  if (state === "away") return `${member?.name} is down or silent`;
+  return report?.failure?.message;
+}
