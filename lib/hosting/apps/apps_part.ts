@@ -324,7 +324,7 @@ export class Apps implements Part {
       this.#below.membership.members().some(({ tags }) => DEPLOYS_TAG in tags);
     if (!isUsed) return undefined;
     const gateway = this.#accepting && import("./patroni_store/gateway/mod.ts");
-    const rounds = this.#accepting?.isolates && import("./standby/rounds/mod.ts");
+    const rounds = this.#accepting?.isolates && this.#accepting.standbys.loadRounds();
     return Promise.all([import("./master/mod.ts"), import("./exec/mod.ts"), gateway, rounds]);
   }
 

@@ -36,4 +36,6 @@ export interface AppContext extends StandbyDependencies {
   readonly over: AbortSignal;
   /** The master's last word on it; empty if it is no longer deployed. */
   assignment(): Partial<Assignment>;
+  /** Loads the code that copies files. */
+  loadRounds(): Promise<typeof import("../rounds/mod.ts")>;
 }

@@ -111,7 +111,7 @@ export class LocalCopies {
   #openStore(): Promise<RoundStore> {
     const { app, node: { ports }, processes, volumes: { disk } } = this.#context;
     const directory = disk.homeOf({ app, name: STORED_ROUND });
-    return this.#store ??= import("../rounds/mod.ts")
+    return this.#store ??= this.#context.loadRounds()
       .then(({ RoundStore }) => new RoundStore({ ports, processes, files: disk.files, directory }));
   }
 

@@ -41,6 +41,11 @@ export class MemberStandbys {
     this.#foundOnDisk = await this.#dependencies.volumes.disk.appsWithRounds().catch(() => []);
   }
 
+  /** Loads the code that copies files, which most members never need. */
+  loadRounds(): Promise<typeof import("../rounds/mod.ts")> {
+    return import("../rounds/mod.ts");
+  }
+
   /** Takes all of this member's assignments. */
   assign(assignments: readonly Assignment[]): void {
     this.#assignments = new Map(assignments.map((each) => [each.app, each]));
@@ -110,6 +115,7 @@ export class MemberStandbys {
       onAssigned: this.#onAssigned,
       over: AbortSignal.any([unused.signal, this.#over.signal]),
       assignment: () => this.#assignments?.get(app) ?? {},
+      loadRounds: () => this.loadRounds(),
     };
     const copies = new LocalCopies(context);
     const roles = { copies, holder: new Holder(context, copies) };

@@ -81,7 +81,7 @@ export class StandbyLink {
   /** Sends a round. `compare` and `verify` must have succeeded just before. */
   async send(barrier: number, pauseMs: Millis): Promise<void> {
     const { app, node: { ports }, processes, volumes: { disk } } = this.#context;
-    const { RoundSender } = await import("../rounds/mod.ts");
+    const { RoundSender } = await this.#context.loadRounds();
     const directory = disk.homeOf({ app, name: STAGED_ROUND });
     this.#sender ??= new RoundSender({ ports, processes, files: disk.files, directory });
     const number = await disk.lastRoundSent(app) + 1;

@@ -1,0 +1,177 @@
+import { assert, assertEquals } from "@std/assert";
+import type { JsonObject, Processes, ProgramLease } from "../../../../lib/base/core/mod.ts";
+import type { StandbyView, VolumeList } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { MemberStandbys } from "../../../../lib/hosting/apps/standby/member/mod.ts";
+import { type HostProcess, ScriptedProcesses } from "../../../support/simulation/mod.ts";
+import { WALL_EPOCH_MS } from "../../../support/simulation/host_world.ts";
+import { assertRun, DAEMON, DeployWorld, inject } from "../deploy_world.ts";
+import * as simulatedRounds from "./simulated_rounds.ts";
+
+export const FLAGS = ["--deploys", "--isolate"];
+export const MAX_LOSS_MS = 60_000;
+const VOLUMES = ["db", "files"];
+
+/** An application with two volumes and a standby. */
+export const STANDBY_FILE: JsonObject = {
+  standby: { maxLossMs: MAX_LOSS_MS },
+  volumes: { db: { path: "db" }, files: { path: "files" } },
+  programs: { app: DAEMON },
+};
+
+/** A start on files that lacked the last writes. */
+export interface Loss {
+  /** The machine that made those writes, and the last count that it wrote. */
+  readonly machine: number;
+  readonly count: number;
+  /** The time from the first lost write to the last. */
+  readonly lostMs: number;
+}
+
+/** Three voters whose program counts in both its volumes, and notices any lost write. */
+export class StandbyWorld extends DeployWorld {
+  readonly losses: Loss[] = [];
+  /** What must never happen. */
+  readonly violations: string[] = [];
+  /** Every write. The count in a volume is an index into this. */
+  readonly #writes = [{ machine: 0, at: 0 }];
+  readonly #rounds = inject(
+    MemberStandbys.prototype,
+    "loadRounds",
+    () => () => Promise.resolve(simulatedRounds as never),
+  );
+
+  /** A cluster without an application. */
+  static async start(seed = 1): Promise<StandbyWorld> {
+    const world = new StandbyWorld(seed);
+    const { machines, machines: { scriptsOf } } = world;
+    const fenced = new Map<HostProcess, Partial<Processes>>();
+    machines.commandsOf = (process) => {
+      if (!fenced.has(process)) fenced.set(process, fencedProcesses());
+      return fenced.get(process)!;
+    };
+    machines.scriptsOf = (process) => ({
+      ...scriptsOf(process),
+      app(script) {
+        const daemon = scriptsOf(process)["app"]!(script);
+        const write = () => {
+          if (!process.isDead) world.#write(process);
+          script.after(500, write);
+        };
+        write();
+        // It goes on writing while it shuts down.
+        return { ...daemon, terminated: () => script.after(800, () => script.exit(0)) };
+      },
+    });
+    await world.found(1, FLAGS);
+    for (const machine of [2, 3]) await world.add(machine, "--voter", FLAGS);
+    await machines.pass(3_000);
+    return world;
+  }
+
+  /** A cluster with the application on node1, and a standby on node2 that is ready. */
+  static async deployed(seed = 1): Promise<StandbyWorld> {
+    const world = await StandbyWorld.start(seed);
+    assertRun(await world.deploy({ version: "v1" }, STANDBY_FILE, "--volume-on", "node1"), 0);
+    await world.protects(1, 2);
+    return world;
+  }
+
+  get holder(): number {
+    return Number(this.record?.volumes?.["db"]?.holder?.name.slice(4));
+  }
+
+  /** 0 if there is none. */
+  get standby(): number {
+    return Number(this.record?.standby?.member?.name.slice(4) ?? 0);
+  }
+
+  /** Waits until the program runs on `holder` alone, with an eligible standby. */
+  async protects(holder: number, standby?: number, withinMs = 60_000): Promise<void> {
+    const isDone = () =>
+      new RegExp(`^${holder}:\\w+$`).test(this.running) && this.holder === holder &&
+      this.record?.standby?.isEligible === true && this.standby === (standby ?? this.standby);
+    const describe = () => `"${this.running}" runs, with ${JSON.stringify(this.record?.standby)}`;
+    await this.until(isDone, describe, withinMs).catch(async ({ message }) => {
+      const status = [await this.run("releases", "shop"), await this.run("logs", "shop")];
+      throw new Error([message, ...status.map(({ out }) => out.slice(-3_000))].join("\n"));
+    });
+    assertEquals(this.violations.slice(0, 3), []);
+  }
+
+  async volumes(): Promise<VolumeList["volumes"]> {
+    return JSON.parse(await this.succeed("volume", "list", "--json")).volumes;
+  }
+
+  async standbyView(): Promise<StandbyView> {
+    return (await this.volumes())[0]!.standby!;
+  }
+
+  /** Checks that each lost write is in a previous copy that operators can see. */
+  async assertLostWritesKept(): Promise<void> {
+    for (const { previousCopies = [] } of await this.volumes()) {
+      for (const { machine, count } of this.losses) {
+        const files = this.machines.fileSystem(machine);
+        const counts = previousCopies.map(({ directory }) => files.text(`${directory}/count`));
+        assert(counts.includes(`${count}`), `node${machine} has not kept write ${count}`);
+      }
+    }
+  }
+
+  override [Symbol.dispose](): void {
+    this.#rounds[Symbol.dispose]();
+    super[Symbol.dispose]();
+  }
+
+  #write({ number: machine }: HostProcess): void {
+    const files = this.machines.fileSystem(machine);
+    const directories = VOLUMES.map((name) => `/data${machine}/volumes/shop/${name}/data`);
+    if (directories.some((directory) => files.info(directory) === undefined)) return;
+    const [found = 0, other] = directories.map((each) => Number(files.text(`${each}/count`) ?? 0));
+    const writers = this.started.filter(({ name, isRunning }) => isRunning && name !== "install");
+    if (writers.some((each) => each.machine !== machine)) this.violations.push("two writers");
+    if (found !== other) this.violations.push("the volumes are from different moments");
+    if (found !== this.#writes.length - 1) this.#noteLoss(found);
+    const count = this.#writes.push({ machine, at: this.machines.world.now }) - 1;
+    for (const directory of directories) files.put(`${directory}/count`, `${count}`);
+  }
+
+  #noteLoss(found: number): void {
+    const first = this.#writes[found + 1]!;
+    const last = this.#writes.at(-1)!;
+    const lostMs = last.at - first.at;
+    this.losses.push({ machine: last.machine, count: this.#writes.length - 1, lostMs });
+    const { at = 0, lostSince = Infinity } = this.record?.standby?.failover ?? {};
+    if (at < WALL_EPOCH_MS + last.at) this.violations.push("writes were lost without a failover");
+    else if (WALL_EPOCH_MS + first.at < lostSince) this.violations.push("the alert hides a loss");
+  }
+}
+
+/** Gives the processes of a fence its lease. */
+function fencedProcesses(): Partial<Processes> {
+  const leases = new Map<string, ProgramLease>();
+  let running = 0;
+  return {
+    openFence(name, lease) {
+      leases.set(name, lease);
+      return {
+        get isEmpty() {
+          return running === 0;
+        },
+        [Symbol.dispose]: () => leases.delete(name),
+      } as never;
+    },
+    spawn(start, handler, own) {
+      const spawn = ScriptedProcesses.prototype.spawn.bind(this);
+      if (start.isolation?.fence === undefined) return spawn(start, handler, own);
+      const lease = leases.get(start.isolation.fence);
+      if (!lease?.leftMs) throw new Error("its lease has ended");
+      const ended = handler.ended.bind(handler);
+      running++;
+      handler.ended = (how) => {
+        running--;
+        ended(how);
+      };
+      return spawn(start, handler, lease);
+    },
+  };
+}
