@@ -1,0 +1,128 @@
+/**
+ * The stream of a round. An object is a message, a string is base64 data that belongs to the next
+ * message, and `null` is a heartbeat. The holder sends requests, and the standby answers each.
+ */
+import { type Clock, type Json, onAbort, setAwakeTimer, sleep } from "../../../../base/core/mod.ts";
+import { base64Pieces } from "../../protocol/mod.ts";
+import {
+  READ_AHEAD_CHUNKS,
+  ROUND_HEARTBEAT_MS,
+  ROUND_SILENCE_MS,
+  ROUND_STALL_MS,
+} from "./limits.ts";
+
+/** Identifies a request: a random id of its sender, and a number that grows. */
+export type Stamp = { readonly sender: string; readonly sequence: number };
+
+/** The standby's first message. `stamp` is of the last request, unless its files changed since. */
+export type Greeting = { readonly stamp: Stamp | null; readonly hasRound: boolean };
+
+/** What the holder asks of the standby's draft. */
+export type Request =
+  /** Creates it ahead of its use. This request has no answer. */
+  | { readonly op: "prepare" }
+  /** Asks for its listing. */
+  | { readonly op: "list" }
+  /** Deletes the paths in the data. */
+  | { readonly op: "remove" }
+  /** Runs rsync. Each side then sends its output as data, and its outcome. */
+  | { readonly op: "rsync"; readonly bytes: number }
+  /** Makes it the complete round. Without a digest, confirms that round instead. */
+  | { readonly op: "commit"; readonly capturedAt: number; readonly digest: number | null };
+
+/** One end of a stream. */
+interface Endpoint {
+  /** The other end. */
+  readonly peer: "holder" | "standby";
+  readonly incoming: AsyncIterable<Json>;
+  send(chunk: Json): Promise<void> | void;
+}
+
+/** Sends and receives messages, and fails if the peer is silent. */
+export class Channel implements Disposable {
+  /** Aborts when the round fails or ends. */
+  readonly signal: AbortSignal;
+  readonly #failed = new AbortController();
+  readonly #clock: Clock;
+  readonly #endpoint: Endpoint;
+  readonly #inbox: ReadableStreamDefaultReader<Json>;
+
+  constructor(clock: Clock, endpoint: Endpoint, signal: AbortSignal) {
+    this.#clock = clock;
+    this.#endpoint = endpoint;
+    this.signal = this.#failed.signal;
+    const stopListening = onAbort(signal, () => this.fail(signal.reason));
+    onAbort(this.signal, stopListening);
+    if (signal.aborted) this.fail(signal.reason);
+    const queue = new TransformStream<Json, Json>({}, {}, { highWaterMark: READ_AHEAD_CHUNKS });
+    this.#inbox = queue.readable.getReader();
+    this.#readAhead(queue.writable.getWriter()).catch((error) => this.fail(error));
+    // The reader reports a broken stream.
+    this.#sendHeartbeats().catch(() => {});
+  }
+
+  /** Sends a message, and waits while the peer is behind. */
+  async send(message: Json): Promise<void> {
+    this.signal.throwIfAborted();
+    await this.wait(Promise.resolve(this.#endpoint.send(message)), ROUND_STALL_MS);
+  }
+
+  /** Sends data for the next message. */
+  async sendData(pieces: readonly Uint8Array[]): Promise<void> {
+    for (const piece of pieces.values().flatMap(base64Pieces)) await this.send(piece);
+  }
+
+  /** Returns the next message, after passing its data to `take`. */
+  async receive<Message>(take?: (bytes: Uint8Array) => unknown): Promise<Message> {
+    while (true) {
+      const { done, value } = await this.wait(this.#inbox.read());
+      if (done) throw new Error(`the ${this.#endpoint.peer} has ended the round early`);
+      if (typeof value !== "string") return value as Message;
+      await take?.(Uint8Array.fromBase64(value));
+    }
+  }
+
+  /** Waits for something that depends on the peer, until the round fails. */
+  wait<Value>(promise: Promise<Value>, limitMs = Infinity): Promise<Value> {
+    const { promise: result, resolve, reject } = Promise.withResolvers<Value>();
+    if (this.signal.aborted) reject(this.signal.reason);
+    const stopListening = onAbort(this.signal, () => reject(this.signal.reason));
+    const timer = Number.isFinite(limitMs)
+      ? setAwakeTimer(this.#clock, limitMs, () => {
+        this.fail(
+          new Error(`the ${this.#endpoint.peer} has not answered for ${limitMs / 1_000} s`),
+        );
+      })
+      : undefined;
+    promise.then(resolve, reject);
+    return result.finally(() => {
+      timer?.cancel();
+      stopListening();
+    });
+  }
+
+  /** Ends the round on this side. */
+  fail(error: unknown): void {
+    this.#failed.abort(error);
+  }
+
+  [Symbol.dispose](): void {
+    this.fail(new Error("the round has ended"));
+  }
+
+  async #readAhead(inbox: WritableStreamDefaultWriter<Json>): Promise<void> {
+    const chunks = this.#endpoint.incoming[Symbol.asyncIterator]();
+    while (true) {
+      const { done, value } = await this.wait(chunks.next(), ROUND_SILENCE_MS);
+      if (done) return await inbox.close();
+      if (value !== null) await inbox.write(value);
+    }
+  }
+
+  async #sendHeartbeats(): Promise<void> {
+    while (!this.signal.aborted) {
+      await sleep(this.#clock, ROUND_HEARTBEAT_MS, this.signal);
+      await this.send(null);
+    }
+  }
+}

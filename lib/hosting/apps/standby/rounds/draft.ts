@@ -1,0 +1,135 @@
+/** The standby's next round while it arrives. */
+import { sleep } from "../../../../base/core/mod.ts";
+import type { Channel } from "./channel.ts";
+import { ROOM_CHECK_MS } from "./limits.ts";
+import { addToDigest, LIST, mebibytes, parseEntry } from "./listing.ts";
+import { checkRsync, runServer } from "./rsync.ts";
+import { encodeRecords, type Sandbox, Shell } from "./shell.ts";
+
+/** The file that describes the complete round. */
+export const RECORD = "round.json";
+
+/** The standby's disk has no room for a draft. */
+export class DiskFull extends Error {
+  constructor(bytes = 0) {
+    const need = bytes > 0 ? ` for ${mebibytes(bytes)} of changed files` : "";
+    super(`the standby's disk is too full${need}: free some space there`);
+  }
+}
+
+/**
+ * Deletes all of a store but its record and the trees `kept`. `FileSystem.remove` would not do: it
+ * may change the modes of files, which other trees and promoted volumes share.
+ */
+export async function sweep(shell: Shell, kept: readonly number[]): Promise<void> {
+  await shell.attempt(
+    `for name in *; do case $name in ${[RECORD, ...kept].join("|")}) continue; esac; ` +
+      `rm -rf "$name" || { find "$name" -type d ! -perm -700 -exec chmod u+rwx {} ';'; rm -rf "$name"; }; done`,
+  );
+}
+
+/**
+ * A tree that starts as hard links to the complete round, so its files are only ever replaced or
+ * deleted. It outlasts a failed round, and the next one goes on with it.
+ */
+export class Draft implements AsyncDisposable {
+  /** The name of its directory: one more than that of the complete round. */
+  readonly tree: number;
+  readonly #sandbox: Sandbox;
+  readonly #channel: Channel;
+  readonly #shell: Shell;
+  #isPrepared = false;
+
+  constructor(sandbox: Sandbox, channel: Channel, tree: number) {
+    this.tree = tree;
+    this.#sandbox = sandbox;
+    this.#channel = channel;
+    this.#shell = new Shell(sandbox);
+  }
+
+  /** Creates it, unless it exists. */
+  async prepare(): Promise<void> {
+    if (this.#isPrepared) return;
+    this.#isPrepared = true;
+    const { tree } = this;
+    await checkRsync(this.#shell, "standby");
+    await sweep(this.#shell, [tree - 1, tree]);
+    if (!this.#hasRoom(0)) throw new DiskFull();
+    // What cannot be linked is missing from the listing, and so is sent again.
+    const create = `cp -alT ${
+      tree - 1
+    } linking 2>/dev/null; mkdir -p linking && mv -T linking ${tree}`;
+    await this.#shell.run("begin a round on the standby", `[ -d ${tree} ] || { ${create}; }`);
+  }
+
+  /** Sends its listing. */
+  list(): Promise<void> {
+    return this.#shell.run("list the standby's files", `cd ${this.tree} && ${LIST}`, {
+      output: (records) => this.#channel.sendData(encodeRecords(records)),
+    });
+  }
+
+  /** Deletes NUL-terminated paths. */
+  remove(input: readonly Uint8Array[]): Promise<void> {
+    return this.#shell.run("delete files on the standby", `cd ${this.tree} && xargs -0 rm -rf --`, {
+      input,
+    });
+  }
+
+  /** Runs rsync for about that many bytes, and stops it before it uses the node's reserve. */
+  async receiveFiles(bytes: number): Promise<void> {
+    if (!this.#hasRoom(bytes)) throw new DiskFull(bytes);
+    const done = new AbortController();
+    const watch = async () => {
+      while (!done.signal.aborted) {
+        if (!this.#hasRoom(0)) this.#channel.fail(new DiskFull(bytes));
+        await sleep(this.#sandbox.ports.clock, ROOM_CHECK_MS, done.signal);
+      }
+    };
+    // No link can lead from this sandbox to the complete round.
+    const sandbox = { ...this.#sandbox, directory: `${this.#sandbox.directory}/${this.tree}` };
+    const [outcomes] = await Promise.all([
+      runServer(sandbox, this.#channel).finally(() => done.abort()),
+      watch(),
+    ]);
+    if (outcomes.some(({ errors }) => isOutOfSpace(errors))) throw new DiskFull(bytes);
+  }
+
+  /** Makes it durable, and throws unless its listing has the holder's digest. */
+  async seal(expected: number): Promise<void> {
+    let digest = 0;
+    await this.#shell.run(
+      "sync the standby's files",
+      `sync -f . & cd ${this.tree} && ${LIST} && wait $!`,
+      {
+        output(records) {
+          digest = records.map(parseEntry).reduce(addToDigest, digest);
+        },
+      },
+    );
+    if (digest !== expected) {
+      throw new Error(
+        "the standby's files differ from those that were sent: the next round repairs them",
+      );
+    }
+  }
+
+  /** Deletes the round that it has replaced. */
+  removePrevious(): Promise<void> {
+    return sweep(this.#shell, [this.tree]);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#shell[Symbol.asyncDispose]();
+  }
+
+  #hasRoom(bytes: number): boolean {
+    const { files, directory } = this.#sandbox;
+    return bytes <= (files.room(directory) ?? Infinity) && (files.inodeRoom?.(directory) ?? 0) >= 0;
+  }
+}
+
+/** Whether a tool's or the system's error is that of a full disk. */
+export function isOutOfSpace(errors: string): boolean {
+  return /No space left on device|quota exceeded/i.test(errors);
+}

@@ -1,0 +1,38 @@
+/** The bounds of rounds, each with its unit and rationale. */
+
+/** Files and directories in a round: the holder keeps a listing of them in memory. */
+export const ROUND_FILES = 500_000;
+/** Bytes of all their paths together, for the same reason. */
+export const ROUND_NAME_BYTES = 67_108_864;
+/** Bytes of one path: Linux takes 4,096, and the tools add a prefix and a temporary name. */
+export const ROUND_PATH_BYTES = 3_800;
+/** Entries of a listing that are handled in one turn of the event loop: a few milliseconds. */
+export const ENTRIES_PER_TURN = 10_000;
+/** Milliseconds in which two changes may get the same ctime: ten of the kernel's longest ticks. */
+export const CTIME_TICK_MS = 100;
+/** Milliseconds of such a tick on a file system that stores whole seconds. */
+export const COARSE_CTIME_TICK_MS = 2_000;
+/** Bytes of quiet files that are left for the pause, which they lengthen by about 20 ms. */
+export const QUIET_STAGED_BYTES = 16_777_216;
+/** Bytes that take as long to copy as one more file takes to create. */
+export const FILE_COST_BYTES = 65_536;
+/** Passes before the pause. Each sends what changed during the last, so they shrink quickly. */
+export const LIVE_PASSES = 6;
+/** Rounds between two listings of the standby's files, which find outside changes: 15 minutes. */
+export const ROUNDS_PER_AUDIT = 90;
+/** Milliseconds between heartbeats, since a tool may work for long without any output. */
+export const ROUND_HEARTBEAT_MS = 3_000;
+/** Milliseconds without a message until a round fails: several heartbeats. */
+export const ROUND_SILENCE_MS = 20_000;
+/** Milliseconds that a tool may show no progress: enough for the checksum of a 200 GB file. */
+export const ROUND_STALL_MS = 3_600_000;
+/** Chunks that are read ahead, so that heartbeats arrive while a tool is busy: 4 MiB at most. */
+export const READ_AHEAD_CHUNKS = 64;
+/** Milliseconds between checks of the standby's free space, in which rsync writes some 50 MB. */
+export const ROOM_CHECK_MS = 100;
+/** Bytes of a tool's errors that are kept: a path and a reason. */
+export const TOOL_ERROR_BYTES = 300;
+/** Characters of a path in a message, so that the remedy still fits. */
+export const SHOWN_PATH_CHARACTERS = 120;
+/** Bytes of the standby's record: far more than the markers of an application's volumes take. */
+export const ROUND_RECORD_BYTES = 65_536;

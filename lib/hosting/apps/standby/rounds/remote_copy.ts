@@ -1,0 +1,156 @@
+/** The standby's files as the holder sees them: what it knows of them, and how it changes them. */
+import type { Channel, Greeting, Request } from "./channel.ts";
+import { FILE_COST_BYTES } from "./limits.ts";
+import {
+  addToDigest,
+  entryParser,
+  lengthOf,
+  linkGroups,
+  type Listing,
+  typeOf,
+  visit,
+} from "./listing.ts";
+import { LIVE, STAGE } from "./live_volumes.ts";
+import type { Plan } from "./plan.ts";
+import { REPLACE, runClient, VANISHED } from "./rsync.ts";
+import { encodeRecords, failure, recordSplitter, type Sandbox } from "./shell.ts";
+
+/** What the holder remembers between rounds. Without it, all files are compared by checksum. */
+export class CopyMemory {
+  readonly sender: string = crypto.randomUUID();
+  /** The sequence number of the last request. */
+  requested = 0;
+  /** That of the last request which the standby has answered. */
+  answered = 0;
+  /**
+   * The standby's draft, or its complete round if it has none. A settled entry is true whenever a
+   * round fails, because entries are dropped before their files are touched.
+   */
+  entries: Listing = new Map();
+}
+
+/** The holder's requests during one round. */
+export class RemoteCopy {
+  readonly #memory: CopyMemory;
+  readonly #channel: Channel;
+  readonly #sandbox: Sandbox;
+  #hasRound = false;
+
+  constructor(memory: CopyMemory, channel: Channel, sandbox: Sandbox) {
+    this.#memory = memory;
+    this.#channel = channel;
+    this.#sandbox = sandbox;
+  }
+
+  /** Reads the greeting. Returns whether the memory still applies, and clears it otherwise. */
+  async greet(): Promise<boolean> {
+    const { stamp, hasRound } = await this.#channel.receive<Greeting>();
+    const { sender, answered } = this.#memory;
+    const isKnown = stamp?.sender === sender && stamp.sequence >= answered;
+    if (!isKnown) this.#memory.entries = new Map();
+    this.#hasRound = hasRound;
+    return isKnown;
+  }
+
+  /** Has the standby create its draft while the holder goes on. */
+  prepare(): Promise<void> {
+    return this.#request({ op: "prepare" });
+  }
+
+  /** Lists the draft, and keeps only what it confirms of the memory and of the entries `sent`. */
+  async audit(sent: Listing = new Map()): Promise<void> {
+    const found = await this.#list();
+    const expected: Listing = new Map();
+    for (const listing of [this.#memory.entries, sent]) {
+      await visit(listing.values(), (entry) => expected.set(entry.path, entry));
+    }
+    const foundGroup = await linkGroups(found);
+    const expectedGroup = await linkGroups(expected);
+    await visit(found.values(), (actual) => {
+      const entry = expected.get(actual.path);
+      const isConfirmed = entry?.attributes === actual.attributes &&
+        expectedGroup(entry) === foundGroup(actual);
+      // Without attributes, a file that proved wrong is replaced instead of compared again.
+      const attributes = entry?.isSettled ? typeOf(actual) : actual.attributes;
+      found.set(
+        actual.path,
+        isConfirmed
+          ? entry
+          : { ...actual, attributes, version: "", isLinked: false, isSettled: false },
+      );
+    });
+    this.#memory.entries = found;
+  }
+
+  /** Sends files that programs may change or delete meanwhile. An audit shows what has arrived. */
+  async sendLive(plan: Plan, flags: readonly string[]): Promise<void> {
+    await this.#update(plan, LIVE, [...flags, "--ignore-missing-args"], [0, VANISHED]);
+    await this.audit(plan.sent);
+  }
+
+  /** Sends the staged files. */
+  async sendStaged(plan: Plan): Promise<void> {
+    await this.#update(plan, STAGE, REPLACE, [0]);
+    await visit(plan.sent.values(), (entry) => this.#memory.entries.set(entry.path, entry));
+  }
+
+  /** Completes the round, if the draft matches `volumes`. Without them, confirms the last one. */
+  async commit(capturedAt: number, volumes?: Listing): Promise<void> {
+    let digest = 0;
+    await visit(volumes?.values() ?? [], (entry) => digest = addToDigest(digest, entry));
+    await this.#request({ op: "commit", capturedAt, digest: volumes ? digest : null });
+    await this.#answer();
+  }
+
+  async #list(): Promise<Listing> {
+    const found: Listing = new Map();
+    const split = recordSplitter();
+    // A draft may also have temporary files.
+    const parse = entryParser(found, 2);
+    await this.#request({ op: "list" });
+    await this.#answer((bytes) => {
+      for (const entry of split(bytes).map(parse)) found.set(entry.path, entry);
+    });
+    return found;
+  }
+
+  async #update(
+    { removed, sent, bytes }: Plan,
+    from: string,
+    mode: readonly string[],
+    accepted: readonly number[],
+  ): Promise<void> {
+    await visit([...removed, ...sent.keys()], (path) => this.#memory.entries.delete(path));
+    if (removed.length > 0) {
+      await this.#channel.sendData(encodeRecords(removed));
+      await this.#request({ op: "remove" });
+      await this.#answer();
+    }
+    const flags = [...mode];
+    // With this flag, rsync writes in much smaller pieces.
+    if (sent.values().some((entry) => lengthOf(entry) > entry.bytes + FILE_COST_BYTES)) {
+      flags.push("--sparse");
+    }
+    // In later rounds, a fragment would displace the old file, which is the better basis.
+    if (!this.#hasRound) flags.push("--partial");
+    await this.#request({ op: "rsync", bytes });
+    const outcomes = await runClient(this.#sandbox, this.#channel, {
+      from,
+      paths: sent.keys(),
+      flags,
+    });
+    await this.#answer();
+    const failed = outcomes.find(({ status }) => !accepted.includes(status));
+    if (failed) throw failure("send the files", failed);
+  }
+
+  #request(request: Request): Promise<void> {
+    const stamp = { sender: this.#memory.sender, sequence: ++this.#memory.requested };
+    return this.#channel.send({ ...request, stamp });
+  }
+
+  async #answer(take?: (bytes: Uint8Array) => void): Promise<void> {
+    await this.#channel.receive(take);
+    this.#memory.answered = this.#memory.requested;
+  }
+}

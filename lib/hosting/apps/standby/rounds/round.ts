@@ -1,0 +1,56 @@
+/** The types that callers of the sender and the store see. */
+import type {
+  Clock,
+  FileSystem,
+  Millis,
+  Processes,
+  ProcessFence,
+} from "../../../../base/core/mod.ts";
+import type { Stream } from "../../../../base/streams/mod.ts";
+import type { Marker } from "../../volumes/mod.ts";
+
+/** An application's volumes at one moment. */
+export interface Round {
+  /** Chosen by the caller. It may repeat after a disk is restored, so it identifies no contents. */
+  readonly number: number;
+  /** Unix milliseconds on the holder. The round has every write that finished before then. */
+  readonly capturedAt: number;
+  /** The markers of its volumes, by name. */
+  readonly volumes: Readonly<Record<string, Marker>>;
+}
+
+/** What each side needs of its node. */
+export interface RoundDependencies {
+  /** Its clock. */
+  readonly ports: { readonly clock: Clock };
+  /** Starts sandboxes. */
+  readonly processes: Processes;
+  /** Its disk. */
+  readonly files: FileSystem;
+  /** A directory for this side alone, on the volumes' disk. Only its parent has to exist. */
+  readonly directory: string;
+}
+
+/** A round to send. */
+export interface RoundOrder extends Omit<Round, "capturedAt"> {
+  /** Where a volume's files are. */
+  directoryOf(name: string): string;
+  /** The processes that can write them. */
+  readonly fence: ProcessFence;
+  /** How long those may be paused. */
+  readonly pauseMs: number;
+  /** Opens a stream without an idle limit to `RoundStore.receive`. It is called once. */
+  open(signal: AbortSignal): Stream;
+  /** Runs after the last read of the volumes. If it throws, the standby commits nothing. */
+  verify(): Promise<void>;
+}
+
+/** A round that is durable on the standby. */
+export interface SentRound {
+  /** See {@linkcode Round.capturedAt}. */
+  readonly capturedAt: number;
+  /** The same moment by `Clock.now`. */
+  readonly capturedAtMonotonic: Millis;
+  /** Its longest pause; 0 if it needed none. */
+  readonly pausedMs: number;
+}

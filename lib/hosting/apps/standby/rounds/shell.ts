@@ -1,0 +1,189 @@
+/**
+ * Runs tools in a sandbox. Paths and output are *byte strings*, with one character for each byte,
+ * because a file's name need not be UTF-8.
+ */
+import { Buffer } from "node:buffer";
+import {
+  type Isolation,
+  onAbort,
+  type ProcessPriority,
+  type RunningCommand,
+} from "../../../../base/core/mod.ts";
+import { ENTRIES_PER_TURN, ROUND_STALL_MS, TOOL_ERROR_BYTES } from "./limits.ts";
+import type { RoundDependencies } from "./round.ts";
+
+/** A sandbox, which can write only `directory`. */
+export interface Sandbox extends RoundDependencies {
+  readonly mounts?: Isolation["mounts"];
+  readonly priority?: ProcessPriority;
+  /** Stops its tools. */
+  readonly signal: AbortSignal;
+}
+
+/** How a tool ended, and the start of its standard error. */
+export type Outcome = { readonly status: number; readonly errors: string };
+
+/** A running script. Disposing of it stops it, and waits until it is gone. */
+export interface Script extends Pick<RunningCommand, "end">, AsyncDisposable {
+  readonly ended: Promise<Outcome>;
+  /** Writes to its input. If it has exited, the bytes are dropped, and `ended` tells why. */
+  write(bytes: Uint8Array): Promise<void>;
+}
+
+/**
+ * Runs its arguments in a further user namespace, where the host allows one. Its capabilities let
+ * tools read files with mode 000 and write in read-only directories, if the node's user owns them.
+ */
+const IGNORING_MODES = `own="unshare --map-current-user --keep-caps"
+$own true 2>/dev/null || own=
+exec $own "$@"`;
+
+/** Starts the last record of a command's output. No record of a listing starts with it. */
+const END = "=";
+
+/** Reads a line with a size and a command, and then that much input for the command. */
+const COMMAND_LOOP = `while read -r bytes command; do
+  head -c "$bytes" >/tmp/input
+  (eval "$command") </tmp/input 2>/tmp/errors
+  printf '\\0${END}%3d' $?
+  [ ! -s /tmp/errors ] || head -c ${TOOL_ERROR_BYTES} /tmp/errors
+  printf '\\0'
+done`;
+
+/** Starts a shell script, which is followed by its arguments. */
+export async function startScript(
+  { processes, directory, mounts = [], priority = "program", signal }: Sandbox,
+  [script, ...args]: readonly [string, ...string[]],
+  output: (bytes: Uint8Array) => Promise<void> | void,
+): Promise<Script> {
+  signal.throwIfAborted();
+  let errors = "";
+  const process = await processes.startCommand({
+    command: ["sh", "-c", IGNORING_MODES, "sh", "sh", "-c", script, "sh", ...args],
+    cwd: directory,
+    env: { PATH: "/usr/local/bin:/usr/bin:/bin", LC_ALL: "C" },
+    priority,
+    isolation: { release: directory, home: directory, volumes: [], mounts, hidesRoot: true },
+  }, {
+    async bytes(stream, bytes) {
+      if (stream === "out") await output(bytes);
+      else errors = (errors + new TextDecoder().decode(bytes)).slice(0, TOOL_ERROR_BYTES);
+    },
+  });
+  const stop = () => {
+    process.end();
+    process.stop();
+  };
+  const stopListening = onAbort(signal, stop);
+  if (signal.aborted) stop();
+  return {
+    ended: process.ended.then(({ code }) => ({ status: code, errors })),
+    write: (bytes) => process.write(bytes).catch(() => {}),
+    end: () => process.end(),
+    async [Symbol.asyncDispose]() {
+      stopListening();
+      stop();
+      await process.ended;
+    },
+  };
+}
+
+/** The input and output of a command. */
+interface CommandStreams {
+  readonly input?: readonly Uint8Array[];
+  /** Takes the next few of the NUL-terminated records that it prints. */
+  readonly output?: (records: string[]) => Promise<void> | void;
+}
+
+/** Runs one command at a time in the same sandbox, so that only the first waits for its start. */
+export class Shell implements AsyncDisposable {
+  readonly #sandbox: Sandbox;
+  readonly #split = recordSplitter();
+  #script: Promise<Script> | undefined;
+  #running: PromiseWithResolvers<Outcome> & CommandStreams | undefined;
+
+  constructor(sandbox: Sandbox) {
+    this.#sandbox = sandbox;
+  }
+
+  /** Runs a command of one line. If this throws, the shell can only be disposed of. */
+  async attempt(command: string, streams: CommandStreams = {}): Promise<Outcome> {
+    const { ports, signal } = this.#sandbox;
+    const { input = [] } = streams;
+    this.#script ??= startScript(this.#sandbox, [COMMAND_LOOP], (bytes) => this.#read(bytes));
+    const script = await this.#script;
+    const running = { ...Promise.withResolvers<Outcome>(), ...streams };
+    this.#running = running;
+    script.ended.then(
+      (outcome) => running.reject(signal.reason ?? failure("run a sandbox", outcome)),
+      running.reject,
+    );
+    const stall = ports.clock.setTimer(
+      ROUND_STALL_MS,
+      () => running.reject(new Error("a tool hangs: check the disk")),
+    );
+    for (const bytes of [Buffer.from(`${sizeOf(input)} ${command}\n`), ...input]) {
+      void script.write(bytes);
+    }
+    return await running.promise.finally(() => stall.cancel());
+  }
+
+  /** Like `attempt`, but throws "cannot PURPOSE" unless the command succeeds. */
+  async run(purpose: string, command: string, streams?: CommandStreams): Promise<void> {
+    const outcome = await this.attempt(command, streams);
+    if (outcome.status !== 0) throw failure(purpose, outcome);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#script?.then((script) => script[Symbol.asyncDispose](), () => {});
+  }
+
+  async #read(bytes: Uint8Array): Promise<void> {
+    const records = this.#split(bytes);
+    const last = records.at(-1)?.startsWith(END) ? records.pop() : undefined;
+    try {
+      await this.#running?.output?.(records);
+    } catch (error) {
+      this.#running?.reject(error);
+      throw error;
+    }
+    if (last) {
+      this.#running?.resolve({ status: Number(last.slice(1, 4)), errors: textOf(last.slice(4)) });
+    }
+  }
+}
+
+/** The error for a tool that has failed. */
+export function failure(purpose: string, { status, errors }: Outcome): Error {
+  return new Error(`cannot ${purpose}: ${errors.trim().split("\n")[0] || `exit status ${status}`}`);
+}
+
+/** Returns a function that splits a stream into NUL-terminated records, and skips empty ones. */
+export function recordSplitter(): (bytes: Uint8Array) => string[] {
+  let unfinished = "";
+  return (bytes) => {
+    const records = (unfinished + Buffer.from(bytes).toString("latin1")).split("\0");
+    unfinished = records.pop() as string;
+    return records.filter((record) => record !== "");
+  };
+}
+
+/** The reverse of {@linkcode recordSplitter}. */
+export function encodeRecords(records: Iterable<string>): Uint8Array[] {
+  const all = [...records];
+  const pieces = [];
+  for (let at = 0; at < all.length; at += ENTRIES_PER_TURN) {
+    pieces.push(Buffer.from(`${all.slice(at, at + ENTRIES_PER_TURN).join("\0")}\0`, "latin1"));
+  }
+  return pieces;
+}
+
+/** The bytes in all pieces. */
+export function sizeOf(pieces: readonly Uint8Array[]): number {
+  return pieces.reduce((sum, piece) => sum + piece.length, 0);
+}
+
+/** Decodes a byte string for people. */
+export function textOf(bytes: string): string {
+  return Buffer.from(bytes, "latin1").toString();
+}

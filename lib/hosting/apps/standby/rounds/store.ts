@@ -1,0 +1,213 @@
+/**
+ * The standby's directory:
+ *
+ *     round.json    the complete round, and the number N of its tree
+ *     N/VOLUME/     its files
+ *     N+1/VOLUME/   the draft of the next round, if one has begun
+ *
+ * Replacing `round.json` commits a round. Anything else in the directory is left over.
+ */
+import { posix } from "node:path";
+import { invariant, isInteger, type Json, messageOf } from "../../../../base/core/mod.ts";
+import type { ServedCall } from "../../../../base/rpc/mod.ts";
+import { ChunkWriter } from "../../../../base/streams/mod.ts";
+import { Channel, type Greeting, type Request, type Stamp } from "./channel.ts";
+import { DiskFull, Draft, isOutOfSpace, RECORD, sweep } from "./draft.ts";
+import { ROUND_NAME_BYTES, ROUND_RECORD_BYTES } from "./limits.ts";
+import type { Round, RoundDependencies } from "./round.ts";
+import { Shell } from "./shell.ts";
+
+/** The contents of `round.json`. Without that file, `tree` is 0. */
+interface Stored {
+  readonly tree: number;
+  readonly round?: Round;
+}
+
+/** Keeps one complete round. Only `read` may be called during another call. */
+export class RoundStore {
+  readonly #dependencies: RoundDependencies;
+  /** It is not stored: after a restart, the draft may have lost data, or the disk may be older. */
+  #stamp: Stamp | null = null;
+
+  /** Keep the instance between rounds: a new one has all its files compared by checksum. */
+  constructor(dependencies: RoundDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** The complete round, with only the volumes that it still has; `undefined` if none is left. */
+  async read(): Promise<Round | undefined> {
+    const { tree, round } = await this.#load();
+    if (round === undefined) return undefined;
+    const left = Object.entries(round.volumes).filter(([name]) => this.#has(tree, name));
+    // A commit may have replaced the tree meanwhile.
+    if ((await this.#load()).tree !== tree) return await this.read();
+    return left.length > 0 ? { ...round, volumes: Object.fromEntries(left) } : undefined;
+  }
+
+  /** Serves the stream of `RoundSender.send`, and replaces the complete round atomically. */
+  async receive(
+    round: Omit<Round, "capturedAt">,
+    { pipe, incoming }: Pick<ServedCall, "pipe" | "incoming">,
+    signal: AbortSignal,
+  ): Promise<void> {
+    invariant(pipe !== undefined, "a round arrives as a stream");
+    const writer = new ChunkWriter(pipe, pipe.output);
+    const send = (chunk: Json) => writer.write(chunk);
+    using channel = new Channel(
+      this.#dependencies.ports.clock,
+      { peer: "holder", incoming, send },
+      signal,
+    );
+    try {
+      await this.#serve(round, channel);
+    } catch (error) {
+      if (!(error instanceof DiskFull) && !isOutOfSpace(messageOf(error))) throw error;
+      this.#stamp = null;
+      await this.#sweep([(await this.#load()).tree]);
+      throw error instanceof DiskFull ? error : new DiskFull();
+    }
+  }
+
+  /** Moves a volume's files to the absent path `to`, with one durable rename. */
+  async take(name: string, to: string): Promise<void> {
+    const { tree } = await this.#load();
+    await this.#abandon(tree + 1);
+    await this.#move(this.#path(tree, name), to);
+  }
+
+  /** Makes the directory `from` a volume of `round`. It can be repeated after a crash. */
+  async keep(round: Round, name: string, from: string): Promise<void> {
+    const { files, directory } = this.#dependencies;
+    const stored = await this.#load();
+    const isBegun = stored.round?.number === round.number &&
+      stored.round.capturedAt === round.capturedAt;
+    const tree = isBegun ? stored.tree : stored.tree + 1;
+    if (isBegun && this.#has(tree, name) && !files.info(from)) return;
+    if (!files.info(from)) throw new Error(`${from} is missing`);
+    await this.#abandon(stored.tree + 1);
+    await this.#create(directory);
+    await this.#create(this.#path(tree));
+    // The programs may not have synced their last writes.
+    await using shell = this.#shell();
+    await shell.run("sync the standby's files", "sync -f .");
+    await this.#save({ tree, round });
+    await this.#move(from, this.#path(tree, name));
+  }
+
+  /** Deletes the directory, unless it still has a volume of the complete round. */
+  async clear(): Promise<void> {
+    const { files, directory } = this.#dependencies;
+    if (await this.read() !== undefined) return;
+    this.#stamp = null;
+    await this.#sweep([]);
+    await files.remove(directory);
+  }
+
+  async #serve({ number, volumes }: Omit<Round, "capturedAt">, channel: Channel): Promise<void> {
+    await this.#create(this.#dependencies.directory);
+    const { tree } = await this.#load();
+    const hasRound = Object.keys(volumes).every((name) => this.#has(tree, name));
+    if (!hasRound && !this.#has(tree + 1)) this.#stamp = null;
+    await channel.send({ stamp: this.#stamp, hasRound } satisfies Greeting);
+
+    await using draft = new Draft(
+      { ...this.#dependencies, signal: channel.signal },
+      channel,
+      tree + 1,
+    );
+    const { capturedAt, digest } = await this.#serveUntilCommit(channel, draft);
+    const round = { number, capturedAt, volumes };
+    if (digest === null) {
+      await this.#save({ tree, round });
+    } else {
+      await draft.seal(digest);
+      channel.signal.throwIfAborted();
+      await this.#save({ tree: draft.tree, round });
+      await draft.removePrevious();
+    }
+    await channel.send({});
+  }
+
+  async #serveUntilCommit(channel: Channel, draft: Draft): Promise<Request & { op: "commit" }> {
+    while (true) {
+      const data: Uint8Array[] = [];
+      let dataBytes = 0;
+      const request = await channel.receive<Request & { stamp: Stamp }>((bytes) => {
+        dataBytes += bytes.length;
+        if (dataBytes > 4 * ROUND_NAME_BYTES) throw new Error("the holder sent too many paths");
+        data.push(bytes);
+      });
+      this.#stamp = request.stamp;
+      if (request.op === "commit") return request;
+      await draft.prepare();
+      if (request.op === "prepare") continue;
+      if (request.op === "list") await draft.list();
+      else if (request.op === "remove") await draft.remove(data);
+      else if (request.op === "rsync") await draft.receiveFiles(request.bytes);
+      else throw new Error("the standby does not know a request of the holder: upgrade it");
+      await channel.send({});
+    }
+  }
+
+  async #load(): Promise<Stored> {
+    const path = this.#path(RECORD);
+    const buffer = new Uint8Array(ROUND_RECORD_BYTES);
+    const bytes = await this.#dependencies.files.readAt(path, 0, buffer);
+    if (bytes === 0) return { tree: 0 };
+    const text = new TextDecoder().decode(buffer.subarray(0, bytes));
+    const stored = await Promise.try(() => JSON.parse(text)).catch(() => undefined);
+    if (isInteger(stored?.tree, 1)) return stored;
+    throw new Error(`${path} is damaged: delete its directory, and the holder sends a new copy`);
+  }
+
+  async #save(stored: Stored): Promise<void> {
+    const { files, directory } = this.#dependencies;
+    const unfinished = this.#path(`${RECORD}.new`);
+    await files.remove(unfinished);
+    await files.create(unfinished, 0o600, [new TextEncoder().encode(JSON.stringify(stored))]);
+    await files.rename(unfinished, this.#path(RECORD));
+    await files.syncDirectory(directory);
+  }
+
+  /** Turns a draft into a leftover, which is faster than deleting it. */
+  async #abandon(tree: number): Promise<void> {
+    this.#stamp = null;
+    if (this.#has(tree)) {
+      await this.#move(this.#path(tree), this.#path(`old-${crypto.randomUUID()}`));
+    }
+  }
+
+  async #move(from: string, to: string): Promise<void> {
+    const { files } = this.#dependencies;
+    // Only root can move a read-only directory to another parent.
+    const mode = files.info(from)?.mode ?? 0o700;
+    const isReadOnly = (mode & 0o200) === 0;
+    if (isReadOnly) await files.setMode(from, mode | 0o200);
+    await files.rename(from, to);
+    if (isReadOnly) await files.setMode(to, mode);
+    for (const path of [to, from]) await files.syncDirectory(posix.dirname(path));
+  }
+
+  async #create(directory: string): Promise<void> {
+    const { files } = this.#dependencies;
+    if (!files.info(directory)) await files.createDirectory(directory, 0o700);
+  }
+
+  async #sweep(kept: readonly number[]): Promise<void> {
+    if (!this.#has()) return;
+    await using shell = this.#shell();
+    await sweep(shell, kept);
+  }
+
+  #shell(): Shell {
+    return new Shell({ ...this.#dependencies, signal: new AbortController().signal });
+  }
+
+  #has(...names: (string | number)[]): boolean {
+    return this.#dependencies.files.info(this.#path(...names))?.kind === "directory";
+  }
+
+  #path(...names: (string | number)[]): string {
+    return [this.#dependencies.directory, ...names].join("/");
+  }
+}

@@ -1,0 +1,138 @@
+/** A holder and its standby in one process, with real sandboxes and rsync, but no cluster. */
+import { assertEquals } from "@std/assert";
+import { ClusterError, type Json, type ProcessFence } from "../../../../../lib/base/core/mod.ts";
+import { SystemClock } from "../../../../../lib/base/io/clock_and_entropy.ts";
+import { SYSTEM_FILES } from "../../../../../lib/base/io/disk/file_system.ts";
+import { SystemProcesses } from "../../../../../lib/base/io/processes/mod.ts";
+import { ChunkReader, openStream, type Stream } from "../../../../../lib/base/streams/mod.ts";
+import {
+  type RoundDependencies,
+  type RoundOrder,
+  RoundSender,
+  RoundStore,
+  type SentRound,
+} from "../../../../../lib/hosting/apps/standby/rounds/mod.ts";
+import { NEEDS_BUBBLEWRAP } from "../../../../support/bubblewrap.ts";
+import { outputOf } from "../../../../support/npm_package.ts";
+import { installed } from "../../../backups/round_trip/member.ts";
+import { describe } from "../../../backups/round_trip/mod.ts";
+
+/** Options for a test that sends rounds. */
+export const NEEDS_RSYNC = { ignore: NEEDS_BUBBLEWRAP.ignore || installed("rsync").length === 0 };
+const MARKER = { id: "0198c1de-0000-7000-8000-000000000001", epoch: 1 };
+/** The volumes of every pair. */
+export const VOLUMES = { files: MARKER, constructor: MARKER };
+
+/** A fence without processes, for a test that writes to the volumes itself. */
+export function fakeFence(overrides: Partial<ProcessFence> = {}): ProcessFence {
+  return {
+    isEmpty: false,
+    pause: () => Promise.resolve({ resume: () => Promise.resolve(true) }),
+    mappedInodes: () => Promise.resolve(new Set()),
+    [Symbol.dispose]() {},
+    ...overrides,
+  };
+}
+
+/** What a round preserves of the volumes in a directory. */
+export async function contentsOf(directory: string): Promise<Record<string, unknown>> {
+  const entries = Object.entries(await describe(directory))
+    .filter(([path, { mode }]) => path !== "b'.'" && !String(mode).startsWith("s"));
+  return Object.fromEntries(
+    entries.map(([path, entry]) => [path, { ...entry, changedAt: undefined }]),
+  );
+}
+
+/** Both sides. A test may replace the methods of their dependencies. */
+export class Pair implements AsyncDisposable {
+  readonly directory: string = Deno.makeTempDirSync({ prefix: "rounds [1] " });
+  /** The parent of the holder's volumes. */
+  readonly live = `${this.directory}/live`;
+  readonly processes: SystemProcesses = new SystemProcesses();
+  readonly holder: RoundDependencies = this.#side("out");
+  readonly standby: RoundDependencies = this.#side("in");
+  sender: RoundSender = new RoundSender(this.holder);
+  store: RoundStore = new RoundStore(this.standby);
+  /** The number of the last round. */
+  number = 0;
+  /** The bytes of data that the holder has sent in that round. */
+  sentBytes = 0;
+
+  static async create(): Promise<Pair> {
+    const pair = new Pair();
+    for (const name of Object.keys(VOLUMES)) {
+      Deno.mkdirSync(`${pair.live}/${name}`, { recursive: true });
+    }
+    await pair.processes.isolate(pair.directory, { visible: [], hidden: [] });
+    return pair;
+  }
+
+  /** The parent of the volumes of the standby's complete round. */
+  get copy(): string {
+    const { directory } = this.standby;
+    return `${directory}/${JSON.parse(Deno.readTextFileSync(`${directory}/round.json`)).tree}`;
+  }
+
+  /** Runs a script in the volume `files`. */
+  shell(script: string, parent: string = this.live): Promise<string> {
+    return outputOf(["sh", "-ec", script], `${parent}/files`);
+  }
+
+  /** Sends a round. `onChunk` sees each chunk of the holder, and breaks the stream by throwing. */
+  async send(
+    { onChunk, ...order }: Partial<RoundOrder> & { onChunk?(chunk: Json): unknown } = {},
+  ): Promise<SentRound> {
+    const round = { number: ++this.number, volumes: VOLUMES };
+    this.sentBytes = 0;
+    let served: Promise<unknown> = Promise.resolve();
+    const open = (signal: AbortSignal): Stream => {
+      const stream: Stream = openStream({ signal, idleMs: 0 }, ({ pipe, signal }) => {
+        pipe.clock = new SystemClock();
+        const call = { pipe, incoming: new ChunkReader(pipe, pipe.input) };
+        return served = this.store.receive(round, call, signal).catch((error) =>
+          Promise.reject(ClusterError.from(error))
+        );
+      });
+      const send = async (chunk: Json) => {
+        if (typeof chunk === "string") this.sentBytes += chunk.length * 0.75;
+        await Promise.try(() => onChunk?.(chunk)).catch(stream.cancel);
+        await stream.send(chunk);
+      };
+      return { ...stream, send };
+    };
+    return await this.sender.send({
+      ...round,
+      directoryOf: (name) => `${this.live}/${name}`,
+      fence: fakeFence(),
+      pauseMs: 60_000,
+      open,
+      verify: () => Promise.resolve(),
+      ...order,
+    }, new AbortController().signal).finally(() => served.catch(() => {}));
+  }
+
+  /** Asserts that the complete round has these contents. Default: those of the volumes. */
+  async assertCopy(expected?: Record<string, unknown>): Promise<void> {
+    const [actual, wanted] = await Promise.all([
+      contentsOf(this.copy),
+      expected ?? contentsOf(this.live),
+    ]);
+    for (const path of Object.keys({ ...actual, ...wanted }).reverse()) {
+      assertEquals(actual[path], wanted[path], `Round ${this.number}: ${path}`);
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.sender.stop();
+    await SYSTEM_FILES.remove(this.directory);
+  }
+
+  #side(name: string): RoundDependencies {
+    return {
+      ports: { clock: new SystemClock() },
+      processes: this.processes,
+      files: { ...SYSTEM_FILES, room: () => Infinity },
+      directory: `${this.directory}/${name}`,
+    };
+  }
+}
