@@ -6,7 +6,7 @@
 import type { ReservedSite } from "../../workers/mod.ts";
 import { type AppProgram, programsOf } from "../config/mod.ts";
 import { isPlaced } from "../placement/mod.ts";
-import type { Assignment, Deployment } from "../rollout/mod.ts";
+import { type Assignment, type Deployment, identityOf } from "../rollout/mod.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import type { LocalState } from "./local_state.ts";
 
@@ -24,6 +24,7 @@ export class AppSites {
   readonly #dependencies: AgentDependencies;
   /** The live release and where its programs run, as last heard from the master. */
   #liveDeployment: Deployment | null = null;
+  /** Set from a failed start until one succeeds, or there is something else to start. */
   #hasStartFailed = false;
   /** The reservations that the proxy has, as JSON, so that unchanged ones are not sent again. */
   #reservedJson = "[]";
@@ -42,13 +43,13 @@ export class AppSites {
     // In a rollout's `switch` step, `run` is the new release, which may still fail its health
     // checks. Reserving its paths would take them from other applications before it has even
     // started.
-    if (!isSwitch || isUndeploy) this.#liveDeployment = run;
+    if (!isSwitch || isUndeploy) this.#setLive(run);
     const isAwaitingFirstStart = this.#app.state.running === null && !isUndeploy;
     this.#saveLiveSites(isAwaitingFirstStart ? liveSites : undefined);
     this.updateProxy();
   }
 
-  /** Records a failed start. From then on, requests no longer wait for the application. */
+  /** Records a failed start. Requests do not wait for its retries. */
   recordFailure(): void {
     this.#hasStartFailed = true;
     this.updateProxy();
@@ -59,7 +60,19 @@ export class AppSites {
    * the same cause also fails the application's start, which reports it.
    */
   updateProxy(): void {
+    if (this.#isRunning) this.#hasStartFailed = false;
     this.#lastUpdate = this.#lastUpdate.then(() => this.#sendIfChanged()).catch(() => {});
+  }
+
+  get #isRunning(): boolean {
+    return this.#app.state.running !== null && this.#app.isStarted;
+  }
+
+  #setLive(deployment: Deployment | null): void {
+    const before = this.#liveDeployment ?? this.#app.state.running;
+    const isNew = deployment !== null && identityOf(deployment) !== identityOf(before);
+    if (isNew) this.#hasStartFailed = false;
+    this.#liveDeployment = deployment;
   }
 
   /** Saves the sites, so that a restarted member reserves them before it hears from the master. */
@@ -84,10 +97,10 @@ export class AppSites {
    * wrong certificate.
    */
   #sitesToReserve(): ReservedSite[] {
-    const { name: app, state, isStarted } = this.#app;
+    const { name: app, state } = this.#app;
     const { running, liveSites = [] } = state;
     // A started application has real routes, which replace the reservations.
-    if (running !== null && isStarted) return [];
+    if (this.#isRunning) return [];
     const toStart = running ?? this.#liveDeployment;
     if (toStart === null) return liveSites.map((http) => ({ http }));
     return programsOf(toStart.release.application).flatMap((program) => {
