@@ -29,7 +29,7 @@ import { type ProgramPlan, proxySecretsOf } from "../../workers/mod.ts";
 import { isEligible } from "../placement/mod.ts";
 import { checkCopies } from "./copy_rules.ts";
 import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
-import { withDomainsExpanded } from "./domain.ts";
+import { withDomainsExpanded, withForwarding } from "./domain.ts";
 import {
   APP_NAME,
   APPLICATION_FIELDS,
@@ -160,6 +160,7 @@ export function readApplication(given: unknown): Application {
     }
     return given ? [[hook, isBuildOnce(given) ? given : commandWords(given)]] : [];
   });
+  const programs = withDomainsExpanded(file.programs);
   // `$schema` and `environments` are left out, so that older members accept the result.
   const application = {
     name,
@@ -168,7 +169,7 @@ export function readApplication(given: unknown): Application {
     ...file.ephemeral?.length && { ephemeral: file.ephemeral },
     ...hookTimeoutMs !== undefined && { hookTimeoutMs },
     programs: marked(
-      withPortableSizes(withDomainsExpanded(file.programs)),
+      withPortableSizes(file.standby ? withForwarding(programs) : programs),
       used.map((field) => MARKS[field]),
     ),
     groups: top.value("groups"),

@@ -1,8 +1,9 @@
 /**
  * Expands `http.domain` in `services.json`, the shorthand for a public HTTPS site, into `port`,
  * `bind`, `hosts`, `tls` and `forward`. That happens as the file is read, so members and stored
- * releases see only the expanded fields.
+ * releases see only the expanded fields. The `forward` that `standby` implies is added likewise.
  */
+import { isLoopback, isWildcard } from "../../../base/core/mod.ts";
 import { isCertifiable, type ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { HttpOptions } from "../../workers/mod.ts";
 
@@ -34,8 +35,28 @@ function expanded(hosts: string[], given: Partial<HttpOptions>, place: string): 
         'your own in "tls", or for plain HTTP use "hosts" and "port"',
     );
   }
-  // With `forward`, members that do not run the program accept its requests too. They can get an
-  // automatic certificate or one from a secret, but would lack one that is given as files.
-  const forward = tls === "auto" || "certSecret" in tls;
-  return { port, bind: "0.0.0.0", hosts, tls, forward, ...given };
+  return { port, bind: "0.0.0.0", hosts, tls, forward: isOnEveryMember(tls), ...given };
+}
+
+/**
+ * Makes `forward` the default of each site that any member could serve. Without it, the site's
+ * address would change whenever the application moves to its standby.
+ */
+export function withForwarding(programs: Programs): Programs {
+  const entries = Object.entries(programs).map(([name, program]) => {
+    if (program.http === undefined) return [name, program];
+    const { port, bind, tls } = program.http;
+    const bindsAnywhere = bind === undefined || isWildcard(bind) || isLoopback(bind);
+    const canForward = port !== 0 && bindsAnywhere && (tls === undefined || isOnEveryMember(tls));
+    return [name, canForward ? { ...program, http: { forward: true, ...program.http } } : program];
+  });
+  return Object.fromEntries(entries);
+}
+
+/**
+ * With `forward`, members that do not run the program accept its requests too. They can get an
+ * automatic certificate or one from a secret, but would lack one that is given as files.
+ */
+function isOnEveryMember(tls: NonNullable<HttpOptions["tls"]>): boolean {
+  return tls === "auto" || "certSecret" in tls;
 }

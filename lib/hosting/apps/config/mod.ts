@@ -14,7 +14,7 @@
  * | paths that the file names in a release       | `release_paths.ts`     |
  * | validating replicated volumes (`copies`)     | `copy_rules.ts`        |
  * | the field `standby`                          | `standby_rules.ts`     |
- * | expanding `http.domain`                      | `domain.ts`            |
+ * | expanding `http.domain`; implied forwarding  | `domain.ts`            |
  * | applying one of `environments`               | `environments.ts`      |
  * | the names that two applications share        | `shared_names.ts`      |
  * | `image` and `runtime`                        | `image_source.ts`      |

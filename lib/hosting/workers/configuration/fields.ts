@@ -367,7 +367,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
   },
   forward: {
     ...BOOLEAN,
-    description: "Serves it on every member that may vote, which forwards to those that run it.",
+    description: "Serves it on every member that may vote. `domain` and `standby` turn it on.",
     default: false,
     isApplicationOnly: true,
     since: "0.5.0",

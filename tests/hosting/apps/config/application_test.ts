@@ -84,3 +84,22 @@ Deno.test("--services points an application file to muster deploy", async () => 
   assertEquals(code, 2);
   assertStringIncludes(err, "muster deploy");
 });
+
+Deno.test("a standby turns on forwarding for the sites that any member can serve", () => {
+  const cases = [
+    { http: {}, forward: true },
+    { http: { bind: "0.0.0.0", tls: { certSecret: "CERT", keySecret: "KEY" } }, forward: true },
+    { http: { forward: false }, forward: false },
+    { http: { tls: { cert: "site.crt", key: "site.key" } } },
+    { http: { bind: "10.0.0.7" } },
+    { http: { port: 0 } },
+    { http: {}, standby: false },
+  ];
+  for (const { http, standby = true, forward } of cases) {
+    const programs = { web: { ...WEB, http: { port: 8080, ...http } } };
+    const volumes = { files: { path: "files" } };
+    const application = readApplication({ ...SHOP, standby, volumes, programs });
+    assertEquals(programsOf(application)[0]?.plan.http?.forward, forward, JSON.stringify(http));
+    assertEquals(readApplication(application), application);
+  }
+});
