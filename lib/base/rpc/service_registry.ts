@@ -157,7 +157,7 @@ export class ServiceRegistry {
     return this.#hooks.isExpected?.(service) ?? false;
   }
 
-  /** Whether a program that is now starting here will offer a service. */
+  /** Whether a program that is starting here, or moving to its standby, will offer a service. */
   isStarting(service: string): boolean {
     return this.#hooks.isStarting?.(service) ?? false;
   }

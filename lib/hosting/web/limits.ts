@@ -103,6 +103,8 @@ export const PROXY_WAIT_MS = 5_000;
  * timeout. A load balancer without health checks sends them as soon as the port is open.
  */
 export const FIRST_WORKER_MS = 30_000;
+/** Milliseconds after which an event stream counts as endless, so a handover does not await it. */
+export const ENDLESS_RESPONSE_MS = 1_000;
 /** Milliseconds for a TLS handshake and a request's headers: a few round trips on a bad network. */
 export const PROXY_HEADERS_MS = 10_000;
 /** Milliseconds in which a request body must advance, because it occupies a worker. */

@@ -300,8 +300,22 @@ export interface MemberFacts {
   readonly startingSites?: readonly StartingSite[];
   /** The applications in maintenance. */
   readonly maintenance?: readonly Maintenance[];
+  /** The applications that are moving to their standbys. */
+  readonly moves?: readonly Move[];
   /** The directory of `muster dev`. The proxy may read it, if it is set before that starts. */
   readonly project?: string;
+}
+
+/** An application whose programs stop on one member and start on another. */
+export interface Move {
+  /** The application's name. */
+  readonly app: string;
+  /** `stopping` lasts until the master has decided where the programs start. */
+  readonly stage: "stopping" | "starting";
+  /** How long each request, or connection to a private port, may wait for a worker. */
+  readonly holdMs: number;
+  /** The services whose calls wait too. */
+  readonly services: readonly string[];
 }
 
 /** A node's HTTP proxy. Its process runs only while there are routes or peers. */

@@ -142,3 +142,5 @@ export const COPY_PORTS = 4;
 export const VOLUME_COPIES = 5;
 /** Milliseconds after which a worker's log says why it is not ready: most have started by then. */
 export const SLOW_START_MS = 10_000;
+/** Milliseconds for a private port's connections to end in a handover: most web requests do. */
+export const HANDOVER_CONNECTIONS_MS = 500;

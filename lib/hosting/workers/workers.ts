@@ -33,7 +33,7 @@ import type {
 } from "./program_options.ts";
 import type { AcquireLock, CallForWorker, Programs, ReadPlans } from "./programs/mod.ts";
 import { checkScope, needsOfServing } from "./serving_rights.ts";
-import type { Maintenance, WebProxy } from "../web/mod.ts";
+import type { Maintenance, Move, WebProxy } from "../web/mod.ts";
 
 /** Milliseconds after joining at which a node looks for orphaned processes. */
 const ORPHAN_CHECK_MS = 1_000;
@@ -222,6 +222,11 @@ export class Workers implements Part {
   /** Makes the proxy answer an application's requests with 503, or without `pages` no longer. */
   async setMaintenance(app: string, pages: Maintenance["pages"] | undefined): Promise<void> {
     await (await this.#load()).setMaintenance(app, pages);
+  }
+
+  /** Makes an application's clients wait for its programs, until a call without `move`. */
+  async setMove(app: string, move: Move | undefined): Promise<void> {
+    await (await this.#load()).setMove(app, move);
   }
 
   /** Keeps other programs from answering for these sites, until the next call for `app`. */

@@ -18,6 +18,11 @@ async function post(port: number, body: string, ...headers: string[]): Promise<s
   return `${text.slice(9, 12)} ${text.slice(text.indexOf("\r\n\r\n") + 4)}`.trim();
 }
 
+function announceMove({ server }: Proxy, stage: "stopping" | "starting"): Promise<unknown> {
+  const moves = [{ app: "shop", stage, holdMs: 600_000, services: [] }];
+  return server.execute({ type: "member", facts: { moves } });
+}
+
 const countBytes: http.RequestListener = (request, response) => {
   let bytes = 0;
   request.on("data", (chunk) => bytes += chunk.length).on("end", () => response.end(`${bytes}`));
@@ -222,6 +227,50 @@ test("requests wait for a remote copy that starts, which is not up yet", async (
   assertEquals(await answer, "200 ok");
 });
 
+test("during a move, requests wait on every member, although none has a copy", async () => {
+  await using worker = await startWorker(countBytes);
+  await using members = await startMembers([[], [worker.port], []]);
+  const [, holder, standby] = members;
+  for (const member of members) await announceMove(member, "stopping");
+  await holder.server.execute({ type: "close", route: 0, timeoutMs: 0 });
+  for (const member of members) await sees(member, 0);
+  const answers = members.map(({ port }) => post(port, "abc"));
+  for (const member of members) {
+    await member.inFlight(1);
+    // In the first sweep, a request may still be waiting for its body.
+    for (let sweep = 0; sweep < 2; sweep++) {
+      member.server.sweep(performance.now() + 5_000);
+      assertEquals(await ask(member.port, "GET /.muster/up"), "200 The program is being replaced");
+    }
+  }
+  await standby.route([worker.port]);
+  assertEquals(await Promise.all(answers), ["200 3", "200 3", "200 3"]);
+});
+
+test("a handover waits for a request, but not for a WebSocket or an event stream", async () => {
+  await using worker = await startWorker((request, response) => {
+    response.writeHead(200, { "Content-Type": "text/event-stream" }).write("hello");
+    if (request.method === "POST") request.pipe(response);
+  });
+  worker.server.on("upgrade", (_, socket) => {
+    socket.write("HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\nhello");
+    socket.on("error", () => {}).pipe(socket);
+  });
+  await using members = await startMembers([[], [worker.port]]);
+  const [{ port }, holder] = members;
+  using upload = new RawClient(port, head("POST /", "Content-Length: 5") + "x");
+  using events = new RawClient(port, head("GET /"));
+  using socket = new RawClient(port, head("GET /", "Connection: Upgrade", "Upgrade: websocket"));
+  for (const client of [upload, events, socket]) await client.until("hello");
+  await announceMove(holder, "stopping");
+  await holder.route([]);
+  holder.server.sweep(performance.now() + 2_000);
+  await Promise.all([events.closed(), socket.closed()]);
+  upload.write("last");
+  await upload.until("last");
+  await holder.server.execute({ type: "drained", route: 0, upstream: worker.port });
+});
+
 test("streams, trailers and WebSockets cross the hop, and outlast the forwarder's route", async () => {
   await using worker = await startWorker((request, response) => {
     request.on("end", () => response.addTrailers({ "grpc-status": "0" })).pipe(response);
@@ -296,6 +345,7 @@ test("a request does not wait for a program whose hosts are down", async () => {
   });
   const { peers } = proxy.server;
   const down = { kind: "http", program: WEB, isDown: true } as const;
+  await announceMove(proxy, "stopping");
   const answer = ask(port);
   await linkPeers([peers], [down]);
   assertEquals(await answer.finally(() => peers.follow(null)), "503 No worker is ready");

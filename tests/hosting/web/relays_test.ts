@@ -1,4 +1,5 @@
 import { Duplex } from "node:stream";
+import { setImmediate } from "node:timers/promises";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { copyRoute, randomBelow, SeededRandom } from "../../../lib/base/core/mod.ts";
 import { RELAY_OUTAGE_MS } from "../../../lib/hosting/web/limits.ts";
@@ -60,6 +61,23 @@ for (const way of ["on one member", "between members", "between members with TLS
       if (way === "on one member") await near.apply({ relays, workers });
       else await far.apply({ relays: [], workers });
       assertEquals([await exchange(await accepted, "late"), await reply], ["early", "late"]);
+    });
+
+    await t.step("during a move, a client waits beyond the usual deadlines", async () => {
+      await near.apply({ relays, workers: [] });
+      await far.apply({ relays: [], workers: [] });
+      await eventually("no copy is left", () => networks[0]?.copiesOf("tcp", program).length === 0);
+      near.moves = [{ app: "db", stage: "stopping", holdMs: 9 * RELAY_OUTAGE_MS, services: [] }];
+      const client = await dial(host, port);
+      const reply = exchange(client, "early");
+      for (let turn = 0; turn < 20; turn++) {
+        await setImmediate();
+        near.retry(performance.now() + RELAY_OUTAGE_MS);
+      }
+      if (way === "on one member") await near.apply({ relays, workers });
+      else await far.apply({ relays: [], workers });
+      const served = server.accept().then((accepted) => exchange(accepted, "late"));
+      assertEquals([await reply, await served], ["late", "early"]);
     });
 
     await t.step("either side can send after the other has ended", async () => {

@@ -8,6 +8,7 @@ import {
 import type { Socket } from "node:net";
 import {
   BODY_LEAST_BYTES,
+  ENDLESS_RESPONSE_MS,
   FIRST_WORKER_MS,
   HOP_GRACE_MS,
   JOINED_BODY_BYTES,
@@ -204,6 +205,7 @@ export class Exchange implements InFlight {
     if (this.#isAwaitingBody && now - this.#startedAt > limits.bodyMs) {
       return this.#answer(408, "The request body is too slow");
     }
+    if (this.#delaysHandover(now)) return this.cut();
     if (this.#upstream === undefined || this.#status === 101) return;
     if (this.#incoming !== undefined && this.#begin(this.#incoming)) this.#response.flushHeaders();
     const isClientsTurn = this.#head.hasBody && this.#wasSent &&
@@ -226,6 +228,18 @@ export class Exchange implements InFlight {
       this.#logProblem(problem);
       this.#answer(504, problem);
     }
+  }
+
+  /**
+   * Whether this is a WebSocket or an event stream of a worker that stops for a handover. It would
+   * last until the drain timeout, while all other requests wait. Such clients reconnect.
+   */
+  #delaysHandover(now: number): boolean {
+    const { route } = this.#choice;
+    if (route === undefined || route.forwarding !== undefined || route.hasWorkers) return false;
+    if (this.#port.moveOf(route)?.stage !== "stopping") return false;
+    const isSubscription = this.#head.isRepeatable && isEventStream(this.#incoming);
+    return this.#status === 101 || (isSubscription && now - this.#startedAt > ENDLESS_RESPONSE_MS);
   }
 
   finish(): void {
@@ -438,10 +452,9 @@ export class Exchange implements InFlight {
   }
 
   #relay(incoming: IncomingMessage): void {
-    const { headers } = incoming;
     const response = this.#response;
     this.#incoming = incoming;
-    const isLive = this.#isDuplex || headers["content-type"]?.startsWith("text/event-stream");
+    const isLive = this.#isDuplex || isEventStream(incoming);
     if (isLive && this.#begin(incoming)) response.flushHeaders();
     incoming.on("data", (chunk: Buffer) => {
       if (this.#incoming === incoming) this.#begin(incoming);
@@ -596,4 +609,8 @@ export class Exchange implements InFlight {
     this.#writeHead(status, STATUS_CODES[status], [...headers, "Content-Length", `${body.length}`]);
     this.#end(body);
   }
+}
+
+function isEventStream(response: IncomingMessage | undefined): boolean {
+  return response?.headers["content-type"]?.startsWith("text/event-stream") === true;
 }

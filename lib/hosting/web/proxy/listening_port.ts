@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, isIP, type Server, type Socket } from "node:net";
 import { ClusterError, formatAddress, isWildcard, messageOf } from "../../../base/core/mod.ts";
 import { hostRank } from "../host_rank.ts";
-import type { MemberFacts, PrefixedSite } from "../types.ts";
+import type { MemberFacts, Move, PrefixedSite } from "../types.ts";
 import { certifies, type ServerContext } from "./certificate.ts";
 import type { ClientConnection } from "./client_connection.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
@@ -240,6 +240,12 @@ export class ListeningPort {
     return this.routes.filter((each) =>
       each.holdMs > 0 && each.owner === owner && each.rank(host) > 0
     );
+  }
+
+  /** The move of a route's application, unless the members that could run it are all down. */
+  moveOf(route: ProxyRoute): Move | undefined {
+    const move = this.facts.moves?.find(({ app }) => app === route.owner);
+    return move && route.forwarding?.copiesOf(route).isDown ? undefined : move;
   }
 
   /**

@@ -171,6 +171,7 @@ export class ProxyServer implements ExchangeContext {
     if (command.type === "member") {
       this.#facts = command.facts;
       for (const port of this.#ports) port.facts = command.facts;
+      this.#relays.moves = command.facts.moves ?? [];
       return { delayMs: this.#shutdownDelayMs() };
     }
     const { route, port } = this.#routes.get(command.route) ?? {};

@@ -1,5 +1,6 @@
 import { type Address, formatAddress, messageOf, programOfRoute } from "../../../base/core/mod.ts";
 import { RELAY_CONNECTIONS, RELAY_OUTAGE_MS, RELAY_WAIT_MS } from "../limits.ts";
+import type { Move } from "../types.ts";
 import { LocalEnd, splice } from "./splice.ts";
 import type { TcpCopies } from "./tcp_copies.ts";
 
@@ -19,7 +20,7 @@ export class RelayPort {
   readonly #address: Address;
   readonly #copies: TcpCopies;
   readonly #clients = new Set<LocalEnd>();
-  /** The clients for which no copy was ready, with their deadlines. */
+  /** The clients for which no copy was ready, with the time at which each connected. */
   readonly #waiting = new Map<LocalEnd, number>();
   /** Since when its programs have had no ready worker, on hosts that are up. */
   #unreadySince: number | undefined;
@@ -33,16 +34,18 @@ export class RelayPort {
   }
 
   /** Binds it if necessary, tries again for the clients that wait, and closes the late ones. */
-  retry(now: number): void {
+  retry(now: number, moves: readonly Move[]): void {
     this.#listener ??= this.#bind();
     if (this.#listener !== undefined) {
       this.#accepting ??= this.#accept(this.#listener).finally(() => this.#accepting = undefined);
     }
-    this.#reviewOutage(now);
-    for (const [client, deadline] of [...this.#waiting]) {
+    const move = moves.find(({ app }) => this.programs[0]?.startsWith(`${app}/`));
+    const waitMs = Math.max(RELAY_WAIT_MS, move?.holdMs ?? 0);
+    this.#reviewOutage(now, move !== undefined);
+    for (const [client, since] of [...this.#waiting]) {
       this.#waiting.delete(client);
-      if (now >= deadline) this.#drop(client);
-      else void this.#relay(client, deadline);
+      if (now >= since + waitMs) this.#drop(client);
+      else void this.#relay(client, since);
     }
   }
 
@@ -53,9 +56,9 @@ export class RelayPort {
     await this.#accepting;
   }
 
-  #reviewOutage(now: number): void {
+  #reviewOutage(now: number, isMoving: boolean): void {
     const outages = this.programs.map((program) => this.#copies.outageOf(program));
-    const isUnready = outages.every((outage) => outage === "unready");
+    const isUnready = !isMoving && outages.every((outage) => outage === "unready");
     this.#unreadySince = isUnready ? this.#unreadySince ?? now : undefined;
     const hasLasted = now - (this.#unreadySince ?? now) >= RELAY_OUTAGE_MS;
     this.#isWorkerExpected = !hasLasted && outages.some((outage) => outage !== "down");
@@ -82,7 +85,7 @@ export class RelayPort {
         const client = new LocalEnd(await listener.accept());
         this.#clients.add(client);
         if (this.#clients.size > RELAY_CONNECTIONS) this.#drop(client);
-        else void this.#relay(client, performance.now() + RELAY_WAIT_MS);
+        else void this.#relay(client, performance.now());
       } catch (error) {
         // A client that left the backlog is no reason to pause.
         if (!(error instanceof Deno.errors.NotConnected)) return;
@@ -95,7 +98,7 @@ export class RelayPort {
     client.close();
   }
 
-  async #relay(client: LocalEnd, deadline: number): Promise<void> {
+  async #relay(client: LocalEnd, since: number): Promise<void> {
     // A member that is catching up may still have the port's previous owner too. It must not guess.
     const owners = new Set(this.programs.map((program) => program.split("/")[0]));
     for (const program of owners.size === 1 ? this.programs : []) {
@@ -108,6 +111,6 @@ export class RelayPort {
     // A failover asks the other copies how far they are, and must not wait for a dead one.
     const isForOneCopy = this.programs.some((each) => each !== programOfRoute(each));
     if (isForOneCopy || !this.#isWorkerExpected) this.#drop(client);
-    else this.#waiting.set(client, deadline);
+    else this.#waiting.set(client, since);
   }
 }

@@ -1,11 +1,14 @@
 import { formatAddress } from "../../../base/core/mod.ts";
 import type { Peers } from "../peers/mod.ts";
 import type { RelayFailures, RelayState } from "../relay_types.ts";
+import type { Move } from "../types.ts";
 import { RelayPort } from "./relay_port.ts";
 import { TcpCopies } from "./tcp_copies.ts";
 
 /** The proxy's private ports. They ignore its phase, since programs need them until they end. */
 export class RelayServer {
+  /** The applications whose clients wait longer. */
+  moves: readonly Move[] = [];
   readonly #copies: TcpCopies;
   /** By address. */
   readonly #ports = new Map<string, RelayPort>();
@@ -42,6 +45,6 @@ export class RelayServer {
   /** See `RelayPort.retry`. */
   retry(now: number = performance.now()): void {
     this.#copies.primaries.review();
-    for (const port of this.#ports.values()) port.retry(now);
+    for (const port of this.#ports.values()) port.retry(now, this.moves);
   }
 }

@@ -257,7 +257,8 @@ export class WorkerChoice {
   #wait(host: string, routes: readonly ProxyRoute[], now: number): OwnAnswer | undefined {
     const [best, traffic] = [this.route as ProxyRoute, this.traffic as Traffic];
     const holds = this.#port.heldFor(host, best).map((route) => route.holdMs);
-    const holdMs = Math.max(this.#copies?.holdMs ?? 0, ...holds);
+    const moveMs = this.#port.moveOf(best)?.holdMs ?? 0;
+    const holdMs = Math.max(this.#copies?.holdMs ?? 0, moveMs, ...holds);
     if (this.#wasLost) {
       // The request may be what kills the workers, so it does not wait for their replacements. It
       // waits once during a switch, where the previous version comes back.
@@ -310,7 +311,8 @@ export function readinessOf(port: ListeningPort, host: string, localAddress: str
   // A load balancer that gave up on its only host would fail the requests that we would hold.
   const held = routes.flatMap((route) => port.heldFor(host, route));
   const isUp = [...routes, ...held, ...remote].some((each) => each.isUp);
-  return isUp ? { status: 200, reason: REPLACING } : NO_WORKER;
+  const isMoving = routes.some((route) => port.moveOf(route));
+  return isUp || isMoving ? { status: 200, reason: REPLACING } : NO_WORKER;
 }
 
 /**

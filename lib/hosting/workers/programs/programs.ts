@@ -39,7 +39,7 @@ import { answerServing, type OperatedProgram, type OperatedPrograms } from "./se
 import { SharedServices } from "./shared_services.ts";
 import { Sites } from "./sites.ts";
 import type { CallForWorker } from "./worker_calls.ts";
-import type { Maintenance, WebProxy } from "../../web/mod.ts";
+import type { Maintenance, Move, WebProxy } from "../../web/mod.ts";
 
 /** The programs that one node runs. */
 export class Programs implements OperatedPrograms {
@@ -95,11 +95,13 @@ export class Programs implements OperatedPrograms {
 
   /** See `ServiceRegistry.isExpected`. */
   isExpected(service: string): boolean {
+    if (this.#isMoving(service)) return true;
     return this.#offering(service).some((program) => program.view().state !== "stopped");
   }
 
   /** A worker that has crashed may do so again, so waiting for it would only delay the error. */
   isStarting(service: string): boolean {
+    if (this.#isMoving(service)) return true;
     return this.#offering(service).some((program) =>
       // A version that fails its trial is followed by the previous one.
       program.isPending || (program.onFailure !== undefined && program.idle === undefined) ||
@@ -110,6 +112,10 @@ export class Programs implements OperatedPrograms {
   /** The version of a program that gets all of a service's calls now. */
   serving(service: string): RunningProgram | undefined {
     return this.#all().find((program) => program.offers(service));
+  }
+
+  #isMoving(service: string): boolean {
+    return this.#host.web.moves.some(({ services }) => services.includes(service));
   }
 
   #offering(service: string): RunningProgram[] {
@@ -532,6 +538,11 @@ export class Programs implements OperatedPrograms {
     await this.#host.web.setMaintenance(app, pages);
     const stopped = this.#programsOf(app).filter(({ idle }) => idle === "stopped");
     await Promise.all(stopped.map((program) => program.followMaintenance()));
+  }
+
+  /** See `Workers.setMove`. */
+  setMove(app: string, move: Move | undefined): Promise<void> {
+    return this.#host.web.setMove(app, move);
   }
 
   /** See `Workers.reserveSites`. */

@@ -282,8 +282,16 @@ export class RunningProgram {
     this.#offer();
     this.#secretsWait.cancel();
     await this.calls.handedOut();
+    if (this.#isHandedOver && this.#ports instanceof TcpWorkers) {
+      await this.#ports.quiesce(this.#host.node.ports.clock);
+    }
     await this.group?.unwant(this);
     await this.#end("stop");
+  }
+
+  get #isHandedOver(): boolean {
+    const move = this.#host.web.moves.find(({ app }) => app === this.plan.app?.name);
+    return move?.stage === "stopping";
   }
 
   /** Suspends it for good. */

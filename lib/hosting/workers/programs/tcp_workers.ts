@@ -1,4 +1,6 @@
+import { type Clock, sleep } from "../../../base/core/mod.ts";
 import { exposureText } from "../../../base/wire/mod.ts";
+import { HANDOVER_CONNECTIONS_MS } from "../limits.ts";
 import type { WorkerNumber } from "../supervision/mod.ts";
 import type { WebHost } from "./web_host.ts";
 import type { WebProgram } from "./web_workers.ts";
@@ -46,6 +48,16 @@ export class TcpWorkers {
       isRouted,
     );
     if (isRouted) void this.#checkExposure(worker, port);
+  }
+
+  /**
+   * Makes new connections wait, and gives the open ones a moment to finish. Servers such as Redis
+   * close them at the stop signal, which would fail the web requests that have just connected.
+   */
+  async quiesce(clock: Clock): Promise<void> {
+    if (this.#ports.size === 0) return;
+    for (const worker of this.#ports.keys()) this.setRouted(worker, false);
+    await sleep(clock, HANDOVER_CONNECTIONS_MS);
   }
 
   ended(worker: WorkerNumber): void {

@@ -1,6 +1,6 @@
 import { parseAddress, type Processes } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
-import type { HttpOptions, Maintenance, MemberFacts, WebProxy } from "../../web/mod.ts";
+import type { HttpOptions, Maintenance, MemberFacts, Move, WebProxy } from "../../web/mod.ts";
 
 /** The IO that web programs need. */
 export interface WebPorts {
@@ -77,6 +77,17 @@ export class WebHost {
   async setMaintenance(app: string, pages: Maintenance["pages"] | undefined): Promise<void> {
     const others = this.#facts.maintenance?.filter((each) => each.app !== app) ?? [];
     await this.describe({ maintenance: pages ? [...others, { app, pages }] : others });
+  }
+
+  /** The applications that are moving to their standbys. */
+  get moves(): readonly Move[] {
+    return this.#facts.moves ?? [];
+  }
+
+  /** See `Workers.setMove`. */
+  async setMove(app: string, move: Move | undefined): Promise<void> {
+    const others = this.moves.filter((each) => each.app !== app);
+    await this.describe({ moves: move ? [...others, move] : others });
   }
 
   /** Reserves a free loopback port until `release`. */

@@ -36,7 +36,7 @@ export function withTrial<V extends Version>(
     // The periodic checks take longer to notice a hung server.
     oneByOne("check", watched).flat(),
     [{ type: "commit" }, { type: "hold", versions: [] }],
-    dependentsFirst("retire", outgoing),
+    ...next.length === 0 ? tcpLast("retire", outgoing) : [dependentsFirst("retire", outgoing)],
     [success(fresh)],
   ];
   return { stages, fresh, outgoing, isTried: proof !== "none" };
@@ -73,18 +73,22 @@ export function rolling<V extends Version>(version: V, slots?: readonly number[]
   return { stages: tasks.map((task) => [task]), fresh: [], outgoing: [version], isTried: true };
 }
 
-/** Stops all versions of a node that leaves. Others may need one with `tcp` until they end. */
+/** Stops all versions of a node that leaves. */
 export function leaving<V extends Version>(outgoing: readonly V[]): Procedure<V> {
+  const stages = [...tcpLast("leave", outgoing), [success<V>([])]];
+  return { stages, fresh: [], outgoing, isTried: false };
+}
+
+/** Two stages that stop all these versions. Others may need one with `tcp` until they end. */
+function tcpLast<V extends Version>(type: "retire" | "leave", outgoing: readonly V[]): Task<V>[][] {
   const last = new Set(outgoing.filter(({ plan }) => plan.tcp !== undefined));
   for (const { plan: { after } } of last) {
     for (const needed of outgoing) if (after.includes(needed.plan.name)) last.add(needed);
   }
-  const stages = [
-    dependentsFirst("leave", outgoing.filter((version) => !last.has(version))),
-    dependentsFirst("leave", outgoing.filter((version) => last.has(version))),
-    [success<V>([])],
+  return [
+    dependentsFirst(type, outgoing.filter((version) => !last.has(version))),
+    dependentsFirst(type, outgoing.filter((version) => last.has(version))),
   ];
-  return { stages, fresh: [], outgoing, isTried: false };
 }
 
 /** Whether two versions of a program must not overlap. A daemon may hold a port. */
