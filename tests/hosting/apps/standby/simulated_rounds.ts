@@ -16,7 +16,9 @@ class Side {
 }
 
 export class RoundSender extends Side {
-  async send(...[order, signal]: Parameters<real.RoundSender["send"]>) {
+  async send(
+    ...[order, signal]: Parameters<real.RoundSender["send"]>
+  ): ReturnType<real.RoundSender["send"]> {
     const { clock } = this.dependencies.ports;
     const moment = { capturedAt: Math.floor(clock.wallTime()), capturedAtMonotonic: clock.now() };
     const counts = Object.keys(order.volumes)
@@ -30,7 +32,7 @@ export class RoundSender extends Side {
     return { ...moment, pausedMs: 0 };
   }
 
-  async stop() {}
+  async stop(): Promise<void> {}
 }
 
 export class RoundStore extends Side {
@@ -42,7 +44,9 @@ export class RoundStore extends Side {
     return Promise.resolve(left[0] && { ...round, volumes: Object.fromEntries(left) });
   }
 
-  async receive(...[round, { incoming }, signal]: Parameters<real.RoundStore["receive"]>) {
+  async receive(
+    ...[round, { incoming }, signal]: Parameters<real.RoundStore["receive"]>
+  ): Promise<void> {
     const aborted = new Promise<void>((done) => signal.addEventListener("abort", () => done()));
     const chunk = await Promise.race([incoming[Symbol.asyncIterator]().next(), aborted]);
     signal.throwIfAborted();
@@ -52,11 +56,11 @@ export class RoundStore extends Side {
     this.files.put(this.#path("round.json"), JSON.stringify({ ...round, capturedAt }));
   }
 
-  take(name: string, to: string) {
+  take(name: string, to: string): Promise<void> {
     return this.files.rename(this.#path(name), to);
   }
 
-  keep(round: real.Round, name: string, from: string) {
+  keep(round: real.Round, name: string, from: string): Promise<void> {
     this.files.put(this.#path("round.json"), JSON.stringify(round));
     return this.files.rename(from, this.#path(name));
   }
