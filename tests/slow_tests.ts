@@ -26,6 +26,7 @@ export const SLOW_TESTS: readonly string[] = [
   "hosting/apps/deploy_processes_test.ts",
   "hosting/apps/patroni_store/deployed_test.ts",
   "hosting/apps/patroni_store/gateway_test.ts",
+  "hosting/apps/standby/deployed_test.ts",
   "hosting/apps/exec_test.ts",
   "hosting/apps/files/member_files_test.ts",
   "hosting/apps/forwarding_test.ts",

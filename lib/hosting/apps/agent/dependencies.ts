@@ -33,6 +33,7 @@ export interface AgentDependencies {
     | "isDrainNoticed"
     | "proxy"
     | "setMaintenance"
+    | "setMove"
     | "reserveSites"
   >;
   readonly peers: Pick<ProxyPeers, "follow" | "problems">;

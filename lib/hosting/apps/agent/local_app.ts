@@ -8,6 +8,7 @@ import { isHeldElsewhere, named, UnusableVolume, type VolumeUse } from "../volum
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import { AppInstaller } from "./app_installer.ts";
 import { AppMaintenance } from "./app_maintenance.ts";
+import { AppMove } from "./app_move.ts";
 import { AppPlans } from "./app_plans.ts";
 import { AppRelays } from "./app_relays.ts";
 import { AppSites } from "./app_sites.ts";
@@ -26,6 +27,7 @@ export class LocalApp {
   readonly relays: AppRelays;
   readonly maintenance: AppMaintenance;
   readonly sites: AppSites;
+  readonly move: AppMove;
   /** Whether the programs of `state.running` have been started since the node has. */
   isStarted: boolean;
   /** Why those programs are stopped instead: a volume cannot be used here. */
@@ -52,6 +54,7 @@ export class LocalApp {
     this.#dependencies = dependencies;
     this.relays = new AppRelays(state, dependencies);
     this.maintenance = new AppMaintenance(name, state, dependencies);
+    this.move = new AppMove(name, dependencies);
     this.sites = new AppSites(this, dependencies);
     this.sites.updateProxy();
     this.#plans = new AppPlans(name, dependencies, this.relays, state);

@@ -17,6 +17,7 @@
  * | the private ports that it has or uses           | `app_relays.ts`      |
  * | its maintenance page                            | `app_maintenance.ts` |
  * | its host names and paths, until it has started  | `app_sites.ts`       |
+ * | its clients, while it moves to its standby      | `app_move.ts`        |
  * | what all these need of the node                 | `dependencies.ts`    |
  * | whether its programs are ready                  | `program_reports.ts` |
  * | running a hook                                  | `hook.ts`            |

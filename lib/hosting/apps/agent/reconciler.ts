@@ -93,6 +93,7 @@ export class Reconciler {
     if (assignment.volumes !== undefined) this.local.recordVolumes(assignment.volumes);
     this.local.relays.record(assignment.usedPorts);
     this.local.sites.record(assignment);
+    this.local.move.record(assignment);
     this.local.recordDrain(assignment.isDrained);
     void this.local.maintenance.record(assignment.isInMaintenance)?.then(this.#changed);
     const isPointless = (this.#working?.goal ?? goal) !== goal;
@@ -129,12 +130,13 @@ export class Reconciler {
   /** Works until `over` aborts, which also stops a running hook. */
   async run(over: AbortSignal): Promise<void> {
     await Promise.all([this.#followRelease(over), this.#followPlacement(over)]);
+    this.local.move.end();
   }
 
   /** Applies the placement, and has the master told when a program becomes ready. */
   async #followPlacement(over: AbortSignal): Promise<void> {
-    const { clock } = this.#node.ports;
     while (!over.aborted) {
+      const seen = this.#assignment;
       const isUsed = this.#assignment?.run?.placement ?? this.local.state.running?.placement;
       if (isUsed && this.#node.phase === "member") {
         try {
@@ -148,13 +150,13 @@ export class Reconciler {
         this.#changed();
       } else this.#placementProblem = undefined;
       const waitMs = isUsed ? PLACEMENT_POLL_MS : LONGEST_CATCH_UP_RETRY_MS;
-      await nextEvent(clock, this.#onAssigned, waitMs, over);
+      await this.#awaitNews(seen, waitMs, over);
     }
   }
 
   async #followRelease(over: AbortSignal): Promise<void> {
-    const { clock } = this.#node.ports;
     while (!over.aborted) {
+      const seen = this.#assignment;
       const hasVolumes = this.local.state.running?.release.application.volumes !== undefined;
       const isOutdated = hasVolumes && await this.local.haveVolumesChanged();
       const isActive = this.#node.phase === "member" && !over.aborted;
@@ -163,7 +165,7 @@ export class Reconciler {
         const waitMs = isActive && this.isCurrent && !hasVolumes
           ? LONGEST_CATCH_UP_RETRY_MS
           : DEPLOY_TICK_MS;
-        await nextEvent(clock, this.#onAssigned, waitMs, over);
+        await this.#awaitNews(seen, waitMs, over);
         continue;
       }
       const abort = new AbortController();
@@ -174,6 +176,12 @@ export class Reconciler {
       this.#onAssigned.emit();
       this.#changed();
     }
+  }
+
+  /** Does not wait if an assignment has arrived since `seen`: requests may be held for it. */
+  async #awaitNews(seen: Assignment | undefined, waitMs: Millis, over: AbortSignal): Promise<void> {
+    if (seen !== this.#assignment) return;
+    await nextEvent(this.#node.ports.clock, this.#onAssigned, waitMs, over);
   }
 
   #next(haveVolumesChanged: boolean): Work | undefined {

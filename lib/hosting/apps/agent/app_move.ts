@@ -1,0 +1,71 @@
+/**
+ * Makes an application's clients on this member wait while its programs move to the standby: HTTP
+ * requests, new connections to its private ports, and calls of its services.
+ *
+ * Every member does so by itself, from what the master tells it. One that hears of a handover late
+ * loses nothing, because clients always wait a few seconds for a worker.
+ */
+import type { Millis, NodeId, Timer } from "../../../base/core/mod.ts";
+import type { Move, ProgramPlan } from "../../workers/mod.ts";
+import { isSupervised, programsOf } from "../config/mod.ts";
+import type { Assignment } from "../rollout/mod.ts";
+import type { AgentDependencies } from "./dependencies.ts";
+
+/** Follows the handovers and failovers of one application. */
+export class AppMove {
+  readonly #app: string;
+  readonly #dependencies: AgentDependencies;
+  /** The member that had the volumes in the last assignment. */
+  #holder: NodeId | undefined;
+  #stage: Move["stage"] | undefined;
+  /** Ends the stage `starting`. */
+  #startTimer: Timer | undefined;
+
+  constructor(app: string, dependencies: AgentDependencies) {
+    this.#app = app;
+    this.#dependencies = dependencies;
+  }
+
+  /** Takes the master's word on who holds the volumes, and on any handover. */
+  record({ run, standby }: Assignment): void {
+    const before = this.#holder;
+    this.#holder = standby?.holder.id;
+    if (run === null || standby === undefined) return this.end();
+    const isStopping = standby.handover?.step === "stop";
+    const wasStopping = this.#stage === "stopping";
+    const hasMoved = before !== undefined && before !== this.#holder;
+    if (isStopping === wasStopping && !hasMoved) return;
+    const plans = programsOf(run.release.application).filter(isSupervised).map(({ plan }) => plan);
+    // A handover that fails has the second stage too: its programs start on the old holder.
+    this.#enter(isStopping ? "stopping" : "starting", plans);
+  }
+
+  /** Returns to the ordinary waits. */
+  end(): void {
+    if (this.#stage !== undefined) this.#publish(undefined);
+  }
+
+  #enter(stage: Move["stage"], plans: readonly ProgramPlan[]): void {
+    const startMs = total(plans, "startTimeoutMs");
+    const holdMs = total(plans, "drainTimeoutMs") + total(plans, "stopTimeoutMs") + startMs;
+    const services = plans.flatMap((plan) => plan.services);
+    this.#publish({ app: this.#app, stage, holdMs, services });
+    if (stage !== "starting") return;
+    this.#startTimer = this.#dependencies.node.ports.clock.setTimer(startMs, () => this.end());
+  }
+
+  #publish(move: Move | undefined): void {
+    this.#stage = move?.stage;
+    this.#startTimer?.cancel();
+    // This fails only if the member can run no programs, which the application's start reports.
+    this.#dependencies.workers.setMove(this.#app, move).catch(() => {});
+  }
+}
+
+/** Programs start one after another, and may stop so, which makes their timeouts add up. */
+function total(
+  plans: readonly ProgramPlan[],
+  timeout: "drainTimeoutMs" | "stopTimeoutMs" | "startTimeoutMs",
+): Millis {
+  return plans.reduce((sum, { supervision }) => sum + supervision[timeout], 0);
+}

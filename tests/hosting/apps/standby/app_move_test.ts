@@ -1,0 +1,35 @@
+import { assertEquals } from "@std/assert";
+import { AppMove } from "../../../../lib/hosting/apps/agent/app_move.ts";
+import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
+import type { Move } from "../../../../lib/hosting/workers/mod.ts";
+
+const application = readApplication({ name: "shop", programs: { cart: { command: "./cart" } } });
+
+Deno.test("clients wait from a handover's stop or a promotion, until the start timeout", () => {
+  const timers = new Set<() => void>();
+  const setTimer = (_: number, fire: () => void) => {
+    timers.add(fire);
+    return { cancel: () => timers.delete(fire) };
+  };
+  let current: Move | undefined;
+  const workers = { setMove: (_: string, move?: Move) => Promise.resolve(current = move) };
+  const move = new AppMove("shop", { workers, node: { ports: { clock: { setTimer } } } } as never);
+  const events = [
+    { what: "the first assignment", holder: "ada" },
+    { what: "the programs still run", holder: "ada", step: "prepare" },
+    { what: "they stop", holder: "ada", step: "stop", stage: "stopping" },
+    { what: "the handover fails", holder: "ada", stage: "starting" },
+    { what: "it is tried again", holder: "ada", step: "stop", isLate: true, stage: "stopping" },
+    { what: "it succeeds", holder: "bob", stage: "starting" },
+    { what: "the start timeout passes", holder: "bob", isLate: true },
+    { what: "a failover", holder: "ada", stage: "starting" },
+    { what: "the standby is turned off" },
+  ];
+  for (const { what, holder, step, isLate, stage } of events) {
+    const standby = holder && { holder: { id: holder }, handover: step && { step } };
+    move.record({ run: { release: { application } }, standby } as never);
+    if (isLate) timers.forEach((fire) => fire());
+    assertEquals(current?.stage, stage, what);
+  }
+  assertEquals(timers.size, 0);
+});

@@ -1,0 +1,130 @@
+import { assertEquals, assertNotEquals } from "@std/assert";
+import { setTimeout as delay } from "node:timers/promises";
+import { connect } from "../../../../lib/connect/mod.ts";
+import type { VolumeView } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { PROXY_WAIT_MS } from "../../../../lib/hosting/web/limits.ts";
+import { installedMain } from "../../../../scripts/package/installed.ts";
+import { secondsUntil } from "../../../../scripts/prove/support/deployed_shop.ts";
+import { startProgram } from "../../../cli/harness.ts";
+import { dial, exchange } from "../../../support/echo_server.ts";
+import { freePorts } from "../../../support/free_ports.ts";
+import { inFolder } from "../../../support/in_folder.ts";
+import { ProcessCluster } from "../../../support/process_cluster.ts";
+import { NEEDS_RSYNC } from "./rounds/pair.ts";
+
+const PATIENCE_MS = 120_000;
+/** Each client's pause between writes, which leaves the cluster some CPU time. */
+const PACE_MS = 40;
+
+/** Sends a line to the journal, and returns the answer: the same line, if it was written. */
+type Writer = (line: string) => Promise<unknown>;
+
+/** Starts three secured members that isolate. `nN` has the address 127.0.0.N. */
+async function startMembers(cluster: ProcessCluster, folder: string) {
+  const flagsOf = (at: number) => [
+    ...["--host", `127.0.0.${at}`, "--tcp-host", `127.0.0.${at}`],
+    ...["--deploys", "--isolate", "--data", `${folder}/n${at}`],
+    ...["--isolate-path", Deno.execPath()],
+  ];
+  const first = await cluster.start("n1", undefined, ...flagsOf(1), "--secure");
+  const token = Deno.readTextFileSync(`${folder}/n1/admin.token`).trim();
+  const muster = async (words: string) => {
+    const args = [...words.split(" "), "--clusterip", first.address, "--token", token];
+    const { code, out, err } = await startProgram(args).done;
+    assertEquals(code, 0, `${words}: ${out}\n${err}`);
+    return out.trim();
+  };
+  const voter = await muster("token create --voter --uses 2");
+  await Promise.all(
+    [2, 3].map((at) => cluster.start(`n${at}`, first, ...flagsOf(at), "--token", voter)),
+  );
+  await first.voters(3);
+  return { muster, token };
+}
+
+/** Writes an application whose site, private port and service all append to one file. */
+function writeJournal(directory: string, httpPort: number, tcpPort: number): void {
+  const command = [Deno.execPath(), "run", "-A", "--no-config", "journal.js"];
+  const timeouts = { minHealthyMs: 0, startTimeoutMs: PATIENCE_MS };
+  const append = 'while read -r line; do echo "$line" >> files/journal; echo "$line"; done';
+  const programs = {
+    store: { ...timeouts, command: [...command, "tcp"], tcp: { port: tcpPort } },
+    web: { ...timeouts, command: [...command, "http"], http: { port: httpPort }, after: ["store"] },
+    append: { ...timeouts, command: append, protocol: "plain", after: ["store"] },
+  };
+  const standby = { pauseMs: 10_000 };
+  const file = { name: "journal", standby, volumes: { files: { path: "files" } }, programs };
+  Deno.mkdirSync(directory);
+  Deno.copyFileSync(new URL("journal_program.js", import.meta.url), `${directory}/journal.js`);
+  Deno.writeTextFileSync(`${directory}/services.json`, JSON.stringify(file));
+}
+
+/** Keeps all writers busy during `work`. None may fail. Returns the acknowledged lines. */
+async function underLoad(
+  writers: ReadonlyMap<string, Writer>,
+  work: () => Promise<unknown>,
+): Promise<string[]> {
+  const acknowledged: string[] = [];
+  const failures: string[] = [];
+  let isDone = false;
+  const clients = Array.from(writers, async ([name, write]) => {
+    while (!isDone) {
+      const line = crypto.randomUUID();
+      const answer = await write(line).catch(String);
+      if (answer !== line) return void failures.push(`${name}: ${answer}`);
+      acknowledged.push(line);
+      await delay(PACE_MS);
+    }
+  });
+  await Promise.all([work().finally(() => isDone = true), ...clients]);
+  assertEquals(failures, []);
+  return acknowledged;
+}
+
+Deno.test(
+  "a drain and a move through the standby fail no client, and lose no write",
+  NEEDS_RSYNC,
+  () =>
+    inFolder(async (folder) => {
+      await using cluster = new ProcessCluster(await installedMain());
+      await using cleanups = new AsyncDisposableStack();
+      const { muster, token } = await startMembers(cluster, folder);
+      const [httpPort = 0, tcpPort = 0] = freePorts(2);
+      const ask = async (host: string, request: RequestInit = {}) =>
+        await (await fetch(`http://${host}:${httpPort}`, request)).text();
+      const volume = async (): Promise<VolumeView> =>
+        JSON.parse(await muster("volume list --json")).volumes[0];
+      const holder = async () =>
+        (await volume()).copies.find(({ state }) => state === "current")?.member.name;
+      const writers = new Map<string, Writer>();
+      for (const { address } of cluster.nodes) {
+        const [host = ""] = address.split(":");
+        const client = cleanups.use(await connect({ clusterip: [address], token }));
+        const options = { timeoutMs: PATIENCE_MS };
+        writers.set(`HTTP at ${host}`, (body) => ask(host, { method: "POST", body }));
+        writers.set(`TCP at ${host}`, async (line) => exchange(await dial(host, tcpPort), line));
+        writers.set(`a call at ${host}`, (line) => client.call("append", line, options));
+      }
+
+      writeJournal(`${folder}/journal`, httpPort, tcpPort);
+      await muster(`deploy ${folder}/journal`);
+      const isReady = async () => (await volume()).standby?.state === "ready";
+      await secondsUntil("the standby is ready", isReady, 60);
+      const first = await holder();
+
+      const duringDrain = await underLoad(writers, () => muster(`drain ${first}`));
+      assertNotEquals(await holder(), first);
+      await muster(`drain ${first} --undo`);
+
+      // This time, the site is nowhere for longer than a request ordinarily waits.
+      await ask("127.0.0.1", { method: "POST", body: `delay ${PROXY_WAIT_MS}` });
+      const duringMove = await underLoad(
+        writers,
+        () => muster(`volume move journal/files ${first}`),
+      );
+      assertEquals(await holder(), first);
+
+      const written: string[] = (await ask("127.0.0.1")).match(/[\da-f-]{36}/g) ?? [];
+      assertEquals(written.sort(), [...duringDrain, ...duringMove].sort());
+    }),
+);
