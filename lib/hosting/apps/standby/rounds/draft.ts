@@ -22,10 +22,12 @@ export class DiskFull extends Error {
  * may change the modes of files, which other trees and promoted volumes share.
  */
 export async function sweep(shell: Shell, kept: readonly number[]): Promise<void> {
-  await shell.attempt(
-    `for name in *; do case $name in ${[RECORD, ...kept].join("|")}) continue; esac; ` +
-      `rm -rf "$name" || { find "$name" -type d ! -perm -700 -exec chmod u+rwx {} ';'; rm -rf "$name"; }; done`,
-  );
+  const skip = `case $name in ${[RECORD, ...kept].join("|")}) continue; esac`;
+  const unlock = `find "$name" -type d ! -perm -700 -exec chmod u+rwx {} ';'`;
+  // A draft that is half deleted must not be resumed, or its missing files would be sent again.
+  const rename = `mv -T "$name" deleted && name=deleted`;
+  const remove = `rm -rf "$name" || { ${unlock}; rm -rf "$name"; }`;
+  await shell.attempt(`for name in *; do ${skip}; ${rename}; ${remove}; done`);
 }
 
 /**

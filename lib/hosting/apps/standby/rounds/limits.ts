@@ -12,6 +12,10 @@ export const ENTRIES_PER_TURN = 10_000;
 export const CTIME_TICK_MS = 100;
 /** Milliseconds of such a tick on a file system that stores whole seconds. */
 export const COARSE_CTIME_TICK_MS = 2_000;
+/** Milliseconds until a rewritten file is quiet. Asynchronous I/O can land long after its ctime. */
+export const REWRITE_QUIET_MS = 5_000;
+/** Bytes from which a file is staged while the volumes are listed, which costs about 10 ms. */
+export const EARLY_STAGED_BYTES = 8_388_608;
 /** Bytes of quiet files that are left for the pause, which they lengthen by about 20 ms. */
 export const QUIET_STAGED_BYTES = 16_777_216;
 /** Bytes that take as long to copy as one more file takes to create. */

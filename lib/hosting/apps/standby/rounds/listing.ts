@@ -57,7 +57,7 @@ export function entryParser(known: Listing, slack = 1): (record: string) => Entr
       );
     }
     const old = known.get(entry.path);
-    if (old?.isSettled && isSameVersion(old, entry)) return old;
+    if (old && isCurrent(old, entry)) return old;
     // Without a copy, its substrings would keep the whole chunk of output in memory.
     return parseEntry(Buffer.from(record, "latin1").toString("latin1"));
   };
@@ -91,6 +91,11 @@ export function inodeOf({ version }: Entry): string {
 /** Whether no change shows between two entries. Only settled ones then have the same contents. */
 export function isSameVersion(one: Entry | undefined, other: Entry): boolean {
   return one?.version === other.version && one.attributes === other.attributes;
+}
+
+/** Whether a copy is known to have the contents of an entry of the volumes. */
+export function isCurrent(copy: Entry | undefined, entry: Entry): boolean {
+  return copy?.isSettled === true && entry.isSettled && isSameVersion(copy, entry);
 }
 
 /** Returns a function that names an entry's group of hard links by the first of their paths. */

@@ -1,9 +1,15 @@
 /** Reads the holder's volumes while programs use them. */
 import { messageOf, type Millis } from "../../../../base/core/mod.ts";
-import { COARSE_CTIME_TICK_MS, CTIME_TICK_MS, ROUND_PATH_BYTES } from "./limits.ts";
+import {
+  COARSE_CTIME_TICK_MS,
+  CTIME_TICK_MS,
+  REWRITE_QUIET_MS,
+  ROUND_PATH_BYTES,
+} from "./limits.ts";
 import {
   type Entry,
   entryParser,
+  isCurrent,
   isSameVersion,
   LIST,
   type Listing,
@@ -15,19 +21,7 @@ import {
 import { type Changes, findChanges, type Plan, planUpdate } from "./plan.ts";
 import type { RoundOrder } from "./round.ts";
 import { encodeRecords, failure, type Outcome, type Sandbox, type Shell } from "./shell.ts";
-
-/** Where the holder's sandboxes have the volumes, read-only. */
-export const LIVE = "/run/volumes";
-/** The directory with the copies from the last pause. */
-export const STAGE = "stage";
-
-/** Copies the paths in its input. tar skips holes, and starts much faster than rsync. */
-const COPY_TO_STAGE =
-  `{ tar -C ${LIVE} -cSf - -b 128 --format=pax --no-recursion --null -T - || : >/tmp/failed; }` +
-  ` | tar -C ${STAGE} -xpf - -b 128 --delay-directory-restore --warning=none && [ ! -e /tmp/failed ]`;
-/** Compares the paths in its input with their copies. Status 255 stops xargs. */
-const COMPARE_WITH_STAGE =
-  `xargs -0 sh -c 'for path do cmp -s "${LIVE}/$path" "${STAGE}/$path" || exit 255; done' sh`;
+import { CLEAR_STAGE, COMPARE_WITH_STAGE, LIVE, Stage } from "./stage.ts";
 
 /** A listing of the volumes, and how it differs from the standby's copy. */
 export interface Scan extends Changes {
@@ -35,6 +29,7 @@ export interface Scan extends Changes {
   /** When it began, in Unix milliseconds. */
   readonly capturedAt: number;
   readonly capturedAtMonotonic: Millis;
+  readonly durationMs: Millis;
   /** `find` fails if an entry vanishes under it. The listing may then be incomplete. */
   readonly outcome: Outcome;
 }
@@ -54,7 +49,7 @@ export class LiveVolumes {
   }
 
   /**
-   * Lists the volumes. An entry is not settled if it changed within a tick of the scan, or is
+   * Lists the volumes. An entry is not settled if it has just changed, or is
    * mapped: only the first write to a mapped page sets the ctime. A mapping that is made later
    * still has that first write ahead of it.
    */
@@ -66,11 +61,15 @@ export class LiveVolumes {
       this.#list(copy),
       this.#order.fence.mappedInodes(),
     ]);
+    const { isEmpty } = this.#order.fence;
     const endedAt = clock.wallTime();
     await visit(entries.values(), (entry) => {
       const { changedAt, version } = entry;
       const tickMs = changedAt % 1_000 === 0 ? COARSE_CTIME_TICK_MS : CTIME_TICK_MS;
-      const isRecent = changedAt > capturedAt - tickMs && changedAt < endedAt + tickMs;
+      const old = copy.get(entry.path);
+      const isRewritten = old !== undefined && typeOf(entry) === "f" && !isCurrent(old, entry);
+      const quietMs = isRewritten && !isEmpty ? REWRITE_QUIET_MS : tickMs;
+      const isRecent = changedAt > capturedAt - quietMs && changedAt < endedAt + tickMs;
       const isMapped = mapped.size > 0 &&
         mapped.has(version.slice(version.indexOf(" ") + 1, version.lastIndexOf(" ")));
       if (isRecent || isMapped) entries.set(entry.path, { ...entry, isSettled: false });
@@ -80,6 +79,7 @@ export class LiveVolumes {
       outcome,
       capturedAt,
       capturedAtMonotonic,
+      durationMs: clock.now() - capturedAtMonotonic,
       ...await findChanges(entries, copy),
     };
   }
@@ -103,8 +103,7 @@ export class LiveVolumes {
 
   /** Deletes the staged files. */
   clearStage(): Promise<void> {
-    const command = `rm -rf ${STAGE} || { chmod -R u+rwX ${STAGE}; rm -rf ${STAGE}; }`;
-    return this.#shell.run("delete the holder's staged files", command);
+    return this.#shell.run("delete the holder's staged files", CLEAR_STAGE);
   }
 
   /** Waits for the writes in flight. A write sets the ctime first, so no scan would see its end. */
@@ -114,17 +113,14 @@ export class LiveVolumes {
 
   /** Pauses the programs, and stages what `copy` lacks. `latest` is the scan just before. */
   async capture(latest: Scan, copy: Listing): Promise<{ scan: Scan; plan: Plan }> {
-    this.#checkRoom(await planUpdate(latest.entries, latest));
-    await this.#shell.run("stage files on the holder", `mkdir ${STAGE}`);
+    await using stage = new Stage(this.#sandbox);
+    await stage.prepare(await planUpdate(latest.entries, latest));
     let scan = latest;
     const plan = await this.#whilePaused(async () => {
-      scan = await this.scan(copy);
+      [scan] = await Promise.all([this.scan(copy), stage.copyLarge()]);
       if (scan.outcome.status !== 0) throw failure("list the volumes", scan.outcome);
       const plan = await planUpdate(scan.entries, scan);
-      this.#checkRoom(plan);
-      await this.#shell.run("stage files on the holder", COPY_TO_STAGE, {
-        input: encodeRecords(plan.sent.keys()),
-      });
+      await stage.copyRest(plan);
       return plan;
     });
     if (plan === undefined) throw pauseTooShort(scan, this.#order.pauseMs);
@@ -137,13 +133,7 @@ export class LiveVolumes {
     const outcome = await this.#shell.attempt(`cd ${LIVE} && ${LIST}`, {
       output(records) {
         for (const entry of records.map(parse)) {
-          if (entry.path.length > ROUND_PATH_BYTES) {
-            throw new Error(
-              `the path ${
-                quotePath(entry.path)
-              } has over ${ROUND_PATH_BYTES} bytes: shorten or delete it`,
-            );
-          }
+          if (entry.path.length > ROUND_PATH_BYTES) throw pathTooLong(entry);
           // A socket is useless without its process.
           if ("fdlp".includes(typeOf(entry))) entries.set(entry.path, entry);
         }
@@ -158,6 +148,8 @@ export class LiveVolumes {
     const { fence, pauseMs } = this.#order;
     const startedAt = clock.now();
     const pause = await fence.pause(pauseMs).catch((cause) => {
+      // An early failure has another cause than the limit.
+      if (clock.now() - startedAt < pauseMs / 2) throw cause;
       throw new Error(`${messageOf(cause)}: raise "standby.pauseMs"`, { cause });
     });
     const expired = Promise.withResolvers<undefined>();
@@ -170,19 +162,11 @@ export class LiveVolumes {
     this.#sandbox.signal.throwIfAborted();
     return hasHeld ? await result : undefined;
   }
+}
 
-  #checkRoom({ bytes, sent }: Plan): void {
-    const { files, directory } = this.#sandbox;
-    if (
-      bytes <= (files.room(directory) ?? Infinity) &&
-      sent.size <= (files.inodeRoom?.(directory) ?? Infinity)
-    ) return;
-    throw new Error(
-      `the holder's disk is too full to stage ${
-        mebibytes(bytes)
-      } of changing files: free some space there`,
-    );
-  }
+function pathTooLong({ path }: Entry): Error {
+  const problem = `the path ${quotePath(path)} has over ${ROUND_PATH_BYTES} bytes`;
+  return new Error(`${problem}: shorten or delete it`);
 }
 
 function pauseTooShort({ entries, changed }: Scan, pauseMs: number): Error {
@@ -190,9 +174,8 @@ function pauseTooShort({ entries, changed }: Scan, pauseMs: number): Error {
   let work = `check ${entries.size} files`;
   if (files.length > 0) {
     const { path, bytes } = files.reduce((one, other) => other.bytes > one.bytes ? other : one);
-    work += ` and copy ${files.length}, of which the largest is ${quotePath(path)} (${
-      mebibytes(bytes)
-    })`;
+    const largest = `${quotePath(path)} (${mebibytes(bytes)})`;
+    work += ` and copy ${files.length}, of which the largest is ${largest}`;
   }
   return new Error(`a pause of ${pauseMs} ms is too short to ${work}: raise "standby.pauseMs"`);
 }

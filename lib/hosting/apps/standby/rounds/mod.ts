@@ -13,16 +13,16 @@
  * Only tools in sandboxes touch the files. The node compares their listings: Deno itself can
  * neither name a file that is not UTF-8, nor read a ctime in nanoseconds.
  *
- * | Job                                               | Files                     |
- * | ------------------------------------------------- | ------------------------- |
- * | the steps of a round on the holder                | `sender.ts`               |
- * | listing, pausing and staging the volumes          | `live_volumes.ts`         |
- * | what the holder knows and asks of the standby     | `remote_copy.ts`          |
- * | listings, and what differs between two            | `listing.ts`, `plan.ts`   |
- * | the standby's complete round, and its next one    | `store.ts`, `draft.ts`    |
- * | messages and heartbeats                           | `channel.ts`              |
- * | tools in sandboxes                                | `shell.ts`, `rsync.ts`    |
- * | shared                                            | `round.ts`, `limits.ts`   |
+ * | Job                                               | Files                         |
+ * | ------------------------------------------------- | ----------------------------- |
+ * | the steps of a round on the holder                | `sender.ts`                   |
+ * | listing, pausing and staging the volumes          | `live_volumes.ts`, `stage.ts` |
+ * | what the holder knows and asks of the standby     | `remote_copy.ts`              |
+ * | listings, and what differs between two            | `listing.ts`, `plan.ts`       |
+ * | the standby's complete round, and its next one    | `store.ts`, `draft.ts`        |
+ * | messages and heartbeats                           | `channel.ts`                  |
+ * | tools in sandboxes                                | `shell.ts`, `rsync.ts`        |
+ * | shared                                            | `round.ts`, `limits.ts`       |
  *
  * @module
  */

@@ -1,5 +1,5 @@
 /** Decides what to delete and what to send, so that a copy matches a listing of the volumes. */
-import { type Entry, inodeOf, isSameVersion, type Listing, typeOf, visit } from "./listing.ts";
+import { type Entry, inodeOf, isCurrent, type Listing, typeOf, visit } from "./listing.ts";
 
 /** How the volumes differ from a copy. */
 export interface Changes {
@@ -25,8 +25,7 @@ export async function findChanges(volumes: Listing, copy: Listing): Promise<Chan
   const changedInodes = new Set<string>();
   const otherLinks: Entry[] = [];
   await visit(volumes.values(), (entry) => {
-    const old = copy.get(entry.path);
-    if (entry.isSettled && old?.isSettled && isSameVersion(old, entry)) {
+    if (isCurrent(copy.get(entry.path), entry)) {
       if (entry.isLinked) otherLinks.push(entry);
     } else {
       changed.push(entry);

@@ -10,10 +10,10 @@ import {
   typeOf,
   visit,
 } from "./listing.ts";
-import { LIVE, STAGE } from "./live_volumes.ts";
 import type { Plan } from "./plan.ts";
 import { REPLACE, runClient, VANISHED } from "./rsync.ts";
 import { encodeRecords, failure, recordSplitter, type Sandbox } from "./shell.ts";
+import { LIVE } from "./stage.ts";
 
 /** What the holder remembers between rounds. Without it, all files are compared by checksum. */
 export class CopyMemory {
@@ -88,9 +88,9 @@ export class RemoteCopy {
     await this.audit(plan.sent);
   }
 
-  /** Sends the staged files. */
-  async sendStaged(plan: Plan): Promise<void> {
-    await this.#update(plan, STAGE, REPLACE, [0]);
+  /** Sends files from a directory that nothing writes. */
+  async sendStill(plan: Plan, from: string): Promise<void> {
+    await this.#update(plan, from, REPLACE, [0]);
     await visit(plan.sent.values(), (entry) => this.#memory.entries.set(entry.path, entry));
   }
 

@@ -8,13 +8,14 @@ import {
   QUIET_STAGED_BYTES,
   ROUNDS_PER_AUDIT,
 } from "./limits.ts";
-import { type Entry, inodeOf, isSameVersion, type Listing, typeOf, visit } from "./listing.ts";
-import { LIVE, LiveVolumes, type Scan, STAGE } from "./live_volumes.ts";
-import { findChanges, planUpdate } from "./plan.ts";
+import { type Entry, isCurrent, type Listing, typeOf, visit } from "./listing.ts";
+import { LiveVolumes, type Scan } from "./live_volumes.ts";
+import { type Changes, findChanges, planUpdate } from "./plan.ts";
 import { CopyMemory, RemoteCopy } from "./remote_copy.ts";
 import type { RoundDependencies, RoundOrder, SentRound } from "./round.ts";
 import { checkRsync, COMPARE, REPLACE } from "./rsync.ts";
 import { Shell } from "./shell.ts";
+import { LIVE, STAGE } from "./stage.ts";
 
 /** A round in flight. */
 interface Sending {
@@ -31,8 +32,6 @@ export class RoundSender {
   #idle: Promise<unknown> = Promise.resolve();
   /** The rounds that have succeeded since the last failure. */
   #streak = 0;
-  /** The files that were seen to change during a round. Sending them early would be in vain. */
-  #busyInodes = new Set<string>();
 
   /** Starts nothing until the first round. */
   constructor(dependencies: RoundDependencies) {
@@ -113,74 +112,59 @@ export class RoundSender {
 
   /** Sends files while the programs run, until few are left for a pause. Returns the last scan. */
   async #sendQuietFiles(sending: Sending, first: Scan): Promise<Scan> {
-    const { order, volumes } = sending;
+    const { order: { fence, pauseMs }, volumes } = sending;
     const { clock } = this.#dependencies.ports;
-    // The last pause may have been too short, or a scan alone would take much of the next.
-    const avoidsPause = this.#streak === 0 ||
-      clock.now() - first.capturedAtMonotonic > order.pauseMs / 2;
-    if (this.#streak === 0 || order.fence.isEmpty) this.#busyInodes.clear();
+    // After a failure, a pause or its stage may be what failed.
+    const avoidsPause = fence.isEmpty || this.#streak === 0 || first.durationMs > pauseMs / 2;
     let scan = first;
     for (let pass = 0; pass < LIVE_PASSES && !isCopied(scan); pass++) {
-      const quiet: Entry[] = [];
-      await visit(scan.changed, (entry) => {
-        if (entry.isSettled && !this.#busyInodes.has(inodeOf(entry))) quiet.push(entry);
-      });
+      const quiet = scan.changed.filter(({ isSettled }) => isSettled);
       const isAllQuiet = quiet.length === scan.changed.length;
-      const cost = quiet.reduce((sum, { bytes }) => sum + bytes + FILE_COST_BYTES, 0);
-      if (order.fence.isEmpty && !isAllQuiet && pass === 0) {
-        // The programs have just stopped, so their last writes settle within a tick.
-        await sleep(clock, CTIME_TICK_MS);
-      } else if (
-        cost > QUIET_STAGED_BYTES || (isAllQuiet && (avoidsPause || order.fence.isEmpty))
-      ) {
-        await this.#sendLive(sending, scan, quiet);
-      } else break;
-      const before = scan.entries;
+      // If the programs have just stopped, their last writes settle within a tick.
+      if (fence.isEmpty && !isAllQuiet && pass === 0) await sleep(clock, CTIME_TICK_MS);
+      else if (isBulky(quiet) || (isAllQuiet && avoidsPause)) await this.#sendPass(sending, scan);
+      else break;
       scan = await volumes.scan(this.#memory.entries);
-      await this.#noteBusyFiles(before, scan);
     }
     return scan;
   }
 
-  /** Files that look like their copies go first: a comparison takes no space on the standby. */
-  async #sendLive({ volumes, copy }: Sending, scan: Scan, quiet: readonly Entry[]): Promise<void> {
-    const similar: Listing = new Map();
-    await visit(quiet, (entry) => {
-      const old = this.#memory.entries.get(entry.path);
-      const isCompared = old?.isSettled && isSameVersion(old, entry);
-      if (typeOf(entry) === "f" && old?.attributes === entry.attributes && !isCompared) {
-        similar.set(entry.path, entry);
-      }
-    });
+  /** Sends the settled changes of a scan straight from the volumes. */
+  async #sendPass({ order, volumes, copy }: Sending, scan: Scan): Promise<void> {
     await volumes.awaitWrites();
-    if (similar.size > 0) await copy.sendLive({ removed: [], sent: similar, bytes: 0 }, COMPARE);
-    const { changed, removed } = await findChanges(scan.entries, this.#memory.entries);
-    const isQuiet = new Set(quiet);
-    const plan = await planUpdate(scan.entries, {
-      removed,
-      changed: changed.filter((entry) => isQuiet.has(entry)),
+    const { changed, removed } = await this.#compareSimilar(copy, scan);
+    const quiet = changed.filter(({ isSettled }) => isSettled);
+    const plan = await planUpdate(scan.entries, { changed: quiet, removed });
+    await (order.fence.isEmpty ? copy.sendStill(plan, LIVE) : copy.sendLive(plan, REPLACE));
+  }
+
+  /**
+   * Compares the files that look like their copies, as all do after a restart. Replacing them would
+   * take their space again on the standby. Returns the changes that are left.
+   */
+  async #compareSimilar(copy: RemoteCopy, scan: Scan): Promise<Changes> {
+    const similar: Listing = new Map();
+    await visit(scan.changed, (entry) => {
+      const old = this.#memory.entries.get(entry.path);
+      const isSimilar = typeOf(entry) === "f" && old?.attributes === entry.attributes;
+      if (isSimilar && entry.isSettled && !isCurrent(old, entry)) similar.set(entry.path, entry);
     });
-    await copy.sendLive(plan, REPLACE);
+    if (!isBulky([...similar.values()])) return scan;
+    await copy.sendLive({ removed: [], sent: similar, bytes: 0 }, COMPARE);
+    return await findChanges(scan.entries, this.#memory.entries);
   }
 
   /** Stages the remaining changes in a pause, and sends them. Returns the scan of that moment. */
   async #sendRest({ volumes, copy }: Sending, latest: Scan): Promise<Scan> {
     const { scan, plan } = await volumes.capture(latest, this.#memory.entries);
-    await copy.sendStaged(plan);
-    await this.#noteBusyFiles(latest.entries, scan);
+    await copy.sendStill(plan, STAGE);
     return scan;
   }
+}
 
-  /** A file is busy once it changes between two scans, and until the standby's copy is current. */
-  async #noteBusyFiles(before: Listing, { changed }: Scan): Promise<void> {
-    const busy = new Set<string>();
-    await visit(changed, (entry) => {
-      const old = before.get(entry.path);
-      const hasChanged = old !== undefined && typeOf(entry) === "f" && !isSameVersion(old, entry);
-      if (hasChanged || this.#busyInodes.has(inodeOf(entry))) busy.add(inodeOf(entry));
-    });
-    this.#busyInodes = busy;
-  }
+/** Whether some entries are worth a run of rsync of their own. */
+function isBulky(entries: readonly Entry[]): boolean {
+  return entries.reduce((sum, { bytes }) => sum + bytes + FILE_COST_BYTES, 0) > QUIET_STAGED_BYTES;
 }
 
 /**

@@ -62,8 +62,7 @@ export class RoundStore {
       await this.#serve(round, channel);
     } catch (error) {
       if (!(error instanceof DiskFull) && !isOutOfSpace(messageOf(error))) throw error;
-      this.#stamp = null;
-      await this.#sweep([(await this.#load()).tree]);
+      await this.#keepOnly((await this.#load()).tree);
       throw error instanceof DiskFull ? error : new DiskFull();
     }
   }
@@ -71,7 +70,8 @@ export class RoundStore {
   /** Moves a volume's files to the absent path `to`, with one durable rename. */
   async take(name: string, to: string): Promise<void> {
     const { tree } = await this.#load();
-    await this.#abandon(tree + 1);
+    // Other trees have hard links to the files that programs are about to write.
+    await this.#keepOnly(tree);
     await this.#move(this.#path(tree, name), to);
   }
 
@@ -84,7 +84,7 @@ export class RoundStore {
     const tree = isBegun ? stored.tree : stored.tree + 1;
     if (isBegun && this.#has(tree, name) && !files.info(from)) return;
     if (!files.info(from)) throw new Error(`${from} is missing`);
-    await this.#abandon(stored.tree + 1);
+    await this.#keepOnly(stored.tree);
     await this.#create(directory);
     await this.#create(this.#path(tree));
     // The programs may not have synced their last writes.
@@ -92,15 +92,6 @@ export class RoundStore {
     await shell.run("sync the standby's files", "sync -f .");
     await this.#save({ tree, round });
     await this.#move(from, this.#path(tree, name));
-  }
-
-  /** Deletes the directory, unless it still has a volume of the complete round. */
-  async clear(): Promise<void> {
-    const { files, directory } = this.#dependencies;
-    if (await this.read() !== undefined) return;
-    this.#stamp = null;
-    await this.#sweep([]);
-    await files.remove(directory);
   }
 
   async #serve({ number, volumes }: Omit<Round, "capturedAt">, channel: Channel): Promise<void> {
@@ -169,14 +160,6 @@ export class RoundStore {
     await files.syncDirectory(directory);
   }
 
-  /** Turns a draft into a leftover, which is faster than deleting it. */
-  async #abandon(tree: number): Promise<void> {
-    this.#stamp = null;
-    if (this.#has(tree)) {
-      await this.#move(this.#path(tree), this.#path(`old-${crypto.randomUUID()}`));
-    }
-  }
-
   async #move(from: string, to: string): Promise<void> {
     const { files } = this.#dependencies;
     // Only root can move a read-only directory to another parent.
@@ -193,10 +176,14 @@ export class RoundStore {
     if (!files.info(directory)) await files.createDirectory(directory, 0o700);
   }
 
-  async #sweep(kept: readonly number[]): Promise<void> {
-    if (!this.#has()) return;
+  /** Deletes the draft and any leftovers. */
+  async #keepOnly(tree: number): Promise<void> {
+    const { files, directory } = this.#dependencies;
+    this.#stamp = null;
+    const names = await files.list(directory);
+    if (names.every((name) => name === RECORD || name === String(tree))) return;
     await using shell = this.#shell();
-    await sweep(shell, kept);
+    await sweep(shell, [tree]);
   }
 
   #shell(): Shell {

@@ -1,0 +1,88 @@
+/** The holder's copies of the files that changed, which it makes during the pause. */
+import { EARLY_STAGED_BYTES } from "./limits.ts";
+import { type Entry, mebibytes, typeOf } from "./listing.ts";
+import type { Plan } from "./plan.ts";
+import { encodeRecords, type Sandbox, Shell } from "./shell.ts";
+
+/** Where the holder's sandboxes have the volumes, read-only. */
+export const LIVE = "/run/volumes";
+/** The directory with the copies. They stay until the next round that has changes. */
+export const STAGE = "stage";
+/** Deletes it. */
+export const CLEAR_STAGE = `rm -rf ${STAGE} || { chmod -R u+rwX ${STAGE}; rm -rf ${STAGE}; }`;
+/** Compares the paths in its input with their copies. Status 255 stops xargs. */
+export const COMPARE_WITH_STAGE =
+  `xargs -0 sh -c 'for path do cmp -s "${LIVE}/$path" "${STAGE}/$path" || exit 255; done' sh`;
+
+/** tar starts much faster than rsync, skips holes, and fails if a file changes under it. */
+const COPY = `{ tar -C ${LIVE} -cSf - -b 128 --format=pax --no-recursion --null -T -` +
+  ` || : >/tmp/failed; } | tar -C ${STAGE} -xpf - -b 128 --delay-directory-restore` +
+  " --warning=none && [ ! -e /tmp/failed ]";
+const VERSIONS = `cd ${LIVE} && xargs -0 stat -c '%i %z' -- </tmp/large`;
+/** cp is faster still, and copies no data on XFS and Btrfs. */
+const COPY_LARGE = `cat >/tmp/large && ${VERSIONS} >/tmp/versions && xargs -0 cp -RP --parents` +
+  ` --preserve=mode,timestamps --reflink=auto -t "$OLDPWD/${STAGE}" -- </tmp/large`;
+const CHECK_LARGE = `${VERSIONS} | cmp -s - /tmp/versions`;
+const PURPOSE = "stage files on the holder";
+
+/** Creates the stage. It has a shell of its own, to work while the volumes are listed. */
+export class Stage implements AsyncDisposable {
+  readonly #sandbox: Sandbox;
+  readonly #shell: Shell;
+  #large: string[] = [];
+  #hasLarge = true;
+
+  constructor(sandbox: Sandbox) {
+    this.#sandbox = sandbox;
+    this.#shell = new Shell({ ...sandbox, priority: "node" });
+  }
+
+  /** Starts its sandbox before the pause, whose plan will be much like `expected`. */
+  async prepare(expected: Plan): Promise<void> {
+    this.#checkRoom(expected.bytes, expected.sent.size);
+    this.#large = expected.sent.values().filter(isLarge).map(({ path }) => path).toArray();
+    await this.#shell.run(PURPOSE, `mkdir ${STAGE}`);
+  }
+
+  /** Copies the large files that were expected, as soon as the pause has begun. */
+  async copyLarge(): Promise<void> {
+    if (this.#large.length === 0) return;
+    const { status } = await this.#shell.attempt(COPY_LARGE, { input: encodeRecords(this.#large) });
+    this.#hasLarge = status === 0;
+  }
+
+  /** Copies the rest of the actual plan, or all of it if the large files were not as expected. */
+  async copyRest({ sent, bytes }: Plan): Promise<void> {
+    const isKept = await this.#areLargeCurrent(sent);
+    if (!isKept) await this.#shell.run(PURPOSE, `${CLEAR_STAGE}; mkdir ${STAGE}`);
+    const copied = new Set(isKept ? this.#large : []);
+    for (const path of copied) bytes -= sent.get(path)?.bytes ?? 0;
+    this.#checkRoom(bytes, sent.size);
+    const input = encodeRecords(sent.keys().filter((path) => !copied.has(path)));
+    await this.#shell.run(PURPOSE, COPY, { input });
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#shell[Symbol.asyncDispose]();
+  }
+
+  async #areLargeCurrent(sent: Plan["sent"]): Promise<boolean> {
+    if (this.#large.length === 0) return true;
+    if (!this.#hasLarge || !this.#large.every((path) => isLarge(sent.get(path)))) return false;
+    // A backup is not paused, and may checkpoint an SQLite database.
+    return (await this.#shell.attempt(CHECK_LARGE)).status === 0;
+  }
+
+  #checkRoom(bytes: number, inodes: number): void {
+    const { files, directory } = this.#sandbox;
+    const hasInodes = inodes <= (files.inodeRoom?.(directory) ?? Infinity);
+    if (hasInodes && bytes <= (files.room(directory) ?? Infinity)) return;
+    const need = `${mebibytes(bytes)} of changing files`;
+    throw new Error(`the holder's disk is too full to stage ${need}: free some space there`);
+  }
+}
+
+function isLarge(entry: Entry | undefined): boolean {
+  return entry !== undefined && typeOf(entry) === "f" && !entry.isLinked &&
+    entry.bytes >= EARLY_STAGED_BYTES;
+}
