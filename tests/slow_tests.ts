@@ -15,6 +15,7 @@ export const SLOW_TESTS: readonly string[] = [
   "process/",
   "scripts/",
   "sim/",
+  "base/io/processes/fences_test.ts",
   "cluster/admin/leaving_calls_test.ts",
   "monitoring/alerts/cluster_test.ts",
   "hosting/apps/availability_test.ts",

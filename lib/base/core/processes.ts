@@ -87,7 +87,11 @@ export interface ProcessFence extends Disposable {
    * @throws {Error} if they could not all be stopped in that time. They then run again.
    */
   pause(limitMs: number): Promise<ProcessPause>;
-  /** The inode numbers of the files that its processes have mapped shared and could write. */
+  /**
+   * The inode numbers of the files that its processes have mapped shared and writable.
+   *
+   * @throws {Error} if the mappings of a process cannot be read.
+   */
   mappedInodes(): Promise<ReadonlySet<string>>;
 }
 
@@ -325,6 +329,8 @@ export interface Processes {
   isolate?(data: string, options: IsolationOptions): Promise<readonly string[]>;
   /** Enables `Isolation.fence` for a name, until the result is disposed of. */
   openFence?(name: string, lease: ProgramLease): ProcessFence;
+  /** For how long such sandboxes have been paused so far. Only its growth has a meaning. */
+  pausedMs?(isolation: Isolation | undefined): number;
   /**
    * Tries a sandbox in an image, and enables `Isolation.image`. Only a success is remembered.
    *

@@ -27,6 +27,11 @@ export class Fences {
     return fence;
   }
 
+  /** See `Processes.pausedMs`. */
+  pausedMs(name: string): Millis {
+    return this.#open.get(name)?.pausedMs ?? 0;
+  }
+
   /** The fence for a new sandbox. Throws unless it has a lease. */
   leased(name: string): Fence {
     const fence = this.#open.get(name);
@@ -46,6 +51,7 @@ export class Fence implements ProcessFence {
   readonly #onClosed: () => void;
   #lease: ProgramLease | undefined;
   #pause: Pause | undefined;
+  #earlierPausesMs: Millis = 0;
 
   constructor(
     name: string,
@@ -62,6 +68,11 @@ export class Fence implements ProcessFence {
 
   get leftMs(): Millis {
     return Math.max(0, this.#lease?.leftMs ?? 0);
+  }
+
+  get pausedMs(): Millis {
+    const currentMs = this.#pause === undefined ? 0 : performance.now() - this.#pause.startedAt;
+    return this.#earlierPausesMs + Math.ceil(currentMs);
   }
 
   get isEmpty(): boolean {
@@ -104,7 +115,10 @@ export class Fence implements ProcessFence {
     const pause = new Pause(this.#admitted(), limitMs);
     this.#pause = pause;
     // Registered first, so it runs before any waiter resumes.
-    void pause.ended.then(() => this.#pause = undefined);
+    void pause.ended.then(() => {
+      this.#earlierPausesMs = this.pausedMs;
+      this.#pause = undefined;
+    });
     await pause.begin();
     return pause;
   }

@@ -75,6 +75,11 @@ export class SystemProcesses implements Processes {
     return this.#spawner.fences.open(name, lease);
   }
 
+  /** See `Processes.pausedMs`. */
+  pausedMs(isolation: ProgramStart["isolation"]): number {
+    return isolation?.fence === undefined ? 0 : this.#spawner.fences.pausedMs(isolation.fence);
+  }
+
   /** See `Processes.enableImages`. */
   async enableImages(field: "image" | "runtime"): Promise<void> {
     const { sandbox } = this.#spawner;

@@ -1,10 +1,12 @@
 import {
   type Clock,
   messageOf,
+  type Millis,
   type Processes,
   type ProgramStart,
   type RunningProcess,
   setAwakeTimer,
+  type Timer,
 } from "../../../base/core/mod.ts";
 import { CHECK_OUTPUT_LINES, CHECK_TIMEOUT_MS } from "../limits.ts";
 import { describeEnd } from "../supervision/mod.ts";
@@ -72,7 +74,7 @@ export class CheckCommand {
     });
     process.end();
     this.#running = { process, ended };
-    const timer = setAwakeTimer(this.#clock, CHECK_TIMEOUT_MS, () => {
+    const timer = this.#setRunningTimer(CHECK_TIMEOUT_MS, () => {
       timeout = `its check did not end within ${CHECK_TIMEOUT_MS / 1_000} s`;
       process.kill("KILL");
     });
@@ -80,5 +82,17 @@ export class CheckCommand {
     timer.cancel();
     this.#running = undefined;
     return failure;
+  }
+
+  /** Sets a timer that does not count the time for which the check's sandbox is paused. */
+  #setRunningTimer(delayMs: Millis, callback: () => void): Timer {
+    const pausedMs = () => this.#processes.pausedMs?.(this.#start.isolation) ?? 0;
+    const before = pausedMs();
+    let timer = setAwakeTimer(this.#clock, delayMs, () => {
+      const lostMs = pausedMs() - before;
+      if (lostMs > 0) timer = this.#setRunningTimer(lostMs, callback);
+      else callback();
+    });
+    return { cancel: () => timer.cancel() };
   }
 }

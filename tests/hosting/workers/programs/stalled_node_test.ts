@@ -79,4 +79,19 @@ for (const { awaited, options, begin, leftMs, timeoutEvent } of CASES) {
       assertMatch(machine.take().join(), timeoutEvent);
     }
   });
+
+  Deno.test(`a pause of a worker does not count toward the timeout of ${awaited}`, async () => {
+    const machine = new ProgramMachine();
+    let pausedMs = 0;
+    Object.assign(machine.processes, { pausedMs: () => pausedMs });
+    machine.become({ it: { command: ["daemon", "it"], ...options } }).catch(() => {});
+    await machine.pass(300);
+    await begin?.(machine);
+    machine.take();
+    for (; pausedMs < 10_000; pausedMs += 100) await machine.pass(100);
+    await machine.pass(leftMs - 2_000);
+    assertEquals(machine.take(), []);
+    await machine.pass(3_000);
+    assertMatch(machine.take().join(), timeoutEvent);
+  });
 }

@@ -21,6 +21,8 @@ const STOP_POLL_MS: Millis = 1;
 export class Pause implements ProcessPause {
   /** Resolves when the processes run again. */
   readonly ended: Promise<void>;
+  /** On the clock of `performance.now()`. */
+  readonly startedAt: Millis = performance.now();
   readonly #sandboxes: readonly SandboxGroup[];
   readonly #shell: PauseShell;
   readonly #signalled = new Set<number>();
