@@ -8,6 +8,7 @@
  * | where an application's processes run        | `process_setting.ts`              |
  * | pure state machines, and their runner       | `machine.ts`, `machine_runner.ts` |
  * | sleep, retry, yielding to the event loop    | `retry.ts`, `backoff.ts`          |
+ * | the last attempt before a deadline          | `retry_deadline.ts`               |
  * | telling a stall from a short deadline       | `stall_meter.ts`                  |
  * | a timeout that leaves out our own stalls    | `awake_timer.ts`                  |
  * | limiting concurrent tasks                   | `semaphore.ts`                    |
@@ -92,6 +93,7 @@ export * from "./random.ts";
 export * from "./rate_limit.ts";
 export * from "./renewed_map.ts";
 export * from "./retry.ts";
+export * from "./retry_deadline.ts";
 export * from "./rolling_counts.ts";
 export * from "./secrets.ts";
 export * from "./semaphore.ts";

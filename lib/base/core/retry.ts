@@ -3,6 +3,7 @@ import type { Millis } from "./machine.ts";
 import { onAbort } from "./on_abort.ts";
 import type { Clock } from "./ports.ts";
 import { type Random, randomBetween } from "./random.ts";
+import { RetryDeadline } from "./retry_deadline.ts";
 
 /**
  * Throws a `TypeError` now, rather than silently later, if a user's signal is not an `AbortSignal`.
@@ -21,11 +22,12 @@ export interface RetryOptions {
   readonly longestPauseMs?: Millis;
   /** Jitter: shortens each pause by up to half. Default: none. */
   readonly random?: Random;
-  /**
-   * The deadline, on the clock. A failure within one pause of it is not retried, since that attempt
-   * could only time out. Default: none.
-   */
+  /** For attempts with timeouts of their own: no pause ends after this time. Default: none. */
   readonly giveUpAt?: Millis;
+  /** For attempts that all time out at this time: see {@linkcode RetryDeadline}. Default: none. */
+  readonly deadline?: Millis;
+  /** Whether a timeout at the `deadline` is thrown unchanged, because the caller explains it. */
+  readonly keepsTimeout?: boolean;
   /** An abort ends the pause. One last attempt follows, which throws its own cancellation error. */
   readonly signals?: readonly (AbortSignal | undefined)[];
   /** Whether the error is worth a retry. If this throws, its error replaces the original. */
@@ -42,16 +44,24 @@ export async function retry<T>(
   options: RetryOptions,
 ): Promise<T> {
   const { longestPauseMs = options.pauseMs, random, giveUpAt = Infinity, signals = [] } = options;
+  const deadline = new RetryDeadline(clock.now(), options.deadline ?? Infinity);
+  const lastAttemptAt = Math.min(giveUpAt, deadline.lastAttemptAt);
+  const isAborted = () => signals.some((signal) => signal?.aborted === true);
+  let previous: unknown;
   for (let failures = 0;; failures++) {
     const pauseMs = backoffMs(options.pauseMs, longestPauseMs, failures);
+    const startedAt = clock.now();
     try {
       return await attempt(failures);
     } catch (error) {
-      const isOver = signals.some((signal) => signal?.aborted === true);
-      if (isOver || !options.shouldRetry(error) || clock.now() + pauseMs >= giveUpAt) throw error;
+      if (isAborted() || !options.shouldRetry(error) || clock.now() + pauseMs >= lastAttemptAt) {
+        throw options.keepsTimeout ? error : deadline.explain(error, startedAt, previous);
+      }
+      previous = error;
     }
     const part = random === undefined ? 1 : randomBetween(random, 0.5, 1);
     await sleep(clock, pauseMs * part, ...signals);
+    if (!isAborted() && deadline.isTooLate(clock.now())) throw previous;
   }
 }
 

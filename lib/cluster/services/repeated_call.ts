@@ -6,6 +6,7 @@ import {
   type Millis,
   type NodeId,
   OUTCOME_UNKNOWN,
+  RetryDeadline,
   sleep,
 } from "../../base/core/mod.ts";
 import {
@@ -26,7 +27,7 @@ export class RepeatedCall implements CallFollower {
   readonly #sender: CallSender;
   readonly #service: CalledService;
   readonly #retry: Retry;
-  readonly #deadline: Millis;
+  readonly #deadline: RetryDeadline;
   /** The member of the current attempt; `undefined` before the first. */
   #node: NodeId | undefined;
 
@@ -44,7 +45,7 @@ export class RepeatedCall implements CallFollower {
     this.#sender = sender;
     this.#service = service;
     this.#retry = retry;
-    this.#deadline = deadline;
+    this.#deadline = new RetryDeadline(clock.now(), deadline);
   }
 
   answered(sentAt: Millis): void {
@@ -83,7 +84,7 @@ export class RepeatedCall implements CallFollower {
   }
 
   get #leftMs(): Millis {
-    return this.#deadline - this.#clock.now();
+    return this.#deadline.at - this.#clock.now();
   }
 
   /**
@@ -106,8 +107,8 @@ export class RepeatedCall implements CallFollower {
       }
       if (signal?.aborted) throw this.#end(request, cancelled(service.name, signal, false));
       const candidates = members.remaining(service);
-      // On a busy machine, the timer may fire after the deadline.
-      if (this.#leftMs <= 0 || candidates === undefined) break;
+      // On a busy machine, the timer may fire too late for another attempt.
+      if (this.#deadline.isTooLate(this.#clock.now()) || candidates === undefined) break;
       const member = members.choose(service, retry.others(candidates), key);
       if (member !== undefined) return member;
       // All candidates have gone meanwhile.

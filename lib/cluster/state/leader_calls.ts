@@ -7,10 +7,12 @@ import {
   type NodeId,
   onAbort,
   type Ports,
+  RetryDeadline,
   type Signal,
 } from "../../base/core/mod.ts";
 import { HANDOVER_MS, type Leadership, noMasterText, TRANSFER_SERVICE } from "../consensus/mod.ts";
 import { cancelled, type MemberCalls, type OutgoingRequest } from "../../base/rpc/mod.ts";
+import { Doubt } from "./access/mod.ts";
 import { olderLeader } from "./state_errors.ts";
 
 /** Error codes that suggest a new leader. The call had no effect unless it is marked in doubt. */
@@ -62,13 +64,19 @@ export class LeaderCalls {
     isRepeatable = false,
   ): Promise<Json> {
     const giveUpAt = this.#clock.now() + timeoutMs;
+    const deadline = new RetryDeadline(this.#clock.now(), giveUpAt);
+    const doubt = new Doubt();
     let denied: NodeId | undefined;
+    let previous: ClusterError | undefined;
     while (true) {
-      const waitMs = Math.min(giveUpAt - this.#clock.now(), LEADER_WAIT_MS);
+      const waitUntil = previous === undefined ? giveUpAt : deadline.lastAttemptAt;
+      const waitMs = Math.min(waitUntil - this.#clock.now(), LEADER_WAIT_MS);
       const leader = await this.#leader(waitMs, denied, signal);
-      if (leader === undefined) throw this.#whyNobody(service, signal);
+      if (leader === undefined) throw doubt.explain(this.#whyNobody(service, signal));
+      const startedAt = this.#clock.now();
+      if (previous !== undefined && deadline.isTooLate(startedAt)) throw doubt.explain(previous);
       try {
-        const leftMs = Math.max(1, Math.ceil(giveUpAt - this.#clock.now()));
+        const leftMs = Math.max(1, Math.ceil(giveUpAt - startedAt));
         const request = { service, body, timeoutMs: leftMs, signal };
         return await (isRepeatable
           ? this.#callUntilReplaced(leader, request)
@@ -80,7 +88,10 @@ export class LeaderCalls {
         }
         const isElsewhere = error instanceof ClusterError && ELSEWHERE.has(error.code) &&
           (isRepeatable || !isInDoubt(error));
-        if (!isElsewhere || this.#clock.now() >= giveUpAt) throw error;
+        if (!isElsewhere) throw deadline.explain(error, startedAt, previous);
+        doubt.isUnknown ||= isInDoubt(error) || isInDoubt(error.cause);
+        if (this.#clock.now() >= deadline.lastAttemptAt) throw doubt.explain(error);
+        previous = error;
         // Only the path changed, or the next leader is known already.
         if (error.cause instanceof ClusterError && error.cause.code === "CANCELLED") continue;
         this.#consensus.reportFailure(leader, true);

@@ -119,7 +119,7 @@ export class FailoverClient implements AsyncDisposable {
     await retry(clock, connect, {
       pauseMs: RETRY_MS,
       random,
-      giveUpAt,
+      deadline: giveUpAt,
       signals: [bounds.signal],
       shouldRetry: (error) =>
         error instanceof ClusterError &&
@@ -392,7 +392,14 @@ export class FailoverClient implements AsyncDisposable {
       return true;
     };
     const signals = [signal, this.#connection.stopped];
-    const options = { pauseMs: RETRY_MS, random, giveUpAt, signals, shouldRetry };
+    const options = {
+      pauseMs: RETRY_MS,
+      random,
+      deadline: giveUpAt,
+      keepsTimeout: true,
+      signals,
+      shouldRetry,
+    };
     const paced = () => {
       client = undefined;
       return this.#window.run(once, giveUpAt - clock.now(), signal);

@@ -123,7 +123,7 @@ export class Coordination {
       {
         pauseMs: RETRY_MS,
         longestPauseMs: 5 * RETRY_MS,
-        giveUpAt,
+        deadline: giveUpAt,
         signals: [this.#shared.stopped],
         shouldRetry: (error) =>
           error instanceof ClusterError && error.retryable && error.code !== "NOT_READY",

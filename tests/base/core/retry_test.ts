@@ -1,5 +1,12 @@
-import { assertEquals } from "@std/assert";
-import { retry, type RetryOptions, SeededRandom, sleep } from "../../../lib/base/core/mod.ts";
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import {
+  ClusterError,
+  OUTCOME_UNKNOWN,
+  retry,
+  type RetryOptions,
+  SeededRandom,
+  sleep,
+} from "../../../lib/base/core/mod.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 
 /** Tries what fails so many times, and tells when each try was, and what came of it all. */
@@ -124,4 +131,54 @@ Deno.test("a signal that outlives many sleeps keeps no listener of them", async 
     await sleeping;
     assertEquals(listeners, 0);
   }
+});
+
+/** Retries a refusal until 5 s. An attempt times out if its answer would come later than that. */
+async function refusedUntilDeadline(
+  answerMs: (now: number) => number,
+  { timerLateMs = 0, isSent = true } = {},
+) {
+  let now = 0;
+  const clock = {
+    now: () => now,
+    setTimer(delayMs: number, callback: () => void) {
+      now += delayMs + timerLateMs;
+      callback();
+      return { cancel() {} };
+    },
+  };
+  const deadline = 5_000;
+  const attempt = () => {
+    now += answerMs(now);
+    if (now < deadline) throw new ClusterError("NOT_READY", "old", { details: { ran: false } });
+    now = deadline;
+    throw new ClusterError("TIMEOUT", "No answer", isSent ? OUTCOME_UNKNOWN : {});
+  };
+  const options = { pauseMs: 100, deadline, shouldRetry: () => true };
+  const { code, message, details } = await assertRejects(
+    () => retry(clock, attempt, options),
+    ClusterError,
+  );
+  assert(now >= 4_400, `gave up at ${now} ms`);
+  return { code, message, details };
+}
+
+Deno.test("no attempt starts just before the deadline, however late the timers are", async () => {
+  for (const answerMs of [2, 30, 200]) {
+    for (let timerLateMs = 0; timerLateMs < 1_000; timerLateMs += 7) {
+      const error = await refusedUntilDeadline(() => answerMs, { timerLateMs });
+      assertEquals(error, { code: "NOT_READY", message: "old", details: { ran: false } });
+    }
+  }
+});
+
+Deno.test("a last attempt that runs out of time hides neither the error nor the doubt", async () => {
+  const silentFrom = (at: number) => (now: number) => now < at ? 1 : Infinity;
+  const { details } = OUTCOME_UNKNOWN;
+  const late = await refusedUntilDeadline(silentFrom(4_000));
+  assertEquals(late, { code: "NOT_READY", message: "old", details });
+  const unmarked = await refusedUntilDeadline(silentFrom(4_000), { isSent: false });
+  assertEquals(unmarked, { code: "TIMEOUT", message: "old", details: undefined });
+  const early = await refusedUntilDeadline(silentFrom(1_000));
+  assertEquals(early, { code: "TIMEOUT", message: "No answer", details });
 });

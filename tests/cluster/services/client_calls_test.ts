@@ -44,9 +44,18 @@ Deno.test("a retry gets the remaining time as a positive integer", async () => {
   void failureOf(node.services.call("s", null, { timeoutMs: 30 }));
   node.fail("a", node.only().call, "OVERLOADED", false);
   await settle();
-  node.clock.advance(29.5);
+  node.clock.advance(27.5);
   await settle();
-  assertEquals(node.only().call["timeoutMs"], 1);
+  assertEquals(node.only().call["timeoutMs"], 3);
+});
+
+Deno.test("a retry that could only time out is not sent", async () => {
+  const node = new CallingNode("a");
+  const failure = failureOf(node.services.call("s", null, { timeoutMs: 30 }));
+  node.fail("a", node.only().call, "OVERLOADED", false);
+  await settle();
+  node.clock.advance(29.5);
+  assertEquals((await failure).code, "OVERLOADED");
 });
 
 Deno.test("call statistics cover only application services", async () => {

@@ -242,3 +242,21 @@ Deno.test("a handover to the present master does nothing, and any other tells wh
     assertEquals((await failureOf(played.calls.transfer(to))).code, "BAD_REQUEST");
   }
 });
+
+Deno.test("a former leader is asked once more while there is time, and doubt is kept", async () => {
+  const cases = [{ timerAt: 10_900, timeouts: [1_000, 100] }, {
+    timerAt: 10_999,
+    timeouts: [1_000],
+  }];
+  for (const { timerAt, timeouts } of cases) {
+    const cause = new ClusterError("UNREACHABLE", "lost", OUTCOME_UNKNOWN);
+    const played = new Played({ a: new ClusterError("NOT_MASTER", "no", { cause }) });
+    await played.lead("a");
+    const failure = failureOf(played.calls.call("service", null, 1_000, undefined, true));
+    await turn();
+    played.clock.advance(timerAt);
+    const { code, details } = await failure;
+    assertEquals([code, details], ["NOT_MASTER", OUTCOME_UNKNOWN.details]);
+    assertEquals(played.asked.map(([, timeoutMs]) => timeoutMs), timeouts);
+  }
+});

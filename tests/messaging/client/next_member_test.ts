@@ -116,7 +116,8 @@ Deno.test("a node that joins a cluster is waited for, as long as a join takes or
     const connecting = FailoverClient.connect(ports, street.addresses, { withinMs });
     const [outcome, at] = await street.comesTo(outcomeOf(connecting));
     assertEquals(outcome, "NOT_A_MEMBER");
-    assert(at > endsAt - 150 && at <= endsAt + 20, `${at} ms`);
+    // No attempt starts in the last tenth.
+    assert(at > 0.9 * endsAt - 150 && at <= endsAt + 20, `${at} ms`);
   }
   // It is in at last; or hangs, and has only the time that is left.
   const ends: [then: House, comes: string, at: number][] = [

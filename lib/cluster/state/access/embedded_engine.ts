@@ -6,6 +6,7 @@ import {
   type Millis,
   type NodeId,
   onAbort,
+  RetryDeadline,
   sleep,
   WATCH_POLL_MS,
 } from "../../../base/core/mod.ts";
@@ -238,6 +239,7 @@ export class EmbeddedEngine implements StateEngine {
     const isStale = !isWrite(request) && request.stale === true;
     let failedReplicas = 0;
     let leaderlessSince = clock.now();
+    let refusal: unknown;
     while (true) {
       if (route.isStopped) {
         const why = route.whyStopped ?? "This node is leaving the cluster";
@@ -247,13 +249,15 @@ export class EmbeddedEngine implements StateEngine {
       const node = isStale ? replicaOf(route, failedReplicas) : route.leader;
       const triedAt = clock.now();
       let failure: unknown;
+      const giveUpAt = Math.min(leaderlessSince + LEADER_WAIT_MS, caller.at);
+      const deadline = new RetryDeadline(leaderlessSince, giveUpAt);
+      if (refusal !== undefined && deadline.isTooLate(triedAt)) throw this.#noLeaderError(refusal);
       if (node !== undefined) {
-        const leftMs = Math.min(leaderlessSince + LEADER_WAIT_MS, caller.at) - triedAt;
         try {
-          return await this.#try(node, request, tryMs(request, leftMs), caller);
+          return await this.#try(node, request, tryMs(request, giveUpAt - triedAt), caller);
         } catch (error) {
           if (!(error instanceof ClusterError) || !error.retryable) throw error;
-          failure = error;
+          failure = deadline.explain(error, triedAt, refusal);
           if (isStale) failedReplicas++;
           else {
             if (isWrite(request) && mayBeDone(error)) doubt.isUnknown = true;
@@ -270,6 +274,7 @@ export class EmbeddedEngine implements StateEngine {
       const isLate = waitedMs >= LEADER_WAIT_MS;
       if (isHopeless || (isLate && !isSilence(failure))) throw this.#noLeaderError(failure);
       if (isLate || caller.isOver) throw this.#timeoutError(caller, failure);
+      refusal = isRefused(failure) ? failure : undefined;
       await this.#pause(caller.signal);
     }
   }
@@ -322,10 +327,8 @@ export class EmbeddedEngine implements StateEngine {
 
   /** `NO_QUORUM` if no leader is known or it has no majority, otherwise `TIMEOUT`. */
   #timeoutError({ since }: CallerDeadline, failure: unknown): ClusterError {
-    const isRefused = isNotReady(failure) ||
-      (failure instanceof ClusterError && failure.code === "NO_QUORUM");
     const isLeaderless = this.#route.leader === undefined || this.#route.isMajorityDead;
-    return isRefused || isLeaderless
+    return isRefused(failure) || isLeaderless
       ? this.#noLeaderError(failure)
       : this.#route.unheardError?.(since, failure) ?? leaderIsSlow(failure);
   }
@@ -344,6 +347,10 @@ function replicaOf(route: StateRoute, failed: number): NodeId | undefined {
 /** Whether the attempt timed out: the node may be alive but slow. */
 function isSilence(failure: unknown): boolean {
   return failure instanceof ClusterError && failure.code === "TIMEOUT";
+}
+
+function isRefused(failure: unknown): boolean {
+  return isNotReady(failure) || (failure instanceof ClusterError && failure.code === "NO_QUORUM");
 }
 
 function isNotReady(failure: unknown): failure is ClusterError {

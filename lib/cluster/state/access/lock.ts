@@ -259,7 +259,7 @@ async function askAgain<Answer>(
   };
   return await retry(clock, once, {
     pauseMs: LEASE_RETRY_MS,
-    giveUpAt,
+    deadline: giveUpAt,
     signals: [giveUp],
     shouldRetry,
   });

@@ -128,7 +128,7 @@ export class EtcdEngine implements StateEngine {
       this.#prefix.owner(new CallerDeadline(clock, { timeoutMs: giveUpAt - clock.now() }));
     return await retry(clock, ask, {
       pauseMs: RETRY_MS,
-      giveUpAt,
+      deadline: giveUpAt,
       shouldRetry: (error) => error instanceof ClusterError && error.retryable,
     });
   }

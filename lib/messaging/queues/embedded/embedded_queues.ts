@@ -115,7 +115,7 @@ export class EmbeddedQueues implements QueueEngine {
       const options = {
         pauseMs: RETRY_MS,
         longestPauseMs: 5 * RETRY_MS,
-        giveUpAt,
+        deadline: giveUpAt,
         signals,
         shouldRetry,
       };

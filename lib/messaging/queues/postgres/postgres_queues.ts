@@ -158,7 +158,7 @@ export class PostgresQueues implements ExternalEngine {
         const cause = failure === undefined ? "" : `; last error: ${failure.message}`;
         reject(database.error("TIMEOUT", `no answer in time${cause}`, OUTCOME_UNKNOWN.details));
       });
-      retry(clock, once, { ...RETRY, giveUpAt, signals, shouldRetry }).then((reply) => {
+      retry(clock, once, { ...RETRY, deadline: giveUpAt, signals, shouldRetry }).then((reply) => {
         if (QUEUE_OPERATIONS[request.op].wakes && "queue" in request) {
           this.#wakeups.changed(request.queue);
         }
