@@ -98,6 +98,14 @@ groups:
         annotations:
           summary: "{{ $labels.app }}/{{ $labels.volume }} is missing {{ $value }} of its copies"
           description: "See `muster status`. Replace a host that is gone for good"
+      - alert: MusterStandbyNotReady
+        expr: "max by (job, app) (max_over_time(muster_standby_ready[1m])) == 0 and on (job) count by (job, instance) (muster_member_up) > 1"
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The asynchronous standby of {{ $labels.app }} would not take over"
+          description: "See `muster volume list {{ $labels.app }}`"
       - alert: MusterSinglePointOfFailure
         expr: "max by (job, app, name) (max_over_time(muster_app_depends_on_member{effect=\"stops\"}[1m])) and on (job) count by (job, instance) (muster_member_up) > 1"
         for: 1h

@@ -33,7 +33,7 @@ import {
   type Reports,
 } from "../../monitoring/problems/mod.ts";
 import { problemLines } from "../output/problem_lines.ts";
-import { deployStatus, replicationLines } from "../programs/deploy_status.ts";
+import { deployStatus, replicationLines, standbyLines } from "../programs/deploy_status.ts";
 import { backupLines } from "../programs/backup_status.ts";
 import { riskLines } from "../programs/why_program.ts";
 
@@ -147,12 +147,16 @@ async function printFindings(
   memberCount: number,
   { output }: CommandContext,
 ): Promise<void> {
-  const { risks = [], replicated, backups } = deployStatus(reports);
+  const { risks = [], replicated, standbys, backups } = deployStatus(reports);
+  const found = findProblems(reports);
+  const failovers = found.events.filter(({ code }) => code === "STANDBY_PROMOTED");
   // Node notes and single points of failure are printed separately, so they are left out here.
-  const problems = findProblems(reports).problems
+  const problems = found.problems
     .filter(({ code }) => code !== "NODE_NOTE" && code !== "SINGLE_POINT_OF_FAILURE");
   const lines = [
     ...replicationLines(replicated).map(sanitize),
+    ...standbyLines(standbys).map(sanitize),
+    ...failovers.map(({ message }) => sanitize(message)),
     ...memberCount > 1 ? riskLines(risks) : [],
     ...backupLines(backups),
     ...problemLines(problems, reports.time),

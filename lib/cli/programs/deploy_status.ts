@@ -1,5 +1,10 @@
 /** Builds the part of `muster status` that is about applications, volumes and backups. */
-import type { ReplicationView, RiskView } from "../../hosting/apps/protocol/mod.ts";
+import {
+  type ReplicationView,
+  type RiskView,
+  standbyText,
+  type StandbyView,
+} from "../../hosting/apps/protocol/mod.ts";
 import type { JsonObject } from "../../base/core/mod.ts";
 import type { Reports } from "../../monitoring/problems/mod.ts";
 import { formatBytes } from "../terminal/mod.ts";
@@ -23,6 +28,8 @@ export interface DeployStatus {
   readonly risks?: (RiskView & { readonly app: string })[];
   /** The replicated volumes in use, each named `APP/NAME`; absent if there are none. */
   readonly replicated?: (ReplicationView & { readonly volume: string })[];
+  /** The applications' asynchronous standbys; absent if there are none. */
+  readonly standbys?: (StandbyView & { readonly app: string })[];
   /** Absent if there are neither applications nor backups, or the master is unavailable. */
   readonly backups?: ShownBackups;
 }
@@ -48,12 +55,17 @@ export function deployStatus(reports: Reports): DeployStatus {
     .flatMap(({ app, name, path, replication }) =>
       replication && path !== null ? { volume: `${app}/${name}`, ...replication } : []
     );
+  const standbys = apps.flatMap(({ name: app, volumes = [] }) => {
+    const standby = volumes.find((each) => each.standby)?.standby;
+    return standby ? { app, ...standby } : [];
+  });
   return {
     problems,
     isolating,
     ...drained && { drained: drained.map(({ name }) => name).sort() },
     ...apps.every((app) => app.risks) && { risks },
     ...replicated.length > 0 && { replicated },
+    ...standbys.length > 0 && { standbys },
     ...backups && { backups },
   };
 }
@@ -69,4 +81,9 @@ export function replicationLines(replicated: DeployStatus["replicated"] = []): s
       ...lags.length > 0 ? [`lag ${formatBytes(Math.max(...lags))}`] : [],
     ].join(", ");
   });
+}
+
+/** Likewise for each standby. */
+export function standbyLines(standbys: DeployStatus["standbys"] = []): string[] {
+  return standbys.map((standby) => `${standby.app}: ${standbyText(standby)}`);
 }

@@ -51,10 +51,10 @@ const TONES = Object.entries({
   good: ["succeeded", "valid"],
   bad: ["unknown", "missing", "expired"],
 })).concat(Object.entries({
-  // Placement.
+  // Placement and standbys.
   good: ["up"],
-  doubtful: ["pauses"],
-  bad: ["stops"],
+  doubtful: ["pauses", "filling", "taking-over", "unplaced"],
+  bad: ["stops", "undecided"],
 })).concat(Object.entries({
   // The events of a job.
   good: ["signalled"],

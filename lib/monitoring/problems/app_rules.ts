@@ -5,6 +5,7 @@
 import type { AppMemberView, AppView } from "../../hosting/apps/protocol/mod.ts";
 import type { Subject } from "./problem.ts";
 import { programSubject } from "./program_rules.ts";
+import { returnedCopyAdvice, standbyFaults } from "./standby_rules.ts";
 import { CLUSTER, command, downIds, namesText, problemId, type Symptom } from "./symptom.ts";
 import { type DownMembers, unavailableId, volumeFaults } from "./volume_rules.ts";
 
@@ -23,11 +24,13 @@ export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
     ...failedRollout(app),
     ...(app.volumes ?? []).flatMap((volume) => [...volumeFaults(app, volume, context)]),
     ...adviceFor(app),
+    ...returnedCopyAdvice(app),
     // A held application was restored from a backup, and does not run until `muster resume`.
     ...app.isHeld ? [] : [
       ...memberFaults(app, context),
       ...missingReplicas(app, context),
       ...lostDependencies(app, context),
+      ...standbyFaults(app, appSubject(app)),
       ...cronFaults(app),
       ...certificateFaults(app),
     ],

@@ -53,6 +53,9 @@ const TRAITS = {
 
   VOLUME_UNAVAILABLE: { severity: "critical", rules: ["NoPrimary"], inPlannedWork: "outage" },
   COPY_MISSING: { severity: "warning", rules: ["CopyMissing"], inPlannedWork: "lag" },
+  STANDBY_FAILING: { severity: "warning", rules: ["StandbyNotReady"], inPlannedWork: "lag" },
+  STANDBY_NOT_PROMOTED: { severity: "critical", inPlannedWork: "outage" },
+  OLD_FILES_KEPT: { severity: "advice" },
 
   NO_BACKUPS: { severity: "advice", rules: ["NoBackup"] },
   BACKUP_FAILED: { severity: "warning" },

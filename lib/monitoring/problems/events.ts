@@ -6,12 +6,18 @@ import type { AppView } from "../../hosting/apps/protocol/mod.ts";
 import { appSubject } from "./app_rules.ts";
 import type { ProblemEvent } from "./problem.ts";
 import { programSubject } from "./program_rules.ts";
+import { standbyEvents } from "./standby_rules.ts";
 import { command, problemId } from "./symptom.ts";
 import { volumeSubject } from "./volume_rules.ts";
 
 /** An application's events, however old. A `cause` may name a problem that does not exist. */
 export function eventsOf(app: AppView, now: number): ProblemEvent[] {
-  return [...failovers(app), ...firstCronFailures(app), ...rolloutFailures(app, now)];
+  return [
+    ...failovers(app),
+    ...standbyEvents(app, appSubject(app)),
+    ...firstCronFailures(app),
+    ...rolloutFailures(app, now),
+  ];
 }
 
 function* failovers({ name, volumes = [] }: AppView): Iterable<ProblemEvent> {

@@ -25,6 +25,8 @@ export const NAMES_IN_MESSAGE = 5;
  * failover.
  */
 export const EXPLAINED_FAILOVER_MS = 120_000;
+/** Milliseconds of age from which a standby's failed rounds are a problem: three in a row. */
+export const STALE_STANDBY_MS = 35_000;
 
 /**
  * Milliseconds for which a clean stop or start counts as planned work: enough for a slow reboot.

@@ -49,7 +49,11 @@ export function* volumeFaults(
       ...about,
       code: "VOLUME_UNAVAILABLE",
       message: `The volume ${subject.name} ${lacksPrimary ? "has no primary" : "is unavailable"}`,
-      possibleCauses: [...downIds(blamed), ...programFailureIds],
+      possibleCauses: [
+        ...downIds(blamed),
+        ...programFailureIds,
+        problemId("STANDBY_NOT_PROMOTED", app.name),
+      ],
       detail: problem,
     };
   }

@@ -138,6 +138,15 @@ export const ALERT_RULES: readonly AlertRule[] = [
     advice: "See `muster status`. Replace a host that is gone for good",
   },
   {
+    name: "MusterStandbyNotReady",
+    expr: `${ofMaster("app", metric("muster_standby_ready"))} == 0` +
+      ` and on (job) count by (job, instance) (${metric("muster_member_up")}) > 1`,
+    lasts: "15m",
+    severity: "warning",
+    summary: "The asynchronous standby of {{ $labels.app }} would not take over",
+    advice: "See `muster volume list {{ $labels.app }}`",
+  },
+  {
     name: "MusterSinglePointOfFailure",
     expr: ofMaster("app, name", metric("muster_app_depends_on_member", '{effect="stops"}')) +
       ` and on (job) count by (job, instance) (${metric("muster_member_up")}) > 1`,

@@ -1,14 +1,17 @@
 import { legibleLine } from "../../../base/core/mod.ts";
-import type {
-  AppView,
-  Author,
-  Changes,
-  CopyView,
-  MemberProgress,
-  PreviousCopyView,
-  RolloutKind,
-  RolloutView,
-  VolumeView,
+import {
+  type AppView,
+  type Author,
+  type Changes,
+  type CopyView,
+  failoverText,
+  type MemberProgress,
+  type PreviousCopyView,
+  returnedCopyOf,
+  type RolloutKind,
+  type RolloutView,
+  standbyText,
+  type VolumeView,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { formatAge, formatBytes, formatTable, type Paint, sanitize } from "../../terminal/mod.ts";
 import { cronText } from "./cron_text.ts";
@@ -236,7 +239,7 @@ export function previousCopiesOf(
 /** One row for each copy of a volume, and then what is wrong. It is empty without volumes. */
 export function volumesText(volumes: readonly VolumeView[], paint: Paint): string {
   const rows = volumes.flatMap((volume) => {
-    const { app, name, path, copies } = volume;
+    const { app, name, path, copies, standby } = volume;
     const previous = previousCopiesOf(volume).map((copy) => ({
       ...copy,
       state: `previous ${copy.id}`.trim(),
@@ -247,6 +250,9 @@ export function volumesText(volumes: readonly VolumeView[], paint: Paint): strin
       const shown = own && state === "current" ? `copy ${own.number}, ${own.role}` : state;
       return [member.name, shown, size, directory ?? NOTHING];
     });
+    if (standby?.member) {
+      cells.push([standby.member.name, `standby, ${standby.state}`, NOTHING, NOTHING]);
+    }
     return (cells.length > 0 ? cells : [Array<string>(4).fill(NOTHING)])
       .map((each) => [`${app}/${name}`, path ?? NOTHING, ...each]);
   });
@@ -261,7 +267,22 @@ export function volumesText(volumes: readonly VolumeView[], paint: Paint): strin
     ].flatMap((note) => note ? sanitize(`${app}/${name}: ${note}`) : []);
   });
   const header = ["VOLUME", "PATH", "MEMBER", "STATE", "SIZE", "DIRECTORY"];
-  return [table(header, rows, [4], paint), ...notes].join("\n");
+  return [table(header, rows, [4], paint), ...notes, ...standbyNotes(volumes)].join("\n");
+}
+
+/** The volumes of an application share a standby, so each note about it appears once. */
+function standbyNotes(volumes: readonly VolumeView[]): string[] {
+  const notes = volumes.flatMap((volume) => {
+    const { app, standby, problem } = volume;
+    if (standby === undefined) return [];
+    const why = standby.problem && standby.problem !== problem ? `: ${standby.problem}` : "";
+    return [
+      `${app}: ${standbyText(standby)}${why}`,
+      standby.failover && failoverText(app, standby.failover),
+      returnedCopyOf(volume)?.text,
+    ];
+  });
+  return [...new Set(notes)].flatMap((note) => note ? sanitize(note) : []);
 }
 
 /** The copies of a replicated volume, as a table. */

@@ -165,7 +165,15 @@ function reportPlan(
   session.warn(environmentWarnings(local, plan));
   sayLeftOut(session, packed);
   session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
+  sayHostLoss(session, plan);
   return notes;
+}
+
+function sayHostLoss(session: AppSession, { hostLoss }: DeployPlan): void {
+  if (hostLoss === undefined) return;
+  session.facts["hostLoss"] = hostLoss as unknown as Json;
+  for (const line of hostLoss.effects) session.say(line);
+  for (const line of hostLoss.advice) session.say(`  ${line}`);
 }
 
 /**

@@ -29,10 +29,12 @@ export const drainCommand: Command = {
   details: "Each replica stops once its replacement is ready, and a singleton stops before it " +
     "starts elsewhere. Other programs stop if another member runs them. No new cron run starts " +
     "there. The member keeps its vote, and stays drained across restarts until --undo.\n" +
+    'An application with "standby" stops briefly, and starts on its standby with all its ' +
+    "writes. Its requests wait meanwhile.\n" +
     "What cannot move is named and keeps running; the exit code is then 1.",
   examples: [
     ["muster drain web2", "before maintenance"],
-    ["muster drain web2 --undo", "afterwards; replicas do not move back"],
+    ["muster drain web2 --undo", "afterwards; replicas and volumes do not move back"],
   ],
   arguments: [1, 1],
   async run(args, context) {

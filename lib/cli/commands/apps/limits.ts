@@ -47,3 +47,5 @@ export const UNTAG_MS = 5_000;
 export const CONTEXT_PATHS = 100_000;
 /** Bytes of an environment file that is read: a larger one is taken to have values. */
 export const BLANK_ENV_BYTES = 16_384;
+/** Milliseconds for members to rename their directories after a promotion: a few reports' time. */
+export const PROMOTION_SETTLE_MS = 5_000;

@@ -1,4 +1,10 @@
-import type { VolumeCopyView, VolumeList, VolumeView } from "../../../hosting/apps/protocol/mod.ts";
+import {
+  failoverText,
+  standbyText,
+  type VolumeCopyView,
+  type VolumeList,
+  type VolumeView,
+} from "../../../hosting/apps/protocol/mod.ts";
 import { ClusterError, sleep } from "../../../base/core/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../../arguments/flag_values.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
@@ -10,7 +16,7 @@ import { jsonLine, paletteFor, sanitize } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
 import { previousCopiesOf, volumesText } from "./app_text.ts";
 import { awaitCopies } from "./copies.ts";
-import { MOVE_CHECK_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
+import { MOVE_CHECK_MS, PROMOTION_SETTLE_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
 import { awaitPrograms, type VolumeRun } from "./volume_programs.ts";
 
 const FLAGS = [CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG];
@@ -21,9 +27,9 @@ export const volumeCommand: Command = {
   summary: "list, move, restore, adopt or delete applications' volumes",
   usage: ["volume list|move|restore|adopt|delete [ARGUMENTS] [FLAGS]"],
   flags: [],
-  details: 'A deploy creates the "volumes" of services.json. Only those with "copies" are ' +
-    "replicated: see muster backups. A VOLUME is written as APP/NAME. Changes need an admin " +
-    "token.",
+  details: 'A deploy creates the "volumes" of services.json. With "standby", a second member ' +
+    "keeps an asynchronous copy, which is no backup: see muster backups. A VOLUME is written as " +
+    "APP/NAME. Changes need an admin token.",
   examples: [
     ["muster volume list", "members and sizes"],
     ["muster volume move shop/uploads grace", "stops the programs of shop meanwhile"],
@@ -44,7 +50,8 @@ const listCommand: Command = {
   summary: "list volumes, with their members and sizes",
   usage: ["volume list [APP] [FLAGS]"],
   flags: FLAGS,
-  details: "Includes the volumes of undeployed applications, and old and previous copies.",
+  details: "Includes the volumes of undeployed applications, old and previous copies, and the " +
+    "state and age of each asynchronous standby.",
   examples: [["muster volume list shop", "the volumes of one application"]],
   arguments: [0, 1],
   async run(args, context) {
@@ -74,7 +81,9 @@ const moveCommand: Command = {
   details: "The application's programs are stopped during the copy. They start on NODE if their " +
     '"on" matches it, or where they were if the copy fails. If they do not stay up on NODE, the ' +
     "exit code is 1, and you can move the volume back. Old copies stay until you delete them. " +
-    "Ctrl-C does not stop a move; a move to the member that it comes from does.",
+    "Ctrl-C does not stop a move; a move to the member that it comes from does.\n" +
+    'With "standby", all volumes move together, and the programs stop only for the last ' +
+    "changes. No write is lost, and the member that they leave becomes the standby.",
   examples: [["muster volume move shop/uploads grace", "waits until the programs run on grace"]],
   arguments: [2, 2],
   async run(args, context) {
@@ -86,7 +95,11 @@ const moveCommand: Command = {
     const request = { app, volume, node, ...from !== undefined && { from }, ...forceIn(args) };
     const { target, ...started } = await session.ask({ op: "move-volume", ...request });
     const { movingTo, problem } = viewIn(started, args) ?? {};
-    if (movingTo) session.say(`Moving ${title} to ${movingTo}`);
+    const moving = started.volumes.filter((each) =>
+      each.name === volume || (each.standby && each.movingTo)
+    )
+      .map(({ name }) => `${app}/${name}`);
+    if (movingTo) session.say(`Moving ${moving.join(", ")} to ${movingTo}`);
     if (movingTo && problem) session.say(`Warning: ${problem}`);
     const isCloned = from !== undefined && movingTo === undefined;
     if (isCloned) {
@@ -122,7 +135,8 @@ const restoreCommand: Command = {
   details: "The programs run during the download, and are then restarted on the restored files; " +
     "the exit code is 1 if they do not stay up. The replaced files, with the writes since that " +
     "backup, stay as a previous copy until you delete it. If the volume's member is down, " +
-    "muster remove it first. Ctrl-C does not stop a restore.",
+    "muster remove it first. Ctrl-C does not stop a restore.\n" +
+    "An asynchronous standby is usually newer than any backup: see muster volume adopt.",
   examples: [
     ["muster volume restore shop/uploads", "the latest backup"],
     ["muster volume restore shop/uploads --at 3h", "one that is at least three hours old"],
@@ -163,7 +177,9 @@ const adoptCommand: Command = {
   details: "Use it after a restore, or after the loss of a disk. The files must be in " +
     'volumes/APP/NAME/data in the data directory of NODE, or in the "source". It is refused ' +
     "while the volume is intact elsewhere, or its member is down and has not been removed. " +
-    "With --previous or --copy it replaces an intact volume too, and keeps the replaced files.",
+    "With --previous or --copy it replaces an intact volume too, and keeps the replaced files.\n" +
+    "If NODE is the standby of a member that has failed, it takes over all the application's " +
+    "volumes after 15 s. A standby is asynchronous, so the latest writes may be missing.",
   examples: [["muster volume adopt shop/uploads grace", "programs then start on that copy"]],
   arguments: [2, 2],
   async run(args, context) {
@@ -183,12 +199,27 @@ const adoptCommand: Command = {
       ...forceIn(args),
     });
     for (const line of started.positions ?? []) session.say(line);
-    const isReplaced = undoing || started.positions !== undefined;
+    const { standby, movingTo } = viewIn(started, args) ?? {};
+    const isPromoted = standby?.state === "taking-over";
+    if (isPromoted) {
+      session.say(
+        `Promoting the asynchronous standby on ${movingTo}, once the old lease has expired`,
+      );
+    }
+    const isReplaced = undoing || isPromoted || started.positions !== undefined;
     const list = isReplaced ? await afterMove(run, started) : started;
     session.warn(list.warnings);
     const view = viewIn(list, args);
     if (isReplaced && view?.moveFailure) {
       throw new ClusterError("FAILED", `${title} is unchanged: ${view.moveFailure}`);
+    }
+    if (isPromoted) {
+      const failover = view?.standby?.failover;
+      if (failover === undefined || failover.at === standby.failover?.at) {
+        const reason = `The standby was not promoted: see muster volume list ${app}`;
+        throw new ClusterError("FAILED", reason);
+      }
+      session.warn([failoverText(app, failover)]);
     }
     return await finish(run, list);
   },
@@ -288,7 +319,20 @@ async function afterMove(
     await sleep(clock, MOVE_CHECK_MS);
     list = await session.ask({ op: "volumes", app }, ROLLOUT_OUTAGE_MS);
   }
+  const settledAt = Math.min(endAt, clock.now() + PROMOTION_SETTLE_MS);
+  while (list.volumes.some(isSettling) && clock.now() < settledAt) {
+    await sleep(clock, MOVE_CHECK_MS);
+    list = await session.ask({ op: "volumes", app }, ROLLOUT_OUTAGE_MS);
+  }
   return list;
+}
+
+/** A standby's promotion is committed first, and the two members move their files afterwards. */
+function isSettling({ standby, copies }: VolumeView): boolean {
+  return standby !== undefined &&
+    copies.some(({ member, state }) =>
+      state === "missing" || (state === "old" && member.id === standby.member?.id)
+    );
 }
 
 function holdersOf(view: VolumeView | undefined): VolumeCopyView["member"][] {
@@ -308,8 +352,12 @@ async function finish(run: VolumeRun, list: VolumeList, undoCommand?: string): P
   const shouldRun = holder !== undefined && isNeeded(view) && steps.length === 0;
   const failure = shouldRun ? await awaitPrograms(run, app, holder.id) : undefined;
   const place = `${app}/${volume} is on ${holderNames(view)}`;
+  // The standby has usually caught up while the programs were starting.
+  const standby = view.standby &&
+    viewIn(await session.ask({ op: "volumes", app }).catch(() => list), args)?.standby;
   report(args, context, list, [
     ...keptLines(view),
+    ...standby ? [`${app}: ${standbyText(standby)}`] : [],
     ...steps.map((step) => `Warning: ${step}`),
     place,
   ]);

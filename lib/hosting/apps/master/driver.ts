@@ -118,6 +118,7 @@ export class Driver {
       this.#dependencies.table.copy.apps,
       this.placer,
       criticalVoters(this.#dependencies),
+      (record) => this.standbys.view(record),
     );
   }
 

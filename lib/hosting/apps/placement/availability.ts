@@ -1,7 +1,7 @@
 import type { NodeId } from "../../../base/core/mod.ts";
 import { availableFor, type Candidate, type PlacementInput, reportOf } from "./candidates.ts";
 import { isReported } from "./place.ts";
-import type { Placeable } from "./placement.ts";
+import type { Placeable, Placement } from "./placement.ts";
 import { explain, type MemberReason } from "./reasons.ts";
 
 /**
@@ -39,11 +39,15 @@ export interface Availability extends CopyCount {
   readonly members: readonly MemberCopy[];
 }
 
-/** Assesses the committed placement. `critical` are the members that the quorum cannot lose. */
+/**
+ * Assesses the committed placement. `critical` are the members that the quorum cannot lose, and
+ * `standby` is given if the application's volumes have one.
+ */
 export function availabilityOf(
   input: PlacementInput,
   program: Placeable,
   critical: readonly NodeId[],
+  standby?: { readonly canTakeOver: boolean },
 ): Availability {
   const copies = explain(input, program).map((reason, at) => ({
     ...reason,
@@ -57,11 +61,13 @@ export function availabilityOf(
   const spare = mode === "replicas" ? availableFor(input, program).map(({ id }) => id) : [];
   const takers = idsOf("ready", "up", "standby")
     .concat(idsOf(null, "starting").filter((id) => spare.includes(id)));
+  const needsLease = mode === "singleton" || mode === "cron" || standby !== undefined;
   const effectOf = (id: NodeId): FailureEffect | null => {
     if (active.length === 0) return null;
     const losesQuorum = critical.includes(id);
     if (mode === "copies") return effectOnCopies(input, program, id, losesQuorum);
-    if (losesQuorum && (mode === "singleton" || mode === "cron")) return "stops";
+    if (losesQuorum && needsLease) return "stops";
+    if (standby?.canTakeOver && active.includes(id)) return "pauses";
     // Any member of a group that does not report on it may hold the lock.
     if (!active.includes(id) || (active.length > 1 && mode !== "singleton")) return null;
     return !losesQuorum && takers.some((other) => other !== id) ? "pauses" : "stops";
@@ -82,6 +88,26 @@ export function availabilityOf(
   };
 }
 
+/** The input as it would be after a successful rollout with this placement. */
+export function afterRollout(
+  input: PlacementInput,
+  placement: Placement | undefined,
+): PlacementInput {
+  const members = input.members.map((member) => {
+    const programs = input.programs.map((program) => {
+      const { copy, override } = reportOf(member, program) ?? {};
+      return {
+        name: program.plan.name,
+        isReady: true,
+        ...copy && { copy },
+        ...override && { override },
+      };
+    });
+    return { ...member, hasRelease: member.presence === "up", hasProblem: false, programs };
+  });
+  return { ...input, members, previous: placement };
+}
+
 /** Writes need the primary and a standby, and a change of either needs a quorum. */
 function effectOnCopies(
   { members, holders = [] }: PlacementInput,
@@ -93,6 +119,8 @@ function effectOnCopies(
     const copy = holders.includes(member.id) ? reportOf(member, program)?.copy : undefined;
     return copy?.isReady || copy?.isPrimary ? { ...copy, node: member.id } : [];
   });
+  // The first copy has yet to report.
+  if (ready.length === 0 && holders.includes(id)) return "stops";
   const own = ready.find(({ node }) => node === id);
   if (own === undefined) return losesQuorum && ready.length < holders.length ? "stops" : null;
   const hasSuccessor = ready.some(({ canTakeOver }) => canTakeOver);

@@ -21,26 +21,46 @@ export interface FailureRisk {
   readonly uses: readonly string[];
 }
 
+/** A program that an application cannot do without. */
+export interface NeededProgram extends Availability {
+  /** The application that it belongs to. */
+  readonly app: string;
+}
+
+/** The programs of others that an application uses, directly or not, the nearest first. */
+export function usedPrograms(
+  app: string,
+  usesOf: (app: string) => readonly string[],
+): { readonly app: string; readonly program: string }[] {
+  const names = new Set(usesOf(app));
+  const used = [];
+  for (const name of names) {
+    const [owner = "", program = ""] = name.split("/");
+    if (owner === app) continue;
+    used.push({ app: owner, program });
+    for (const next of usesOf(owner)) names.add(next);
+  }
+  return used;
+}
+
+/** An application's own programs, and then those that it uses. */
+export function neededPrograms(app: string, assess: (app: string) => AssessedApp): NeededProgram[] {
+  const programsOf = (app: string) => assess(app).programs.map((each) => ({ ...each, app }));
+  const used = usedPrograms(app, (each) => assess(each).uses)
+    .flatMap(({ app, program }) => programsOf(app).filter((each) => each.program === program));
+  return [...programsOf(app), ...used];
+}
+
 /** The failures that would interrupt an application: at most one entry per member and effect. */
 export function risksOf(app: string, assess: (app: string) => AssessedApp): FailureRisk[] {
-  const { programs, uses } = assess(app);
-  const needed = programs.map((each) => ({ ...each, isOwn: true }));
-  const used = new Set(uses);
-  for (const name of used) {
-    const [owner = "", program] = name.split("/");
-    if (owner === app) continue;
-    const other = assess(owner);
-    const found = other.programs.find((each) => each.program === program);
-    if (found !== undefined) needed.push({ ...found, program: name, isOwn: false });
-    for (const next of other.uses) used.add(next);
-  }
   const risks = new Map<string, FailureRisk & { programs: string[]; uses: string[] }>();
-  for (const { program, members, isOwn } of needed) {
+  for (const { app: owner, program, members } of neededPrograms(app, assess)) {
     for (const { id, name, ifFails: effect } of members) {
       if (effect === null) continue;
       const key = `${id} ${effect}`;
       const risk = risks.get(key) ?? { member: { id, name }, effect, programs: [], uses: [] };
-      risk[isOwn ? "programs" : "uses"].push(program);
+      if (owner === app) risk.programs.push(program);
+      else risk.uses.push(`${owner}/${program}`);
       risks.set(key, risk);
     }
   }

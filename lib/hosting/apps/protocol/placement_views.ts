@@ -18,6 +18,16 @@ export interface RiskView extends FailureRisk {
   readonly text: string;
 }
 
+/** What the loss of any one host would do to an application after a deploy. */
+export interface HostLossView {
+  /** The failures that would interrupt it. */
+  readonly risks: readonly RiskView[];
+  /** The same in a few lines, or one that says that it keeps running. */
+  readonly effects: readonly string[];
+  /** A line for each change that would improve that. */
+  readonly advice: readonly string[];
+}
+
 /** How available an application is. A master older than 0.5.0 gives none of it. */
 export interface AvailabilityView {
   /** The programs of the live release. */

@@ -1,7 +1,7 @@
 import type { CertificateView } from "../../certificates/mod.ts";
 import type { NodeId } from "../../../base/core/mod.ts";
 import type { CronView } from "./cron_views.ts";
-import type { AvailabilityView } from "./placement_views.ts";
+import type { AvailabilityView, HostLossView } from "./placement_views.ts";
 import type { VolumeView } from "./volume_views.ts";
 import type { ReleaseImage } from "./images.ts";
 
@@ -307,6 +307,8 @@ export interface DeployPlan {
   readonly schedules: Changes;
   /** Likely mistakes in the file. Absent if the master is older than 0.5.0. */
   readonly warnings?: readonly string[];
+  /** What the loss of a host would do. Absent if the master is older than 0.7.0. */
+  readonly hostLoss?: HostLossView;
   /** What an operator should know, such as which members are not approved. */
   readonly notes: readonly string[];
 }

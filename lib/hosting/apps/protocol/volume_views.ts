@@ -73,6 +73,8 @@ export interface StandbyView {
   readonly pausedMs: number | null;
   /** Why rounds fail or it cannot take over, and what to do, in one line. */
   readonly problem?: string;
+  /** Set if the holder has failed, and only `muster volume adopt` would promote the standby. */
+  readonly isPromotable?: true;
   /** The last time that a standby took over from a holder that had failed. */
   readonly failover?: StandbyFailover;
 }
@@ -101,7 +103,7 @@ export interface VolumeCopyView {
   readonly previous?: string;
 }
 
-/** A copy that a restore or move has set aside. It stays until an operator deletes it. */
+/** A copy that a restore, move or failover has set aside. It stays until an operator deletes it. */
 export interface PreviousCopyView extends Pick<VolumeCopyView, "member" | "bytes" | "directory"> {
   /** When it was set aside, like `20260102T030405Z`; `undated` if version 0.5.0 did that. */
   readonly id: string;

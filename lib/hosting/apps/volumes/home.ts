@@ -1,10 +1,18 @@
 /** Decides which member has an application's default volumes, and so runs all its programs. */
 import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
-import { type Application, programsOf } from "../config/mod.ts";
-import { hasCopies, isEligible } from "../placement/mod.ts";
-import { type AppRecord, holdersOf, isAdmitted } from "../records.ts";
-import { kindOf } from "./rules.ts";
+import { type Application, defaultVolumesOf, programsOf } from "../config/mod.ts";
+import { hasCopies, isEligible, usedPrograms } from "../placement/mod.ts";
+import { type AppRecord, holdersOf, isAdmitted, releaseOf } from "../records.ts";
+import { kindOf, named } from "./rules.ts";
 import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
+
+/** A default volume of another application, which this one depends on through `uses`. */
+export interface UsedVolume {
+  /** As `APP/NAME`. */
+  readonly title: string;
+  /** Its member. */
+  readonly holder: NodeId;
+}
 
 /** What the choice depends on. */
 export interface HomeInput {
@@ -16,6 +24,8 @@ export interface HomeInput {
   readonly hosts: readonly VolumeHost[];
   /** See `holderCandidates`. */
   readonly candidates: readonly NodeId[];
+  /** See `usedVolumes`, without those on drained members. */
+  readonly used: readonly UsedVolume[];
   /** The member that the operator wants the default volumes on. */
   readonly wanted?: VolumeHost | undefined;
 }
@@ -27,7 +37,7 @@ export interface HomeInput {
  * @throws {ClusterError} `BAD_REQUEST` if the wanted member, or each, cannot run every program.
  */
 export function homeOf(rollout: HomeInput): VolumeHost | undefined {
-  const { record, application, hosts, candidates, wanted } = rollout;
+  const { record, application, hosts, candidates, used, wanted } = rollout;
   const names = Object.entries(application.volumes ?? {})
     .filter(([, options]) => ["single", "copies"].includes(kindOf(options))).map(([name]) => name);
   const obstacleOn = (host: VolumeHost) => {
@@ -48,9 +58,10 @@ export function homeOf(rollout: HomeInput): VolumeHost | undefined {
     ids.flatMap((id) => hosts.find((host) => host.id === id) ?? []);
   const holders = hostsOf(holdersOf(record, application).map(({ id }) => id));
   const best = hostsOf(candidates);
+  const beside = hostsOf(used.map(({ holder }) => holder)).filter((host) => best.includes(host));
   const home = holders.find((host) => obstacleOn(host) === undefined) ??
     best.find((host) => names.some((name) => copyOn(host, { app: record.name, name }))) ??
-    best.find(({ copies }) => copies !== undefined) ?? best[0];
+    [...beside, ...best].find(({ copies }) => copies !== undefined) ?? best[0];
   if (home !== undefined) return home;
   const eligible = namesOf(eligibleHosts(record, application, hosts));
   throw new ClusterError(
@@ -58,6 +69,30 @@ export function homeOf(rollout: HomeInput): VolumeHost | undefined {
     `The volume ${names[0]} is on one member, but none of ${eligible} matches the "on" of every ` +
       "program: deploy those that need no files as another application",
   );
+}
+
+/**
+ * The volumes beside which a new default volume adds no member whose failure stops the application.
+ * Those with a standby come last, since the failure of their member only pauses it.
+ */
+export function usedVolumes(
+  application: Application,
+  apps: ReadonlyMap<string, AppRecord>,
+): UsedVolume[] {
+  if (defaultVolumesOf(application).length === 0) return [];
+  const fileOf = (app: string) => {
+    if (app === application.name) return application;
+    const record = apps.get(app);
+    return record && releaseOf(record, record.live)?.application;
+  };
+  const rank = (app: string) => fileOf(app)?.standby ? 1 : 0;
+  return usedPrograms(application.name, (app) => fileOf(app)?.uses ?? [])
+    .sort((one, other) => rank(one.app) - rank(other.app))
+    .flatMap(({ app }) => {
+      const [name = ""] = defaultVolumesOf(fileOf(app));
+      const holder = named(apps.get(app)?.volumes, name)?.holder?.id;
+      return holder === undefined ? [] : { title: `${app}/${name}`, holder };
+    });
 }
 
 /** A program that could not follow its volumes to a member, because of its `on`. */

@@ -44,7 +44,7 @@ export type {
   VolumeRequest,
 } from "./messages.ts";
 export * from "./moves.ts";
-export { type HomeInput, strandedProgram } from "./home.ts";
+export { type HomeInput, strandedProgram, type UsedVolume, usedVolumes } from "./home.ts";
 export * from "./placement.ts";
 export { discardRestored, stageRestored } from "./replacement.ts";
 export * from "./rules.ts";

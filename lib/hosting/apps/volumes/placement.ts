@@ -2,6 +2,7 @@
 import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
 import { copiedVolume, newGeneration } from "../copies/mod.ts";
 import type { VolumeOptions } from "../config/mod.ts";
+import type { StandbyView } from "../protocol/mod.ts";
 import {
   type CopySet,
   holdersOf,
@@ -34,6 +35,8 @@ export interface VolumePlan {
 export interface VolumeRollout extends HomeInput {
   /** A rollback creates no volume, and needs no member to be up. */
   readonly kind: "deploy" | "rollback";
+  /** The live release's standby, if it has one. */
+  readonly standby: StandbyView | undefined;
   /** Makes an id for a new volume. */
   newId(): string;
 }
@@ -65,6 +68,13 @@ export function planVolumes(rollout: VolumeRollout): VolumePlan {
   const copied = declared.find(([, volume]) => volume.copies)?.[1];
   const isChosen = !copied && home !== undefined && eligible.length > 1;
   if (isChosen && rollout.wanted === undefined && holdersOf(record, application).length === 0) {
+    const neighbor = rollout.used.find(({ holder }) => holder === home.id);
+    if (neighbor !== undefined) {
+      notes.push(
+        `${record.name} already depends on ${neighbor.title} on ${home.name}, so its volumes go ` +
+          "there too: fewer hosts can then take it down",
+      );
+    }
     notes.push(
       `The programs follow their volumes, so they run only on ${home.name}. --volume-on chooses ` +
         "another member, and muster volume move changes it later",
@@ -132,7 +142,7 @@ function planVolume(planning: Planning, name: string, options: VolumeOptions): V
     );
   }
   const { holder } = volume;
-  const problem = problemOf(place, copiesOf(place, volume, hosts, placed), hosts);
+  const problem = problemOf(place, copiesOf(place, volume, hosts, placed), hosts, planning.standby);
   const mayWait = planning.kind === "rollback" &&
     hosts.some(({ id, isPresent }) => id === holder?.id && !isPresent);
   if (problem !== undefined && !mayWait) throw unavailable(name, problem);

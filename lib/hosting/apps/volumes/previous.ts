@@ -3,6 +3,7 @@
  * old one is renamed to `NAME.previous-ID`, and stays until an operator deletes it.
  */
 import { isoTime } from "../../../base/core/mod.ts";
+import { timeOfCopyId } from "../protocol/mod.ts";
 import type { PreviousPlace, VolumePlace } from "./messages.ts";
 
 /** The id of `NAME.previous`, which Muster 0.5.0 wrote. Any other id is a time in UTC. */
@@ -26,8 +27,7 @@ export function previousAmong(app: string, directories: readonly string[]): Prev
  * second or the clock has been set back.
  */
 export function nextPreviousId(wallTime: number, newest: string = UNDATED): string {
-  const newestIso = newest.replace(/^(\d{4})(..)(..T..)(..)/, "$1-$2-$3:$4:");
-  const newestAt = Date.parse(newestIso) || 0;
+  const newestAt = timeOfCopyId(newest) || 0;
   const nextAt = Math.floor(Math.max(wallTime, newestAt + 1_000));
   return isoTime(nextAt).replace(/[-:]|\.\d+/g, "");
 }

@@ -37,8 +37,9 @@ export function volumeViews(
     const host = eligible.find(({ id }) => id === home?.id);
     const program = live && host && strandedProgram(live, host);
     const stranded = host === undefined ? "no program is" : program && `${program} is not`;
-    const problem = options && !volume?.copies && (problemOf(place, copies, hosts) ??
-      (home && stranded && strandedText(stranded, home.name)));
+    const problem = options && !volume?.copies &&
+      (problemOf(place, copies, hosts, kind === "single" ? standby : undefined) ??
+        (home && stranded && strandedText(stranded, home.name)));
     const previousCopies = hosts.flatMap((host) => {
       const member = { id: host.id, name: host.name };
       return previousOn(host, place).map(({ id, bytes, directory }) => ({
@@ -165,6 +166,7 @@ export function problemOf(
   { app, name, source }: VolumePlace,
   copies: readonly VolumeCopyView[],
   hosts: readonly VolumeHost[],
+  standby?: StandbyView,
 ): string | undefined {
   const those = (wanted: VolumeCopyView["state"]) =>
     copies.filter(({ state }) => state === wanted).map(({ member }) => member);
@@ -174,13 +176,27 @@ export function problemOf(
   if (source !== undefined) {
     return missing[0] && `${source} is not mounted on ${namesOf(missing)}, or lacks its marker`;
   }
+  const isIntact = missing.length === 0 && away === undefined;
+  if (standby?.isPromotable || (standby?.state === "undecided" && isIntact)) return standby.problem;
   const adopt = `muster volume adopt ${app}/${name}`;
-  const advice = unclaimed === undefined
+  const recovery = unclaimed === undefined
     ? `run muster volume restore ${app}/${name}, or put its files back, then run ${adopt} NODE`
     : `to use the copy on ${unclaimed.name}, run ${adopt} ${unclaimed.name}`;
+  const takeover = standby && takeoverText(standby);
+  const advice = takeover ??
+    (standby?.member
+      ? `its asynchronous standby on ${standby.member.name} may be newer than any backup. ` +
+        `If that cannot be promoted, ${recovery}`
+      : recovery);
   if (missing.length > 0) return `it is missing on ${namesOf(missing)}; ${advice}`;
   if (away === undefined) return undefined;
   return hosts.some(({ id }) => id === away.id)
-    ? `it is on ${away.name}, which is down or does not answer`
+    ? `it is on ${away.name}, which is down or does not answer${takeover ? `; ${takeover}` : ""}`
     : `it was on ${away.name}, which has left the cluster or has a new id; ${advice}`;
+}
+
+/** Says so if a standby will replace a lost volume without a command. */
+function takeoverText({ state, member, problem }: StandbyView): string | undefined {
+  const takesOver = state === "taking-over" || (state === "ready" && problem === undefined);
+  return takesOver ? `its asynchronous standby on ${member?.name} takes over by itself` : undefined;
 }

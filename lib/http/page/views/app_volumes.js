@@ -1,13 +1,13 @@
 // An application's volumes, the members that hold them, and their backups.
 import { useQuery } from "../api.js";
 import { badge, box, card, facts, memberLink, table, when } from "../components.js";
-import { bytes, cli } from "../format.js";
+import { bytes, cli, duration, latency, timestamp } from "../format.js";
 import { h } from "../libraries.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { BackupStatus, VolumeBackup } from "../../../hosting/backups/protocol/mod.ts" */
 /** @import { Problem } from "../../../monitoring/problems/mod.ts" */
-/** @import { VolumeView } from "../../../hosting/apps/protocol/mod.ts" */
+/** @import { StandbyView, VolumeView } from "../../../hosting/apps/protocol/mod.ts" */
 
 const KINDS = {
   single: "On one member",
@@ -26,12 +26,36 @@ export function Volumes({ volumes, problems }) {
   });
   const backupOf = (/** @type {VolumeView} */ { app, name }) =>
     status?.volumes.find((each) => each.app === app && each.name === name);
+  const copied = volumes.find(({ standby }) => standby);
   return [
     problems.filter(({ subject }) => subject.kind === "backups").map(({ message }) =>
       box("notice doubtful", message)
     ),
+    copied?.standby && standbyCard(copied.app, copied.standby),
     volumes.map((volume) => volumeCard(volume, backupOf(volume))),
   ];
+}
+
+/**
+ * @param {string} app
+ * @param {StandbyView} standby
+ */
+function standbyCard(app, { member, state, ageMs, pausedMs, problem, failover }) {
+  return card(
+    "Asynchronous standby",
+    cli("volume", "list", app),
+    problem && box("notice doubtful", problem),
+    facts({
+      "Member": member ? memberLink(member) : "None",
+      "State": badge(state),
+      "Age": ageMs === null ? null : `${duration(ageMs)}; a failover loses the writes since then`,
+      "Last pause": pausedMs === null ? null : latency(pausedMs),
+      "Last failover": failover
+        ? `From ${failover.from} to ${failover.to}; writes since ` +
+          `${timestamp(failover.lostSince)} may be missing`
+        : null,
+    }),
+  );
 }
 
 /** @param {VolumeBackup} backup */

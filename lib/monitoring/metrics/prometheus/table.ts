@@ -467,6 +467,18 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["app", "volume", "copy", "name"],
   },
   {
+    name: "muster_standby_ready",
+    type: "gauge",
+    help: "Whether the asynchronous standby would take over by itself (from the master)",
+    labels: ["app"],
+  },
+  {
+    name: "muster_standby_age_seconds",
+    type: "gauge",
+    help: "Age of the asynchronous standby's files: what a failover loses (from the master)",
+    labels: ["app"],
+  },
+  {
     name: "muster_app_depends_on_member",
     type: "gauge",
     help: "Whether that member's failure stops or pauses part of the application (from the master)",

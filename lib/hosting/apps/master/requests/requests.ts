@@ -243,8 +243,13 @@ export class OperatorRequest {
       loginSecrets(application),
     );
     const volumeOn = checked.volumes?.chosen;
+    const hostLoss = this.#driver.assess().forecast(planned, application, placement, {
+      isolates: roster.hosts().every(({ isTrusted, isolates }) => !isTrusted || isolates !== false),
+      usesEtcd: this.#dependencies.consensus.stateIn !== undefined,
+    });
     return {
       ...plan,
+      hostLoss,
       ...volumeOn && { volumeOn },
       ...await imagePlan(this.#dependencies.secrets, record, application),
       isCurrent,

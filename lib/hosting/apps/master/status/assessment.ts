@@ -1,42 +1,35 @@
 import { isLive, type Metric, type NodeId } from "../../../../base/core/mod.ts";
-import { privatePortsOf } from "../../config/mod.ts";
+import { type Application, defaultVolumesOf, privatePortsOf } from "../../config/mod.ts";
 import type { AppDependencies } from "../../dependencies.ts";
-import {
-  type AssessedApp,
-  type Availability,
-  availabilityOf,
-  type CopyCount,
-  type FailureRisk,
-  risksOf,
-} from "../../placement/mod.ts";
-import type { AvailabilityView, PlacementView } from "../../protocol/mod.ts";
+import { afterRollout, holderCandidates, type Placement, risksOf } from "../../placement/mod.ts";
+import type { AvailabilityView, HostLossView, StandbyView } from "../../protocol/mod.ts";
 import { type AppRecord, releaseOf } from "../../records.ts";
 import type { Placer } from "../members/mod.ts";
 import { usedPorts } from "../checks/mod.ts";
+import { type Assessed, assessRelease, canTakeOver, riskText } from "./assessed.ts";
+import { type ClusterTraits, hostLossOf } from "./host_loss.ts";
 
-type Assessed = Pick<AssessedApp, "uses"> & { programs: (Availability & PlacementView)[] };
-
-const MODES: Readonly<Record<CopyCount["mode"], string>> = {
-  each: "on every eligible member",
-  replicas: "replicas",
-  singleton: "a singleton",
-  volume: "follows its volume",
-  copies: "beside each copy of its volume",
-  cron: "on a schedule, on one eligible member at a time",
-};
+const NEW_STANDBY: StandbyView = { member: null, state: "filling", ageMs: null, pausedMs: null };
 
 /** The availability of all applications, for one request or scrape. Each is assessed once. */
 export class Assessment {
   readonly #apps: ReadonlyMap<string, AppRecord>;
   readonly #placer: Placer;
   readonly #critical: readonly NodeId[];
+  readonly #standbyOf: (record: AppRecord) => StandbyView | undefined;
   readonly #assessed = new Map<string, Assessed>();
 
   /** `critical` are the members that the quorum cannot lose. */
-  constructor(apps: ReadonlyMap<string, AppRecord>, placer: Placer, critical: readonly NodeId[]) {
+  constructor(
+    apps: ReadonlyMap<string, AppRecord>,
+    placer: Placer,
+    critical: readonly NodeId[],
+    standbyOf: (record: AppRecord) => StandbyView | undefined,
+  ) {
     this.#apps = apps;
     this.#placer = placer;
     this.#critical = critical;
+    this.#standbyOf = standbyOf;
   }
 
   /** Describes one application. */
@@ -47,7 +40,7 @@ export class Assessment {
       risks: risksOf(record.name, (app) => this.#assess(app))
         .map((risk) => ({
           ...risk,
-          text: riskText(record.name, risk, (name) => this.#hasCopies(name)),
+          text: riskText(record.name, risk, (app) => this.#assess(app)),
         })),
       privatePorts: live === undefined
         ? []
@@ -55,7 +48,21 @@ export class Assessment {
     };
   }
 
-  /** The same for Prometheus. */
+  /** What the loss of a host would do after a deploy. `record` has that deploy's volumes. */
+  forecast(
+    record: AppRecord,
+    application: Application,
+    placement: Placement | undefined,
+    cluster: Omit<ClusterTraits, "critical">,
+  ): HostLossView {
+    const input = afterRollout(this.#placer.nextInput(record, application), placement);
+    const standby = this.#standbyAfter(record, application);
+    const planned = assessRelease({ application, input, standby }, this.#critical);
+    const assess = (app: string) => app === record.name ? planned : this.#assess(app);
+    return hostLossOf(record.name, assess, { ...cluster, critical: this.#critical });
+  }
+
+  /** Describes all applications for Prometheus. */
   *metrics(): Iterable<Metric> {
     for (const [app, record] of this.#apps) {
       const { placement, risks } = this.view(record);
@@ -67,27 +74,33 @@ export class Assessment {
       for (const { member: { name }, effect } of risks) {
         yield ["muster_app_depends_on_member", 1, { app, name, effect }];
       }
+      const { release } = this.#assess(app);
+      if (release?.standby === undefined) continue;
+      const { ageMs } = release.standby;
+      yield ["muster_standby_ready", Number(canTakeOver(release)), { app }];
+      if (ageMs !== null) yield ["muster_standby_age_seconds", ageMs / 1_000, { app }];
     }
   }
 
-  #hasCopies(name: string): boolean {
-    const [app = "", program] = name.split("/");
-    return this.#assess(app).programs.some((each) =>
-      each.program === program && each.mode === "copies"
-    );
+  /** A release with other volumes begins a generation, whose standby has to be filled again. */
+  #standbyAfter(record: AppRecord, application: Application): StandbyView | undefined {
+    if (!application.standby) return undefined;
+    const { application: live, standby = NEW_STANDBY } = this.#assess(record.name).release ?? {};
+    const hasSameVolumes = defaultVolumesOf(live).join() === defaultVolumesOf(application).join();
+    const candidates = holderCandidates(this.#placer.nextInput(record, application));
+    const isStillFit = standby.member === null || candidates.includes(standby.member.id);
+    return hasSameVolumes && isStillFit ? standby : NEW_STANDBY;
   }
 
   #assess(app: string): Assessed {
     const known = this.#assessed.get(app);
+    if (known !== undefined) return known;
     const record = this.#apps.get(app);
-    if (known !== undefined || record === undefined) return known ?? { programs: [], uses: [] };
+    const application = record && releaseOf(record, record.live)?.application;
+    if (record === undefined || application === undefined) return { programs: [], uses: [] };
     const input = this.#placer.liveInput(record);
-    const programs = input.programs.map((program) => {
-      const availability = availabilityOf(input, program, this.#critical);
-      const { on, plan: { minHealthyMs = 0 } } = program;
-      return { ...availability, on, minHealthyMs, summary: summaryOf(availability) };
-    });
-    const assessed = { programs, uses: releaseOf(record, record.live)?.application.uses ?? [] };
+    const standby = application.standby && this.#standbyOf(record);
+    const assessed = assessRelease({ application, input, standby }, this.#critical);
     this.#assessed.set(app, assessed);
     return assessed;
   }
@@ -101,27 +114,4 @@ export function criticalVoters({ consensus, membership }: AppDependencies): Node
     .filter(({ id, state }) => isLive(state) && roles.includes(consensus.roleOf(id)));
   const needed = isExternal ? 1 : Math.floor(consensus.view.voters.length / 2) + 1;
   return living.length > needed ? [] : living.map(({ id }) => id);
-}
-
-function summaryOf({ mode, wanted, missing }: CopyCount): string {
-  if (mode === "cron") return MODES.cron;
-  return `${MODES[mode]}, ${wanted === 0 ? "stopped" : `${wanted - missing} of ${wanted} up`}`;
-}
-
-function riskText(
-  app: string,
-  { effect, programs, uses }: FailureRisk,
-  hasCopies: (program: string) => boolean,
-): string {
-  const verbOf = (names: readonly string[]): string => {
-    const isOne = names.length === 1;
-    if (effect === "stops") return isOne ? "stops" : "stop";
-    if (names.every(hasCopies)) return `${isOne ? "fails" : "fail"} over after a pause`;
-    return `${isOne ? "is" : "are"} rescheduled after a pause`;
-  };
-  const own = programs.map((program) => `${app}/${program}`);
-  return [
-    ...own.length > 0 ? [`${own.join(", ")} ${verbOf(own)}`] : [],
-    ...uses.length > 0 ? [`${app} needs ${uses.join(", ")}, which ${verbOf(uses)}`] : [],
-  ].join("; ");
 }

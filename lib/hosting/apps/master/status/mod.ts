@@ -4,6 +4,8 @@
  * | owns                                           | file            |
  * |------------------------------------------------|-----------------|
  * | missing replicas, and single points of failure | `assessment.ts` |
+ * | the same for one release, and in words         | `assessed.ts`   |
+ * | what a deploy says about the loss of a host    | `host_loss.ts`  |
  * | what needs attention                           | `problems.ts`   |
  * | likely mistakes in a valid file                | `warnings.ts`   |
  * | what operators see                             | `views.ts`      |

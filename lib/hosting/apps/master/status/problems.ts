@@ -1,12 +1,13 @@
 import type { CertificateView } from "../../../certificates/mod.ts";
-import type {
-  AppMemberView,
-  AppProblem,
-  AppView,
-  CronView,
-  PlacementView,
-  RolloutKind,
-  VolumeView,
+import {
+  type AppMemberView,
+  type AppProblem,
+  type AppView,
+  type CronView,
+  type PlacementView,
+  type RolloutKind,
+  standbyText,
+  type VolumeView,
 } from "../../protocol/mod.ts";
 import { type AppRecord, type Rollout, rolloutOf } from "../../records.ts";
 
@@ -91,8 +92,11 @@ function cronProblems({ program, last, problem }: CronView): AppProblem[] {
   ].flatMap((message) => message ? { kind: "cron", level: "bad", message } : []);
 }
 
-function volumeProblems({ name, problem, replication }: VolumeView): AppProblem[] {
-  const warnings = (replication?.warnings ?? []).map((warning): AppProblem => (
+function volumeProblems({ name, problem, replication, standby }: VolumeView): AppProblem[] {
+  const ofStandby = standby?.problem && !problem
+    ? [`${standbyText(standby)}: ${standby.problem}`]
+    : [];
+  const warnings = (replication?.warnings ?? ofStandby).map((warning): AppProblem => (
     { kind: "note", level: "doubtful", message: `Volume ${name}: ${warning}` }
   ));
   if (!problem) return warnings;

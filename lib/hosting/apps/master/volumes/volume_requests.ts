@@ -26,6 +26,7 @@ import {
   requiresFinishedSetup,
   surveyVolumes,
   unfinishedRefusal,
+  usedVolumes,
   VOLUME_VIEW_MS,
   type VolumeHost,
   type VolumePlace,
@@ -80,7 +81,20 @@ export class VolumeRequests {
     const newId = () => this.#dependencies.node.ports.ids.next();
     const candidates = holderCandidates(this.#driver.placer.nextInput(record, application));
     const wanted = node === undefined ? undefined : this.hostIn(hosts, node);
-    const plan = planVolumes({ kind, record, application, hosts, candidates, wanted, newId });
+    const { drains } = this.#dependencies.table.copy;
+    const used = usedVolumes(application, this.#apps).filter(({ holder }) => !drains.has(holder));
+    const standby = this.#driver.standbys.view(record);
+    const plan = planVolumes({
+      kind,
+      record,
+      application,
+      hosts,
+      candidates,
+      used,
+      wanted,
+      standby,
+      newId,
+    });
     plan.notes.push(
       ...await firstStartNotes(this.#dependencies.rpc.client, record, application, hosts),
     );

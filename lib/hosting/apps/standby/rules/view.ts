@@ -18,14 +18,21 @@ export function standbyView(record: AppRecord, observed: StandbyObserved): Stand
   const storedAgeMs = capturedAt === undefined ? null : Math.max(0, observed.wallTime - capturedAt);
   const state = stateOf(standby, observed);
   const problem = problemOf(record.name, standby, state, observed);
+  const isPromotable = hasHolderFailed(observed) && !standby.isEligible && !standby.takeover &&
+    !standby.needsAdoption && promotionObstacle(standby, observed) === undefined;
   return {
     member,
     state,
     ageMs: round === undefined ? storedAgeMs : Math.round(round.ageMs + observed.silentMs),
     pausedMs: round?.pausedMs ?? null,
     ...problem && { problem },
+    ...isPromotable && { isPromotable },
     ...failover && { failover },
   };
+}
+
+function hasHolderFailed({ report, silentMs }: StandbyObserved): boolean {
+  return report?.loss !== undefined || silentMs >= HOLDER_LEASE_MS;
 }
 
 function stateOf(standby: StandbyRecord, observed: StandbyObserved): StandbyView["state"] {
@@ -45,14 +52,14 @@ function problemOf(
   observed: StandbyObserved,
 ): string | undefined {
   const { holder, member, volumes, needsAdoption, isEligible, migration } = standby;
-  const { report, silentMs } = observed;
+  const { report } = observed;
   const adopt = `muster volume adopt ${app}/${Object.keys(volumes)[0]}`;
   if (state === "taking-over") return undefined;
   if (needsAdoption) {
     return "the cluster's state has gone back, so it does not know which copy is the latest: " +
       `choose one with ${adopt} NODE`;
   }
-  if (report?.loss || silentMs >= HOLDER_LEASE_MS) {
+  if (hasHolderFailed(observed)) {
     const failure = report?.loss
       ? `the files on ${holder.name} ${report.loss}`
       : `${holder.name} does not answer`;
@@ -60,8 +67,8 @@ function problemOf(
     if (obstacle !== undefined) return `${failure}, and ${obstacle}`;
     if (isEligible) return undefined;
     const doubt = migration ? "may lack what migrate wrote" : "may be too far behind";
-    return `${failure}, and the standby ${doubt}: to promote it and lose the later writes, run ` +
-      `${adopt} ${member?.name}`;
+    return `${failure}, and the asynchronous standby ${doubt}: to promote it and lose the later ` +
+      `writes, run ${adopt} ${member?.name}`;
   }
   if (state === "unplaced") {
     return 'it needs another member that may vote, has --isolate, matches "on" and is not drained';

@@ -1,0 +1,90 @@
+/** Assesses one release, and words what a member's failure would do to it. */
+import { formatAge, type NodeId } from "../../../../base/core/mod.ts";
+import type { Application } from "../../config/mod.ts";
+import {
+  type AssessedApp,
+  type Availability,
+  availabilityOf,
+  type CopyCount,
+  type FailureRisk,
+  type PlacementInput,
+} from "../../placement/mod.ts";
+import type { PlacementView, StandbyView } from "../../protocol/mod.ts";
+
+/** A release that is live, or that a deploy would make live. */
+export interface ReleaseState {
+  readonly application: Application;
+  readonly input: PlacementInput;
+  readonly standby: StandbyView | undefined;
+}
+
+/** An application's availability. It has no `release` if none is live. */
+export interface Assessed extends AssessedApp {
+  readonly programs: readonly (Availability & PlacementView)[];
+  readonly release?: ReleaseState;
+}
+
+const MODES: Readonly<Record<CopyCount["mode"], string>> = {
+  each: "on every eligible member",
+  replicas: "replicas",
+  singleton: "a singleton",
+  volume: "follows its volume",
+  copies: "beside each copy of its volume",
+  cron: "on a schedule, on one eligible member at a time",
+};
+
+/** `critical` are the members that the quorum cannot lose. */
+export function assessRelease(release: ReleaseState, critical: readonly NodeId[]): Assessed {
+  const { application, input, standby } = release;
+  const successor = standby && { canTakeOver: canTakeOver(release) };
+  const programs = input.programs.map((program) => {
+    const availability = availabilityOf(input, program, critical, successor);
+    const { on, plan: { minHealthyMs = 0 } } = program;
+    return { ...availability, on, minHealthyMs, summary: summaryOf(availability) };
+  });
+  return { programs, uses: application.uses ?? [], release };
+}
+
+/** Whether a standby has both the files and the release that it needs to take over by itself. */
+export function canTakeOver({ standby, input }: ReleaseState): boolean {
+  return standby?.state === "ready" &&
+    input.members.some(({ id, hasRelease }) => id === standby.member?.id && hasRelease);
+}
+
+function summaryOf({ mode, wanted, missing }: CopyCount): string {
+  if (mode === "cron") return MODES.cron;
+  return `${MODES[mode]}, ${wanted === 0 ? "stopped" : `${wanted - missing} of ${wanted} up`}`;
+}
+
+/** A risk as a phrase, which names the application but not the member. */
+export function riskText(
+  app: string,
+  { effect, programs, uses }: FailureRisk,
+  assess: (app: string) => Assessed,
+): string {
+  const verbOf = (name: string, isOne: boolean): string => {
+    if (effect === "stops") return isOne ? "stops" : "stop";
+    const [owner = "", program = ""] = name.split("/");
+    return pauseText(assess(owner), program, isOne);
+  };
+  const clausesOf = (names: readonly string[], link: string): string[] =>
+    Array.from(
+      Map.groupBy(names, (name) => verbOf(name, true)).values(),
+      (alike) => `${alike.join(", ")}${link} ${verbOf(alike[0] as string, alike.length === 1)}`,
+    );
+  return [
+    ...clausesOf(programs.map((program) => `${app}/${program}`), ""),
+    ...clausesOf(uses, ", which").map((clause) => `${app} needs ${clause}`),
+  ].join("; ");
+}
+
+function pauseText({ programs, release }: Assessed, program: string, isOne: boolean): string {
+  const failsOver = `${isOne ? "fails" : "fail"} over after a pause`;
+  if (release?.standby !== undefined) {
+    const { member, ageMs } = release.standby;
+    const age = ageMs === null ? "" : `, now ${formatAge(ageMs)} old`;
+    return `${failsOver}, without the latest writes (asynchronous standby on ${member?.name}${age})`;
+  }
+  const hasCopies = programs.some((each) => each.program === program && each.mode === "copies");
+  return hasCopies ? failsOver : `${isOne ? "is" : "are"} rescheduled after a pause`;
+}

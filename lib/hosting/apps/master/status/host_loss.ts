@@ -1,0 +1,132 @@
+/** What a deploy says about the loss of a host: its effects, and the changes that would help. */
+import type { NodeId } from "../../../../base/core/mod.ts";
+import {
+  availableFor,
+  hasCopies,
+  holderCandidates,
+  type NeededProgram,
+  neededPrograms,
+  type Placeable,
+  risksOf,
+} from "../../placement/mod.ts";
+import { type HostLossView, type RiskView, standbyText } from "../../protocol/mod.ts";
+import { type Assessed, canTakeOver, type ReleaseState, riskText } from "./assessed.ts";
+
+/** What the advice depends on, besides the applications. */
+export interface ClusterTraits {
+  /** The members that the quorum cannot lose. */
+  readonly critical: readonly NodeId[];
+  /** Whether all members that may vote have `--isolate`. */
+  readonly isolates: boolean;
+  /** Whether the state is in an external etcd, which rules a standby out. */
+  readonly usesEtcd: boolean;
+}
+
+/** Describes what the failure of any one member would do to `app`. */
+export function hostLossOf(
+  app: string,
+  assess: (app: string) => Assessed,
+  cluster: ClusterTraits,
+): HostLossView {
+  const needed = neededPrograms(app, assess);
+  const risks = risksOf(app, assess).map((risk) => ({
+    ...risk,
+    text: riskText(app, risk, assess),
+  }));
+  const advice = needed.flatMap((program) => {
+    const { release } = assess(program.app);
+    return release === undefined ? [] : adviceFor(program, release, cluster);
+  });
+  if (cluster.critical.length > 0) {
+    const voters = cluster.usesEtcd ? "a second member" : "three voters";
+    advice.unshift(
+      `The quorum, which failovers and queues need, survives only with ${voters} up: ` +
+        "see muster machine add",
+    );
+  }
+  // A program that runs nowhere has no risks, which must not read as safety.
+  const effects = [...effectLines(risks), ...outageLines(needed)];
+  if (effects.length === 0) effects.push(survivalLine(app, needed, cluster));
+  return { risks, effects, advice: [...new Set(advice)] };
+}
+
+/** Members with the same effect share a line. The worst comes first. */
+function effectLines(risks: readonly RiskView[]): string[] {
+  const stops = risks.filter(({ effect }) => effect === "stops");
+  const pauses = risks.filter(({ effect }) => effect === "pauses");
+  return Array.from(Map.groupBy([...stops, ...pauses], ({ text }) => text), ([text, alike]) => {
+    const names = alike.map(({ member }) => member.name).sort();
+    return `If ${names.length > 1 ? "one of " : ""}${names.join(", ")} fails: ${text}`;
+  });
+}
+
+function outageLines(needed: readonly NeededProgram[]): string[] {
+  const names = needed.filter(({ members }) =>
+    !members.some(({ state }) => state === "ready" || state === "up" || state === "starting")
+  ).map(({ app, program }) => `${app}/${program}`);
+  return names.length === 0 ? [] : [`No member that is up runs ${names.join(", ")}`];
+}
+
+/** Risks cover only the members that accept deploys, but the quorum may depend on others. */
+function survivalLine(
+  app: string,
+  needed: readonly NeededProgram[],
+  { critical }: ClusterTraits,
+): string {
+  const isCovered = critical.every((id) => needed[0]?.members.some((each) => each.id === id));
+  return `If any one member ${isCovered ? "" : "with --deploys "}fails: ${app} keeps running`;
+}
+
+function adviceFor(needed: NeededProgram, release: ReleaseState, cluster: ClusterTraits): string[] {
+  const { input } = release;
+  const program = input.programs.find(({ plan }) => plan.name === needed.program);
+  const effects = needed.members.flatMap(({ ifFails }) => ifFails ?? []);
+  if (program === undefined || effects.length === 0) return [];
+  if (hasCopies(input.programs)) return effects.includes("stops") ? [copiesAdvice(release)] : [];
+  const title = `${needed.app}/${needed.program}`;
+  const advice = input.holders?.length
+    ? volumeAdvice(release, cluster)
+    : placementAdvice(title, program, release);
+  const { http } = program.plan;
+  if (http && !http.forward && (effects.includes("pauses") || release.standby)) {
+    advice.push(
+      `Give ${title} "domain" or "forward": true in "http", or a move changes its address`,
+    );
+  }
+  return advice;
+}
+
+function copiesAdvice({ application: { name, volumes = {} } }: ReleaseState): string {
+  return Object.values(volumes).some(({ copies = 0 }) => copies >= 3)
+    ? `${name} can fail over only once three copies are ready: see muster volume list ${name}`
+    : `Give the volume of ${name} "copies": 3, or for PostgreSQL run ` +
+      `muster postgres update ${name} --copies 3`;
+}
+
+function volumeAdvice(release: ReleaseState, { isolates, usesEtcd }: ClusterTraits): string[] {
+  const { application: { name }, input, standby } = release;
+  if (usesEtcd) return [`Give the volumes of ${name} a shared "source"`];
+  if (canTakeOver(release)) return [];
+  const lacksMember = holderCandidates(input).length < 2;
+  const hasTags = input.programs.some(({ on }) => Object.keys(on).length > 0);
+  const member = hasTags ? 'a second member that matches "on"' : "a second member with --deploys";
+  if (standby === undefined) {
+    const needs = [...isolates ? [] : ["--isolate"], ...lacksMember ? [member] : []].join(" and ");
+    const line = `Add "standby": true to ${name}, for an asynchronous copy that takes over`;
+    return [needs === "" ? line : `${line}; that needs ${needs}`];
+  }
+  if (lacksMember) return [`The asynchronous standby of ${name} needs ${member}`];
+  const why = standby.state === "ready"
+    ? "its asynchronous standby lacks the release"
+    : standbyText(standby);
+  return [`${name} is not protected now: ${why}. See muster volume list ${name}`];
+}
+
+function placementAdvice(title: string, program: Placeable, { input }: ReleaseState): string[] {
+  if (availableFor(input, program).length > 1) {
+    return program.replicas === 1 ? [`Give ${title} "replicas": 2, if two can run at once`] : [];
+  }
+  return Object.keys(program.on).length > 0
+    ? [`${title} needs a second member that matches its "on", is up and is not drained`]
+    : ["Programs need a second member with --deploys that is up and is not drained"];
+}

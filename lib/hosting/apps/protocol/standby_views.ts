@@ -1,0 +1,54 @@
+/** Reads a `StandbyView` for commands and alerts, so that they all say the same. */
+import { formatAge, isoTime } from "../../../base/core/mod.ts";
+import type { PreviousCopyView, StandbyFailover, StandbyView, VolumeView } from "./volume_views.ts";
+
+const STATES: Readonly<Record<StandbyView["state"], string>> = {
+  "ready": "is ready",
+  "filling": "is being filled, and cannot take over yet",
+  "behind": "is too far behind to take over by itself",
+  "away": "is unreachable",
+  "unplaced": "has no member",
+  "taking-over": "is taking over",
+  "undecided": "waits for a command",
+};
+
+/** A standby's member, state and age, as a clause. */
+export function standbyText({ member, state, ageMs }: StandbyView): string {
+  const place = member === null ? "" : ` on ${member.name}`;
+  const age = ageMs === null ? "" : ` (${formatAge(ageMs)} old)`;
+  return `the asynchronous standby${place} ${STATES[state] ?? `is ${state}`}${age}`;
+}
+
+/** What a failover may have lost, as a sentence. */
+export function failoverText(app: string, { from, to, lostSince }: StandbyFailover): string {
+  return `${app} has failed over from ${from} to its asynchronous standby on ${to}: writes since ` +
+    `${isoTime(lostSince)} may be missing`;
+}
+
+/** The files that the old holder set aside when it returned after the last failover. */
+export interface ReturnedCopy extends PreviousCopyView {
+  /** When it did, in Unix milliseconds. */
+  readonly at: number;
+  /** A sentence that says how to get the missing writes from them. */
+  readonly text: string;
+}
+
+/** Finds those files among a volume's previous copies. */
+export function returnedCopyOf(volume: VolumeView): ReturnedCopy | undefined {
+  const { app, name, standby, previousCopies = [] } = volume;
+  if (standby?.failover === undefined) return undefined;
+  const { from, lostSince } = standby.failover;
+  // Both times are by the old holder's clock.
+  const copy = previousCopies.findLast(({ member, id }) =>
+    member.name === from && timeOfCopyId(id) >= lostSince
+  );
+  if (copy === undefined) return undefined;
+  const text = `${from} may have writes to ${app}/${name} that the asynchronous standby missed: ` +
+    `copy what you need from ${copy.directory} on that host`;
+  return { ...copy, at: timeOfCopyId(copy.id), text };
+}
+
+/** The time in the id of a previous copy, in Unix milliseconds; `NaN` if it is undated. */
+export function timeOfCopyId(id: string): number {
+  return Date.parse(id.replace(/^(\d{4})(..)(..T..)(..)/, "$1-$2-$3:$4:"));
+}

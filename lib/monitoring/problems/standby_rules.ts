@@ -1,0 +1,105 @@
+/** Finds the problems and events of an application's standby: the asynchronous copy of its volumes. */
+import {
+  type AppView,
+  failoverText,
+  returnedCopyOf,
+  standbyText,
+  type StandbyView,
+} from "../../hosting/apps/protocol/mod.ts";
+import { STALE_STANDBY_MS } from "./limits.ts";
+import type { ProblemEvent, Subject } from "./problem.ts";
+import { command, downIds, type Symptom } from "./symptom.ts";
+import { unavailableId, volumeSubject } from "./volume_rules.ts";
+
+type Fault = Omit<Symptom, "sources">;
+
+/** Reports a standby that waits for a command, or that would not take over. */
+export function* standbyFaults(app: AppView, subject: Subject): Iterable<Fault> {
+  // All the volumes share one standby.
+  const volume = app.volumes?.find(({ standby }) => standby);
+  if (volume?.standby === undefined) return;
+  const { standby, standby: { member, state, problem, isPromotable } } = volume;
+  if (isPromotable || state === "undecided") {
+    const node = isPromotable && member ? member.name : "NODE";
+    // It names no cause, because an alert shows only the command of a root cause.
+    yield {
+      code: "STANDBY_NOT_PROMOTED",
+      subject,
+      message: isPromotable
+        ? `${app.name} is down, and ${standbyText(standby)}. Promoting it loses the later writes`
+        : `${app.name} is down until you choose between its volumes and their asynchronous standby`,
+      next: command("volume", "adopt", volumeSubject(volume).name, node),
+      members: volume.copies.filter(({ state }) => state === "away").map(({ member }) =>
+        member.name
+      ),
+    };
+  } else if (isFailing(standby)) {
+    const members = member ? [member.name] : app.members.map(({ name }) => name);
+    const hasFailedRounds = (state === "ready" || state === "filling") && !volume.problem;
+    const text = hasFailedRounds
+      ? `rounds to the asynchronous standby${member ? ` on ${member.name}` : ""} are failing`
+      : standbyText(standby);
+    yield {
+      code: "STANDBY_FAILING",
+      subject,
+      // On a single host, nothing has failed.
+      severity: member === null && app.members.length < 2 ? "advice" : "warning",
+      message: `${app.name}: ${text}`,
+      detail: problem,
+      next: command("volume", "list", app.name),
+      members,
+      possibleCauses: [...downIds(members), unavailableId(volume)],
+    };
+  }
+}
+
+/** A fill is no problem, however long it takes, and nor is a failed round that the next makes up. */
+function isFailing({ state, problem, ageMs }: StandbyView): boolean {
+  if (state === "ready") return problem !== undefined && (ageMs ?? 0) >= STALE_STANDBY_MS;
+  if (state === "filling") return problem !== undefined;
+  return state !== "taking-over";
+}
+
+/** Points to the files of a holder that has returned after a failover, until they are deleted. */
+export function* returnedCopyAdvice({ volumes = [] }: AppView): Iterable<Fault> {
+  for (const volume of volumes) {
+    const copy = returnedCopyOf(volume);
+    if (copy === undefined) continue;
+    const subject = volumeSubject(volume);
+    yield {
+      code: "OLD_FILES_KEPT",
+      subject,
+      message: `${copy.text}, and then delete that copy`,
+      next: command(
+        "volume",
+        "delete",
+        subject.name,
+        "--node",
+        copy.member.name,
+        "--copy",
+        copy.id,
+      ),
+    };
+  }
+}
+
+/** The last failover, and the old holder's return. Lost writes get an alert of their own. */
+export function* standbyEvents(app: AppView, subject: Subject): Iterable<ProblemEvent> {
+  const { name, volumes = [] } = app;
+  const failover = volumes.find(({ standby }) => standby)?.standby?.failover;
+  if (failover === undefined) return;
+  const event = (code: string, about: Subject, at: number, message: string): ProblemEvent => ({
+    id: `${code}:${about.name}:${failover.at}`,
+    code,
+    subject: about,
+    severity: "warning",
+    at,
+    message,
+    next: command("volume", "list", name),
+  });
+  yield event("STANDBY_PROMOTED", subject, failover.at, failoverText(name, failover));
+  for (const volume of volumes) {
+    const copy = returnedCopyOf(volume);
+    if (copy) yield event("HOLDER_RETURNED", volumeSubject(volume), copy.at, copy.text);
+  }
+}
