@@ -80,6 +80,20 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     await shows(page, "web", "holds its volume");
   },
 
+  async "see a standby's age and its last failover"(page, { url }) {
+    const failover = { at: Date.now(), from: MARKUP, to: "ada", lostSince: Date.now() };
+    const standby = { member: null, state: "behind", ageMs: 420_000, pausedMs: 90, failover };
+    await page.route("**/v1/apps/wiki", async (route) => {
+      const json = await (await route.fetch()).json();
+      json.volumes[0].standby = standby;
+      await route.fulfill({ json });
+    });
+    await page.goto(`${url}#apps/wiki/volumes`);
+    await shows(page, "Asynchronous standby", "7m");
+    await shows(page, "Asynchronous standby", `From ${MARKUP} to ada`);
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+  },
+
   async "see the age of a volume's backup"(page, { url }) {
     const volumes = [{ app: "wiki", name: "uploads", backedUpAt: Date.now() - 3.5 * 3_600_000 }];
     const json = { volumes };

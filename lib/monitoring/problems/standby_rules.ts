@@ -66,19 +66,12 @@ export function* returnedCopyAdvice({ volumes = [] }: AppView): Iterable<Fault> 
     const copy = returnedCopyOf(volume);
     if (copy === undefined) continue;
     const subject = volumeSubject(volume);
+    const flags = ["--node", copy.member.name, "--copy", copy.id];
     yield {
       code: "OLD_FILES_KEPT",
       subject,
-      message: `${copy.text}, and then delete that copy`,
-      next: command(
-        "volume",
-        "delete",
-        subject.name,
-        "--node",
-        copy.member.name,
-        "--copy",
-        copy.id,
-      ),
+      message: `${copy.text}. Then run ${command("volume", "delete", subject.name, ...flags)}`,
+      next: command("volume", "list", volume.app),
     };
   }
 }

@@ -253,6 +253,7 @@ Deno.test("muster dev has the secrets, volumes, commands, cron programs and logs
       name: "shop",
       secrets,
       build: show,
+      standby: true,
       volumes: { uploads: { path: "var/uploads" }, db: { path: "db.sqlite3" } },
       programs: {
         app: { command: `${show}; exec sleep 600`, protocol: "none", env: { B: "own" } },

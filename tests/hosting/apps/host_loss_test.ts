@@ -1,6 +1,8 @@
 import { assertEquals } from "@std/assert";
 import type { JsonObject } from "../../../lib/base/core/mod.ts";
-import { assertRun, DeployWorld } from "./deploy_world.ts";
+import { AppPlans } from "../../../lib/hosting/apps/agent/app_plans.ts";
+import { AppRelays } from "../../../lib/hosting/apps/agent/app_relays.ts";
+import { assertRun, DeployWorld, inject } from "./deploy_world.ts";
 import { daemons } from "./placement_world.ts";
 
 const flagsOf = (n: number) => ["--deploys", "--tag", `n=${n}`];
@@ -39,6 +41,16 @@ Deno.test("a deploy says what the loss of a host would do, and what would help",
 });
 
 Deno.test("a new volume goes beside one that its application depends on", async () => {
+  // Simulated members have no proxy, so only the master sees the private ports.
+  using _relays = inject(AppRelays.prototype, "of", () => () => []);
+  using _ports = inject(
+    AppPlans.prototype,
+    "supervised",
+    (supervised) =>
+      function (this: AppPlans, ...given) {
+        return supervised.apply(this, given).map(({ tcp: _tcp, ...plan }) => plan);
+      },
+  );
   using world = await DeployWorld.of([1, 2, 3].map(flagsOf));
   const db = { name: "db", volumes, ...daemons({ main: { tcp: { port: 15432 } } }) };
   const pool = { name: "pool", uses: ["db/main"], ...daemons({ main: { tcp: { port: 16432 } } }) };

@@ -43,7 +43,7 @@ import { APPLICATION_BYTES, IMAGE_DAEMON_START_MS, NOTED_VARIABLES } from "./lim
 import { checkPrivatePorts } from "./private_ports.ts";
 import { releasePath } from "./release_paths.ts";
 import { checkReplicas } from "./replica_rules.ts";
-import { checkStandby, type StandbyOptions } from "./standby_rules.ts";
+import { checkStandby, checkStandbyPlace, type StandbyOptions } from "./standby_rules.ts";
 import { checkVolumes } from "./volume_rules.ts";
 
 /** A validated application file. It is plain JSON, and valid as an application file again. */
@@ -241,6 +241,7 @@ function checkFile(file: unknown): asserts file is ApplicationFile {
   const completed: unknown = isJsonObject(file) && "image" in file && isJsonObject(file["programs"])
     ? { ...file, programs: withImageCommands(file["programs"]) }
     : file;
+  checkStandbyPlace(file);
   checkFields(APPLICATION_FIELDS, completed, inFile, true);
 }
 

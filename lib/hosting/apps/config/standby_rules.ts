@@ -1,4 +1,5 @@
 /** The field `standby`, which keeps a second copy of an application's volumes on another member. */
+import { isJsonObject } from "../../../base/core/mod.ts";
 import { type FieldTable, milliseconds } from "../../workers/configuration/mod.ts";
 import type { VolumeOptions } from "./fields.ts";
 
@@ -56,6 +57,20 @@ export function defaultVolumesOf({ volumes = {} }: StandbyFields = {}): string[]
   return Object.entries(volumes)
     .filter(([, { perMember, source, copies }]) => !perMember && !source && !copies)
     .map(([name]) => name).sort();
+}
+
+/** Explains a `standby` inside a volume or program, in a file that is not validated yet. */
+export function checkStandbyPlace(file: unknown): void {
+  for (const section of ["volumes", "programs"]) {
+    const entries = isJsonObject(file) ? file[section] : undefined;
+    for (const [name, entry] of Object.entries(isJsonObject(entries) ? entries : {})) {
+      if (!isJsonObject(entry) || entry["standby"] === undefined) continue;
+      throw new TypeError(
+        `${section}.${name}.standby belongs at the top level, beside "name": an application's ` +
+          "volumes and programs fail over together",
+      );
+    }
+  }
 }
 
 /** Refuses a standby that would have nothing to copy. */

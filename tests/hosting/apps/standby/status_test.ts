@@ -24,7 +24,6 @@ async function runQuietly(world: StandbyWorld, ...args: string[]): Promise<strin
     assertEquals(await findings(world), []);
   }
   assertRun(await done, 0);
-  console.log((await done).out); //DBG
   return (await done).out;
 }
 
@@ -36,7 +35,7 @@ async function metricsOf(world: StandbyWorld): Promise<string> {
 Deno.test("a standby counts as protection only when ready, and planned work is quiet", async () => {
   using world = await StandbyWorld.start();
   world.write(V1, STANDBY_FILE);
-  assertMatch(await runQuietly(world, "deploy", "/shop"), /shop\/app stops\n.*not protected now/);
+  assertMatch(await runQuietly(world, "deploy", "/shop"), /shop\/app stops\n.*can fail over once/);
   await world.protects(1, 2);
   const pauses = "shop/app fails over after a pause, without the latest writes";
   assertStringIncludes(await runQuietly(world, "deploy", "/shop", "--force"), pauses);
@@ -79,7 +78,6 @@ Deno.test("problems lead from failing rounds to the command that promotes", asyn
   world.process(1).kill();
   machines.fileSystem(2).freeBytes = 2 ** 40;
   await machines.pass(30_000);
-  console.log((await world.run("status")).err); //DBG
   const [waiting] = await findings(world);
   assertEquals([waiting?.code, waiting?.cause], ["STANDBY_NOT_PROMOTED", undefined]);
   await world.succeed("remove", "node1");
@@ -100,7 +98,6 @@ Deno.test("a failover says what may be missing, and where the old holder keeps i
 
   await world.boot(1);
   await world.machines.pass(10_000);
-  console.log((await world.run("status")).err, await world.succeed("volume", "list")); //DBG
   const found = (await findings(world)).filter(({ subject }) => subject.name !== "shop/files");
   assertEquals(found.map(({ code }) => code), [
     "OLD_FILES_KEPT",
@@ -109,6 +106,6 @@ Deno.test("a failover says what may be missing, and where the old holder keeps i
   ]);
   const [kept] = found as [Finding];
   assertStringIncludes(kept.message, "from /data1/volumes/shop/db.previous-");
-  await world.succeed(...kept.next.split(" ").slice(1));
+  await world.succeed(...kept.message.split("Then run muster ")[1]!.split(" "));
   assert((await findings(world)).every(({ id }) => id !== kept.id));
 });

@@ -116,6 +116,9 @@ function volumeAdvice(release: ReleaseState, { isolates, usesEtcd }: ClusterTrai
     return [needs === "" ? line : `${line}; that needs ${needs}`];
   }
   if (lacksMember) return [`The asynchronous standby of ${name} needs ${member}`];
+  if (standby.state === "filling" && standby.problem === undefined) {
+    return [`${name} can fail over once muster status shows its asynchronous standby as ready`];
+  }
   const why = standby.state === "ready"
     ? "its asynchronous standby lacks the release"
     : standbyText(standby);

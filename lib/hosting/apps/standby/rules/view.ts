@@ -42,7 +42,10 @@ function stateOf(standby: StandbyRecord, observed: StandbyObserved): StandbyView
   if (member === undefined) return observed.candidates().length > 0 ? "filling" : "unplaced";
   if (!observed.host(member.id).isPresent) return "away";
   if (isEligible) return "ready";
-  return hasRound && migration === undefined ? "behind" : "filling";
+  // After a handover, the old holder's files count as a round, but the new holder has sent none.
+  const isJustHandedOver = standby.handedOverAt !== undefined && !hasHolderFailed(observed) &&
+    confirmedRound(standby, observed.report) === undefined;
+  return hasRound && migration === undefined && !isJustHandedOver ? "behind" : "filling";
 }
 
 function problemOf(
