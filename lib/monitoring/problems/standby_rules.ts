@@ -1,4 +1,6 @@
-/** Finds the problems and events of an application's standby: the asynchronous copy of its volumes. */
+/**
+ * Finds the problems and events of an application's standby: the asynchronous copy of its volumes.
+ */
 import {
   type AppView,
   failoverText,
@@ -53,7 +55,9 @@ export function* standbyFaults(app: AppView, subject: Subject): Iterable<Fault> 
   }
 }
 
-/** A fill is no problem, however long it takes, and nor is a failed round that the next makes up. */
+/**
+ * A fill is no problem, however long it takes, and nor is a failed round that the next makes up.
+ */
 function isFailing({ state, problem, ageMs }: StandbyView): boolean {
   if (state === "ready") return problem !== undefined && (ageMs ?? 0) >= STALE_STANDBY_MS;
   if (state === "filling") return problem !== undefined;

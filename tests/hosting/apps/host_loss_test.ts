@@ -48,7 +48,10 @@ Deno.test("a new volume goes beside one that its application depends on", async 
     "supervised",
     (supervised) =>
       function (this: AppPlans, ...given) {
-        return supervised.apply(this, given).map(({ tcp: _tcp, ...plan }) => plan);
+        return supervised.apply(this, given).map(({ tcp: _tcp, ...plan }) => {
+          const { checkRestartMs: _check, ...supervision } = plan.supervision;
+          return { ...plan, supervision };
+        });
       },
   );
   using world = await DeployWorld.of([1, 2, 3].map(flagsOf));

@@ -95,6 +95,14 @@ const FIRING: Record<string, Scenario> = {
   ReleaseBehind: { apps: [{ members: [{ ...ADA, state: "behind", problem: OUTPUT }] }] },
   ReplicasMissing: { apps: [{ placement: [{ program: "web", wanted: 2, missing: 1 }] }] },
   NoPrimary: { apps: [{ volumes: [{ ...DATA, problem: OUTPUT, replication: ONE_COPY_READY }] }] },
+  StandbyNotReady: {
+    apps: [{
+      volumes: [{
+        ...DATA,
+        standby: { member: ADA, state: "behind", ageMs: 400_000, problem: OUTPUT },
+      }],
+    }],
+  },
   CopyMissing: { apps: [{ volumes: [{ ...DATA, replication: ONE_COPY_READY }] }] },
   SinglePointOfFailure: {
     apps: [{ members: [ADA, ADA], risks: [{ ...ADA, member: ADA, effect: "stops", uses: [] }] }],

@@ -1,5 +1,6 @@
 import {
   failoverText,
+  type StandbyFailover,
   standbyText,
   type VolumeCopyView,
   type VolumeList,
@@ -110,6 +111,10 @@ const moveCommand: Command = {
       ? await session.ask({ op: "volumes", app })
       : await afterMove(run, started);
     const view = viewIn(list, args);
+    const failover = failoverBetween(viewIn(started, args), view);
+    if (failover !== undefined) {
+      throw new ClusterError("FAILED", `The move was interrupted. ${failoverText(app, failover)}`);
+    }
     if (!holdersOf(view).some(({ id }) => id === target)) {
       const why = view?.moveFailure ?? view?.replication?.warnings[0] ??
         "another command has changed the volume";
@@ -214,8 +219,8 @@ const adoptCommand: Command = {
       throw new ClusterError("FAILED", `${title} is unchanged: ${view.moveFailure}`);
     }
     if (isPromoted) {
-      const failover = view?.standby?.failover;
-      if (failover === undefined || failover.at === standby.failover?.at) {
+      const failover = failoverBetween(viewIn(started, args), view);
+      if (failover === undefined) {
         const reason = `The standby was not promoted: see muster volume list ${app}`;
         throw new ClusterError("FAILED", reason);
       }
@@ -333,6 +338,12 @@ function isSettling({ standby, copies }: VolumeView): boolean {
     copies.some(({ member, state }) =>
       state === "missing" || (state === "old" && member.id === standby.member?.id)
     );
+}
+
+/** The standby's failover, if it happened between two views. */
+function failoverBetween(before?: VolumeView, after?: VolumeView): StandbyFailover | undefined {
+  const failover = after?.standby?.failover;
+  return failover?.at === before?.standby?.failover?.at ? undefined : failover;
 }
 
 function holdersOf(view: VolumeView | undefined): VolumeCopyView["member"][] {

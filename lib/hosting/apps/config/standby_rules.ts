@@ -1,7 +1,6 @@
 /** The field `standby`, which keeps a second copy of an application's volumes on another member. */
 import { isJsonObject } from "../../../base/core/mod.ts";
 import { type FieldTable, milliseconds } from "../../workers/configuration/mod.ts";
-import type { VolumeOptions } from "./fields.ts";
 
 /** The long form of `standby`. */
 export interface StandbyOptions {
@@ -16,7 +15,17 @@ export interface StandbyOptions {
 /** The fields of an application that decide on its standby. */
 export interface StandbyFields {
   /** The volumes, by name. */
-  readonly volumes?: Readonly<Record<string, VolumeOptions>>;
+  readonly volumes?: Readonly<
+    Record<
+      string,
+      {
+        readonly perMember?: boolean;
+        readonly source?: string;
+        readonly copies?: number;
+        readonly path: string;
+      }
+    >
+  >;
   /** As it was written. */
   readonly standby?: boolean | Partial<StandbyOptions>;
 }
@@ -39,7 +48,8 @@ export const STANDBY_FIELDS: FieldTable<Partial<StandbyOptions>> = {
     default: DEFAULTS.maxLossMs,
   },
   pauseMs: {
-    ...milliseconds(10, 10_000),
+    // Stopping the processes alone can take 40 ms.
+    ...milliseconds(100, 10_000),
     description: "The longest time for which the programs are paused to copy changing files.",
     default: DEFAULTS.pauseMs,
   },

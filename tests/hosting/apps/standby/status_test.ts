@@ -109,3 +109,15 @@ Deno.test("a failover says what may be missing, and where the old holder keeps i
   await world.succeed(...kept.message.split("Then run muster ")[1]!.split(" "));
   assert((await findings(world)).every(({ id }) => id !== kept.id));
 });
+
+Deno.test("a move that ends in a failover fails, and says what may be missing", async () => {
+  using world = await StandbyWorld.start();
+  assertRun(await world.deploy(V1, { ...STANDBY_FILE, standby: { afterMs: 20_000 } }), 0);
+  await world.protects(1, 2);
+  await world.succeed("transfer", "node3");
+  await world.machines.pass(5_000);
+  const move = world.start(["volume", "move", "shop/db", "node2"]);
+  await world.until(() => world.record?.standby?.handover?.step === "stop", () => "no handover");
+  world.process(1).silence();
+  assertRun(await world.machines.until(move.done), 1, "may be missing");
+});

@@ -83,7 +83,8 @@ function pauseText({ programs, release }: Assessed, program: string, isOne: bool
   if (release?.standby !== undefined) {
     const { member, ageMs } = release.standby;
     const age = ageMs === null ? "" : `, now ${formatAge(ageMs)} old`;
-    return `${failsOver}, without the latest writes (asynchronous standby on ${member?.name}${age})`;
+    return `${failsOver}, without the latest writes ` +
+      `(asynchronous standby on ${member?.name}${age})`;
   }
   const hasCopies = programs.some((each) => each.program === program && each.mode === "copies");
   return hasCopies ? failsOver : `${isOne ? "is" : "are"} rescheduled after a pause`;
