@@ -47,7 +47,7 @@ export interface Part {
   /** Called before a leave, to hand over, release and finish work. */
   drain?(signal: AbortSignal): void | Promise<void>;
   /** The leaving node's programs have stopped: pass on what they wrote, while time is left. */
-  flush?(): Promise<void> | undefined;
+  afterPrograms?(): Promise<void> | undefined;
   /** Called at shutdown, in reverse start order. */
   stop?(reason: string): void | Promise<void>;
   /** Called when a connection ends. */

@@ -52,7 +52,7 @@ export interface LeaveParts {
   /** Its vote. */
   readonly consensus: Pick<Leadership, "departures" | "restart">;
   /** Optional components above these, which drain first. */
-  readonly more: readonly Pick<Part, "drain" | "flush">[];
+  readonly more: readonly Pick<Part, "drain" | "afterPrograms">[];
   /** Its membership. */
   readonly membership: Pick<MembershipService, "step">;
 }
@@ -173,7 +173,7 @@ export class Leave {
     if (this.#isLenient) this.#startedAt = Math.max(this.#startedAt, this.#now() - 0.8 * DRAIN_MS);
     const sending = this.#below.pubsub?.drain();
     if (sending !== undefined) await this.#until(this.#startedAt + 0.9 * this.#boundMs, sending);
-    for (const flushing of more.flatMap((part) => part.flush?.() ?? [])) {
+    for (const flushing of more.flatMap((part) => part.afterPrograms?.() ?? [])) {
       await this.#until(this.#startedAt + 0.9 * this.#boundMs, flushing);
     }
     const restUntil = Math.max(this.#startedAt + this.#boundMs, this.#now() + DRAIN_REST_MS);

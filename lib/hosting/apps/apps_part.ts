@@ -247,7 +247,7 @@ export class Apps implements Part {
       },
       joined: () => this.#accepting?.joined(),
       drain: () => this.#accepting?.cron.drain(),
-      flush: () => this.#accepting?.standbys.flush(),
+      afterPrograms: () => this.#accepting?.standbys.flush(),
       stop: () => this.#accepting?.stop(),
       status: () => this.#accepting?.readiness() ?? { unstarted: [] },
       metrics: (): Iterable<Metric> => this.#accepting?.metrics() ?? [],
