@@ -128,7 +128,8 @@ test("a terminal and its jobs do not notice a pause", async (machine) => {
   const brief = await machine.start("echo up; read -r _; exit 7", { window });
   await brief.prints("up");
   await brief.type("\n");
-  await pauseOnce(machine);
+  // The pause may not count, since the node kills what is left of a command that has exited.
+  await (await machine.fence.pause(HOUR_MS)).resume();
   assertEquals((await brief.ended).code, 7);
 });
 

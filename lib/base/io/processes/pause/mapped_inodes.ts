@@ -4,7 +4,11 @@ import { readTrees, type SandboxGroup, type TreeProcess } from "./process_trees.
 
 /** Milliseconds for reading the maps. It takes a few, unless a process hangs on its disk. */
 const MAPS_MS: Millis = 30_000;
-/** A shared, writable mapping in proc_pid_maps(5), up to its inode number. */
+/**
+ * A shared, writable mapping in proc_pid_maps(5), up to its inode number. Read-only mappings are
+ * left out, even if `mprotect` could make them writable: SQLite and LMDB map whole databases that
+ * way, and those would be read again for every copy.
+ */
 const SHARED_WRITABLE = "^[^ ]+ .w.s [^ ]+ [^ ]+ [0-9]+";
 
 /** See `ProcessFence.mappedInodes`. */
@@ -32,12 +36,14 @@ export async function mappedInodes(
  * we can also read the maps of one that has made itself non-dumpable.
  */
 export async function readMaps(
-  shell: PauseShell,
+  shell: Pick<PauseShell, "run">,
   processes: readonly TreeProcess[],
 ): Promise<Set<string>> {
-  // A process's own file is empty once its first thread has ended.
-  const files = processes
-    .flatMap(({ pid, threads: [first] }) => first ? `/proc/${pid}/task/${first.id}/maps` : []);
+  const files = processes.flatMap(({ pid, threads }) => {
+    // Other threads may end at any moment. But if the main thread has ended, its file is empty.
+    const thread = threads.find(({ id }) => id === pid) ?? threads[0];
+    return thread === undefined ? [] : `/proc/${pid}/task/${thread.id}/maps`;
+  });
   if (files.length === 0) return new Set();
   const text = await shell.run(
     `grep -ahoE '${SHARED_WRITABLE}' ${files.join(" ")} 2>&1; [ $? -le 2 ] || echo grep: killed`,

@@ -71,7 +71,8 @@ export class Pause implements ProcessPause {
       );
       const isUnchanged = areSame(trees, previous);
       if (running.length === 0 && isUnchanged) return trees;
-      // The sandbox's own processes ignore stopped children, so those need not wait for them.
+      // A child is stopped only after its parent, unless that is one of our wrappers, which do not
+      // react to a stopped child.
       const watchful = new Set(running.map(({ pid }) => pid)).difference(wrappers);
       await this.#stop(
         running.filter(({ pid, parent }) => !terminalShells.has(pid) && !watchful.has(parent)),

@@ -7,9 +7,13 @@ const PRINT_END = "printf '\\0'";
 const RESUMED = "resumed";
 
 /**
- * `serve` runs each line that it reads. It names a process to `resume` before it stops it, and
- * `resume` acts when `serve` has ended, for whatever reason. So no stop can follow the SIGCONT.
- * The timer ends `serve` after $1 seconds. Two empty replies say that both are armed.
+ * Three jobs in one process group:
+ *
+ * - `serve` runs each line that we send. It pipes a process's id to `resume` before stopping it.
+ * - `resume` sends SIGCONT once `serve` has ended, for whatever reason, so no SIGSTOP can follow.
+ * - The timer ends `serve` after $1 seconds, or as soon as its `sleep` is killed.
+ *
+ * The first two replies are empty, and tell us that `resume` and the timer have started.
  */
 const SCRIPT = `exec 4>&1 5<&0
 stop() { for id do echo "$id" >&3 && kill -s STOP "$id"; done; }
