@@ -1,6 +1,5 @@
-import { ClusterError, type ErrorCode } from "./errors.ts";
+import { ClusterError } from "./errors.ts";
 import type { Millis } from "./machine.ts";
-import { isInDoubt } from "./doubt.ts";
 
 /** Milliseconds that a last attempt is left, at most: even a busy machine answers in that time. */
 const LAST_ATTEMPT_MS: Millis = 500;
@@ -35,17 +34,16 @@ export class RetryDeadline {
   }
 
   /**
-   * What to throw for the last attempt. If that began late and timed out, the error before it says
-   * more. The details remain the timeout's, since a refusal covers only its own attempt.
+   * What to throw for the last attempt. If that began late and timed out, it gets the previous
+   * error's message. It stays a `TIMEOUT`, because it may have taken effect, and some callers see
+   * only the code: `tpenqueue` must fail with `TPETIME`.
    */
   explain(error: unknown, startedAt: Millis, previous: unknown): unknown {
     const isTimeout = error instanceof ClusterError && error.code === "TIMEOUT";
     const wasShort = this.at - startedAt < FAIR_CHANCE_FACTOR * this.#reserveMs;
     if (!isTimeout || !wasShort || !(previous instanceof ClusterError)) return error;
-    // Without `outcome: "unknown"`, the code of a refusal would claim that nothing was done.
-    const code = isInDoubt(error) ? previous.code as ErrorCode : "TIMEOUT";
     const { retryable, details } = error;
     const options = { cause: error, retryable, ...details && { details } };
-    return new ClusterError(code, previous.message, options);
+    return new ClusterError("TIMEOUT", previous.message, options);
   }
 }

@@ -172,11 +172,11 @@ Deno.test("no attempt starts just before the deadline, however late the timers a
   }
 });
 
-Deno.test("a last attempt that runs out of time hides neither the error nor the doubt", async () => {
+Deno.test("a last attempt that runs out of time is a TIMEOUT with the earlier message", async () => {
   const silentFrom = (at: number) => (now: number) => now < at ? 1 : Infinity;
   const { details } = OUTCOME_UNKNOWN;
   const late = await refusedUntilDeadline(silentFrom(4_000));
-  assertEquals(late, { code: "NOT_READY", message: "old", details });
+  assertEquals(late, { code: "TIMEOUT", message: "old", details });
   const unmarked = await refusedUntilDeadline(silentFrom(4_000), { isSent: false });
   assertEquals(unmarked, { code: "TIMEOUT", message: "old", details: undefined });
   const early = await refusedUntilDeadline(silentFrom(1_000));

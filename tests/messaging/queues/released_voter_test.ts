@@ -28,7 +28,9 @@ Deno.test({
     const putRole = () => security({ op: "role-put", name: "producer", rules: ["enqueue:mail"] });
     const assertNotReady = async (...requests: Promise<unknown>[]) => {
       for (const { code, message } of await Promise.all(requests.map(failureOf))) {
-        assertEquals(code, "NOT_READY", message);
+        // On a busy machine the last attempt can time out. It then has the refusal's message.
+        if (code === "TIMEOUT") assertMatch(message, /older version/);
+        else assertEquals(code, "NOT_READY", message);
         assertMatch(message, /\bold\b/);
       }
     };

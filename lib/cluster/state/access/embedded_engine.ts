@@ -6,7 +6,6 @@ import {
   type Millis,
   type NodeId,
   onAbort,
-  RetryDeadline,
   sleep,
   WATCH_POLL_MS,
 } from "../../../base/core/mod.ts";
@@ -239,7 +238,6 @@ export class EmbeddedEngine implements StateEngine {
     const isStale = !isWrite(request) && request.stale === true;
     let failedReplicas = 0;
     let leaderlessSince = clock.now();
-    let refusal: unknown;
     while (true) {
       if (route.isStopped) {
         const why = route.whyStopped ?? "This node is leaving the cluster";
@@ -249,15 +247,13 @@ export class EmbeddedEngine implements StateEngine {
       const node = isStale ? replicaOf(route, failedReplicas) : route.leader;
       const triedAt = clock.now();
       let failure: unknown;
-      const giveUpAt = Math.min(leaderlessSince + LEADER_WAIT_MS, caller.at);
-      const deadline = new RetryDeadline(leaderlessSince, giveUpAt);
-      if (refusal !== undefined && deadline.isTooLate(triedAt)) throw this.#noLeaderError(refusal);
       if (node !== undefined) {
+        const leftMs = Math.min(leaderlessSince + LEADER_WAIT_MS, caller.at) - triedAt;
         try {
-          return await this.#try(node, request, tryMs(request, giveUpAt - triedAt), caller);
+          return await this.#try(node, request, tryMs(request, leftMs), caller);
         } catch (error) {
           if (!(error instanceof ClusterError) || !error.retryable) throw error;
-          failure = deadline.explain(error, triedAt, refusal);
+          failure = error;
           if (isStale) failedReplicas++;
           else {
             if (isWrite(request) && mayBeDone(error)) doubt.isUnknown = true;
@@ -274,7 +270,6 @@ export class EmbeddedEngine implements StateEngine {
       const isLate = waitedMs >= LEADER_WAIT_MS;
       if (isHopeless || (isLate && !isSilence(failure))) throw this.#noLeaderError(failure);
       if (isLate || caller.isOver) throw this.#timeoutError(caller, failure);
-      refusal = isRefused(failure) ? failure : undefined;
       await this.#pause(caller.signal);
     }
   }
@@ -327,8 +322,10 @@ export class EmbeddedEngine implements StateEngine {
 
   /** `NO_QUORUM` if no leader is known or it has no majority, otherwise `TIMEOUT`. */
   #timeoutError({ since }: CallerDeadline, failure: unknown): ClusterError {
+    const isRefused = isNotReady(failure) ||
+      (failure instanceof ClusterError && failure.code === "NO_QUORUM");
     const isLeaderless = this.#route.leader === undefined || this.#route.isMajorityDead;
-    return isRefused(failure) || isLeaderless
+    return isRefused || isLeaderless
       ? this.#noLeaderError(failure)
       : this.#route.unheardError?.(since, failure) ?? leaderIsSlow(failure);
   }
@@ -347,10 +344,6 @@ function replicaOf(route: StateRoute, failed: number): NodeId | undefined {
 /** Whether the attempt timed out: the node may be alive but slow. */
 function isSilence(failure: unknown): boolean {
   return failure instanceof ClusterError && failure.code === "TIMEOUT";
-}
-
-function isRefused(failure: unknown): boolean {
-  return isNotReady(failure) || (failure instanceof ClusterError && failure.code === "NO_QUORUM");
 }
 
 function isNotReady(failure: unknown): failure is ClusterError {

@@ -259,7 +259,7 @@ async function askAgain<Answer>(
   };
   return await retry(clock, once, {
     pauseMs: LEASE_RETRY_MS,
-    deadline: giveUpAt,
+    giveUpAt,
     signals: [giveUp],
     shouldRetry,
   });

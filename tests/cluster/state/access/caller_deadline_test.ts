@@ -133,8 +133,7 @@ Deno.test("while most voters are dead, requests fail sooner than an election tak
       living,
       kvClientOf(engineOf(living, () => master, serve)).get("a"),
     );
-    // A refused request is not sent again just before the end.
-    assertEquals(late.at >= 0.95 * LEADER_WAIT_MS, true, `${late.at}`);
+    assertEquals(late.at >= LEADER_WAIT_MS, true, `${late.at}`);
   }
 });
 

@@ -91,6 +91,16 @@ Deno.test("without a leader, a failed acquire does not wait for cleanup", async 
   }
 });
 
+Deno.test("a lock is acquired if the quorum returns shortly before the timeout", async () => {
+  const { state, result } = await ask({ timeoutMs: 5_000 });
+  state.clock.advance(4_600);
+  await state.answer(new ClusterError("NO_QUORUM", "not now"));
+  state.clock.advance(4_700);
+  await turn();
+  await state.answer(HELD);
+  assertEquals([result.code, result.lock?.token], [undefined, 9]);
+});
+
 Deno.test("retryable errors are retried until the deadline, and others are not", async () => {
   const table: [
     code: "NO_QUORUM" | "SHUTTING_DOWN" | "BAD_REQUEST",
