@@ -27,6 +27,7 @@ const HTTPS = [...LAB, "pebble", "curl", "openssl"];
 const AIOSMTPD = "/usr/lib/python3/dist-packages/aiosmtpd";
 const BANK = [...LAB, "go", "postgresql", "mariadb-install-db", "SQL drivers"];
 const XATMI = [...BANK, "cc", "make", "pkg-config", "ecpg", "/usr/include/db.h"];
+const STORES = ["git", "redis-server", "/usr/sbin/mariadbd", "SQL drivers"];
 const CLIENTS = ["curl", "openssl", "pgrep", "ssh-keygen"];
 const SERVERS = [...LAB, ...CLIENTS, "releases", "debootstrap", "nsenter", "npm", "npx"];
 const REAL_APPS = [...LAB, ...CLIENTS, "git", "apt-get", "micromamba", "npm"];
@@ -180,6 +181,11 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     script: "postgres.ts",
     needs: [...LAB, "bwrap", "postgresql", "patroni", "restic", "mkfs.ext4"],
     short: ["--only switchover,session-settings,cut-primary-master,without-synchronous-mode"],
+  },
+  standby: {
+    script: "standby.ts",
+    needs: [...LAB, ...STORES, "bwrap", "mkfs.ext4", "/usr/bin/restic", "/usr/bin/rsync"],
+    short: ["--short"],
   },
   deploy: {
     script: "deploy.ts",

@@ -1,0 +1,47 @@
+/** The application of the standby proof: MariaDB, Redis and `writer.py`, in a sandbox each. */
+
+export const APP = "ledger";
+/** Only `notes` is backed up and restored, so the stores in the others stay comparable. */
+export const VOLUMES = ["databases", "files", "notes"] as const;
+/** Long enough to inject a fault during a pause, on a busy machine. */
+export const PAUSE_MS = 5_000;
+/** The note in the backup. */
+export const FIRST_NOTE = "first";
+
+const MARIADB = "mkdir -p databases/mariadb/ledger && exec /usr/sbin/mariadbd --no-defaults " +
+  "--datadir=$PWD/databases/mariadb --socket=/tmp/socket --pid-file=/tmp/pid --tmpdir=/tmp " +
+  "--bind-address=127.0.0.1 --skip-grant-tables --skip-name-resolve --innodb-log-file-size=4M " +
+  "--innodb-buffer-pool-size=16M --innodb-data-file-path=ibdata1:6M:autoextend " +
+  "--innodb-autoextend-increment=1 --innodb-stats-persistent=0 " +
+  "--innodb-temp-data-file-path=ibtmp1:3M:autoextend";
+const REDIS = "exec redis-server --bind 127.0.0.1 --dir databases --save '' --appendonly yes " +
+  "--appendfsync always --auto-aof-rewrite-min-size 8kb";
+const MIGRATE = `[ -e notes/note ] || printf ${FIRST_NOTE} > notes/note
+  echo $SCHEMA > files/schema.new && /usr/local/bin/gate migrate && mv files/schema.new files/schema`;
+
+/** The files of a release. Its writer refuses volumes that have not been migrated to `schema`. */
+export function releaseFiles(schema: number, migrates: boolean): Record<string, string> {
+  const daemon = { protocol: "none", replace: "stop-first", minHealthyMs: 0 };
+  const source = (name: string): string => Deno.readTextFileSync(new URL(name, import.meta.url));
+  const services = {
+    name: APP,
+    standby: { afterMs: 20_000, pauseMs: PAUSE_MS },
+    env: { SCHEMA: String(schema), BUILD: crypto.randomUUID() },
+    ...migrates && { migrate: MIGRATE },
+    volumes: {
+      databases: { path: "databases", backup: false },
+      files: { path: "files", backup: false },
+      notes: { path: "notes" },
+    },
+    programs: {
+      mariadb: { ...daemon, command: MARIADB },
+      redis: { ...daemon, command: REDIS },
+      writer: { ...daemon, command: ["/usr/bin/python3", "-B", "writer.py"] },
+    },
+  };
+  return {
+    "services.json": JSON.stringify(services),
+    "stores.py": source("stores.py"),
+    "writer.py": source("writer.py"),
+  };
+}
