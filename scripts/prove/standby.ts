@@ -11,11 +11,13 @@
  * The scenario `control` turns the pause off, and must find a corrupt copy. A host that is killed
  * keeps its page cache, so this tests no fsync.
  *
- *     deno run -A scripts/prove/standby.ts [--short | --only NAME,…] [--seed N] [--shard I/N] [--list]
+ *     deno run -A scripts/prove/standby.ts [--short | --only NAME,…] [--seed N] [--shard I/N]
+ *       [--list] [--verbose]
  *
  * By default it runs `standby/scenarios.ts` and a seeded sample of `standby/matrix.ts`. A name may
  * contain `*`, and `--list` only prints the selection. After a failure it saves the logs, and goes
- * on with a new cluster. It exits with 1 if a scenario fails, or does not hit its step in two tries.
+ * on with a new cluster. It exits with 1 if a scenario fails, or does not hit its step in two
+ * tries.
  *
  * It needs root, and Debian's bubblewrap, rsync, restic, Git, Redis, MariaDB and PyMySQL.
  *
@@ -47,7 +49,10 @@ const SHORT = [
   CONTROL,
 ];
 
-const flags = parseArgs(Deno.args, { string: ["only", "shard"], boolean: ["short", "list"] });
+const flags = parseArgs(Deno.args, {
+  string: ["only", "shard"],
+  boolean: ["short", "list", "verbose"],
+});
 const seed = flagNumber("seed", 1);
 const names = shardOf(selectNames());
 if (flags["list"]) {
@@ -87,6 +92,7 @@ async function attempt(name: string): Promise<Result> {
   try {
     if (lab === undefined) {
       lab = new StandbyLab(network, name === CONTROL ? await withoutPause(main) : main);
+      lab.isVerbose = Boolean(flags["verbose"]);
       await lab.create();
     }
     lab.log(`scenario ${name}`);

@@ -25,7 +25,8 @@ export function releaseFiles(schema: number, migrates: boolean): Record<string, 
   const source = (name: string): string => Deno.readTextFileSync(new URL(name, import.meta.url));
   const services = {
     name: APP,
-    standby: { afterMs: 20_000, pauseMs: PAUSE_MS },
+    // On a busy machine, a third of `maxLossMs` is the time between rounds.
+    standby: { afterMs: 20_000, maxLossMs: 60_000, pauseMs: PAUSE_MS },
     env: { SCHEMA: String(schema), BUILD: crypto.randomUUID() },
     ...migrates && { migrate: MIGRATE },
     volumes: {

@@ -45,7 +45,9 @@ function checkFilesKept(lab: StandbyLab, oldHolder: string): Promise<void> {
   );
 }
 
-/** Only a failover may lose writes. It must have announced them, and the old holder must have them. */
+/**
+ * Only a failover may lose writes. It must have announced them, and the old holder must have them.
+ */
 function checkLoss(lab: StandbyLab, lost: Write[], failovers: readonly StandbyFailover[]): void {
   for (const { host, at, number } of lost) {
     assert(

@@ -30,6 +30,8 @@ export class StandbyLab implements AsyncDisposable {
   readonly hosts: IsolatedHost[] = [];
   /** What else to print about the current scenario. */
   readonly remarks: string[] = [];
+  /** Whether it prints its timeline. */
+  isVerbose = false;
   observer!: Observer;
   readonly #network: NetworkLab;
   readonly #main: string;
@@ -73,6 +75,7 @@ export class StandbyLab implements AsyncDisposable {
   /** Adds a line to the timeline, which a failure saves. */
   log(line: string): void {
     this.#timeline.push(`${new Date().toISOString()} ${line}`);
+    if (this.isVerbose) console.error(this.#timeline.at(-1));
   }
 
   /** Runs a shell command on the laptop, which must succeed. */
@@ -138,7 +141,9 @@ export class StandbyLab implements AsyncDisposable {
     });
   }
 
-  /** Waits until the application writes, and its standby is ready with a round from after `since`. */
+  /**
+   * Waits until the application writes, and its standby is ready with a round from after `since`.
+   */
   async settled(since: number): Promise<Roles> {
     const calledAt = Date.now();
     await untilHealthy(this.#laptop);

@@ -4,7 +4,7 @@ import { assert, assertEquals } from "@std/assert";
 import { typeOn } from "../support/host_nodes.ts";
 import type { IsolatedHost } from "../support/isolated_host.ts";
 import { APP, PAUSE_MS } from "./application.ts";
-import { ABSENCE_MS, type Fault, inject } from "./faults.ts";
+import { ABSENCE_MS, type Fault, inject, untilOutcome } from "./faults.ts";
 import { holdAt } from "./gates.ts";
 import type { Roles, Scenario, StandbyLab } from "./lab.ts";
 import { PAUSE_SHELLS, processesOf, signalAll } from "./processes.ts";
@@ -66,7 +66,9 @@ export const SCENARIOS: Record<string, Scenario> = {
     await boot();
   },
 
-  /** The standby is killed in mid-transfer, and is promoted before any round can repair its copy. */
+  /**
+   * The standby is killed in mid-transfer, and is promoted before any round can repair its copy.
+   */
   async "half-round-promoted"(lab, roles) {
     await lab.makeMaster(roles.third);
     const release = await ROUND_STEPS.send(lab, roles);
@@ -75,6 +77,20 @@ export const SCENARIOS: Record<string, Scenario> = {
     release();
     await lab.nodes.powerOn(roles.standby);
     await failOver(lab, roles.holder);
+    await heal();
+  },
+
+  /** A standby that is older than `maxLossMs` is promoted only by a command. */
+  async "behind-adopted"(lab, { holder, standby, third }) {
+    await lab.makeMaster(third);
+    const release = await holdAt(standby, "send");
+    await lab.until("the standby is behind", () => lab.observer.standby?.state === "behind");
+    const heal = await inject(lab, "cut", holder);
+    release();
+    await untilOutcome(lab);
+    assertEquals(lab.observer.standby?.state, "behind");
+    await lab.run(`muster volume adopt ${APP}/files ${standby.name}`);
+    await lab.untilWrite(holder);
     await heal();
   },
 
