@@ -173,11 +173,17 @@ export interface StandbyRecord {
   /** While it is set, no lease is granted. */
   readonly takeover?: "automatic" | "commanded" | undefined;
   /** A planned promotion. In `prepare` the programs still run, and in `stop` none may start. */
-  readonly handover?:
-    | { readonly step: "prepare" | "stop"; readonly cause: "drain" | "move" }
-    | undefined;
-  /** When `member` handed over, in Unix milliseconds. Its own files then serve as a first round. */
-  readonly handedOverAt?: number | undefined;
+  readonly handover?: {
+    readonly step: "prepare" | "stop";
+    readonly cause: "drain" | "move";
+    /** The standby that the target has replaced, if the target was a third member. */
+    readonly displaced?: NamedMember | undefined;
+  } | undefined;
+  /**
+   * Set if `member` is the former holder, whose own files serve as a first round: when it handed
+   * over, in Unix milliseconds, and the number of its last round.
+   */
+  readonly handedOver?: { readonly at: number; readonly round: number } | undefined;
   /** Why the last handover or commanded takeover failed. */
   readonly failure?: string | undefined;
   /** Set after the cluster's state has gone back, and so may have lost a promotion. */

@@ -15,12 +15,12 @@ import type { MemberProgress, RolloutMember, RolloutStep } from "../protocol/mod
 import {
   afterFailure,
   type AppRecord,
-  holdersOf,
   type Release,
   releaseOf,
   type Rollout,
   rolloutOf,
 } from "../records.ts";
+import { obstacleToEndingStandby, obstacleToGoingLive } from "./standby.ts";
 import { type AppReport, type Outcome, strayTask, taskKey } from "./assignments.ts";
 import { copiesTurn, withStaggeredRevert } from "./copies.ts";
 import { groupObstacle, type GroupsObserved, namingUntried } from "./groups.ts";
@@ -345,6 +345,8 @@ function afterInstall(record: AppRecord, rollout: Rollout, observed: Observed): 
     isTrusted && state === "installed" && observed.member(id)?.isPresent === true
   );
   if (ready.length === 0) return fail(rollout, "No member that has installed the release is up");
+  const unsafe = obstacleToEndingStandby(record, rollout, ready);
+  if (unsafe !== undefined) return fail(rollout, unsafe);
   const hook = releaseOf(record, rollout.to)?.application.migrate;
   if (rollout.kind !== "deploy" || hook === undefined) return { ...rollout, step: "declare" };
   const able = ready.filter(({ id }) => rollout.migrateOn?.includes(id) ?? true);
@@ -381,23 +383,12 @@ function switchNext(record: AppRecord, rollout: Rollout, observed: Observed): Ap
     const failed = { ...member, state: "failed", problem } as const;
     return replace(record, { ...rollout, members: members.with(members.indexOf(member), failed) });
   }
-  const absent = next === undefined ? absentHolder(record, rollout) : undefined;
-  if (absent !== undefined) {
-    const message = `${absent} has the volumes, and was not up to switch to the release`;
-    return replace(record, fail(rollout, message));
-  }
+  const unsafe = next === undefined ? obstacleToGoingLive(record, rollout) : undefined;
+  if (unsafe !== undefined) return replace(record, fail(rollout, unsafe));
   if (next === undefined) {
     return end(record, { ...rollout, members: namingUntried(record, rollout, observed) }, observed);
   }
   return replace(record, { ...rollout, members: withState(members, next.id, "switching") });
-}
-
-/** The holder that has missed a deploy. Its standby would start a release that nobody has tried. */
-function absentHolder(record: AppRecord, { kind, to, members }: Rollout): string | undefined {
-  const application = releaseOf(record, to)?.application;
-  if (kind !== "deploy" || application?.standby === undefined) return undefined;
-  const switched = members.filter(({ state }) => state === "switched").map(({ id }) => id);
-  return holdersOf(record, application).find(({ id }) => !switched.includes(id))?.name;
 }
 
 /**

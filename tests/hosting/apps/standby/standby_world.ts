@@ -1,6 +1,8 @@
 import { assert, assertEquals } from "@std/assert";
 import type { JsonObject, Processes, ProgramLease } from "../../../../lib/base/core/mod.ts";
 import type { StandbyView, VolumeList } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { AppTable } from "../../../../lib/hosting/apps/app_table.ts";
+import type { AppRecord } from "../../../../lib/hosting/apps/records.ts";
 import { MemberStandbys } from "../../../../lib/hosting/apps/standby/member/mod.ts";
 import { type HostProcess, ScriptedProcesses } from "../../../support/simulation/mod.ts";
 import { WALL_EPOCH_MS } from "../../../support/simulation/host_world.ts";
@@ -32,8 +34,19 @@ export class StandbyWorld extends DeployWorld {
   readonly losses: Loss[] = [];
   /** What must never happen. */
   readonly violations: string[] = [];
-  /** Every write. The count in a volume is an index into this. */
-  readonly #writes = [{ machine: 0, at: 0 }];
+  /** Every write. A volume's count is an index into this, and `after` the count that it found. */
+  readonly #writes = [{ machine: 0, at: 0, after: 0, isMigration: false }];
+  /** The failovers since the last write. */
+  #failovers: { at: number; lostSince: number; isCommanded: boolean }[] = [];
+  #lastStandby: AppRecord["standby"];
+  readonly #watch = inject(AppTable.prototype, "apply", (apply) => {
+    const applied = () => this.#noteFailover();
+    return function (this: AppTable, command) {
+      const result = apply.call(this, command);
+      applied();
+      return result;
+    };
+  });
   readonly #rounds = inject(
     MemberStandbys.prototype,
     "loadRounds",
@@ -51,6 +64,10 @@ export class StandbyWorld extends DeployWorld {
     };
     machines.scriptsOf = (process) => ({
       ...scriptsOf(process),
+      sh(script) {
+        if (script.start.command.at(-1) === "migrate") world.#write(process, true);
+        return scriptsOf(process)["sh"]!(script);
+      },
       app(script) {
         const daemon = scriptsOf(process)["app"]!(script);
         const write = () => {
@@ -106,23 +123,38 @@ export class StandbyWorld extends DeployWorld {
     return (await this.volumes())[0]!.standby!;
   }
 
-  /** Checks that each lost write is in a previous copy that operators can see. */
+  /** Returns a function that puts a machine's volumes and rounds back to their present state. */
+  snapshot(machine: number): () => void {
+    const { inodes } = this.machines.fileSystem(machine);
+    const list = () => [...inodes].filter(([path]) => path.includes("/volumes/"));
+    const saved = list();
+    return () => {
+      for (const [path] of list()) inodes.delete(path);
+      for (const [path, inode] of saved) inodes.set(path, inode);
+    };
+  }
+
+  /** Checks that each lost write is in a copy that operators can see. */
   async assertLostWritesKept(): Promise<void> {
-    for (const { previousCopies = [] } of await this.volumes()) {
+    for (const { name, copies, previousCopies = [] } of await this.volumes()) {
+      if (!VOLUMES.includes(name)) continue;
       for (const { machine, count } of this.losses) {
         const files = this.machines.fileSystem(machine);
-        const counts = previousCopies.map(({ directory }) => files.text(`${directory}/count`));
+        const counts = [...copies, ...previousCopies].map(({ directory }) =>
+          files.text(`${directory}/count`)
+        );
         assert(counts.includes(`${count}`), `node${machine} has not kept write ${count}`);
       }
     }
   }
 
   override [Symbol.dispose](): void {
+    this.#watch[Symbol.dispose]();
     this.#rounds[Symbol.dispose]();
     super[Symbol.dispose]();
   }
 
-  #write({ number: machine }: HostProcess): void {
+  #write({ number: machine }: HostProcess, isMigration = false): void {
     const files = this.machines.fileSystem(machine);
     const directories = VOLUMES.map((name) => `/data${machine}/volumes/shop/${name}/data`);
     if (directories.some((directory) => files.info(directory) === undefined)) return;
@@ -131,18 +163,36 @@ export class StandbyWorld extends DeployWorld {
     if (writers.some((each) => each.machine !== machine)) this.violations.push("two writers");
     if (found !== other) this.violations.push("the volumes are from different moments");
     if (found !== this.#writes.length - 1) this.#noteLoss(found);
-    const count = this.#writes.push({ machine, at: this.machines.world.now }) - 1;
+    const count =
+      this.#writes.push({ machine, at: this.machines.world.now, after: found, isMigration }) - 1;
+    this.#failovers = [];
     for (const directory of directories) files.put(`${directory}/count`, `${count}`);
   }
 
   #noteLoss(found: number): void {
-    const first = this.#writes[found + 1]!;
     const last = this.#writes.at(-1)!;
+    const lost = [last];
+    while (lost[0]!.after > found) lost.unshift(this.#writes[lost[0]!.after]!);
+    const first = lost[0]!;
+    if (first.after !== found) this.violations.push("files that a failover left behind have run");
     const lostMs = last.at - first.at;
     this.losses.push({ machine: last.machine, count: this.#writes.length - 1, lostMs });
-    const { at = 0, lostSince = Infinity } = this.record?.standby?.failover ?? {};
-    if (at < WALL_EPOCH_MS + last.at) this.violations.push("writes were lost without a failover");
-    else if (WALL_EPOCH_MS + first.at < lostSince) this.violations.push("the alert hides a loss");
+    const [failover] = this.#failovers;
+    if (failover === undefined) return void this.violations.push("a loss without a failover");
+    if (WALL_EPOCH_MS + first.at < failover.lostSince) {
+      this.violations.push("the alert hides a loss");
+    }
+    if (failover.isCommanded) return;
+    if (lostMs > MAX_LOSS_MS) this.violations.push("a loss of more than maxLossMs");
+    if (lost.some(({ isMigration }) => isMigration)) this.violations.push("a lost migration");
+  }
+
+  #noteFailover(): void {
+    const before = this.#lastStandby;
+    this.#lastStandby = this.record?.standby;
+    const failover = this.#lastStandby?.failover;
+    if (failover === undefined || failover.at === before?.failover?.at) return;
+    this.#failovers.push({ ...failover, isCommanded: before?.takeover === "commanded" });
   }
 }
 

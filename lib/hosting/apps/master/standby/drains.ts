@@ -1,8 +1,8 @@
 /** What `muster drain` does and shows for an application with a standby. */
 import type { NodeId } from "../../../../base/core/mod.ts";
 import { isSupervised, programsOf } from "../../config/mod.ts";
-import { type AppRecord, type NamedMember, releaseOf } from "../../records.ts";
-import { drainTarget, HOLDER_SILENT_MS } from "../../standby/mod.ts";
+import { type AppRecord, holdersOf, type NamedMember, releaseOf } from "../../records.ts";
+import { drainTarget, HOLDER_LEASE_MS, HOLDER_SILENT_MS } from "../../standby/mod.ts";
 import type { Driver } from "../driver.ts";
 
 /** Lets a new `drain` try the handovers again that have failed on a member. */
@@ -22,8 +22,13 @@ export function drainProgress(
 ): readonly ["moving" | "stuck", reason: string] | undefined {
   const { standby } = record;
   if (!standby) return undefined;
-  const { holder, handover, failure, handedOverAt, needsAdoption } = standby;
-  if (standby.member?.id === member && (handedOverAt !== undefined || handover)) {
+  const holders = holdersOf(record, releaseOf(record, record.live)?.application);
+  if (holders.length > 1) {
+    if (!holders.some(({ id }) => id === member)) return undefined;
+    return ["stuck", "its volumes are on different members: join them with muster volume move"];
+  }
+  const { holder, handover, failure, handedOver, needsAdoption } = standby;
+  if (standby.member?.id === member && (handedOver !== undefined || handover)) {
     return handover ? ["moving", "waiting for its move"] : startProgress(driver, record, holder);
   }
   if (holder.id !== member) return undefined;
@@ -33,7 +38,10 @@ export function drainProgress(
   const observed = driver.standbys.observe(record);
   const { state, problem } = driver.standbys.view(record) ?? {};
   if (needsAdoption || observed.report?.loss || observed.silentMs >= HOLDER_SILENT_MS) {
-    const willFailOver = state === "taking-over" || (state === "ready" && problem === undefined);
+    if (state === "taking-over") {
+      return ["stuck", `${holder.name} has failed: the standby takes over without the last writes`];
+    }
+    const willFailOver = state === "ready" && problem === undefined;
     if (willFailOver) return ["moving", "waiting for its standby to take over"];
     return ["stuck", problem ?? `${holder.name} does not answer`];
   }
@@ -46,7 +54,7 @@ export function drainProgress(
 
 /** A drain has not succeeded until the programs run on the new holder. */
 function startProgress(
-  { roster }: Driver,
+  { roster, standbys }: Driver,
   record: AppRecord,
   holder: NamedMember,
 ): ReturnType<typeof drainProgress> {
@@ -59,7 +67,9 @@ function startProgress(
     .map(({ plan }) => programs.find(({ name }) => name === plan.name));
   if (reports.every((report) => report?.isReady)) return undefined;
   const hasFailed = reports.some((report) => report?.isFailing) || (!isCurrent && problem);
-  if (hasFailed) {
+  const { report, silentMs } = standbys.observe(record);
+  const lacksLease = report?.loss || record.standby?.needsAdoption || silentMs >= HOLDER_LEASE_MS;
+  if (hasFailed || lacksLease) {
     return ["stuck", `it does not start on ${holder.name}: ${problem ?? "see muster ps"}`];
   }
   return ["moving", `waiting until it is ready on ${holder.name}`];

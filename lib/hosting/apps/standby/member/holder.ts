@@ -127,6 +127,8 @@ export class Holder {
 
   async #report(): Promise<HolderReport> {
     const { app, assignment, useOf } = this.#context;
+    // A promoted round must be in place first. A running lease must not wait for a busy disk.
+    if (this.#lease.leftMs === 0) await this.#copies.settle();
     const status = await this.#rounds?.status();
     this.#loss = status?.loss;
     const hasCommands = Object.keys(assignment().standby?.volumes ?? {})

@@ -153,7 +153,11 @@ export class LocalCopies {
       return log(app, "info", `${copy} is now the volume`);
     }
     const previous = await disk.nextPrevious({ app, name });
-    await disk.moveIn(previous, { id, epoch }, take);
+    await disk.moveIn(previous, { id, epoch }, take).catch(async (error) => {
+      // Every retry would otherwise add a previous copy without files.
+      if (await disk.find(previous) === undefined) await disk.delete(previous);
+      throw error;
+    });
     log(app, "info", `${copy} is kept as a previous copy in ${disk.directoryOf(previous)}`);
   }
 
@@ -167,20 +171,21 @@ export class LocalCopies {
     if (marker?.id !== volume.id || marker.epoch >= volume.epoch) return;
     if (useOf(place) !== undefined) throw new Error(`the programs on ${name} are still stopping`);
     const store = await this.#openStore();
-    const { member, handedOverAt: capturedAt } = standby;
+    const { member, handedOver } = standby;
     const isStored = named((await store.read())?.volumes, name) !== undefined;
-    if (member?.id === node.id && capturedAt !== undefined && !isStored) {
-      const round = { number: 0, capturedAt, volumes: standby.volumes };
+    // A disk that was restored from a snapshot has older files than those that were handed over.
+    const isLastRound = handedOver && await disk.lastRoundSent(app) >= handedOver.round;
+    if (member?.id === node.id && isLastRound && !isStored) {
+      const round = { number: 0, capturedAt: handedOver.at, volumes: standby.volumes };
       await store.keep(round, name, disk.directoryOf(place));
       // Usually only the marker is left, which this deletes.
       return await disk.setAside(place);
     }
     const previous = await disk.nextPrevious(place);
     await disk.rename(place, previous);
+    const directory = disk.directoryOf(previous);
     const text = `${name} is now on ${volume.holder?.name}. Its old files may have writes that ` +
-      `never reached the standby: fetch those from ${
-        disk.directoryOf(previous)
-      } on ${node.self.name}`;
+      `never reached the standby: fetch those from ${directory} on ${node.self.name}`;
     log(app, "warning", text);
   }
 }

@@ -60,7 +60,6 @@ export class OutgoingRounds {
   async status(): Promise<Pick<HolderReport, "round" | "failure" | "loss">> {
     await this.#compared;
     const standby = this.#held();
-    await this.#copies.settle();
     const isMissing = standby !== undefined && await this.#isMissing(standby);
     const round = this.#link?.confirmed();
     return {
@@ -157,7 +156,9 @@ export class OutgoingRounds {
       if (link !== this.#link || over.aborted) return;
       const message = `a round to ${link.member.name} failed: ${diskMessageOf(error)}`
         .replace(/\s+/g, " ").slice(0, ROUND_ERROR_CHARACTERS).toWellFormed();
-      if (message !== this.#failure?.message) log(app, "warning", `The standby ages: ${message}`);
+      if (message !== this.#failure?.message) {
+        log(app, "warning", `The standby is falling behind: ${message}`);
+      }
       this.#failure = { barrier, message, hasBegun };
     } finally {
       this.#dueAt = hasBegun && options

@@ -44,7 +44,7 @@ export function withStandby(record: AppRecord, standby: Omit<StandbyRecord, "bar
 
 /** Gives the role of the standby to a member that has no round yet, or to none. */
 export function withMember(standby: StandbyRecord, member: NamedMember | undefined): StandbyRecord {
-  return { ...standby, member, hasRound: false, isEligible: false, handedOverAt: undefined };
+  return { ...standby, member, hasRound: false, isEligible: false, handedOver: undefined };
 }
 
 /** Makes `holder` the holder of all the standby's volumes, which begins a generation. */
@@ -52,7 +52,7 @@ export function promote(
   record: AppRecord,
   standby: StandbyRecord,
   holder: NamedMember,
-  next: Pick<StandbyRecord, "member" | "hasRound" | "handedOverAt" | "failover">,
+  next: Pick<StandbyRecord, "member" | "hasRound" | "handedOver" | "failover">,
 ): AppRecord {
   const names = Object.keys(standby.volumes);
   const entries = Object.entries(record.volumes ?? {}).map(([name, volume]) => {

@@ -12,14 +12,22 @@ export function startHandover(
   target: NamedMember,
   cause: "drain" | "move",
 ): AppRecord {
-  const placed = target.id === standby.member?.id ? standby : withMember(standby, target);
-  const handover = { step: "prepare", cause } as const;
+  const isStandby = target.id === standby.member?.id;
+  const placed = isStandby ? standby : withMember(standby, target);
+  const handover = {
+    step: "prepare",
+    cause,
+    displaced: isStandby ? undefined : standby.member,
+  } as const;
   return withStandby(record, { ...placed, handover, failure: undefined });
 }
 
 /** Ends a handover without a promotion. The programs start again on the holder. */
 export function failHandover(record: AppRecord, standby: StandbyRecord, why: string): AppRecord {
-  return withStandby(record, { ...standby, handover: undefined, failure: why });
+  // A target that could not be filled would leave the application without a standby.
+  const displaced = standby.hasRound ? undefined : standby.handover?.displaced;
+  const placed = displaced === undefined ? standby : withMember(standby, displaced);
+  return withStandby(record, { ...placed, handover: undefined, failure: why });
 }
 
 /** The member that a drained holder would hand over to: the standby, if that can take it. */
@@ -42,7 +50,8 @@ export function stepHandover(
   const obstacle = obstacleOf(standby, member, observed);
   if (obstacle !== undefined) return failHandover(record, standby, obstacle);
   const { report, wallTime } = observed;
-  const isConfirmed = confirmedRound(standby, report)?.barrier === barrier;
+  const round = confirmedRound(standby, report);
+  const isConfirmed = round?.barrier === barrier;
   if (!observed.host(member.id).hasRelease) return record;
   if (handover.step === "prepare") {
     // A round may have failed only because the programs write too much during its pause.
@@ -52,7 +61,8 @@ export function stepHandover(
   }
   // At this barrier, the holder begins a round only once it has given up its lease.
   if (!isConfirmed) return record;
-  const swapped = { member: holder, hasRound: true, handedOverAt: wallTime, failover };
+  const handedOver = { at: wallTime, round: round.number };
+  const swapped = { member: holder, hasRound: true, handedOver, failover };
   return promote(record, standby, member, swapped);
 }
 

@@ -1,6 +1,7 @@
 import {
   type AppRecord,
   holdersOf,
+  type NamedMember,
   releaseOf,
   rolloutOf,
   type StandbyRecord,
@@ -53,15 +54,16 @@ function isWanted(record: AppRecord): boolean {
 }
 
 /** Starts over with the volumes as they are recorded now, once they are all on one member. */
-function beginGeneration(record: AppRecord, { host, waitedMs }: StandbyObserved): AppRecord {
+function beginGeneration(record: AppRecord, observed: StandbyObserved): AppRecord {
   const [holder, ...others] = holdersOf(record, releaseOf(record, record.live)?.application);
   const isMoving = Object.values(record.volumes ?? {}).some(({ movingTo }) => movingTo);
-  if (holder === undefined || others.length > 0 || isMoving) return record;
-  const { holder: former = holder, member, failover } = record.standby ?? {};
-  // A restore does not wait for a holder that has been removed, although it may still have a lease.
-  const mayStillRun = former.id !== holder.id && !host(former.id).isPresent;
-  if (mayStillRun && waitedMs < LEASE_EXPIRY_MS) return record;
-  const isKept = member !== undefined && member.id !== holder.id && host(member.id).isPresent;
+  if (holder === undefined || others.length > 0 || isMoving) return withoutPromotion(record);
+  if (record.standby && mayStillWrite(record.standby, holder, observed)) {
+    return withoutPromotion(record);
+  }
+  const { member, failover } = record.standby ?? {};
+  const isKept = member !== undefined && member.id !== holder.id &&
+    observed.host(member.id).isPresent;
   return withStandby(record, {
     holder,
     volumes: liveMarkers(record),
@@ -70,6 +72,24 @@ function beginGeneration(record: AppRecord, { host, waitedMs }: StandbyObserved)
     isEligible: false,
     failover,
   });
+}
+
+/** A restore or an adoption does not stop a removed holder, whose lease must run out instead. */
+function mayStillWrite(
+  { holder, needsAdoption }: StandbyRecord,
+  successor: NamedMember,
+  { host, silentMs, waitedMs }: StandbyObserved,
+): boolean {
+  // With `needsAdoption`, this cluster has never granted a lease.
+  if (holder.id === successor.id || host(holder.id).isPresent || needsAdoption) return false;
+  return Math.max(silentMs, waitedMs) < LEASE_EXPIRY_MS;
+}
+
+/** Drops an ended generation's promotion or its failure, which commands would take for their own. */
+function withoutPromotion(record: AppRecord): AppRecord {
+  if (!record.standby) return record;
+  const { handover, takeover, failure, ...standby } = record.standby;
+  return (handover ?? takeover ?? failure) === undefined ? record : { ...record, standby };
 }
 
 /** A round from before the end of `migrate` must not be promoted under the new code. */
