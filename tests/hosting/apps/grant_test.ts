@@ -110,6 +110,10 @@ const CLAIMS: Record<string, Excess[]> = {
   ...imageSources("image"),
   ...imageSources("runtime"),
   "uses": [["uses", ["db/postgres"], 'the use of "db/postgres"']],
+  "standby": [["standby", true, "for a standby"]],
+  "standby.afterMs": [["standby", { afterMs: 20_000 }, '"afterMs": 20000 for a standby']],
+  "standby.maxLossMs": [["standby", { maxLossMs: 900_000 }, '"maxLossMs": 900000 for a standby']],
+  "standby.pauseMs": [["standby", { pauseMs: 10 }, '"pauseMs": 10 for a standby']],
   "volumes.*.source": [["volumes.files.source", "/data", 'the volume "files" from "/data"']],
   "volumes.*.backup": [["volumes.files.backup", false, '"backup": false for the volume "files"'], [
     "volumes.files.backup",
@@ -233,6 +237,13 @@ Deno.test("within its grant, a file may change, move and drop things", () => {
     "schedules.tick.body": 1,
   });
   checkGrant(shop, file, [shop, blog]);
+});
+
+Deno.test("a token keeps a granted standby in either form, but cannot let it lose more", () => {
+  const record = recordOf(changed({ standby: true }));
+  checkGrant(record, changed({ standby: { maxLossMs: 300_000 } }), []);
+  const lossier = changed({ standby: { maxLossMs: 900_000 } });
+  assertThrows(() => checkGrant(record, lossier, []), ClusterError, '"maxLossMs": 900000');
 });
 
 Deno.test("a token can neither open a protected site nor free its secret", () => {

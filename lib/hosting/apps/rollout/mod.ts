@@ -11,7 +11,7 @@
  * before any member hears of it. A new master therefore needs only the record and fresh reports.
  * Between the members' turns, `groups.ts` judges the singleton groups. `replicas.ts` orders the
  * turns, and waits for a replica of each program after the last. `copies.ts` does both for the
- * copies of a volume.
+ * copies of a volume. `standby.ts` fails a rollout that a failover has made unsafe.
  *
  * @module
  */

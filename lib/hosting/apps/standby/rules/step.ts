@@ -85,7 +85,9 @@ function mayStillWrite(
   return Math.max(silentMs, waitedMs) < LEASE_EXPIRY_MS;
 }
 
-/** Drops an ended generation's promotion or its failure, which commands would take for their own. */
+/**
+ * Drops an ended generation's promotion or its failure, which commands would take for their own.
+ */
 function withoutPromotion(record: AppRecord): AppRecord {
   if (!record.standby) return record;
   const { handover, takeover, failure, ...standby } = record.standby;

@@ -43,7 +43,7 @@ function stateOf(standby: StandbyRecord, observed: StandbyObserved): StandbyView
   if (!observed.host(member.id).isPresent) return "away";
   if (isEligible) return "ready";
   // After a handover, the old holder's files count as a round, but the new holder has sent none.
-  const isJustHandedOver = standby.handedOverAt !== undefined && !hasHolderFailed(observed) &&
+  const isJustHandedOver = standby.handedOver !== undefined && !hasHolderFailed(observed) &&
     confirmedRound(standby, observed.report) === undefined;
   return hasRound && migration === undefined && !isJustHandedOver ? "behind" : "filling";
 }

@@ -1,0 +1,53 @@
+import { assert, assertEquals, assertThrows } from "@std/assert";
+import { readApplication, standbyOptionsOf } from "../../../../lib/hosting/apps/config/mod.ts";
+import { gatesFor } from "../../../../lib/hosting/apps/master/checks/capabilities.ts";
+import { APP_FIELDS_0_7_GATE } from "../../../../lib/hosting/apps/mod.ts";
+
+const SHOP = { name: "shop", volumes: { db: { path: "db" } }, programs: { app: { command: "x" } } };
+const DEFAULTS = { afterMs: 30_000, maxLossMs: 300_000, pauseMs: 1_000 };
+
+Deno.test("each form of standby has its options, is read again unchanged, and needs the gate", () => {
+  const cases = [
+    { standby: true, options: DEFAULTS },
+    { standby: {}, options: DEFAULTS },
+    { standby: { afterMs: 20_000 }, options: { ...DEFAULTS, afterMs: 20_000 } },
+  ];
+  for (const { standby, options } of cases) {
+    const application = readApplication({ ...SHOP, standby });
+    assertEquals(standbyOptionsOf(application), options);
+    assertEquals(readApplication(application), application);
+    const record = { live: { release: 1 }, releases: [{ number: 1, application }], rollouts: [] };
+    assert(gatesFor(record as never).has(APP_FIELDS_0_7_GATE));
+  }
+  assertEquals(readApplication({ ...SHOP, standby: false }), readApplication(SHOP));
+});
+
+Deno.test("a standby needs valid options, and a volume that it can copy", () => {
+  const primary = {
+    app: {
+      command: "x",
+      etcd: true,
+      tcp: { port: 15432, primary: "http://127.0.0.1:8008/primary" },
+    },
+  };
+  const cases = [
+    { standby: "yes", error: "true, false, or an object" },
+    { standby: [], error: "true, false, or an object" },
+    { standby: { afterMs: 19_999 }, error: "standby.afterMs" },
+    { standby: { maxLossMs: 29_999 }, error: "standby.maxLossMs" },
+    { standby: { pauseMs: 10_001 }, error: "standby.pauseMs" },
+    { standby: { after: 30_000 }, error: "afterMs" },
+    { volumes: {}, error: "needs one in" },
+    { volumes: { db: { path: "db", perMember: true } }, error: "needs one in" },
+    { volumes: { db: { path: "db", source: "/mnt/db" } }, error: "needs one in" },
+    { volumes: { db: { path: "db", copies: 3 } }, programs: primary, error: "cannot be combined" },
+    {
+      volumes: { db: { path: "db", copies: 3 }, files: { path: "files" } },
+      programs: primary,
+      error: '"copies"',
+    },
+  ];
+  for (const { error, ...fields } of cases) {
+    assertThrows(() => readApplication({ ...SHOP, standby: true, ...fields }), TypeError, error);
+  }
+});
