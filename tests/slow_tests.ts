@@ -29,6 +29,7 @@ export const SLOW_TESTS: readonly string[] = [
   "hosting/apps/patroni_store/gateway_test.ts",
   "hosting/apps/standby/deployed_test.ts",
   "hosting/apps/exec_test.ts",
+  "hosting/apps/standby/operations_test.ts",
   "hosting/apps/standby/rounds/",
   "hosting/apps/files/member_files_test.ts",
   "hosting/apps/forwarding_test.ts",

@@ -24,5 +24,5 @@ export const HANDOVER_STOP_MS = 600_000;
 export const HANDOVER_POLL_MS = 25;
 /** Characters of a round's error that are reported: a path, a reason and a remedy. */
 export const ROUND_ERROR_CHARACTERS = 600;
-/** Milliseconds that stopped programs wait for a command which started just before a handover. */
+/** Milliseconds that a handover waits for a late command: requests are being held meanwhile. */
 export const HANDOVER_COMMAND_MS = 5_000;

@@ -27,7 +27,11 @@ Deno.test("a standby needs valid options, and a volume that it can copy", () => 
     app: {
       command: "x",
       etcd: true,
-      tcp: { port: 15432, primary: "http://127.0.0.1:8008/primary" },
+      tcp: {
+        port: 15432,
+        primary: "http://127.0.0.1:$API_PORT/primary",
+        each: { PORT: 15440, API_PORT: 15450 },
+      },
     },
   };
   const cases = [
@@ -44,7 +48,7 @@ Deno.test("a standby needs valid options, and a volume that it can copy", () => 
     {
       volumes: { db: { path: "db", copies: 3 }, files: { path: "files" } },
       programs: primary,
-      error: '"copies"',
+      error: "any other volume",
     },
   ];
   for (const { error, ...fields } of cases) {

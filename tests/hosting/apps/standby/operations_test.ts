@@ -137,3 +137,12 @@ Deno.test("a failover fails the deploy whose new volume it leaves behind", async
   assertRun(await world.machines.until(deploy.done), 1, "The standby took over");
   await world.protects(2);
 });
+
+Deno.test("the former holder takes over if the new one fails before its first round", async () => {
+  using world = await StandbyWorld.deployed();
+  await world.succeed("transfer", "node3");
+  world.start(["volume", "move", "shop/db", "node2"]);
+  await world.runs("2:v1");
+  world.process(2).kill();
+  await world.protects(1, 3);
+});

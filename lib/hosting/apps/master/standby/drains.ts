@@ -3,10 +3,10 @@ import type { NodeId } from "../../../../base/core/mod.ts";
 import { isSupervised, programsOf } from "../../config/mod.ts";
 import { type AppRecord, holdersOf, type NamedMember, releaseOf } from "../../records.ts";
 import { drainTarget, HOLDER_LEASE_MS, HOLDER_SILENT_MS } from "../../standby/mod.ts";
-import type { Driver } from "../driver.ts";
+import type { StandbyDriver } from "./keeper.ts";
 
 /** Lets a new `drain` try the handovers again that have failed on a member. */
-export async function retryHandovers(driver: Driver, member: NodeId): Promise<void> {
+export async function retryHandovers(driver: StandbyDriver, member: NodeId): Promise<void> {
   for (const record of [...(await driver.read()).values()]) {
     const { standby } = record;
     if (standby?.holder.id !== member || standby.failure === undefined) continue;
@@ -16,7 +16,7 @@ export async function retryHandovers(driver: Driver, member: NodeId): Promise<vo
 
 /** How far a drained member is with handing an application over; `undefined` if it has no part. */
 export function drainProgress(
-  driver: Driver,
+  driver: StandbyDriver,
   record: AppRecord,
   member: NodeId,
 ): readonly ["moving" | "stuck", reason: string] | undefined {
@@ -54,7 +54,7 @@ export function drainProgress(
 
 /** A drain has not succeeded until the programs run on the new holder. */
 function startProgress(
-  { roster, standbys }: Driver,
+  { roster, standbys }: StandbyDriver,
   record: AppRecord,
   holder: NamedMember,
 ): ReturnType<typeof drainProgress> {

@@ -32,8 +32,21 @@ import {
   type StoredRound,
 } from "../../standby/mod.ts";
 import { strandedProgram } from "../../volumes/mod.ts";
-import type { Driver, MasterDependencies } from "../driver.ts";
-import type { Host } from "../members/mod.ts";
+import type { Host, KeeperDependencies, Placer, Roster } from "../members/mod.ts";
+
+/** What standbys use of the master's `Driver`. */
+export interface StandbyDriver {
+  /** The members that accept deploys. */
+  readonly roster: Roster;
+  /** Decides where programs run. */
+  readonly placer: Placer;
+  /** Grants the leases. */
+  readonly standbys: StandbyKeeper;
+  /** Returns the records after a quorum read. */
+  read(): Promise<ReadonlyMap<string, AppRecord>>;
+  /** Replaces a record, or throws `COMPARE_FAILED` if it is no longer `before`. */
+  write(before: AppRecord, after: AppRecord): Promise<void>;
+}
 
 /** What this master has heard about one generation of an application's volumes. */
 interface Watch {
@@ -50,15 +63,15 @@ interface Watch {
 
 /** Grants the holders' leases, and gives the rules of standbys what this master observes. */
 export class StandbyKeeper {
-  readonly #dependencies: MasterDependencies;
-  readonly #driver: Driver;
+  readonly #dependencies: KeeperDependencies;
+  readonly #driver: StandbyDriver;
   readonly #wake: () => void;
   readonly #since: Millis;
   /** By application. */
   readonly #watches = new Map<string, Watch>();
 
   /** Starts with the master's term. `wake` asks for another `step`. */
-  constructor(dependencies: MasterDependencies, driver: Driver, wake: () => void) {
+  constructor(dependencies: KeeperDependencies, driver: StandbyDriver, wake: () => void) {
     this.#dependencies = dependencies;
     this.#driver = driver;
     this.#wake = wake;

@@ -9,6 +9,6 @@
  *
  * @module
  */
-export { StandbyKeeper } from "./keeper.ts";
+export { type StandbyDriver, StandbyKeeper } from "./keeper.ts";
 export { drainProgress, retryHandovers } from "./drains.ts";
 export { adoptWithStandby, moveByHandover } from "./requests.ts";

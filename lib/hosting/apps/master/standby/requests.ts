@@ -12,7 +12,7 @@ import {
   withStandby,
 } from "../../standby/mod.ts";
 import { copyOn, isCopyOf, named, type VolumeHost, withVolume } from "../../volumes/mod.ts";
-import type { Driver } from "../driver.ts";
+import type { StandbyDriver } from "./keeper.ts";
 import { checkIdle, strayNote } from "../starts.ts";
 
 /**
@@ -22,7 +22,7 @@ import { checkIdle, strayNote } from "../starts.ts";
  * that only a later release will match.
  */
 export async function moveByHandover(
-  driver: Driver,
+  driver: StandbyDriver,
   record: AppRecord,
   volume: string,
   { id, name, isTrusted }: VolumeHost,
@@ -62,7 +62,7 @@ export async function moveByHandover(
  * @returns `false` if it is an ordinary adoption.
  */
 export async function adoptWithStandby(
-  driver: Driver,
+  driver: StandbyDriver,
   record: AppRecord,
   volume: string,
   target: VolumeHost,
@@ -95,7 +95,7 @@ export async function adoptWithStandby(
 
 /** Begins a generation with the holder's files, if they are in doubt but all there. */
 async function confirmHolder(
-  driver: Driver,
+  driver: StandbyDriver,
   record: AppRecord,
   standby: StandbyRecord,
   hosts: readonly VolumeHost[],

@@ -41,7 +41,8 @@ export class LocalCopies {
   /** Keeps the directories settled, until the context is over. */
   async run(): Promise<void> {
     const { app, node, onAssigned, over, log } = this.#context;
-    for (let warned: string | undefined; !over.aborted;) {
+    let warned: string | undefined;
+    while (!over.aborted) {
       const failure = await this.settle().then(() => undefined, diskMessageOf);
       if (failure && failure !== warned) log(app, "warning", `Cannot move a copy: ${failure}`);
       warned = failure;

@@ -42,6 +42,8 @@ export class OutgoingRounds {
   #link: StandbyLink | undefined;
   /** Resolves once a restarted holder has compared its files with the standby's, if it can. */
   readonly #compared: Promise<unknown>;
+  /** Whether this member was the standby in the previous assignment. */
+  #wasStandby = false;
   #failure: RoundFailure | undefined;
   #triedBarrier: number | undefined;
   #dueAt: Millis = 0;
@@ -101,14 +103,17 @@ export class OutgoingRounds {
 
   /** Drops the link, with any round in progress, when the standby or the generation changes. */
   #followRecord(): void {
-    const { app, volumes: { disk } } = this.#context;
+    const { app, node, assignment, volumes: { disk } } = this.#context;
     const standby = this.#held();
+    const isHandedOver = this.#wasStandby && standby?.handedOver !== undefined;
+    this.#wasStandby = assignment().standby?.member?.id === node.id;
     const old = this.#link;
     if (standby !== undefined && old?.serves(standby)) return;
     old?.abort();
     this.#failure = undefined;
     this.#link = standby?.member &&
       new StandbyLink(this.#context, this.#fence, standby.member, standby.volumes);
+    if (isHandedOver) this.#link?.startFromHandover();
     // If the staged files cannot be deleted, the next assignment tries again.
     this.#turn.run(async () => {
       await old?.close();

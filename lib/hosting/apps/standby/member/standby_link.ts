@@ -42,6 +42,11 @@ export class StandbyLink {
     return member?.id === this.member.id && generationOf(volumes) === this.#generation;
   }
 
+  /** Counts the former holder's files as round 0. Nothing may have written here since they came. */
+  startFromHandover(): void {
+    this.#last = { number: 0, barrier: 0, pausedMs: 0, at: this.#context.node.ports.clock.now() };
+  }
+
   /** The round that the standby is known to have. */
   confirmed(): ConfirmedRound | undefined {
     if (this.#last === undefined) return undefined;
@@ -60,8 +65,10 @@ export class StandbyLink {
     if (this.#last !== undefined && this.#last.number <= (round?.number ?? -1)) return;
     // This node has restarted, or the standby has lost a round. The round's time is from this
     // machine's clock, and without a barrier it can keep a standby eligible but not make it so.
+    // Round 0 has the master's time instead, so its age is unknown.
     const ageMs = clock.wallTime() - (round?.capturedAt ?? Infinity);
-    const isUsable = round && ageMs >= 0 && generationOf(round.volumes) === this.#generation;
+    const isUsable = round && round.number > 0 && ageMs >= 0 &&
+      generationOf(round.volumes) === this.#generation;
     this.#last = isUsable
       ? { number: round.number, barrier: 0, pausedMs: 0, at: clock.now() - ageMs }
       : undefined;

@@ -52,7 +52,7 @@ export function promote(
   record: AppRecord,
   standby: StandbyRecord,
   holder: NamedMember,
-  next: Pick<StandbyRecord, "member" | "hasRound" | "handedOver" | "failover">,
+  next: Pick<StandbyRecord, "member" | "hasRound" | "isEligible" | "handedOver" | "failover">,
 ): AppRecord {
   const names = Object.keys(standby.volumes);
   const entries = Object.entries(record.volumes ?? {}).map(([name, volume]) => {
@@ -62,6 +62,6 @@ export function promote(
     return [name, { ...kept, holder, epoch, promotedEpoch: epoch }] as const;
   });
   const volumes = Object.fromEntries(entries);
-  const promoted = { ...next, holder, volumes: markersOf(names, volumes), isEligible: false };
+  const promoted = { ...next, holder, volumes: markersOf(names, volumes) };
   return withStandby({ ...record, volumes }, promoted);
 }

@@ -62,7 +62,7 @@ export function stepHandover(
   // At this barrier, the holder begins a round only once it has given up its lease.
   if (!isConfirmed) return record;
   const handedOver = { at: wallTime, round: round.number };
-  const swapped = { member: holder, hasRound: true, handedOver, failover };
+  const swapped = { member: holder, hasRound: true, isEligible: true, handedOver, failover };
   return promote(record, standby, member, swapped);
 }
 

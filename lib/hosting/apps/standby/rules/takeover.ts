@@ -40,7 +40,7 @@ export function stepTakeover(
   }
   const { wallTime: at } = observed;
   const failover = { at, from: holder.name, to: member.name, lostSince: round.capturedAt };
-  return promote(record, standby, member, { hasRound: false, failover });
+  return promote(record, standby, member, { hasRound: false, isEligible: false, failover });
 }
 
 /** Why not even a command can promote the standby now. */
