@@ -113,7 +113,7 @@ const CLAIMS: Record<string, Excess[]> = {
   "standby": [["standby", true, "for a standby"]],
   "standby.afterMs": [["standby", { afterMs: 20_000 }, '"afterMs": 20000 for a standby']],
   "standby.maxLossMs": [["standby", { maxLossMs: 900_000 }, '"maxLossMs": 900000 for a standby']],
-  "standby.pauseMs": [["standby", { pauseMs: 10 }, '"pauseMs": 10 for a standby']],
+  "standby.pauseMs": [["standby", { pauseMs: 500 }, '"pauseMs": 500 for a standby']],
   "volumes.*.source": [["volumes.files.source", "/data", 'the volume "files" from "/data"']],
   "volumes.*.backup": [["volumes.files.backup", false, '"backup": false for the volume "files"'], [
     "volumes.files.backup",

@@ -13,8 +13,7 @@ Deno.test("a drain that ends in a failover does not report success", async () =>
   await world.succeed("transfer", "node3");
   const drain = world.start(["drain", "node1"]);
   await world.until(() => world.record?.standby?.handover?.step === "stop", () => "no handover");
-  await world.machines.pass(400);
-  world.process(1).silence();
+  using _silent = world.dropRenewals();
   assertRun(await world.machines.until(drain.done), 1, "without the last writes");
   await world.protects(2, 3);
   await world.succeed("drain", "node1");

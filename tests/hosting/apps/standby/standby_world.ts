@@ -3,6 +3,7 @@ import type { JsonObject, Processes, ProgramLease } from "../../../../lib/base/c
 import type { StandbyView, VolumeList } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { AppTable } from "../../../../lib/hosting/apps/app_table.ts";
 import type { AppRecord } from "../../../../lib/hosting/apps/records.ts";
+import { StandbyKeeper } from "../../../../lib/hosting/apps/master/standby/mod.ts";
 import { MemberStandbys } from "../../../../lib/hosting/apps/standby/member/mod.ts";
 import { type HostProcess, ScriptedProcesses } from "../../../support/simulation/mod.ts";
 import { WALL_EPOCH_MS } from "../../../support/simulation/host_world.ts";
@@ -121,6 +122,19 @@ export class StandbyWorld extends DeployWorld {
 
   async standbyView(): Promise<StandbyView> {
     return (await this.volumes())[0]!.standby!;
+  }
+
+  /** Fails the present holder's renewals. Unlike a crash, gossip cannot notice that first. */
+  dropRenewals(): Disposable {
+    const holder = this.record?.standby?.holder.id;
+    return inject(
+      StandbyKeeper.prototype,
+      "renew",
+      (renew) =>
+        function (this: StandbyKeeper, from, body) {
+          return from === holder ? Promise.resolve(false) : renew.call(this, from, body);
+        },
+    );
   }
 
   /** Returns a function that puts a machine's volumes and rounds back to their present state. */

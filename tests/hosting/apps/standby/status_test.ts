@@ -118,6 +118,6 @@ Deno.test("a move that ends in a failover fails, and says what may be missing", 
   await world.machines.pass(5_000);
   const move = world.start(["volume", "move", "shop/db", "node2"]);
   await world.until(() => world.record?.standby?.handover?.step === "stop", () => "no handover");
-  world.process(1).silence();
+  using _silent = world.dropRenewals();
   assertRun(await world.machines.until(move.done), 1, "may be missing");
 });
