@@ -10,8 +10,11 @@ import { Findings, type Write } from "./witness.ts";
 /** Returns what happened, or throws if a guarantee is broken. */
 export async function runChecked(lab: StandbyLab, scenario: Scenario): Promise<string> {
   const startedAt = Date.now();
-  await scenario(lab, await lab.settled(0));
-  const { holder } = await lab.settled(Date.now());
+  const roles = await lab.settled(0);
+  await scenario(lab, roles);
+  // Rounds must work again. Any round of a new holder shows that.
+  const hasMoved = lab.witness.lastWrite?.host !== roles.holder;
+  const { holder } = await lab.settled(hasMoved ? 0 : Date.now());
   await lab.until(
     "nothing is paused, and only the holder runs programs",
     () =>
@@ -22,7 +25,7 @@ export async function runChecked(lab: StandbyLab, scenario: Scenario): Promise<s
       ),
   );
 
-  const { checks, losses, lateWrites } = lab.witness.findings;
+  const { checkedCopies, losses, lateWrites } = lab.witness.findings;
   lab.witness.findings = new Findings();
   const failovers = [...lab.observer.failovers.values()].filter(({ at }) => at > startedAt);
   for (const { from } of failovers) await checkFilesKept(lab, from);
@@ -30,7 +33,7 @@ export async function runChecked(lab: StandbyLab, scenario: Scenario): Promise<s
   await deletePreviousCopies(lab);
   const counts = {
     "failovers": failovers.length,
-    "copies checked": checks.length,
+    "copies checked": checkedCopies,
     "writes lost": losses.flat().length,
     ...lateWrites.length > 0 && { "writes of the old holder after it woke": lateWrites.length },
   };

@@ -66,9 +66,15 @@ export async function untilOutcome(lab: StandbyLab): Promise<void> {
   const since = Date.now();
   const isWriting = (): boolean => (lab.witness.lastWrite?.at ?? 0) > since;
   await lab.until("a write succeeds, or the view says why none can", () => {
+    if (isWriting()) return true;
     const { standby, volumes, askedAt } = lab.observer;
-    const problem = standby?.member ? standby.problem : volumes.find((it) => it.problem)?.problem;
-    return isWriting() || (askedAt > since + 1_000 && problem !== undefined);
+    const problem = standby?.problem ?? volumes.find((it) => it.problem)?.problem;
+    const isHolderAway = volumes[0]?.copies.some(({ state }) => state === "away");
+    const mayFailOver = !standby?.problem && ["ready", "taking-over"].includes(`${standby?.state}`);
+    // A view that has waited for a silent member can mix the times before and after a promotion.
+    const isPromoted = (standby?.failover?.at ?? 0) > since;
+    if (askedAt < since || !isHolderAway || mayFailOver || isPromoted) return false;
+    lab.remarks.push(`down until healed (${problem})`);
+    return true;
   });
-  if (!isWriting()) lab.remarks.push(`down until healed (${lab.observer.standby?.problem})`);
 }

@@ -4,7 +4,7 @@ import { outputOf } from "../../../tests/support/npm_package.ts";
 import { installedCommand } from "../../package/installed.ts";
 import { HostNodes, typeOn, until, untilHealthy } from "../support/host_nodes.ts";
 import { IsolatedHost } from "../support/isolated_host.ts";
-import { type Heal, MEMBER_HOSTS, type NetworkLab } from "../support/network_lab.ts";
+import { CLIENT_HOST, type Heal, MEMBER_HOSTS, type NetworkLab } from "../support/network_lab.ts";
 import { APP, releaseFiles } from "./application.ts";
 import { installGates, MOUNT_GATES } from "./gates.ts";
 import { Observer } from "./observer.ts";
@@ -120,7 +120,9 @@ export class StandbyLab implements AsyncDisposable {
   /** Cuts a host off from another, by default from everything. */
   cut(host: IsolatedHost, from?: IsolatedHost): Heal {
     const cut = this.#cleanup.use(new DisposableStack());
-    cut.defer(this.#network.cut(host.address, from && [from.address]));
+    // Each peer is named, since deleting a rule for "all" may delete that of another cut instead.
+    const peers = from ? [from.address] : [...MEMBER_HOSTS, LAPTOP, CLIENT_HOST];
+    cut.defer(this.#network.cut(host.address, peers.filter((peer) => peer !== host.address)));
     return () => cut.dispose();
   }
 

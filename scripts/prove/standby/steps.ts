@@ -81,12 +81,12 @@ export const OPERATIONS: Record<string, Operation> = {
       await lab.ensureBackup();
       await lab.run(`muster exec ${APP} -- sh -c 'printf later > notes/note'`);
       await lab.settled(Date.now());
-      lab.witness.findings.checks.length = 0;
+      lab.witness.notes.length = 0;
       return `muster volume restore ${APP}/notes`;
     },
     async finish(lab, _roles, hasSucceeded) {
       await lab.settled(0);
-      const notes = lab.witness.findings.checks.map(({ note }) => note);
+      const notes = lab.witness.notes;
       assert(!notes.join().includes(`${FIRST_NOTE},later`), "The restore was undone");
       if (hasSucceeded) assertEquals(notes.at(-1), FIRST_NOTE);
     },

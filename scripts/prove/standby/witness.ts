@@ -31,7 +31,7 @@ type Check = Report & { readonly type: "checked" };
 
 /** What the witness has seen during one scenario. */
 export class Findings {
-  readonly checks: Check[] = [];
+  checkedCopies = 0;
   /** For each copy that lacked acknowledged writes, those writes. */
   readonly losses: Write[][] = [];
   /** The writes of a replaced holder that has just woken up. */
@@ -47,6 +47,8 @@ export class Witness implements Disposable {
   violation: Error | undefined;
   /** When each host was last thawed, in Unix milliseconds. */
   readonly wokeAt: Map<IsolatedHost, number> = new Map();
+  /** The note in each copy that was checked. */
+  readonly notes: string[] = [];
   readonly #log: (line: string) => void;
   readonly #listeners: Deno.Listener[] = [];
   /** The acknowledged writes that no failover has lost. */
@@ -104,7 +106,8 @@ export class Witness implements Disposable {
     const lost = this.#writes.filter(({ number }) => number > check.complete);
     this.#writes = this.#writes.filter(({ number }) => number <= check.complete);
     this.#session = check.session;
-    this.findings.checks.push(check);
+    this.findings.checkedCopies++;
+    this.notes.push(check.note);
     if (lost.length > 0) this.findings.losses.push(lost);
     const replaced = this.#writes.find((write) =>
       check.authors[write.number - 1] !== write.session
