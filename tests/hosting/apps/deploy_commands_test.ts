@@ -18,7 +18,7 @@ Deno.test("the commands show what changes, and end by saying which release is li
     const run = await world.deploy({ version: "v1" }, {}, "--message", "First\n\nThe body");
     assertMatch(
       run.out,
-      /^shop: 3 files, \d+B\nWarning: .* on node2, node3\nUploaded \d+B to node2\n/,
+      /^shop: 3 files, \d+B\nIf any .*\nWarning: .* on node2, node3\nUploaded \d+B to node2\n/,
     );
     assertMatch(run.out, /node2: switching\n(.*\n)* {2}node3: switched\n/);
     assertEquals(ending(run), [0, "shop: release 1 is live"]);

@@ -13,4 +13,5 @@
  * @module
  */
 export { Assessment, criticalVoters } from "./assessment.ts";
+export type { ClusterTraits } from "./host_loss.ts";
 export { appView, heldView, listedView, membersBehind, planView, rolloutView } from "./views.ts";
