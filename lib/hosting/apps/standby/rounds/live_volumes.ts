@@ -66,8 +66,8 @@ export class LiveVolumes {
     await visit(entries.values(), (entry) => {
       const { changedAt, version } = entry;
       const tickMs = changedAt % 1_000 === 0 ? COARSE_CTIME_TICK_MS : CTIME_TICK_MS;
-      const old = copy.get(entry.path);
-      const isRewritten = old !== undefined && typeOf(entry) === "f" && !isCurrent(old, entry);
+      const isRewritten = changedAt > capturedAt - REWRITE_QUIET_MS && typeOf(entry) === "f" &&
+        copy.has(entry.path) && !isCurrent(copy.get(entry.path), entry);
       const quietMs = isRewritten && !isEmpty ? REWRITE_QUIET_MS : tickMs;
       const isRecent = changedAt > capturedAt - quietMs && changedAt < endedAt + tickMs;
       const isMapped = mapped.size > 0 &&

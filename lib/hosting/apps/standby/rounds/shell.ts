@@ -41,13 +41,18 @@ exec $own "$@"`;
 /** Starts the last record of a command's output. No record of a listing starts with it. */
 const END = "=";
 
-/** Reads a line with a size and a command, and then that much input for the command. */
+/**
+ * Reads a line with a size and a command, and then that much input for the command. dd joins small
+ * writes, since each read costs the node a buffer and a turn of its event loop.
+ */
 const COMMAND_LOOP = `while read -r bytes command; do
-  head -c "$bytes" >/tmp/input
-  (eval "$command") </tmp/input 2>/tmp/errors
-  printf '\\0${END}%3d' $?
-  [ ! -s /tmp/errors ] || head -c ${TOOL_ERROR_BYTES} /tmp/errors
-  printf '\\0'
+  head -c "$bytes" >/tmp/input || exit
+  {
+    (eval "$command") </tmp/input 2>/tmp/errors
+    printf '\\0${END}%3d' $?
+    [ ! -s /tmp/errors ] || head -c ${TOOL_ERROR_BYTES} /tmp/errors
+    printf '\\0'
+  } | dd bs=65536 iflag=fullblock status=none || exit
 done`;
 
 /** Starts a shell script, which is followed by its arguments. */
@@ -155,7 +160,10 @@ export class Shell implements AsyncDisposable {
 
 /** The error for a tool that has failed. */
 export function failure(purpose: string, { status, errors }: Outcome): Error {
-  return new Error(`cannot ${purpose}: ${errors.trim().split("\n")[0] || `exit status ${status}`}`);
+  const reason = errors.trim().split("\n")[0] || `exit status ${status}`;
+  const isDenied = reason.includes("Permission denied");
+  const remedy = isDenied ? ": make the node's user its owner, and give it access" : "";
+  return new Error(`cannot ${purpose}: ${reason}${remedy}`);
 }
 
 /** Returns a function that splits a stream into NUL-terminated records, and skips empty ones. */

@@ -72,7 +72,8 @@ def swap_directories():
 
 
 def link():
-    os.link(pick(), new_path(), follow_symlinks=False)
+    """Skips FIFOs, whose hard links tar does not preserve."""
+    os.link(pick(lambda mode: not stat.S_ISFIFO(mode)), new_path(), follow_symlinks=False)
 
 
 def replace_with_twin():

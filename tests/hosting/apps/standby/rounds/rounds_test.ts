@@ -172,7 +172,9 @@ test("a failed round names its remedy, and leaves the complete round alone", asy
 
   const pause = () => Promise.resolve({ resume: () => Promise.resolve(false) });
   await fails('"files/big" (1 MiB): raise "standby.pauseMs"', fakeFence({ mappedInodes, pause }));
-  pair.standby.files.room = () => 1_000;
+  // The disk fills once rsync has been allowed to start.
+  const rooms = [MB, MB];
+  pair.standby.files.room = () => rooms.shift() ?? -1;
   await fails("the standby's disk is too full for 1 MiB");
   assertEquals((await pair.standby.files.list(pair.standby.directory)).sort(), ["1", "round.json"]);
   pair.standby.files.room = () => Infinity;
@@ -193,7 +195,7 @@ test("the side that lacks rsync is named", async (pair) => {
   const { processes } = pair;
   const start = processes.startCommand.bind(processes);
   const tools = { from: `${pair.live}/files`, to: "/run/tools" };
-  await pair.shell("ln -s /bin/sh /usr/bin/head .");
+  await pair.shell("ln -s /bin/sh /bin/dd /usr/bin/head .");
   for (const side of ["holder", "standby"] as const) {
     const startCommand: typeof start = (program, output) => {
       if (program.cwd !== pair[side].directory) return start(program, output);
