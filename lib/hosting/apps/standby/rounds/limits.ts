@@ -1,16 +1,16 @@
 /** The bounds of rounds, each with its unit and rationale. */
 
-/** Files and directories in a round: the holder keeps a listing of them in memory. */
-export const ROUND_FILES = 500_000;
+/** Files and directories in a round: they take 100 MB of the holder's memory, and 1 s to list. */
+export const ROUND_FILES = 250_000;
 /** Bytes of all their paths together, for the same reason. */
-export const ROUND_NAME_BYTES = 67_108_864;
+export const ROUND_NAME_BYTES = 33_554_432;
 /** Bytes of one path: Linux takes 4,096, and the tools add a prefix and a temporary name. */
 export const ROUND_PATH_BYTES = 3_800;
 /** Entries of a listing that are handled in one turn of the event loop: a few milliseconds. */
 export const ENTRIES_PER_TURN = 10_000;
 /** Milliseconds in which two changes may get the same ctime: ten of the kernel's longest ticks. */
 export const CTIME_TICK_MS = 100;
-/** Milliseconds of such a tick on a file system that stores whole seconds. */
+/** Milliseconds of such a tick where times are whole seconds: two, to allow for rounding. */
 export const COARSE_CTIME_TICK_MS = 2_000;
 /** Milliseconds until a rewritten file is quiet. Asynchronous I/O can land long after its ctime. */
 export const REWRITE_QUIET_MS = 5_000;
@@ -18,7 +18,7 @@ export const REWRITE_QUIET_MS = 5_000;
 export const EARLY_STAGED_BYTES = 8_388_608;
 /** Bytes of quiet files that are left for the pause, which they lengthen by about 20 ms. */
 export const QUIET_STAGED_BYTES = 16_777_216;
-/** Bytes that take as long to copy as one more file takes to create. */
+/** Bytes that each file counts for: creating it takes as long as copying that many. */
 export const FILE_COST_BYTES = 65_536;
 /** Passes before the pause. Each sends what changed during the last, so they shrink quickly. */
 export const LIVE_PASSES = 6;

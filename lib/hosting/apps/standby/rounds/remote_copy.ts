@@ -1,4 +1,5 @@
 /** The standby's files as the holder sees them: what it knows of them, and how it changes them. */
+import { setImmediate } from "node:timers/promises";
 import type { Channel, Greeting, Request } from "./channel.ts";
 import { FILE_COST_BYTES } from "./limits.ts";
 import {
@@ -108,8 +109,10 @@ export class RemoteCopy {
     // A draft may also have temporary files.
     const parse = entryParser(found, 2);
     await this.#request({ op: "list" });
-    await this.#answer((bytes) => {
+    await this.#answer(async (bytes) => {
       for (const entry of split(bytes).map(parse)) found.set(entry.path, entry);
+      // Chunks that were read ahead would all be parsed in one turn of the event loop.
+      await setImmediate();
     });
     return found;
   }
@@ -149,7 +152,7 @@ export class RemoteCopy {
     return this.#channel.send({ ...request, stamp });
   }
 
-  async #answer(take?: (bytes: Uint8Array) => void): Promise<void> {
+  async #answer(take?: (bytes: Uint8Array) => Promise<void>): Promise<void> {
     await this.#channel.receive(take);
     this.#memory.answered = this.#memory.requested;
   }
