@@ -1,4 +1,8 @@
-import { IMAGE_CHECK_SERVICE, type VolumeList } from "../../hosting/apps/protocol/mod.ts";
+import {
+  IMAGE_CHECK_SERVICE,
+  type VolumeList,
+  type VolumeView,
+} from "../../hosting/apps/protocol/mod.ts";
 import { BACKUPS_SERVICE } from "../../hosting/backups/protocol/mod.ts";
 import { Client, FailoverClient, type SavedCluster } from "../../messaging/client/mod.ts";
 import {
@@ -166,6 +170,18 @@ export class Cluster {
       await using apps = await AppClient.connect(this.#target());
       return await apps.ask({ op: "volumes", sizes: true });
     });
+  }
+
+  /** The volumes that have a standby. None if the master cannot say, as an old one may not. */
+  async standbyVolumes(): Promise<VolumeView[]> {
+    try {
+      await using apps = await AppClient.connect(this.#target());
+      const { volumes } = await apps.ask({ op: "volumes" });
+      return volumes.filter(({ standby }) => standby !== undefined);
+    } catch (error) {
+      if (!(error instanceof ClusterError)) throw error;
+      return [];
+    }
   }
 
   /** The programs of the members that answer. */

@@ -113,7 +113,7 @@ const REMOVE: Omit<Command, "run"> = {
   usage: ["machine remove NODE [FLAGS]"],
   flags: [{ name: "force", summary: "do not drain it first" }, CONTEXT_FLAG],
   details: "NODE is a member's name, id or address, or its [USER@]HOST. A member that holds a " +
-    "volume is refused. The host keeps its data directory.",
+    "volume without a standby is refused. The host keeps its data directory.",
   examples: [["muster machine remove alan", ""]],
   arguments: [1, 1],
 };

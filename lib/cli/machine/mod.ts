@@ -15,6 +15,7 @@
  * | `init` and `add`                              | `set_up.ts`                         |
  * | `init --from`                                 | `recovery.ts`, `recovery_plan.ts`   |
  * | `upgrade`, and `remove`                       | `upgrade.ts`, `remove.ts`           |
+ * | what those two mean for standbys              | `standbys.ts`                       |
  * | everything that runs on a host                | `steps.sh`                          |
  * | running a step, and progress                  | `session.ts`, `step_protocol.ts`    |
  * | what is known of a host                       | `host.ts`                           |

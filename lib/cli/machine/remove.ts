@@ -14,6 +14,7 @@ import { type Inventory, saveInventory, takeInventory } from "./inventory.ts";
 import { MACHINE_DRAINED_MS } from "./limits.ts";
 import { currentLogin, openLogin } from "./logins.ts";
 import { isHost, type Session } from "./session.ts";
+import { failoverProblem, standbyWarnings } from "./standbys.ts";
 
 /** The machine to remove. */
 interface Target {
@@ -34,14 +35,21 @@ export async function remove(session: Session): Promise<void> {
   const others = inventory.hosts.filter((each) => each.node !== node);
   let keptTokens: string[] = [];
   if (member !== undefined && !member.removed) {
-    const volumes = await cluster.volumes();
+    const willDrain = isLive(member.state) && !session.args.isOn("force");
+    let volumes = await cluster.volumes();
     refuse([
       ...memberProblems(cluster, member, host === undefined ? inventory : undefined),
-      ...volumeProblems(member, volumes),
+      ...volumeProblems(member, volumes, { willDrain }),
     ]);
     for (const warning of copyWarnings(member, volumes)) session.warn(warning);
     await grantMissingTokens(cluster, { ...inventory, hosts: others });
-    if (isLive(member.state) && !session.args.isOn("force")) await drain(cluster, member);
+    if (willDrain) {
+      await drain(cluster, member);
+      // The drain should have handed volumes to their standbys, but a failover can bring them back.
+      volumes = await cluster.volumes();
+      refuse(volumeProblems(member, volumes));
+    }
+    for (const warning of standbyWarnings(member, volumes.volumes)) session.warn(warning);
     const removal = await cluster.remove(node);
     for (const line of hostTokenLines(removal)) session.print("err", line);
     keptTokens = readTokens(removal["keptTokens"]).map(({ id }) => id);
@@ -86,10 +94,14 @@ async function drain(cluster: Cluster, member: MemberView): Promise<void> {
 export function volumeProblems(
   { id, name }: Pick<MemberView, "id" | "name">,
   { volumes }: Pick<VolumeList, "volumes">,
+  { willDrain = false }: { readonly willDrain?: boolean } = {},
 ): string[] {
   return volumes.flatMap((volume) => {
     const title = `${volume.app}/${volume.name}`;
     if (volume.movingTo === name) return `${title} is being moved to ${name}: move it back`;
+    const pending = failoverProblem({ id, name }, volume);
+    if (pending !== undefined) return pending;
+    if (willDrain && volume.standby?.member) return [];
     const obstacle = lossObstacle(volume.replication?.copies ?? [], id);
     if (obstacle !== undefined) {
       return `${name} has a copy of ${title}, and ${obstacle}: see muster volume list, or give ` +

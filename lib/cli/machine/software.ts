@@ -8,6 +8,7 @@ import { inParallel, type Session } from "./session.ts";
 
 /** The system packages that only some features need, and which features those are. */
 const OPTIONAL_TOOLS: Readonly<Record<string, string>> = {
+  rsync: 'applications with a "standby"',
   restic: "backups",
   "openssh-client": "backups over SFTP",
   "ca-certificates": "images from a registry",
@@ -73,7 +74,7 @@ export async function missingPackages(
   return new Map(lacks);
 }
 
-/** Installs the system packages, the tools for backups and images, and the build. */
+/** Installs the system packages, the tools of optional features, and the build. */
 export async function installSoftware(
   session: Session,
   software: Software,

@@ -210,7 +210,7 @@ step_probe() {
 is_installed() {
   if [ "$1" = bubblewrap ]; then
     has bwrap
-  elif [ "$1" = restic ] || [ "$1" = skopeo ]; then
+  elif [ "$1" = restic ] || [ "$1" = rsync ] || [ "$1" = skopeo ]; then
     has "$1"
   elif [ "$1" = passt ]; then
     has pasta
@@ -230,6 +230,8 @@ step_missing() { for name; do is_installed "$name" >/dev/null 2>&1 || say missin
 enabled_services() {
   systemctl list-unit-files --no-legend --type=service --state=enabled | cut -d ' ' -f 1
 }
+
+new_services() { enabled_services | grep -Fvxf "$STATE/services"; }
 
 # Runs apt-get, and retries while it is locked, as by cloud-init or apt's timers after a boot. apt's
 # own timeout covers only the dpkg lock.
@@ -255,7 +257,11 @@ step_install() {
   apt_get -y -o APT::Cmd::Pattern-Only=true \
     -o DPkg::Options::=--force-confold --no-remove --no-install-recommends install -- "$@" ||
     fail "apt-get cannot install $*"
-  enabled_services | grep -Fvxf "$STATE/services" | say_lines service
+  # Some distributions enable rsync's daemon, which standbys do not use.
+  if new_services | grep -Fqx rsync.service; then
+    quietly systemctl disable --now rsync.service || true
+  fi
+  new_services | say_lines service
 }
 
 # pasta, which gives a container its network, reserves 30 MB of pipe buffers per process. Once a

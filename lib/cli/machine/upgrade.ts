@@ -17,6 +17,7 @@ import { MACHINE_SETTLE_MS } from "./limits.ts";
 import { currentLogin, destinationsOf, openHosts, openLogin } from "./logins.ts";
 import { inParallel, isHost, type Session } from "./session.ts";
 import { installSoftware, packageList, planSoftware, type Software } from "./software.ts";
+import { awaitStandbys } from "./standbys.ts";
 
 /** `machine upgrade`: replaces the build on one host at a time, primaries and the master last. */
 export async function upgrade(session: Session): Promise<void> {
@@ -157,6 +158,7 @@ async function replace(cluster: Cluster, host: Host, build: string): Promise<voi
   const { session } = cluster;
   if (!session.args.isOn("force")) {
     session.say("waiting until it may restart", host);
+    await awaitStandbys(cluster, memberOf(cluster, host));
     await awaitSpare(cluster, host).catch((error) => {
       const advice = `${host.destination} was not restarted. Fix that, or pass --force`;
       throw failure(messageOf(error), [advice]);

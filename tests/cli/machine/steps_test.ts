@@ -180,6 +180,22 @@ test("installing names the services that packages have enabled", async (host) =>
   assertEquals((await host.step("install", ["nginx"]))("service"), ["nginx.service"]);
 });
 
+test("installing disables rsync's daemon, unless it was enabled before", async (host) => {
+  host.write("/run/services", "ssh.service enabled\n");
+  host.write("/usr/local/sbin/apt-get", "#!/bin/sh\necho rsync.service enabled >>/run/services\n");
+  host.write(
+    "/usr/local/sbin/systemctl",
+    `#!/bin/sh
+    if [ "$1 $2" = "disable --now" ]; then sed -i "/$3/d" /run/services; fi
+    cat /run/services`,
+  );
+  assertEquals((await host.step("install", ["rsync"]))("service"), []);
+  assertEquals(host.read("/run/services"), "ssh.service enabled");
+  host.write("/run/services", "rsync.service enabled\n");
+  await host.step("install", ["hello"]);
+  assertMatch(host.read("/run/services"), /rsync/);
+});
+
 test("a private /etc/muster lets the node read the packages, and nothing else", async (host) => {
   host.write("/etc/muster/muster.env", "MUSTER_TOKEN=private");
   Deno.chmodSync(`${host.root}/etc/muster`, 0o700);
