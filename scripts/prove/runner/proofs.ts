@@ -127,6 +127,7 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     needs: [...SERVERS, "pebble", AIOSMTPD],
     short: ["--short"],
   },
+  "standby-machines": { script: "standby_machines.ts", needs: SERVERS, short: ["--short"] },
   cron: {
     script: "cron.ts",
     needs: [...LAB, "postgresql"],
