@@ -27,6 +27,7 @@ export const SECTIONS = [
     "isolation",
     "images",
     "backups",
+    "standby",
     "logs",
     "dev",
     "xatmi",
@@ -91,6 +92,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   isolation  a worker's start, a call and a proxied request with --isolate, against a node without it
   images   a release, a start and requests, against a plain program and Podman (needs root and wrk)
   backups  the first backup of 1 GB in 20,000 files and key writes meanwhile, against restic alone
+  standby  failovers, drains, pauses and idle CPU with 1.1 GB in a volume, against rsync (needs root)
   logs     searches of 100 MB of stored logs on each of three members, against grep -F
   dev      from saving a file in muster dev to the new answer, against the program's own start
   xatmi    tpcall and tpacall to an XATMI server, against the TypeScript client and a C worker

@@ -23,6 +23,7 @@ import { measurePostgres, postgresTable } from "./postgres/mod.ts";
 import { measurePrograms } from "./programs/mod.ts";
 import { measureProxy, proxyTable } from "./proxy.ts";
 import { measureQueues, queueTable } from "./queues.ts";
+import { measureStandby, standbyTable } from "./standby.ts";
 import { measureStatic, staticTable } from "./static_files.ts";
 import {
   callTable,
@@ -110,6 +111,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("isolation")) report("isolation", await measureIsolation(flags), isolationTable);
   if (sections.has("images")) report("images", await measureImages(flags), imagesTable);
   if (sections.has("backups")) report("backups", await measureBackups(rounds), backupsTable);
+  if (sections.has("standby")) report("standby", await measureStandby(rounds), standbyTable);
   if (sections.has("logs")) report("logs", await measureLogs(rounds), logsTable);
   if (sections.has("dev")) report("dev", await measureDev(rounds), devTable);
   if (sections.has("xatmi")) report("xatmi", await measureXatmi(seconds, rounds), xatmiTable);
