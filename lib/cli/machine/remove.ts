@@ -47,7 +47,8 @@ export async function remove(session: Session): Promise<void> {
       await drain(cluster, member);
       // The drain should have handed volumes to their standbys, but a failover can bring them back.
       volumes = await cluster.volumes();
-      refuse(volumeProblems(member, volumes));
+      const problems = volumeProblems(member, volumes);
+      if (problems.length > 0) throw failure(`${name} is drained, but still a member`, problems);
     }
     for (const warning of standbyWarnings(member, volumes.volumes)) session.warn(warning);
     const removal = await cluster.remove(node);
