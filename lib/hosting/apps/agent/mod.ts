@@ -27,4 +27,5 @@
 export { acceptDeploys, type Accepting } from "./accept.ts";
 export type { DeployReadiness } from "./agent.ts";
 export { type Hook, runHook } from "./hook.ts";
+export type { MemberStandbys, StandbyDependencies } from "../standby/member/mod.ts";
 export { type CommandWanted, type LiveCommand, liveCommand } from "../live_command.ts";
