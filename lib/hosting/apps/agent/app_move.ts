@@ -18,8 +18,8 @@ export class AppMove {
   /** The member that had the volumes in the last assignment. */
   #holder: NodeId | undefined;
   #stage: Move["stage"] | undefined;
-  /** Ends the stage `starting`. */
-  #startTimer: Timer | undefined;
+  /** Ends the stage, or a member that is cut off in a handover would hold requests for ever. */
+  #stageTimer: Timer | undefined;
 
   constructor(app: string, dependencies: AgentDependencies) {
     this.#app = app;
@@ -50,13 +50,13 @@ export class AppMove {
     const holdMs = total(plans, "drainTimeoutMs") + total(plans, "stopTimeoutMs") + startMs;
     const services = plans.flatMap((plan) => plan.services);
     this.#publish({ app: this.#app, stage, holdMs, services });
-    if (stage !== "starting") return;
-    this.#startTimer = this.#dependencies.node.ports.clock.setTimer(startMs, () => this.end());
+    const stageMs = stage === "starting" ? startMs : holdMs;
+    this.#stageTimer = this.#dependencies.node.ports.clock.setTimer(stageMs, () => this.end());
   }
 
   #publish(move: Move | undefined): void {
     this.#stage = move?.stage;
-    this.#startTimer?.cancel();
+    this.#stageTimer?.cancel();
     // This fails only if the member can run no programs, which the application's start reports.
     this.#dependencies.workers.setMove(this.#app, move).catch(() => {});
   }
