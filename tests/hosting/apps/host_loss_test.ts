@@ -1,4 +1,4 @@
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertStringIncludes } from "@std/assert";
 import type { JsonObject } from "../../../lib/base/core/mod.ts";
 import { AppPlans } from "../../../lib/hosting/apps/agent/app_plans.ts";
 import { AppRelays } from "../../../lib/hosting/apps/agent/app_relays.ts";
@@ -10,8 +10,12 @@ const V1 = { version: "v1" };
 const volumes = { data: { path: "data" } };
 
 /** The lines of a dry run about the loss of a host. */
-async function forecast(world: DeployWorld, file: JsonObject): Promise<string[]> {
-  const run = await world.deploy(V1, file, "--dry-run", "--json");
+async function forecast(
+  world: DeployWorld,
+  file: JsonObject,
+  ...flags: string[]
+): Promise<string[]> {
+  const run = await world.deploy(V1, file, "--dry-run", "--json", ...flags);
   assertRun(run, 0);
   const { effects, advice } = JSON.parse(run.out).hostLoss;
   return [...effects, ...advice];
@@ -29,7 +33,7 @@ Deno.test("a deploy says what the loss of a host would do, and what would help",
   assertEquals(await forecast(world, file), [
     "If node3 fails: shop/lone stops",
     "If one of node1, node2, node3 fails: shop/beat is rescheduled after a pause",
-    'shop/lone needs a second member that matches its "on", is up and is not drained',
+    'shop/lone needs a second member that may vote, matches "on", is up and is not drained',
   ]);
 
   world.process(3).kill();
@@ -38,6 +42,31 @@ Deno.test("a deploy says what the loss of a host would do, and what would help",
     "If one of node1, node2 fails: shop/beat stops",
     "The quorum, which failovers and queues need, survives only with three voters up: see muster machine add",
   ]);
+});
+
+Deno.test("a deploy's advice names what else it needs to work", async () => {
+  const flags = ["--deploys", "--isolate"];
+  using world = await DeployWorld.of([flags, flags]);
+  const adviceFor = async (file: JsonObject, ...more: string[]) =>
+    (await forecast(world, file, ...more)).at(-1) ?? "";
+  const withStandby = { volumes, standby: true };
+  assertStringIncludes(await adviceFor(withStandby), "standby of shop needs three voters");
+
+  await world.add(3, "--voter", []);
+  await world.add(4, "--join", flags);
+  await world.machines.pass(3_000);
+  const onJoined = ["--approve", "node4", "--volume-on", "node4"];
+  const unmigrated = { volumes, migrate: undefined as never };
+  assertStringIncludes(await adviceFor(unmigrated, ...onJoined), "on a member that may vote");
+
+  const site = (http: JsonObject) => daemons({ web: { replicas: 1, http } });
+  const tls = { cert: "plan", key: "plan" };
+  assertStringIncludes(await adviceFor(site({ port: 443, tls })), "Only the member that runs");
+  assertStringIncludes(await adviceFor(site({ port: 0 })), "Only the member that runs");
+
+  await world.succeed("drain", "node2");
+  assertStringIncludes(await adviceFor(withStandby), "is not drained");
+  assertStringIncludes(await adviceFor(daemons({ web: { replicas: 2 } })), "may vote");
 });
 
 Deno.test("a new volume goes beside one that its application depends on", async () => {

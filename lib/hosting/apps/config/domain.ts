@@ -44,13 +44,16 @@ function expanded(hosts: string[], given: Partial<HttpOptions>, place: string): 
  */
 export function withForwarding(programs: Programs): Programs {
   const entries = Object.entries(programs).map(([name, program]) => {
-    if (program.http === undefined) return [name, program];
-    const { port, bind, tls } = program.http;
-    const bindsAnywhere = bind === undefined || isWildcard(bind) || isLoopback(bind);
-    const canForward = port !== 0 && bindsAnywhere && (tls === undefined || isOnEveryMember(tls));
-    return [name, canForward ? { ...program, http: { forward: true, ...program.http } } : program];
+    if (program.http === undefined || !canForward(program.http)) return [name, program];
+    return [name, { ...program, http: { forward: true, ...program.http } }];
   });
   return Object.fromEntries(entries);
+}
+
+/** Whether every member could serve a site on the same port. */
+export function canForward({ port, bind, tls }: Partial<HttpOptions>): boolean {
+  const bindsAnywhere = bind === undefined || isWildcard(bind) || isLoopback(bind);
+  return port !== 0 && bindsAnywhere && (tls === undefined || isOnEveryMember(tls));
 }
 
 /**

@@ -39,6 +39,7 @@ export {
 export { foreignSyntaxFaults, foreignSyntaxWarnings } from "./foreign_syntax.ts";
 export { registryLoginFault } from "./registry_login.ts";
 export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
+export { canForward } from "./domain.ts";
 export { overlaps } from "./release_paths.ts";
 export * from "./schedulers.ts";
 export { sharedNames } from "./shared_names.ts";

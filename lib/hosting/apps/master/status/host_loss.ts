@@ -1,5 +1,6 @@
 /** What a deploy says about the loss of a host: its effects, and the changes that would help. */
 import type { NodeId } from "../../../../base/core/mod.ts";
+import { canForward } from "../../config/mod.ts";
 import {
   availableFor,
   hasCopies,
@@ -90,7 +91,9 @@ function adviceFor(needed: NeededProgram, release: ReleaseState, cluster: Cluste
   const { http } = program.plan;
   if (http && !http.forward && (effects.includes("pauses") || release.standby)) {
     advice.push(
-      `Give ${title} "domain" or "forward": true in "http", or a move changes its address`,
+      canForward(http)
+        ? `Give ${title} "domain" or "forward": true in "http", or a move changes its address`
+        : `Only the member that runs ${title} can serve its "http", so a move changes its address`,
     );
   }
   return advice;
@@ -103,19 +106,16 @@ function copiesAdvice({ application: { name, volumes = {} } }: ReleaseState): st
       `muster postgres update ${name} --copies 3`;
 }
 
-function volumeAdvice(release: ReleaseState, { isolates, usesEtcd }: ClusterTraits): string[] {
-  const { application: { name }, input, standby } = release;
-  if (usesEtcd) return [`Give the volumes of ${name} a shared "source"`];
+function volumeAdvice(release: ReleaseState, cluster: ClusterTraits): string[] {
+  const { application: { name }, standby } = release;
+  if (cluster.usesEtcd) return [`Give the volumes of ${name} a shared "source"`];
   if (canTakeOver(release)) return [];
-  const lacksMember = holderCandidates(input).length < 2;
-  const hasTags = input.programs.some(({ on }) => Object.keys(on).length > 0);
-  const member = hasTags ? 'a second member that matches "on"' : "a second member with --deploys";
+  const needs = missingForStandby(release, cluster).join(" and ");
   if (standby === undefined) {
-    const needs = [...isolates ? [] : ["--isolate"], ...lacksMember ? [member] : []].join(" and ");
     const line = `Add "standby": true to ${name}, for an asynchronous copy that takes over`;
     return [needs === "" ? line : `${line}; that needs ${needs}`];
   }
-  if (lacksMember) return [`The asynchronous standby of ${name} needs ${member}`];
+  if (needs !== "") return [`The asynchronous standby of ${name} needs ${needs}`];
   if (standby.state === "filling" && standby.problem === undefined) {
     return [`${name} can fail over once muster status shows its asynchronous standby as ready`];
   }
@@ -125,11 +125,37 @@ function volumeAdvice(release: ReleaseState, { isolates, usesEtcd }: ClusterTrai
   return [`${name} is not protected now: ${why}. See muster volume list ${name}`];
 }
 
+/** What a standby needs to take over, and the cluster lacks. */
+function missingForStandby({ input }: ReleaseState, cluster: ClusterTraits): string[] {
+  const { members, holders = [], drained, programs } = input;
+  const voters = members.filter(({ isTrusted }) => isTrusted);
+  const others = holderCandidates(input).filter((id) =>
+    !holders.includes(id) && !drained.includes(id)
+  );
+  const hasSecond = voters.some(({ id, presence }) => others.includes(id) && presence === "up");
+  const missing = cluster.isolates ? [] : ["--isolate"];
+  if (!voters.some(({ id }) => holders.includes(id))) {
+    missing.push("its volumes on a member that may vote");
+  }
+  if (holders.some((id) => cluster.critical.includes(id))) missing.push("three voters");
+  if (!hasSecond) missing.push(secondMember(programs));
+  return missing;
+}
+
 function placementAdvice(title: string, program: Placeable, { input }: ReleaseState): string[] {
   if (availableFor(input, program).length > 1) {
     return program.replicas === 1 ? [`Give ${title} "replicas": 2, if two can run at once`] : [];
   }
-  return Object.keys(program.on).length > 0
-    ? [`${title} needs a second member that matches its "on", is up and is not drained`]
-    : ["Programs need a second member with --deploys that is up and is not drained"];
+  const subject = hasTags(program) ? `${title} needs` : "Programs need";
+  return [`${subject} ${secondMember([program])}`];
+}
+
+/** Describes a member that could take these programs over. */
+function secondMember(programs: readonly Placeable[]): string {
+  const trait = programs.some(hasTags) ? 'matches "on"' : "has --deploys";
+  return `a second member that may vote, ${trait}, is up and is not drained`;
+}
+
+function hasTags({ on }: Placeable): boolean {
+  return Object.keys(on).length > 0;
 }
