@@ -16,8 +16,8 @@ export const STANDBY_REPLACE_MS = 300_000;
 export const DESCRIBE_MS = 3_000;
 /** Milliseconds between the starts of two rounds, which a failover typically loses at most. */
 export const ROUND_INTERVAL_MS = 10_000;
-/** Times a round's duration that pass until the next starts, so that rounds take a tenth. */
-export const ROUND_REST_FACTOR = 10;
+/** Times a round's duration that pass until the next starts, so that rounds take a fifth. */
+export const ROUND_REST_FACTOR = 5;
 /** Milliseconds for which a handover may keep programs stopped: as long as a stuck move. */
 export const HANDOVER_STOP_MS = 600_000;
 /** Milliseconds between checks for a step of a handover, while requests are waiting. */
