@@ -67,7 +67,7 @@ export interface StoredRound {
     readonly capturedAt: number;
     readonly volumes: Markers;
   };
-  /** Whether it has received a round since its node started. */
+  /** Whether it has received a round, or has handed over, since its node started. */
   readonly hasHeardHolder: boolean;
 }
 

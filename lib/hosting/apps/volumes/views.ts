@@ -178,6 +178,11 @@ export function problemOf(
   }
   const isIntact = missing.length === 0 && away === undefined;
   if (standby?.isPromotable || (standby?.state === "undecided" && isIntact)) return standby.problem;
+  // If a new holder really lacks its files, it reports that, and the standby then has a problem.
+  const isJustPromoted = standby?.failover && standby.state === "filling" && !standby.problem;
+  if (isJustPromoted && missing.length > 0) {
+    return `${namesOf(missing)} is putting the standby's files in place`;
+  }
   const adopt = `muster volume adopt ${app}/${name}`;
   const recovery = unclaimed === undefined
     ? `run muster volume restore ${app}/${name}, or put its files back, then run ${adopt} NODE`

@@ -145,3 +145,32 @@ Deno.test("the former holder takes over if the new one fails before its first ro
   world.process(2).kill();
   await world.protects(1, 3);
 });
+
+Deno.test("an old holder takes over in time if the master dies just after a handover", async () => {
+  using world = await StandbyWorld.deployed();
+  await world.succeed("transfer", "node2");
+  {
+    using _noRounds = inject(
+      RoundStore.prototype,
+      "receive",
+      (receive) =>
+        function (this: RoundStore, ...args) {
+          return world.holder === 2
+            ? Promise.reject(new Error("no route"))
+            : receive.apply(this, args);
+        },
+    );
+    await world.succeed("volume", "move", "shop/db", "node2");
+    world.process(2).silence();
+  }
+  await world.protects(1, 3, 60_000);
+});
+
+Deno.test("the view does not advise a restore while a promoted round is put in place", async () => {
+  using world = await StandbyWorld.deployed();
+  using _late = inject(RoundStore.prototype, "take", () => () => Promise.reject("not yet"));
+  world.process(1).silence();
+  await world.until(() => world.holder === 2, () => "there is no failover", 60_000);
+  const [volume] = await world.volumes();
+  assertEquals(volume?.problem, "node2 is putting the standby's files in place");
+});

@@ -179,6 +179,8 @@ export class LocalCopies {
     if (member?.id === node.id && isLastRound && !isStored) {
       const round = { number: 0, capturedAt: handedOver.at, volumes: standby.volumes };
       await store.keep(round, name, disk.directoryOf(place));
+      // Unless this node has only just started, it has not restarted since the handover.
+      this.#hasHeardHolder ||= this.#settledLayout !== undefined;
       // Usually only the marker is left, which this deletes.
       return await disk.setAside(place);
     }
