@@ -8,11 +8,13 @@
  * - only a failover loses writes, none from before its `lostSince`, and the old holder keeps them;
  * - no program stays paused, and rounds go on without an operator.
  *
- * The scenario `control` turns the pause off, and must find a corrupt copy. A host that is killed
- * keeps its page cache, so this tests no fsync.
+ * Two controls run an edited bundle: `without-pause` must find a corrupt copy, and `without-lease`
+ * two writers. A host that is killed keeps its page cache, so this tests no fsync.
  *
  *     deno run -A scripts/prove/standby.ts [--short | --only NAME,…] [--seed N] [--shard I/N]
- *       [--list] [--verbose]
+ *       [--clusters N] [--list] [--verbose]
+ *
+ * Scenarios mostly wait, so two clusters run side by side unless `--clusters` says otherwise.
  *
  * By default it runs `standby/scenarios.ts` and a seeded sample of `standby/matrix.ts`. A name may
  * contain `*`, and `--list` only prints the selection. After a failure it saves the logs, and goes
@@ -23,14 +25,14 @@
  *
  * @module
  */
-import { assert } from "@std/assert";
+import { assert, assertRejects } from "@std/assert";
 import { parseArgs } from "@std/cli/parse-args";
 import { messageOf, SeededRandom, shuffle } from "../../lib/base/core/mod.ts";
 import { installedMain } from "../package/installed.ts";
 import { runChecked } from "./standby/checks.ts";
-import { runControl, withoutPause } from "./standby/control.ts";
+import { CONTROLS, editedBundle } from "./standby/controls.ts";
 import { NotHit } from "./standby/gates.ts";
-import { LAPTOP, StandbyLab } from "./standby/lab.ts";
+import { LAPTOP, type Scenario, StandbyLab } from "./standby/lab.ts";
 import { MATRIX, sampleMatrix } from "./standby/matrix.ts";
 import { SCENARIOS } from "./standby/scenarios.ts";
 import { NetworkLab } from "./support/network_lab.ts";
@@ -38,7 +40,6 @@ import { flagNumber } from "./support/table.ts";
 
 type Result = "passed" | "FAILED" | "NOT HIT";
 
-const CONTROL = "control";
 const ALL = { ...SCENARIOS, ...MATRIX };
 const SHORT = [
   "slow-copy",
@@ -46,7 +47,7 @@ const SHORT = [
   "paused-node-hangs",
   "drain-round-kill-standby",
   "move-start-freeze-holder",
-  CONTROL,
+  "without-pause",
 ];
 
 const flags = parseArgs(Deno.args, {
@@ -54,18 +55,20 @@ const flags = parseArgs(Deno.args, {
   boolean: ["short", "list", "verbose"],
 });
 const seed = flagNumber("seed", 1);
-const names = shardOf(selectNames());
+const { shard, shards } = parseShard();
+const names = selectNames().filter((_, index) => index % shards === shard - 1);
+const clusters = Math.min(flagNumber("clusters", 2), names.length);
 if (flags["list"]) {
   console.log(names.join("\n"));
   Deno.exit();
 }
 
 const main = await installedMain();
-// The copy of this script inside the lab then uses the same bundle.
+// The copies of this script then use the same bundle.
 Deno.env.set("MUSTER_TEST_INSTALLED", main);
+if (clusters > 1) Deno.exit(await runSideBySide() ? 0 : 1);
 const network = await NetworkLab.enter();
 network.add(LAPTOP);
-console.log(`${names.length} scenarios, seed ${seed}`);
 
 let lab: StandbyLab | undefined;
 const unproven: string[] = [];
@@ -75,7 +78,11 @@ for (const name of names) {
   if (result !== "passed") unproven.push(name);
 }
 await closeLab();
-console.log(unproven.length === 0 ? "Passed" : `Not passed: --only ${unproven.join()}`);
+console.log(
+  unproven.length === 0
+    ? `All ${names.length} scenarios of this cluster have passed`
+    : `Not passed: --only ${unproven.join()}`,
+);
 Deno.exit(unproven.length === 0 ? 0 : 1);
 
 /** Runs a scenario, and prints its result. Only one that passes leaves its cluster to the next. */
@@ -87,18 +94,21 @@ async function attempt(name: string): Promise<Result> {
     );
     return result;
   };
-  const scenario = ALL[name];
-  if (name === CONTROL) await closeLab();
+  const control = CONTROLS[name];
+  const scenario = ALL[control?.scenario ?? name] as Scenario;
+  if (control) await closeLab();
   try {
     if (lab === undefined) {
-      lab = new StandbyLab(network, name === CONTROL ? await withoutPause(main) : main);
+      lab = new StandbyLab(network, control ? await editedBundle(main, control) : main);
       lab.isVerbose = Boolean(flags["verbose"]);
       await lab.create();
     }
     lab.log(`scenario ${name}`);
-    const details = scenario ? await runChecked(lab, scenario) : await runControl(lab);
-    if (name === CONTROL) await closeLab();
-    return print("passed", details);
+    const outcome = runChecked(lab, scenario);
+    if (!control) return print("passed", await outcome);
+    const { message } = await assertRejects(() => outcome, Error, control.finding);
+    await closeLab();
+    return print("passed", `as expected: ${message.split("\n")[0]}`);
   } catch (thrown) {
     const error = lab?.witness.violation ?? thrown;
     const logs = await Deno.makeTempDir({ prefix: `muster-standby-${name}-` });
@@ -120,19 +130,31 @@ function selectNames(): string[] {
   if (flags["short"]) return SHORT;
   if (flags["only"] !== undefined) return String(flags["only"]).split(",").flatMap(namesLike);
   const random = new SeededRandom(seed);
-  return [...shuffle(random, [...Object.keys(SCENARIOS), ...sampleMatrix(random)]), CONTROL];
+  const sample = shuffle(random, [...Object.keys(SCENARIOS), ...sampleMatrix(random)]);
+  return [...sample, ...Object.keys(CONTROLS)];
 }
 
 function namesLike(glob: string): string[] {
   const pattern = new RegExp(`^${glob.replaceAll("+", "\\+").replaceAll("*", ".*")}$`);
-  const found = [...Object.keys(ALL), CONTROL].filter((name) => pattern.test(name));
+  const found = Object.keys({ ...ALL, ...CONTROLS }).filter((name) => pattern.test(name));
   assert(found.length > 0, `No scenario matches ${glob}`);
   return found;
 }
 
-function shardOf(all: readonly string[]): string[] {
-  const [, shard = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(String(flags["shard"] ?? "1/1"))
-    ?.map(Number) ?? [];
-  assert(shard >= 1 && shard <= count, "--shard takes I/N, such as 1/2");
-  return all.filter((_, index) => index % count === shard - 1);
+function parseShard(): { shard: number; shards: number } {
+  const [shard = 0, shards = 0] = String(flags["shard"] ?? "1/1").split("/").map(Number);
+  const isValid = [shard, shards].every(Number.isInteger) && shard >= 1 && shard <= shards;
+  assert(isValid, "--shard takes I/N, such as 1/2");
+  return { shard, shards };
+}
+
+/** Divides the scenarios among copies of this script. Returns whether all have passed. */
+async function runSideBySide(): Promise<boolean> {
+  const statuses = await Promise.all(Array.from({ length: clusters }, (_, cluster) => {
+    const own = names.filter((_, index) => index % clusters === cluster);
+    const args = ["run", "-A", Deno.mainModule, "--only", own.join(), "--clusters", "1"];
+    if (flags["verbose"]) args.push("--verbose");
+    return new Deno.Command(Deno.execPath(), { args }).spawn().status;
+  }));
+  return statuses.every(({ success }) => success);
 }

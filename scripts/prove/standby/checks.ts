@@ -10,11 +10,10 @@ import { Findings, type Write } from "./witness.ts";
 /** Returns what happened, or throws if a guarantee is broken. */
 export async function runChecked(lab: StandbyLab, scenario: Scenario): Promise<string> {
   const startedAt = Date.now();
-  const roles = await lab.settled(0);
-  await scenario(lab, roles);
-  // Rounds must work again. Any round of a new holder shows that.
-  const hasMoved = lab.witness.lastWrite?.host !== roles.holder;
-  const { holder } = await lab.settled(hasMoved ? 0 : Date.now());
+  await scenario(lab, await lab.settled(0));
+  // Rounds must work again. After a failover, a standby is ready only once they do.
+  const hasFailedOver = (lab.observer.standby?.failover?.at ?? 0) > startedAt;
+  const { holder } = await lab.settled(hasFailedOver ? 0 : Date.now());
   await lab.until(
     "nothing is paused, and only the holder runs programs",
     () =>

@@ -107,7 +107,7 @@ export const SCENARIOS: Record<string, Scenario> = {
 };
 
 /** Promotes a round whose copying took as long as several writes, as it does with large files. */
-export async function slowCopy(lab: StandbyLab, { holder, standby }: Roles): Promise<void> {
+async function slowCopy(lab: StandbyLab, { holder, standby }: Roles): Promise<void> {
   const resume = await holdAt(holder, "pause");
   await delay(1_500);
   const committed = holdAt(standby, "commit");

@@ -38,9 +38,6 @@ export class Findings {
   readonly lateWrites: Write[] = [];
 }
 
-/** The error for a copy that has failed the writer's checks. */
-export class CorruptCopy extends Error {}
-
 export class Witness implements Disposable {
   findings: Findings = new Findings();
   /** The first broken guarantee. */
@@ -87,7 +84,7 @@ export class Witness implements Disposable {
       else if (report.type === "wrote") this.#addWrite(report);
       else if (report.type === "checked") this.#compare(report);
       else if (report.type === "corrupt") {
-        this.violation ??= new CorruptCopy(`A corrupt copy on ${host.name}: ${report.message}`);
+        this.violation ??= new Error(`A corrupt copy on ${host.name}: ${report.message}`);
       }
     }
   }
