@@ -9,6 +9,11 @@ import { encodeRecords, type Sandbox, Shell } from "./shell.ts";
 /** The file that describes the complete round. */
 export const RECORD = "round.json";
 
+const REMOVE = "xargs -0 rm -rf --";
+/** For hosts without nested user namespaces. The next run of rsync restores the modes. */
+const UNLOCK_PARENTS = "xargs -0 dirname -z -- | " +
+  `xargs -0 sh -c 'find "$@" -maxdepth 0 -type d -exec chmod u+w {} +' sh`;
+
 /** The standby's disk has no room for a draft. */
 export class DiskFull extends Error {
   constructor(bytes = 0) {
@@ -58,9 +63,8 @@ export class Draft implements AsyncDisposable {
     await sweep(this.#shell, [tree - 1, tree]);
     if (!this.#hasRoom(0)) throw new DiskFull();
     // What cannot be linked is missing from the listing, and so is sent again.
-    const create = `cp -alT ${
-      tree - 1
-    } linking 2>/dev/null; mkdir -p linking && mv -T linking ${tree}`;
+    const link = `cp -alT ${tree - 1} linking 2>/dev/null`;
+    const create = `${link}; mkdir -p linking && mv -T linking ${tree}`;
     await this.#shell.run("begin a round on the standby", `[ -d ${tree} ] || { ${create}; }`);
   }
 
@@ -72,10 +76,11 @@ export class Draft implements AsyncDisposable {
   }
 
   /** Deletes NUL-terminated paths. */
-  remove(input: readonly Uint8Array[]): Promise<void> {
-    return this.#shell.run("delete files on the standby", `cd ${this.tree} && xargs -0 rm -rf --`, {
-      input,
-    });
+  async remove(input: readonly Uint8Array[]): Promise<void> {
+    await using shell = new Shell(this.#confined());
+    if ((await shell.attempt(REMOVE, { input })).status === 0) return;
+    await shell.attempt(UNLOCK_PARENTS, { input });
+    await shell.run("delete files on the standby", REMOVE, { input });
   }
 
   /** Runs rsync for about that many bytes, and stops it before it uses the node's reserve. */
@@ -88,10 +93,8 @@ export class Draft implements AsyncDisposable {
         await sleep(this.#sandbox.ports.clock, ROOM_CHECK_MS, done.signal);
       }
     };
-    // No link can lead from this sandbox to the complete round.
-    const sandbox = { ...this.#sandbox, directory: `${this.#sandbox.directory}/${this.tree}` };
     const [outcomes] = await Promise.all([
-      runServer(sandbox, this.#channel).finally(() => done.abort()),
+      runServer(this.#confined(), this.#channel).finally(() => done.abort()),
       watch(),
     ]);
     if (outcomes.some(({ errors }) => isOutOfSpace(errors))) throw new DiskFull(bytes);
@@ -123,6 +126,11 @@ export class Draft implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#shell[Symbol.asyncDispose]();
+  }
+
+  /** A sandbox with only the draft, so that no symbolic link can lead to the complete round. */
+  #confined(): Sandbox {
+    return { ...this.#sandbox, directory: `${this.#sandbox.directory}/${this.tree}` };
   }
 
   #hasRoom(bytes: number): boolean {

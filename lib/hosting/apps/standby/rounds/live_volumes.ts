@@ -172,10 +172,12 @@ function pathTooLong({ path }: Entry): Error {
 function pauseTooShort({ entries, changed }: Scan, pauseMs: number): Error {
   const files = changed.filter((entry) => typeOf(entry) === "f");
   let work = `check ${entries.size} files`;
+  let remedy = 'raise "standby.pauseMs"';
   if (files.length > 0) {
     const { path, bytes } = files.reduce((one, other) => other.bytes > one.bytes ? other : one);
     const largest = `${quotePath(path)} (${mebibytes(bytes)})`;
     work += ` and copy ${files.length}, of which the largest is ${largest}`;
+    remedy += ", or keep changing files smaller";
   }
-  return new Error(`a pause of ${pauseMs} ms is too short to ${work}: raise "standby.pauseMs"`);
+  return new Error(`a pause of ${pauseMs} ms is too short to ${work}: ${remedy}`);
 }

@@ -10,6 +10,9 @@
  * listing during the pause shows which of those copies are still current, and everything else is
  * staged. The volumes are not read after the pause, so no later change can spoil the round.
  *
+ * A *scan* lists the volumes, and an *audit* lists the draft. A file is *quiet*, or *settled*, if
+ * its next write is certain to change its ctime. A *live pass* sends quiet files without a pause.
+ *
  * Only tools in sandboxes touch the files. The node compares their listings: Deno itself can
  * neither name a file that is not UTF-8, nor read a ctime in nanoseconds.
  *
@@ -19,6 +22,7 @@
  * | listing, pausing and staging the volumes          | `live_volumes.ts`, `stage.ts` |
  * | what the holder knows and asks of the standby     | `remote_copy.ts`              |
  * | listings, and what differs between two            | `listing.ts`, `plan.ts`       |
+ * | what a live pass may have got wrong               | `doubts.ts`                   |
  * | the standby's complete round, and its next one    | `store.ts`, `draft.ts`        |
  * | messages and heartbeats                           | `channel.ts`                  |
  * | tools in sandboxes                                | `shell.ts`, `rsync.ts`        |

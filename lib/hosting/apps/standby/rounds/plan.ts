@@ -70,6 +70,7 @@ export async function planUpdate(volumes: Listing, changes: Changes): Promise<Pl
   return { removed, sent, bytes };
 }
 
-function parentOf(path: string): string {
+/** The path of an entry's directory; empty for a volume itself. */
+export function parentOf(path: string): string {
   return path.slice(0, Math.max(0, path.lastIndexOf("/")));
 }

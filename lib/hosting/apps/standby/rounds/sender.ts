@@ -1,6 +1,7 @@
 /** The steps of a round on the holder. */
 import { sleep } from "../../../../base/core/mod.ts";
 import { Channel } from "./channel.ts";
+import { findDoubts } from "./doubts.ts";
 import {
   CTIME_TICK_MS,
   FILE_COST_BYTES,
@@ -22,6 +23,8 @@ interface Sending {
   readonly order: RoundOrder;
   readonly volumes: LiveVolumes;
   readonly copy: RemoteCopy;
+  /** See {@linkcode findDoubts}. */
+  readonly doubted: Set<string>;
 }
 
 /** Sends rounds to one standby, one at a time. */
@@ -32,6 +35,8 @@ export class RoundSender {
   #idle: Promise<unknown> = Promise.resolve();
   /** The rounds that have succeeded since the last failure. */
   #streak = 0;
+  /** The scan before a live pass, until the next scan checks it, even in a later round. */
+  #uncheckedPass: Scan | undefined;
 
   /** Starts nothing until the first round. */
   constructor(dependencies: RoundDependencies) {
@@ -83,7 +88,8 @@ export class RoundSender {
     await checkRsync(shell, "holder");
     const volumes = new LiveVolumes(sandbox, shell, order);
     const copy = new RemoteCopy(this.#memory, channel, sandbox);
-    const { capturedAt, capturedAtMonotonic } = await this.#sendRound({ order, volumes, copy });
+    const sending = { order, volumes, copy, doubted: new Set<string>() };
+    const { capturedAt, capturedAtMonotonic } = await this.#sendRound(sending);
     await channel.wait(stream.result);
     this.#streak++;
     return { capturedAt, capturedAtMonotonic, pausedMs: volumes.pausedMs };
@@ -93,10 +99,11 @@ export class RoundSender {
     const { order, volumes, copy } = sending;
     const memory = this.#memory;
     const isKnown = await copy.greet();
+    // This includes the round after a failure, which may have left the draft in any state.
     const needsAudit = !isKnown || this.#streak % ROUNDS_PER_AUDIT === 0;
     if (needsAudit) await copy.audit();
 
-    let scan = await volumes.scan(memory.entries);
+    let scan = await this.#scan(sending);
     const isIdle = !needsAudit && await volumes.matchesRound(scan, memory.entries);
     if (!isIdle) {
       await copy.prepare();
@@ -110,11 +117,25 @@ export class RoundSender {
     return scan;
   }
 
+  /** Scans without a pause. What the last pass may have got wrong counts as changed. */
+  async #scan({ volumes, doubted }: Sending): Promise<Scan> {
+    const { entries } = this.#memory;
+    const scan = await volumes.scan(entries);
+    if (this.#uncheckedPass === undefined) return scan;
+    const doubts = await findDoubts(this.#uncheckedPass, scan.entries, doubted);
+    this.#uncheckedPass = undefined;
+    await visit(doubts, (path) => {
+      const entry = entries.get(path);
+      if (entry) entries.set(path, { ...entry, isSettled: false });
+    });
+    return doubts.size === 0 ? scan : { ...scan, ...await findChanges(scan.entries, entries) };
+  }
+
   /** Sends files while the programs run, until few are left for a pause. Returns the last scan. */
   async #sendQuietFiles(sending: Sending, first: Scan): Promise<Scan> {
-    const { order: { fence, pauseMs }, volumes } = sending;
+    const { fence, pauseMs } = sending.order;
     const { clock } = this.#dependencies.ports;
-    // After a failure, a pause or its stage may be what failed.
+    // The last round may have failed because its pause was too short, or its stage too large.
     const avoidsPause = fence.isEmpty || this.#streak === 0 || first.durationMs > pauseMs / 2;
     let scan = first;
     for (let pass = 0; pass < LIVE_PASSES && !isCopied(scan); pass++) {
@@ -124,7 +145,7 @@ export class RoundSender {
       if (fence.isEmpty && !isAllQuiet && pass === 0) await sleep(clock, CTIME_TICK_MS);
       else if (isBulky(quiet) || (isAllQuiet && avoidsPause)) await this.#sendPass(sending, scan);
       else break;
-      scan = await volumes.scan(this.#memory.entries);
+      scan = await this.#scan(sending);
     }
     return scan;
   }
@@ -132,6 +153,7 @@ export class RoundSender {
   /** Sends the settled changes of a scan straight from the volumes. */
   async #sendPass({ order, volumes, copy }: Sending, scan: Scan): Promise<void> {
     await volumes.awaitWrites();
+    this.#uncheckedPass = scan;
     const { changed, removed } = await this.#compareSimilar(copy, scan);
     const quiet = changed.filter(({ isSettled }) => isSettled);
     const plan = await planUpdate(scan.entries, { changed: quiet, removed });

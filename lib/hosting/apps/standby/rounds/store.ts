@@ -1,7 +1,7 @@
 /**
  * The standby's directory:
  *
- *     round.json    the complete round, and the number N of its tree
+ *     round.json    the format, the complete round, and the number N of its tree
  *     N/VOLUME/     its files
  *     N+1/VOLUME/   the draft of the next round, if one has begun
  *
@@ -17,6 +17,9 @@ import { ROUND_NAME_BYTES, ROUND_RECORD_BYTES } from "./limits.ts";
 import type { Round, RoundDependencies } from "./round.ts";
 import { Shell } from "./shell.ts";
 
+/** The version of this layout. Raise it with any change that earlier releases would misread. */
+const FORMAT = 1;
+
 /** The contents of `round.json`. Without that file, `tree` is 0. */
 interface Stored {
   readonly tree: number;
@@ -26,7 +29,10 @@ interface Stored {
 /** Keeps one complete round. Only `read` may be called during another call. */
 export class RoundStore {
   readonly #dependencies: RoundDependencies;
-  /** It is not stored: after a restart, the draft may have lost data, or the disk may be older. */
+  /**
+   * The holder's last request, which tells it that the files are as it remembers them. It is not
+   * stored: after a restart, the draft may have lost data, or the disk may be older.
+   */
   #stamp: Stamp | null = null;
 
   /** Keep the instance between rounds: a new one has all its files compared by checksum. */
@@ -141,12 +147,16 @@ export class RoundStore {
   }
 
   async #load(): Promise<Stored> {
+    const { files } = this.#dependencies;
     const path = this.#path(RECORD);
+    if (!files.info(path)) return { tree: 0 };
     const buffer = new Uint8Array(ROUND_RECORD_BYTES);
-    const bytes = await this.#dependencies.files.readAt(path, 0, buffer);
-    if (bytes === 0) return { tree: 0 };
+    const bytes = await files.readAt(path, 0, buffer);
     const text = new TextDecoder().decode(buffer.subarray(0, bytes));
     const stored = await Promise.try(() => JSON.parse(text)).catch(() => undefined);
+    if (isInteger(stored?.format, FORMAT + 1)) {
+      throw new Error(`${path} was written by a later release: upgrade this member`);
+    }
     if (isInteger(stored?.tree, 1)) return stored;
     throw new Error(`${path} is damaged: delete its directory, and the holder sends a new copy`);
   }
@@ -155,7 +165,8 @@ export class RoundStore {
     const { files, directory } = this.#dependencies;
     const unfinished = this.#path(`${RECORD}.new`);
     await files.remove(unfinished);
-    await files.create(unfinished, 0o600, [new TextEncoder().encode(JSON.stringify(stored))]);
+    const text = JSON.stringify({ format: FORMAT, ...stored });
+    await files.create(unfinished, 0o600, [new TextEncoder().encode(text)]);
     await files.rename(unfinished, this.#path(RECORD));
     await files.syncDirectory(directory);
   }

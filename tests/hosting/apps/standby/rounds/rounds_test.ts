@@ -170,8 +170,9 @@ test("a failed round names its remedy, and leaves the complete round alone", asy
   const fails = (message: string, fence = fakeFence({ mappedInodes })) =>
     assertRejects(() => pair.send({ fence }), Error, message);
 
+  const tooShort = '"files/big" (1 MiB): raise "standby.pauseMs", or keep changing files smaller';
   const pause = () => Promise.resolve({ resume: () => Promise.resolve(false) });
-  await fails('"files/big" (1 MiB): raise "standby.pauseMs"', fakeFence({ mappedInodes, pause }));
+  await fails(tooShort, fakeFence({ mappedInodes, pause }));
   // The disk fills once rsync has been allowed to start.
   const rooms = [MB, MB];
   pair.standby.files.room = () => rooms.shift() ?? -1;
