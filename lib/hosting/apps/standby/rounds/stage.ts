@@ -21,7 +21,9 @@ const COPY = `{ tar -C ${LIVE} -cSf - -b 128 --format=pax --no-recursion --null 
 const VERSIONS = `cd ${LIVE} && xargs -0 stat -c '%i %z' -- </tmp/large`;
 /** cp is faster still, and copies no data on XFS and Btrfs. */
 const COPY_LARGE = `cat >/tmp/large && ${VERSIONS} >/tmp/versions && xargs -0 cp -RP --parents` +
-  ` --preserve=mode,timestamps --reflink=auto -t "$OLDPWD/${STAGE}" -- </tmp/large`;
+  ` --preserve=mode,timestamps --reflink=auto -t "$OLDPWD/${STAGE}" -- </tmp/large` +
+  // tar adds files to these directories, and then restores their modes.
+  ` && cd "$OLDPWD" && find ${STAGE} -type d ! -perm -200 -exec chmod u+w {} +`;
 const CHECK_LARGE = `${VERSIONS} | cmp -s - /tmp/versions`;
 const PURPOSE = "stage files on the holder";
 

@@ -102,7 +102,8 @@ test("read-only directories need no nested user namespace", async (pair) => {
   Object.assign(pair.processes, { startCommand });
   await pair.shell("mkdir -p a/b; touch a/old a/b/old; chmod 555 a a/b");
   await pair.send();
-  await pair.shell("chmod 755 a a/b; rm -r a/*; touch a/new; chmod 555 a");
+  await pair.shell("chmod 755 a a/b; rm -r a/*; touch a/new a/large; chmod 555 a");
+  await pair.shell("head -c 9000000 /dev/urandom >a/large");
   await pair.send();
   await pair.assertCopy();
 });
