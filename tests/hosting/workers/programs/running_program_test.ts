@@ -62,6 +62,7 @@ class Echo {
       registry,
       shared: new SharedServices(registry as unknown as ServiceRegistry, () => []),
       logs,
+      web: { moves: [] },
     };
     const world = around as unknown as ProgramHost;
     this.program = new RunningProgram(planOf(1), world, group as ProgramGroup | undefined);
