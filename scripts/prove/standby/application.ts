@@ -17,7 +17,8 @@ const MARIADB = "mkdir -p databases/mariadb/ledger && exec /usr/sbin/mariadbd --
 const REDIS = "exec redis-server --bind 127.0.0.1 --dir databases --save '' --appendonly yes " +
   "--appendfsync always --auto-aof-rewrite-min-size 8kb";
 const MIGRATE = `[ -e notes/note ] || printf ${FIRST_NOTE} > notes/note
-  echo $SCHEMA > files/schema.new && /usr/local/bin/gate migrate && mv files/schema.new files/schema`;
+  echo $SCHEMA > files/schema.new
+  /usr/local/bin/gate migrate && mv files/schema.new files/schema`;
 
 /** The files of a release. Its writer refuses volumes that have not been migrated to `schema`. */
 export function releaseFiles(schema: number, migrates: boolean): Record<string, string> {
