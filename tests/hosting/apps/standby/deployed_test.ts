@@ -109,7 +109,7 @@ Deno.test(
       writeJournal(`${folder}/journal`, httpPort, tcpPort);
       await muster(`deploy ${folder}/journal`);
       const isReady = async () => (await volume()).standby?.state === "ready";
-      await secondsUntil("the standby is ready", isReady, 60);
+      await secondsUntil("the standby is ready", isReady);
       const first = await holder();
 
       const duringDrain = await underLoad(writers, () => muster(`drain ${first}`));

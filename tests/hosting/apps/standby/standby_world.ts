@@ -56,7 +56,9 @@ export class StandbyWorld extends DeployWorld {
 
   /** A cluster without an application. */
   static async start(seed = 1): Promise<StandbyWorld> {
-    const world = new StandbyWorld(seed);
+    // A failed setup must not leave its patches to other tests.
+    using onFailure = new DisposableStack();
+    const world = onFailure.use(new StandbyWorld(seed));
     const { machines, machines: { scriptsOf } } = world;
     const fenced = new Map<HostProcess, Partial<Processes>>();
     machines.commandsOf = (process) => {
@@ -83,14 +85,17 @@ export class StandbyWorld extends DeployWorld {
     await world.found(1, FLAGS);
     for (const machine of [2, 3]) await world.add(machine, "--voter", FLAGS);
     await machines.pass(3_000);
+    onFailure.move();
     return world;
   }
 
   /** A cluster with the application on node1, and a standby on node2 that is ready. */
   static async deployed(seed = 1): Promise<StandbyWorld> {
-    const world = await StandbyWorld.start(seed);
+    using onFailure = new DisposableStack();
+    const world = onFailure.use(await StandbyWorld.start(seed));
     assertRun(await world.deploy({ version: "v1" }, STANDBY_FILE, "--volume-on", "node1"), 0);
     await world.protects(1, 2);
+    onFailure.move();
     return world;
   }
 
