@@ -111,8 +111,11 @@ async function measureIdleRound(site: StandbySite): Promise<StandbyReport["idle"
 
 async function measureBusyRound(site: StandbySite): Promise<StandbyReport["busy"][number]> {
   await using writer = new Writer((await site.awaitRound(0)).third);
+  // The first round may come before the writer has changed much.
+  await site.awaitRound();
   const { pausedMs, oldestMs } = await site.awaitRound();
-  const { slowestMs } = writer;
+  const { slowestMs, failures } = writer;
+  if (failures > 0) throw new Error(`${failures} requests failed during rounds`);
   return { pausedMs, oldestMs, slowestMs, rsyncMs: (await rsync(site)).elapsedMs };
 }
 
