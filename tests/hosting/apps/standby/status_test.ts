@@ -74,6 +74,7 @@ Deno.test("problems lead from failing rounds to the command that promotes", asyn
   await machines.pass(MAX_LOSS_MS);
   assertRun(await world.run("status"), 0, "too far behind", "disk is full", "shop/app stops");
   assertStringIncludes(await metricsOf(world), 'muster_standby_ready{app="shop"} 0');
+  assertStringIncludes(await metricsOf(world), 'muster_standby_age_seconds{app="shop"} ');
 
   world.process(1).kill();
   machines.fileSystem(2).freeBytes = 2 ** 40;
