@@ -77,9 +77,12 @@ export const OPERATIONS: Record<string, Operation> = {
       stop: at("holder", "stop"),
       start: at("holder", "start"),
     },
-    async prepare(lab) {
+    async prepare(lab, { holder }) {
       await lab.ensureBackup();
-      await lab.run(`muster exec ${APP} -- sh -c 'printf later > notes/note'`);
+      // A master that has just been elected cannot choose the member until that has reported.
+      await lab.run(
+        `muster exec ${APP} --node ${holder.name} -- sh -c 'printf later > notes/note'`,
+      );
       await lab.settled(Date.now());
       lab.witness.notes.length = 0;
       return `muster volume restore ${APP}/notes`;
