@@ -58,7 +58,7 @@ check_python() {
   run ruff format --check "${ruff_arguments[@]}"
   run mypy --strict --no-error-summary --cache-dir "$toolchain/mypy" python/muster ../examples/shop/*.py ../templates/python/*.py
   run mypy --strict --no-error-summary --ignore-missing-imports --no-site-packages \
-    --disable-error-code import --cache-dir "$toolchain/mypy" ../../lib/hosting/postgres/*.py
+    --disable-error-code import --cache-dir "$toolchain/mypy" ../../lib/hosting/postgres/{,*/}*.py
   # Its `type: ignore` comments show that wrong uses of pydantic models are errors.
   local packages=("$toolchain"/python/lib/python3.??/site-packages)
   if [ -d "${packages[0]}" ] || [ "${CI:-}" = true ]; then

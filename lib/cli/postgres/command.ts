@@ -1,23 +1,20 @@
 import { primaryOf } from "../../hosting/apps/copies/mod.ts";
 import { ClusterError } from "../../base/core/mod.ts";
-import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../arguments/flag_values.ts";
+import { CLUSTER_FLAG, timeoutOf } from "../arguments/flag_values.ts";
 import type { Flag } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
-import { AppSession, awaitCopies, copiesText, execCommand } from "../commands/apps/mod.ts";
+import { AppSession, awaitCopies, execCommand } from "../commands/apps/mod.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { POSTGRES_SWITCHOVER_MS } from "../limits.ts";
-import { jsonLine, paletteFor, sanitize } from "../terminal/mod.ts";
-import { databaseIn, findDatabase, runAdmin, warnBeforeMove } from "./database.ts";
+import { jsonLine } from "../terminal/mod.ts";
+import { findDatabase, runAdmin, warnBeforeMove } from "./database.ts";
 import { create, update } from "./deploy.ts";
+import { FLAGS } from "./flags.ts";
 import { link } from "./link.ts";
 import { set } from "./set.ts";
+import { statusCommand } from "./status.ts";
 import { PYTHON } from "../../hosting/postgres/mod.ts";
 
-const FLAGS: readonly Flag[] = [
-  CLUSTER_FLAG,
-  JSON_FLAG,
-  { ...TIMEOUT_FLAG, summary: "stop waiting after this long, like 90s or 5m" },
-];
 const ON_FLAG: Flag = {
   name: "on",
   value: "KEY=VALUE",
@@ -83,37 +80,6 @@ const linkCommand: Command = {
   examples: [["muster postgres link db shop", 'shop then needs "uses": ["db/postgres"]']],
   arguments: [2, 2],
   run: link,
-};
-
-const statusCommand: Command = {
-  name: "postgres status",
-  summary: "show the copies' roles and lag, and what they wait for",
-  usage: ["postgres status [DB] [FLAGS]"],
-  flags: FLAGS,
-  details: "The exit code is 1 if a database has no primary that accepts new connections.",
-  examples: [["muster postgres status", "all databases"]],
-  arguments: [0, 1],
-  async run(args, context) {
-    const { output } = context;
-    const [name] = args.positionals;
-    await using session = await AppSession.open(args, context);
-    const found = name === undefined
-      ? (await session.ask({ op: "list" })).apps.flatMap((view) => databaseIn(view) ?? [])
-      : [await findDatabase(session, name)];
-    const databases = found.map(({ view, port, replication: { wanted, copies } }) => {
-      const problems = (view.problems ?? []).map(({ message }) =>
-        message.replace(/^Volume data:/, `${view.name}:`)
-      );
-      return { name: view.name, port, wanted, copies, problems };
-    });
-    const paint = paletteFor(output.isTerminal, output.columns);
-    const texts = databases.map(({ name, port, copies, problems }) =>
-      [`${name}, at port ${port}`, copiesText(copies, paint), ...problems.map(sanitize)].join("\n")
-    );
-    const text = texts.join("\n\n") || "There are no databases: see muster postgres create";
-    output.out(args.isOn("json") ? jsonLine({ databases }) : text);
-    return databases.every(({ copies }) => primaryOf(copies)?.isReady) ? EXIT.done : EXIT.failed;
-  },
 };
 
 const shellCommand: Command = {

@@ -9,6 +9,7 @@ from __future__ import annotations
 import base64
 import hashlib
 import hmac
+import importlib
 import json
 import os
 import re
@@ -117,6 +118,8 @@ def main(command: str, *words: str) -> None:
         Rollout().await_reload()
     elif command == "backup":
         files.back_up(Path(os.environ["MUSTER_BACKUP_DIR"], "pg"))
+    elif command in ("archive", "links", "loading", "usage"):
+        importlib.import_module(f"{command}.commands").main(*words)
     else:
         raise Failure(f"this release has no command {command}: run muster postgres update")
 

@@ -9,6 +9,11 @@
  * | creating, cloning and backing up its files | `files.py`                               |
  * | the settings that it starts with           | `configuration.py`                       |
  * | the server side of `muster postgres`       | `admin.py`, `settings.py`                |
+ * | applications' roles and databases          | `links/`                                 |
+ * | importing, copying and dropping databases  | `loading/`                               |
+ * | archiving the WAL                          | `archive/`                               |
+ * | recovering to a point in time              | `replay/`                                |
+ * | sizes, connections and slow queries        | `usage/`                                 |
  * | checking and applying a new setting        | `setting_rules.py`, `setting_rollout.py` |
  * | switchovers, and who may be promoted       | `roles.py`                               |
  * | replication slots                          | `slots.py`                               |
@@ -19,6 +24,11 @@
  */
 import { type Application, readApplication } from "../apps/config/mod.ts";
 import { type Packed, packTexts } from "../apps/files/mod.ts";
+import { MODULES as archive } from "./archive/mod.ts";
+import { MODULES as links } from "./links/mod.ts";
+import { MODULES as loading } from "./loading/mod.ts";
+import { MODULES as replay } from "./replay/mod.ts";
+import { MODULES as usage } from "./usage/mod.ts";
 import admin from "./admin.py" with { type: "text" };
 import configuration from "./configuration.py" with { type: "text" };
 import files from "./files.py" with { type: "text" };
@@ -75,12 +85,18 @@ const SCRIPTS = {
   slots,
   store,
 };
+const PACKAGES = { archive, links, loading, replay, usage };
 const NO_PYTHON = "Packages are missing: run muster machine upgrade --install " +
   "postgresql,patroni,python3-etcd";
 
 /** The files of a database's release. */
 export function packScripts(): Packed {
   const texts = Object.entries(SCRIPTS).map(([name, text]) => [`${name}.py`, text]);
+  for (const [directory, modules] of Object.entries(PACKAGES)) {
+    for (const [name, text] of Object.entries(modules)) {
+      texts.push([`${directory}/${name}.py`, text]);
+    }
+  }
   return packTexts(Object.fromEntries(texts));
 }
 

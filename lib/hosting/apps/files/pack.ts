@@ -111,7 +111,9 @@ export async function pathMatcher(
 /** Packs files that exist only in memory, by name. */
 export function packTexts(texts: Readonly<Record<string, string>>): Packed {
   const contents = new Map<string, Uint8Array>();
-  const entries = Object.keys(texts).sort().map((name): Entry => {
+  const directories = new Set(Object.keys(texts).flatMap((name) => name.match(/^.+(?=\/)/) ?? []));
+  const entries = [...directories, ...Object.keys(texts)].sort().map((name): Entry => {
+    if (directories.has(name)) return [name, "directory", 0o755];
     const bytes = new TextEncoder().encode(texts[name]);
     contents.set(hashOf(bytes), bytes);
     return [name, "file", 0o644, bytes.length, hashOf(bytes)];

@@ -1,0 +1,1 @@
+"""Archives the WAL between base backups."""

@@ -1,0 +1,1 @@
+"""Gives applications their roles and databases."""

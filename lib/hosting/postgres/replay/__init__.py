@@ -1,0 +1,1 @@
+"""Dumps a database as it was at an earlier time."""

@@ -1,0 +1,1 @@
+"""Reports the databases' sizes, connections and slowest queries."""
