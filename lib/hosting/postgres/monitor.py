@@ -110,6 +110,7 @@ class Monitor:
                 # If Patroni hangs, there is no answer, and the node kills the copy.
                 with suppress(OSError):
                     is_primary, body = answer()
+                    body["freeBytes"] = shutil.disk_usage(VOLUME).free
                     self.send_response_only(200 if is_primary else 503)
                     self.end_headers()
                     self.wfile.write(json.dumps(body).encode())
