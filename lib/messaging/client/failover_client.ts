@@ -354,6 +354,8 @@ export class FailoverClient implements AsyncDisposable {
     let client: Client | undefined;
     /** The last report of a missing quorum or database, if only timeouts have followed it. */
     let outage: ClusterError | undefined;
+    /** The last such report, whatever has followed it. */
+    let lastOutage: ClusterError | undefined;
     /** The last error other than the timeout of an attempt that was cut short. */
     let earlier: ClusterError | undefined;
     let isCutShort = false;
@@ -384,6 +386,7 @@ export class FailoverClient implements AsyncDisposable {
       doubt.isUnknown ||= isInDoubt(error);
       if (error.code === "NO_QUORUM" || error.details?.["endpoint"]) outage = error;
       else if (error.code !== "TIMEOUT") outage = undefined;
+      lastOutage = outage ?? lastOutage;
       if (error.code !== "TIMEOUT" || !isCutShort) earlier = error;
       // Another member may be on the side of the majority.
       if (client && client === this.#connection.client && isMembersFault(error)) {
@@ -406,7 +409,8 @@ export class FailoverClient implements AsyncDisposable {
     };
     return await retry(clock, patience.isPaced ? paced : once, options).catch((error) => {
       const before = outage ?? (isCutShort ? earlier : undefined);
-      throw before === undefined ? error : asBefore(error, before, before === outage);
+      const last = before === undefined ? error : asBefore(error, before, before === outage);
+      throw lastOutage === undefined ? last : mentioning(lastOutage, last);
     });
   }
 
@@ -437,6 +441,19 @@ function asBefore(error: unknown, before: ClusterError, isOutage: boolean): unkn
     ? before.code
     : "TIMEOUT";
   return new ClusterError(code, before.message, { cause: error, details });
+}
+
+/**
+ * Adds an outage to an error that says only that no answer came. During an outage, each request
+ * that fails switches the member, which cancels the attempts of all others. The code stays, since a
+ * cancelled attempt may have taken effect.
+ */
+function mentioning(outage: ClusterError, error: unknown): unknown {
+  if (!(error instanceof ClusterError) || error.message === outage.message) return error;
+  const { code, message, retryable, details } = error;
+  if ((code !== "UNREACHABLE" && code !== "TIMEOUT") || details?.["endpoint"]) return error;
+  const options = { cause: error, retryable, ...details && { details } };
+  return new ClusterError(code, `${message}. Before that: ${outage.message}`, options);
 }
 
 function checkWanted(signal: AbortSignal | undefined): void {

@@ -106,6 +106,26 @@ Deno.test("a last try without an answer does not hide that there is no majority"
   assertEquals((await refusedOnce("OVERLOADED")).code, "TIMEOUT");
 });
 
+Deno.test("a switch of member that cancels the last attempt does not hide an outage", async () => {
+  await using cluster = new LocalCluster();
+  const [founder] = await cluster.start("founder") as [Node];
+  const address = parseAddress(founder.address);
+  await using client = await FailoverClient.connect(systemPorts(), [address]);
+  const errors = [
+    new ClusterError("UNAVAILABLE", "db1 is down", { details: { endpoint: "db1" } }),
+    new ClusterError("UNREACHABLE", "Switched", { details: { outcome: "unknown" } }),
+  ];
+  const end = new AbortController();
+  const { code, message, details } = await failureOf(
+    client.askTogether({ timeoutMs: 60_000, signal: end.signal }, () => {
+      if (errors.length === 1) end.abort();
+      return Promise.reject(errors.shift());
+    }),
+  );
+  assertEquals(message, "Switched. Before that: db1 is down");
+  assertEquals([code, details], ["UNREACHABLE", { outcome: "unknown" }]);
+});
+
 Deno.test("closing a client does not fire onLost", async () => {
   await using cluster = new LocalCluster();
   const [founder] = await cluster.start("founder") as [Node];

@@ -111,12 +111,7 @@ Deno.test(needing(["postgres"], "no job is lost or doubled when PostgreSQL fails
         await client.kv.put("k", 1);
         assertEquals(await client.call("echo", 2), 2);
         await Promise.all([client, late].map(async (through) => {
-          const ask = () => failureOf(through.queues({ timeoutMs: 2_000 }));
-          let error = await ask();
-          // Another request may switch the client's member, and so cancel this one's last attempt.
-          for (let left = 3; left > 0 && error.message.includes("Switched from"); left--) {
-            error = await ask();
-          }
+          const error = await failureOf(through.queues({ timeoutMs: 2_000 }));
           assertStringIncludes(error.message, `127.0.0.1:${primary.port}`);
           assert(error.retryable && !Deno.inspect(error).includes(DATABASE_PASSWORD));
         }));
