@@ -77,12 +77,9 @@ export const OPERATIONS: Record<string, Operation> = {
       stop: at("holder", "stop"),
       start: at("holder", "start"),
     },
-    async prepare(lab, { holder }) {
+    async prepare(lab) {
       await lab.ensureBackup();
-      // A master that has just been elected cannot choose the member until that has reported.
-      await lab.run(
-        `muster exec ${APP} --node ${holder.name} -- sh -c 'printf later > notes/note'`,
-      );
+      await lab.run(`muster exec ${APP} -- sh -c 'printf later > notes/note'`);
       await lab.settled(Date.now());
       lab.witness.notes.length = 0;
       return `muster volume restore ${APP}/notes`;

@@ -1,5 +1,6 @@
-import { assertEquals, assertThrows } from "@std/assert";
-import { chooseMember } from "../../../lib/hosting/apps/exec/choose_member.ts";
+import { assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { systemPorts } from "../../../lib/base/io/mod.ts";
+import { chooseMember, chooseOnceReported } from "../../../lib/hosting/apps/exec/choose_member.ts";
 import type { AppView } from "../../../lib/hosting/apps/protocol/mod.ts";
 
 /** The choice between the voter ada, in that state, and the approved `--join` machine bob. */
@@ -14,6 +15,17 @@ function chosen(state: string, program?: string, volumeOn?: string): string {
   const view = { name: "shop", live: 1, members, approved: [{ id: "bob" }], volumes };
   return chooseMember(view as unknown as AppView, program, "cy").name;
 }
+
+Deno.test("a command waits for the members' first reports to a new master", async () => {
+  const choose = (...releases: (number | null)[]) =>
+    chooseOnceReported(systemPorts().clock, { self: "ada" }, () => {
+      const members = [{ name: "ada", state: "behind", release: releases.shift(), programs: [] }];
+      const view = { name: "shop", live: 2, members, approved: [] };
+      return Promise.resolve(view as unknown as AppView);
+    });
+  assertEquals((await choose(null, 2)).name, "ada");
+  await assertRejects(() => choose(1, 2), Error, "ada runs another release");
+});
 
 Deno.test("a command goes to a --join machine only for a program or volume that no voter has", () => {
   assertEquals(chosen("current"), "ada");

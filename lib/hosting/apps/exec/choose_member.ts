@@ -1,8 +1,33 @@
-import { ClusterError } from "../../../base/core/mod.ts";
+import { type Clock, ClusterError, retry } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { heldError } from "../../../cluster/state/mod.ts";
 import { primaryOf } from "../copies/mod.ts";
 import { type AppMemberView, type AppView, volumeLacking } from "../protocol/mod.ts";
+import { COMMAND_CHECK_MS, FIRST_REPORT_MS } from "./limits.ts";
+
+/**
+ * {@linkcode chooseMember}, on the view that `show` fetches. A master that has just been elected
+ * knows no member's release, so this waits a little for their reports.
+ */
+export function chooseOnceReported(
+  clock: Clock,
+  { program, self, signal }: { program?: string | undefined; self: string; signal?: AbortSignal },
+  show: () => Promise<AppView>,
+): Promise<AppMemberView> {
+  let lacksReports = false;
+  return retry(clock, async () => {
+    const view = await show();
+    lacksReports = view.members.some(({ state, release, problem }) =>
+      state === "behind" && release === null && problem === undefined
+    );
+    return chooseMember(view, program, self);
+  }, {
+    pauseMs: COMMAND_CHECK_MS,
+    giveUpAt: clock.now() + FIRST_REPORT_MS,
+    signals: [signal],
+    shouldRetry: (error) => lacksReports && ClusterError.from(error).code === "UNAVAILABLE",
+  });
+}
 
 /**
  * The member for a command without `--node`: one that is up, runs the live release (and

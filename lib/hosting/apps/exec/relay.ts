@@ -10,7 +10,7 @@ import {
   parseExecRequest,
 } from "../protocol/mod.ts";
 import { COMMAND_SERVICE, ISOLATED_COMMAND_SERVICE } from "../sync.ts";
-import { chooseMember } from "./choose_member.ts";
+import { chooseOnceReported } from "./choose_member.ts";
 
 /**
  * Checks an operator's command, and connects its stream to the member that is to run it.
@@ -33,7 +33,8 @@ export async function relayCommand(
     ? membership.directory.findOnly(member)
     : show === undefined
     ? node.self
-    : chooseMember(await show(app), program, node.id);
+    : await chooseOnceReported(node.ports.clock, { program, self: node.id, signal }, () =>
+      show(app));
   // The other member logs the command line, but it may not be trusted to.
   const request = `${tunnel ? `tunnel ${app}/${program}` : `exec ${app}`} on ${name}`;
   node.events.emit({ event: "action", principal: principal ?? null, request, status: 202 });
