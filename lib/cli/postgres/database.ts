@@ -13,7 +13,7 @@ import {
   type VolumeView,
 } from "../../hosting/apps/protocol/mod.ts";
 import { ClusterError, type Millis } from "../../base/core/mod.ts";
-import { openStream, type Stream } from "../../base/streams/mod.ts";
+import { openStream, type Stream, type StreamLimits } from "../../base/streams/mod.ts";
 import type { AppSession } from "../commands/apps/mod.ts";
 import { PYTHON } from "../../hosting/postgres/mod.ts";
 
@@ -59,25 +59,59 @@ export interface AdminRequest {
   readonly words: readonly string[];
   /** The action for the error message, such as "switch over" in "Cannot switch over: …". */
   readonly purpose: string;
-  readonly timeoutMs: Millis | undefined;
+  /** Where it runs. By default on the primary's member, or without a primary on any copy's. */
+  readonly member?: string | undefined;
 }
 
-/** Runs `admin.py` on the primary's member, or without a primary on any copy's. Returns stdout. */
+/** A run of `admin.py`. Disposing of it stops the script. */
+export class AdminScript implements AsyncDisposable {
+  /** Takes the script's standard input. */
+  readonly stream: Stream<ExecOutput, ExecResult>;
+  /** Set once `lines` has seen the script exit. */
+  exitCode: number | undefined;
+  readonly #purpose: string;
+
+  constructor({ client }: AppSession, request: AdminRequest, limits: StreamLimits) {
+    const { app, words, member } = request;
+    const command = [...PYTHON, "admin.py", ...words];
+    const call = { service: EXEC_SERVICE, body: { app, command, ...member && { member } } };
+    this.stream = openStream(limits, (options) => client.call({ ...call, ...options }));
+    this.#purpose = request.purpose;
+  }
+
+  /** Yields the lines of stdout as they arrive. If the script fails, throws with its stderr. */
+  async *lines(): AsyncGenerator<string, undefined> {
+    const decoder = new TextDecoder();
+    const errors: Uint8Array<ArrayBuffer>[] = [];
+    let unfinished = "";
+    for await (const { out = "", err } of this.stream) {
+      if (err !== undefined) errors.push(Uint8Array.fromBase64(err));
+      const text = decoder.decode(Uint8Array.fromBase64(out), { stream: true });
+      const lines = (unfinished + text).split("\n");
+      unfinished = lines.pop() ?? "";
+      yield* lines;
+    }
+    const { code, error } = await this.stream.result;
+    this.exitCode = code;
+    if (code !== 0) {
+      const printed = (await new Blob(errors).text()).trim();
+      const reason = error ?? (printed || `its script exited with status ${code}`);
+      throw new ClusterError("FAILED", `Cannot ${this.#purpose}: ${reason}`);
+    }
+    if (unfinished !== "") yield unfinished;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.stream[Symbol.asyncDispose]();
+  }
+}
+
+/** Runs `admin.py` without input, and returns stdout. `timeoutMs` limits how long it is silent. */
 export async function runAdmin(
-  { client }: AppSession,
-  { app, words, purpose, timeoutMs = 0 }: AdminRequest,
+  session: AppSession,
+  request: AdminRequest & { readonly timeoutMs: Millis | undefined },
 ): Promise<string> {
-  const call = { service: EXEC_SERVICE, body: { app, command: [...PYTHON, "admin.py", ...words] } };
-  await using stream: Stream<ExecOutput, ExecResult> = openStream(
-    { idleMs: timeoutMs },
-    (options) => client.call({ ...call, ...options }),
-  );
-  stream.end();
-  const chunks = await Array.fromAsync(stream);
-  const textOf = async (name: "out" | "err"): Promise<string> =>
-    (await new Blob(chunks.map((chunk) => Uint8Array.fromBase64(chunk[name] ?? ""))).text()).trim();
-  const { code, error } = await stream.result;
-  if (code === 0) return await textOf("out");
-  const reason = error ?? (await textOf("err") || `its script exited with status ${code}`);
-  throw new ClusterError("FAILED", `Cannot ${purpose}: ${reason}`);
+  await using script = new AdminScript(session, request, { idleMs: request.timeoutMs ?? 0 });
+  script.stream.end();
+  return (await Array.fromAsync(script.lines())).join("\n").trim();
 }

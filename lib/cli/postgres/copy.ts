@@ -1,0 +1,50 @@
+import { timeoutOf } from "../arguments/flag_values.ts";
+import type { Command } from "../command.ts";
+import { AppSession } from "../commands/apps/mod.ts";
+import { EXIT, UsageError } from "../exit_code.ts";
+import { POSTGRES_COMMAND_MS } from "../limits.ts";
+import { AdminScript, findDatabase, runAdmin } from "./database.ts";
+import { LOAD_FLAGS, prepareLoad, runLoad } from "./load.ts";
+
+/** `muster postgres copy`: loads a database from another, on the same server or a different one. */
+export const copyCommand: Command = {
+  name: "postgres copy",
+  summary: "replace a database with a copy of another",
+  usage: ["postgres copy DB [OTHER/]SOURCE TARGET [--as NAME] [--yes] [FLAGS]"],
+  flags: LOAD_FLAGS,
+  details: "SOURCE and TARGET are applications or databases in DB. With OTHER/, the source is on " +
+    "that server. Both applications keep running, and then TARGET's connections end once. The " +
+    "replaced database is kept until you drop it.",
+  examples: [
+    ["muster postgres copy db shop shop-staging", "refresh staging"],
+    ["muster postgres copy db18 db/shop shop", "to a server with a newer version"],
+  ],
+  arguments: [3, 3],
+  async run(args, context) {
+    const [app = "", given = "", name = ""] = args.positionals;
+    const [, server = app, source] = /^(?:([^/]+)\/)?([^/]+)$/.exec(given) ?? [];
+    if (source === undefined) throw new UsageError(`Invalid "${given}": expected [OTHER/]SOURCE`);
+    await using session = await AppSession.open(args, context);
+    await findDatabase(session, server);
+    const reading = { app: server, purpose: `read ${source} in ${server}` };
+    const { database, bytes }: { database: string; bytes: number } = JSON.parse(
+      await runAdmin(session, {
+        ...reading,
+        words: ["loading", "describe", source],
+        timeoutMs: timeoutOf(args) ?? POSTGRES_COMMAND_MS,
+      }),
+    );
+    const description = `a copy of ${database} in ${server}`;
+    const load = await prepareLoad(session, args, context, { app, name, description, bytes });
+    // The source's temporary login is valid while this script runs. The target's member connects
+    // with it, so the data stays within the cluster.
+    await using sharing = new AdminScript(
+      session,
+      { ...reading, words: ["loading", "share", database] },
+      { idleMs: 0, timeoutMs: timeoutOf(args) },
+    );
+    const { value: login = "" } = await sharing.lines().next();
+    await runLoad(load, { type: "server", login });
+    return EXIT.done;
+  },
+};
