@@ -58,6 +58,18 @@ export interface VolumeOptions {
   readonly backup?: boolean | string | readonly string[];
   /** Milliseconds for that command. */
   readonly backupTimeoutMs?: number;
+  /** Files that are stored every minute, to recover to a time between two backups. */
+  readonly archive?: ArchiveOptions;
+}
+
+/** A directory of immutable files in a volume, such as a database's write-ahead log. */
+export interface ArchiveOptions {
+  /** The directory's name, at the top of the volume. */
+  readonly path: string;
+  /** The command that brings it up to date, and describes it. */
+  readonly flush: string | readonly string[];
+  /** The command that replays it on a backup. */
+  readonly replay: string | readonly string[];
 }
 
 /** A build that runs on one member. */
@@ -265,6 +277,24 @@ const BUILD_FIELDS: FieldTable<BuildOptions> = {
 
 const VOLUMES_EXAMPLE = '{"data": {"path": DIRECTORY}}';
 
+const ARCHIVE_FIELDS: FieldTable<ArchiveOptions> = {
+  path: {
+    ...string('the name of a directory, like "archive"', { pattern: "^\\w[\\w.-]{0,63}$" }),
+    description: "The directory at the top of the volume. Its files must never change.",
+    isRequired: true,
+  },
+  flush: {
+    ...COMMAND,
+    description: "Brings the directory up to date, and prints what it holds.",
+    isRequired: true,
+  },
+  replay: {
+    ...COMMAND,
+    description: "Recovers to a time from a backup and those files, outside the volume.",
+    isRequired: true,
+  },
+};
+
 const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
   path: {
     ...string('a path in the release, like "storage"'),
@@ -302,6 +332,15 @@ const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
     description: "The time limit of that command.",
     default: BACKUP_COMMAND_MS,
     since: "0.5.0",
+  },
+  archive: {
+    schema: { type: "object" },
+    expected: '{"path": DIRECTORY, "flush": COMMAND, "replay": COMMAND}',
+    description: "Files that are backed up every minute, such as a write-ahead log. It needs " +
+      "`copies` and a `backup` command.",
+    whenAbsent: "none",
+    fields: ARCHIVE_FIELDS,
+    since: "0.7.0",
   },
 };
 

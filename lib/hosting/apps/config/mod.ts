@@ -31,6 +31,7 @@ export { type Environment, readEnvironment } from "./environments.ts";
 export {
   APPLICATION_FIELDS,
   type ApplicationFile,
+  type ArchiveOptions,
   type BuildOptions,
   DECLARED_QUEUE_DEFAULTS,
   servicesSchemaText,

@@ -70,7 +70,7 @@ export function backupCommandOf(
 }
 
 function checkBackup(name: string, options: VolumeOptions): void {
-  const { backup, backupTimeoutMs, perMember, source } = options;
+  const { archive, backup, backupTimeoutMs, copies, perMember, source } = options;
   const wrong = (why: string) => new TypeError(`volumes.${name}.${why}`);
   if (backup && (perMember || source !== undefined)) {
     throw wrong('backup: backups leave out a volume with "perMember" or "source"');
@@ -82,5 +82,12 @@ function checkBackup(name: string, options: VolumeOptions): void {
   if (command?.words[0] === "") throw wrong("backup: the name of the program is empty");
   if (backupTimeoutMs !== undefined && command === undefined) {
     throw wrong('backupTimeoutMs needs a command in "backup"');
+  }
+  if (archive === undefined) return;
+  if (command === undefined || copies === undefined) {
+    throw wrong('archive needs "copies", and a command in "backup"');
+  }
+  if ([archive.flush, archive.replay].some((each) => commandWords(each)[0] === "")) {
+    throw wrong("archive: the name of a program is empty");
   }
 }

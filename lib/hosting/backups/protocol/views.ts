@@ -100,6 +100,28 @@ export interface VolumeBackup {
   readonly leftOut?: string;
 }
 
+/** Times to which a volume can be recovered, including both ends. */
+export interface Period {
+  /** The earliest. */
+  readonly from: number;
+  /** The latest. */
+  readonly to: number;
+}
+
+/** The archive of one volume, as of the master's last listing of the repository. */
+export interface ArchiveView {
+  /** The application. */
+  readonly app: string;
+  /** The volume. */
+  readonly volume: string;
+  /** What can be restored, oldest first, including earlier generations and clusters. */
+  readonly periods: readonly Period[];
+  /** When it was last stored; `null` if never, or if the repository has not been listed yet. */
+  readonly storedAt: number | null;
+  /** Why `periods` is incomplete or does not reach the present, as a sentence. */
+  readonly problem?: string;
+}
+
 /** What a restored cluster has yet to fetch from the repository. */
 export interface PendingPart {
   /** `secrets`, `release:APP` or `volume:APP/NAME`. */
@@ -122,6 +144,8 @@ export interface BackupStatus {
     readonly everyMs: number;
     /** What is kept. */
     readonly keep: Retention;
+    /** How long archives are kept. Absent unless it was set: the default is 7 days. */
+    readonly keepArchiveMs?: number;
   } | null;
   /** When the last complete run began. */
   readonly completeAt: number | null;
@@ -131,6 +155,8 @@ export interface BackupStatus {
   readonly progress: Progress | null;
   /** Every volume on record. */
   readonly volumes: readonly VolumeBackup[];
+  /** The volumes that have an `archive`. Absent if there is none, or backups are off. */
+  readonly archives?: readonly ArchiveView[];
   /** What needs attention, one line each. It includes that applications have no backup. */
   readonly problems: readonly string[];
   /** The same problems, each with its kind. Absent before 0.6.0. */

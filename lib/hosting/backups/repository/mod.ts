@@ -12,8 +12,17 @@
  * | which run an operator means                   | `selection.ts` |
  * | what a restore of a whole cluster takes       | `plan.ts`      |
  *
+ * | for archives                       | file                   |
+ * |------------------------------------|------------------------|
+ * | their tags, and their histories    | `archive_catalog.ts`   |
+ * | the times that they can restore    | `archive_periods.ts`   |
+ * | which of their snapshots expire    | `archive_retention.ts` |
+ *
  * @module
  */
+export * from "./archive_catalog.ts";
+export * from "./archive_periods.ts";
+export * from "./archive_retention.ts";
 export * from "./catalog.ts";
 export { openResticHost, readSmallFile, type ResticHost } from "./launch.ts";
 export * from "./manifest.ts";

@@ -16,6 +16,7 @@ import {
   STALLED_RESTORE_MS,
 } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
+import { ARCHIVE_TAG, type Listing, parseArchives } from "./archive_catalog.ts";
 import { parseSnapshots, type Snapshot, TAG } from "./catalog.ts";
 import {
   findRestic,
@@ -121,14 +122,20 @@ export class Restic {
     await this.#run(["init"], {});
   }
 
-  /** The snapshots of all clusters. restic leaves out any that it cannot read, and succeeds. */
+  /** The snapshots of all clusters' runs: see `listing`. */
   async snapshots(onSkipped?: (problem: string) => void): Promise<Snapshot[]> {
-    const args = ["snapshots", "--json", "--no-lock", "--tag", TAG];
+    return [...(await this.listing(onSkipped)).snapshots];
+  }
+
+  /** The snapshots of all clusters. restic leaves out any that it cannot read, and succeeds. */
+  async listing(onSkipped?: (problem: string) => void): Promise<Listing> {
+    const args = ["snapshots", "--json", "--no-lock", "--tag", TAG, "--tag", ARCHIVE_TAG];
     const errorLine = (line: string) => {
       const [, id] = SKIPPED_SNAPSHOT.exec(line) ?? [];
       if (id) onSkipped?.(`restic cannot read the snapshot ${id}`);
     };
-    return parseSnapshots(JSON.parse(await this.#read(args, { errorLine })));
+    const listed = JSON.parse(await this.#read(args, { errorLine }));
+    return { snapshots: parseSnapshots(listed), archives: parseArchives(listed) };
   }
 
   /** Stores one file, and returns the snapshot's id. A failed `input` may leave a fragment. */

@@ -59,6 +59,7 @@ export function* claimsOf(
     // `false` silences the volume's alert, and a command can delay everybody's backups.
     if (backup && backup !== true) yield { text: `a "backup" command for ${text}` };
     yield* optionsOf(text, { ...backup === false && { backup }, backupTimeoutMs });
+    if (options.archive) yield { text: `an "archive" for ${text}` };
     yield* optionsOf(text, { copies: options.copies });
   }
   // A standby takes disk space on a second member, and a failover can lose writes.

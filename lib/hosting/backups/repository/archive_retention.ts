@@ -1,0 +1,60 @@
+/** Decides which snapshots of archives are deleted, and which bases must outlast their runs. */
+import type { ArchiveHistory, Base } from "./archive_catalog.ts";
+import { type Chain, chainsOf, coverOf } from "./archive_periods.ts";
+
+const DAY_MS = 86_400_000;
+
+/** What the retention of archives changes in a repository. */
+export interface ArchiveExpiry {
+  /** The ids of the archives' snapshots to delete. */
+  readonly expired: readonly string[];
+  /** The ids of the volumes' snapshots that must stay. */
+  readonly bases: ReadonlySet<string>;
+}
+
+/**
+ * Keeps every time from `since` on restorable. The end of a volume's last period stays at any age,
+ * since no backup has those writes.
+ *
+ * @param histories those of one cluster, oldest first.
+ */
+export function planArchiveExpiry(
+  histories: readonly ArchiveHistory[],
+  since: number,
+): ArchiveExpiry {
+  const needed = new Set<string>();
+  const bases = new Set<string>();
+  for (const ofVolume of Map.groupBy(histories, ({ part }) => part).values()) {
+    const chains = ofVolume.flatMap(chainsOf);
+    const lastPeriod = chains.findLast((chain) => chain.bases.length > 0);
+    for (const chain of chains) {
+      const start = keptFrom(chain, since, chain === lastPeriod);
+      if (start === undefined) continue;
+      // The span that reaches furthest may not know its time.
+      const latest = chain.spans.filter(({ time }) => time === chain.time).slice(-1);
+      for (const { snapshot } of [...coverOf(chain, start), ...latest]) needed.add(snapshot.id);
+      for (const { snapshot } of keptBases(chain, since)) bases.add(snapshot.id);
+    }
+  }
+  const all = histories.flatMap(({ archives }) => archives.map(({ id }) => id));
+  return { expired: all.filter((id) => !needed.has(id)), bases };
+}
+
+/** The position after which a chain is kept, or `undefined` if all of it has expired. */
+function keptFrom(chain: Chain, since: number, isLastPeriod: boolean): string | undefined {
+  const recent = chain.spans.find(({ snapshot }) => snapshot.storedAt >= since);
+  const [first] = keptBases(chain, since);
+  // A chain without a base can still get one, or another copy can fill the gap before it.
+  if (first === undefined) return recent?.after;
+  return recent !== undefined || chain.time >= since || isLastPeriod ? first.after : undefined;
+}
+
+/**
+ * The last base before `since`, and the last of each day after it. Without those, a short retention
+ * of runs would leave no base to succeed the first, and the archive would grow for ever.
+ */
+function keptBases({ bases }: Chain, since: number): Base[] {
+  const first = Math.max(0, bases.findLastIndex(({ time }) => time <= since));
+  const days = Map.groupBy(bases.slice(first + 1), ({ time }) => Math.floor(time / DAY_MS));
+  return [...bases.slice(first, first + 1), ...days.values().flatMap((day) => day.slice(-1))];
+}
