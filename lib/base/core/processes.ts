@@ -67,6 +67,8 @@ export interface Isolation {
    * link could lead it to its own credentials or to other processes.
    */
   readonly keepsProcessIds?: boolean;
+  /** Whether it has no network but a loopback interface of its own. An `image` ignores this. */
+  readonly isOffline?: boolean;
   /** Replaces the host's system directories: see {@linkcode Processes.enableImages}. */
   readonly image?: ImageRoot;
   /** The name of its {@linkcode ProcessFence}. It does not start unless that has a lease. */

@@ -100,6 +100,7 @@ export class Sandbox {
       // A fence needs the PID namespace to find every process.
       ...keepsProcessIds && isolation.fence === undefined ? [] : OWN_PROCESSES,
       ...hidesRoot && this.#host.facts.uid === "0" ? ["--uid", "65534"] : [],
+      ...isolation.isOffline ? ["--unshare-net"] : [],
       ...this.#links.mounts(),
       ...[release, ...volumes].flatMap((path) => ["--bind", path, path]),
       ...mounts.flatMap((

@@ -1,0 +1,5 @@
+import { NEEDS_PLAIN_SERVER, runPythonTests } from "./plain_server.ts";
+
+Deno.test("a replay holds exactly the commits up to its time", NEEDS_PLAIN_SERVER, async () => {
+  await runPythonTests("replay_test");
+});
