@@ -10,9 +10,10 @@ import { jsonLine } from "../terminal/mod.ts";
 import { findDatabase, runAdmin, warnBeforeMove } from "./database.ts";
 import { create, update } from "./deploy.ts";
 import { FLAGS } from "./flags.ts";
-import { link } from "./link.ts";
+import { linkCommand } from "./link.ts";
 import { set } from "./set.ts";
 import { statusCommand } from "./status.ts";
+import { unlinkCommand } from "./unlink.ts";
 import { PYTHON } from "../../hosting/postgres/mod.ts";
 
 const ON_FLAG: Flag = {
@@ -26,7 +27,7 @@ const ON_FLAG: Flag = {
 export const postgresCommand: Command = {
   name: "postgres",
   summary: "run PostgreSQL with replication and failover",
-  usage: ["postgres create|link|status|shell|switchover|set|update [ARGUMENTS] [FLAGS]"],
+  usage: ["postgres COMMAND [ARGUMENTS] [FLAGS]"],
   flags: [],
   details: "A database is an application with a copy on each of several members. If the " +
     "primary's host fails, another copy takes over, and no acknowledged commit is lost. It " +
@@ -39,6 +40,7 @@ export const postgresCommand: Command = {
   subcommands: {
     create: () => Promise.resolve(createCommand),
     link: () => Promise.resolve(linkCommand),
+    unlink: () => Promise.resolve(unlinkCommand),
     status: () => Promise.resolve(statusCommand),
     shell: () => Promise.resolve(shellCommand),
     switchover: () => Promise.resolve(switchoverCommand),
@@ -66,22 +68,6 @@ const createCommand: Command = {
   run: create,
 };
 
-const linkCommand: Command = {
-  name: "postgres link",
-  summary: "give an application a role, a database and their URL",
-  usage: ["postgres link DB APP [--as NAME] [--replace] [FLAGS]"],
-  flags: [
-    { name: "as", value: "NAME", summary: "the secret that gets the URL (DATABASE_URL)" },
-    { name: "replace", summary: "overwrite that secret if it has another value" },
-    ...FLAGS,
-  ],
-  details: "The role and the database are named after APP, which need not be deployed yet. It " +
-    "is safe to repeat, and creates them again after a restore to an earlier time.",
-  examples: [["muster postgres link db shop", 'shop then needs "uses": ["db/postgres"]']],
-  arguments: [2, 2],
-  run: link,
-};
-
 const shellCommand: Command = {
   name: "postgres shell",
   summary: "run psql on the primary",
@@ -90,8 +76,9 @@ const shellCommand: Command = {
     { name: "node", value: "NODE", summary: "run it on this member, which needs no quorum" },
     CLUSTER_FLAG,
   ],
-  details: "Connects as the superuser, or with APP to its database and in its role. The " +
-    "arguments after -- go to psql, and so does standard input.",
+  details: "Connects as the superuser, or with APP to its database and in its role. APP can " +
+    "also be any database that the status lists. The arguments after -- go to psql, and so does " +
+    "standard input.",
   examples: [
     ["muster postgres shell db shop", "a prompt"],
     ["muster postgres shell db -- -c 'select version()'", "one statement"],
@@ -99,7 +86,7 @@ const shellCommand: Command = {
   arguments: [1, Infinity],
   run(args, context) {
     const [name = "", app, ...surplus] = args.positionals.slice(0, args.beforeDashes);
-    if (name === "" || surplus.length > 0 || !/^[\w-]*$/.test(app ?? "")) {
+    if (name === "" || surplus.length > 0 || app === "") {
       throw new UsageError("Expected a database, and at most an application, before --");
     }
     const psql = app === undefined ? ["psql"] : [...PYTHON, "admin.py", "psql", app];

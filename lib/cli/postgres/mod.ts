@@ -8,7 +8,8 @@
  * | the commands and their help                   | `command.ts`                |
  * | finding a database, and running its scripts   | `database.ts`               |
  * | `create` and `update`                         | `deploy.ts`                 |
- * | `link`                                        | `link.ts`                   |
+ * | `link` and `unlink`                           | `link.ts`, `unlink.ts`      |
+ * | the secrets that hold a link's URLs           | `link_secrets.ts`           |
  * | `set`                                         | `set.ts`                    |
  *
  * @module

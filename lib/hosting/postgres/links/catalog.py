@@ -2,7 +2,7 @@
 
 An application's URL names its database, so links go by name, and survive when a load puts another
 database under that name. A database with the name of its owner needs no record at all, which is how
-0.6.0 linked it. The databases that loads leave around are recorded by OID, which a rename keeps.
+0.6.0 linked it. The databases that loads leave behind are recorded by OID, which a rename keeps.
 
 The records are tables in the database `postgres`, where applications cannot connect. Every `cursor`
 here is the superuser's in that database. Reading works on a standby, and before the tables exist.
@@ -36,7 +36,8 @@ CREATE SCHEMA IF NOT EXISTS muster;
 CREATE TABLE IF NOT EXISTS muster.databases (
     oid oid PRIMARY KEY, kind text NOT NULL, origin text, time timestamptz NOT NULL DEFAULT now());
 CREATE TABLE IF NOT EXISTS muster.further (name text PRIMARY KEY, owner text NOT NULL);
-CREATE TABLE IF NOT EXISTS muster.shares (app text PRIMARY KEY, owner text NOT NULL);
+CREATE TABLE IF NOT EXISTS muster.links (
+    app text PRIMARY KEY, owner text NOT NULL, is_active boolean NOT NULL);
 """
 
 
@@ -94,8 +95,20 @@ def resolve(cursor: Any, name: str) -> Database:
 
 def shares(cursor: Any) -> dict[str, str]:
     """Maps each application that was linked `--with` another to that other one."""
-    statement = "SELECT app, owner FROM muster.shares JOIN pg_roles ON rolname = app ORDER BY app"
+    statement = (
+        "SELECT app, owner FROM muster.links JOIN pg_roles ON rolname = app"
+        " WHERE is_active AND owner <> app ORDER BY app"
+    )
     return dict(_read(cursor, statement))
+
+
+def former_owner(cursor: Any, app: str) -> str | None:
+    """If `unlink` has disabled an application's role, the owner of the databases that it used."""
+    statement = (
+        "SELECT owner FROM muster.links JOIN pg_roles ON rolname = app"
+        " WHERE app = %s AND NOT is_active AND NOT rolcanlogin"
+    )
+    return next((owner for (owner,) in _read(cursor, statement, app)), None)
 
 
 def further_names(cursor: Any, owner: str) -> list[str]:
@@ -117,6 +130,24 @@ def record(cursor: Any, oid: int, kind: Kind, origin: str | None = None) -> None
     cursor.execute("DELETE FROM muster.databases WHERE oid = %s", [oid])
     if kind in ("beside", "replaced", "loading"):
         cursor.execute("INSERT INTO muster.databases VALUES (%s, %s, %s)", [oid, kind, origin])
+
+
+def record_link(cursor: Any, app: str, owner: str, is_active: bool) -> None:
+    create_tables(cursor)
+    cursor.execute(
+        "INSERT INTO muster.links VALUES (%s, %s, %s)"
+        " ON CONFLICT (app) DO UPDATE SET owner = excluded.owner, is_active = excluded.is_active",
+        [app, owner, is_active],
+    )
+
+
+def record_further(cursor: Any, name: str, owner: str) -> None:
+    create_tables(cursor)
+    cursor.execute(
+        "INSERT INTO muster.further VALUES (%s, %s)"
+        " ON CONFLICT (name) DO UPDATE SET owner = excluded.owner",
+        [name, owner],
+    )
 
 
 def forget_dropped(cursor: Any) -> None:

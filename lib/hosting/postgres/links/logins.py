@@ -7,12 +7,17 @@ import hashlib
 import hmac
 import os
 import re
+import time
 from typing import Any
 from urllib.parse import quote
 
+from layout import USER, Failure
 from psycopg2.extensions import encrypt_password, quote_ident
 
 from links.catalog import Database
+
+# How long the sessions of a role may take to end.
+END_SECONDS = 20
 
 
 def password_of(app: str) -> str:
@@ -52,6 +57,29 @@ def act_as(cursor: Any, role: str, owner: str) -> None:
     cursor.execute(f"GRANT {group} TO {member}; ALTER ROLE {member} SET role = {group}")
 
 
+def stop_acting_as(cursor: Any, role: str, owner: str) -> None:
+    member = quote_ident(role, cursor)
+    group = quote_ident(owner, cursor)
+    cursor.execute(f"REVOKE {group} FROM {member}; ALTER ROLE {member} RESET role")
+
+
+def end_sessions(cursor: Any, role: str) -> None:
+    """Ends the sessions that have logged in as this role so far, and waits until they are gone."""
+    deadline = time.monotonic() + END_SECONDS
+    cursor.execute("SELECT now()")
+    (started_at,) = cursor.fetchone()
+    while time.monotonic() < deadline:
+        cursor.execute(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity"
+            " WHERE usename = %s AND backend_start <= %s",
+            [role, started_at],
+        )
+        if not cursor.rowcount:
+            return
+        time.sleep(0.05)
+    raise Failure(f"a session of {role} has not ended after {END_SECONDS} s: try again")
+
+
 def may_log_in(cursor: Any, app: str) -> bool:
     """Whether the role is enabled and has its derived password, by its SCRAM verifier (RFC 5802).
 
@@ -62,7 +90,7 @@ def may_log_in(cursor: Any, app: str) -> bool:
         " FROM pg_authid WHERE rolname = %s",
         [app],
     )
-    verifier, is_enabled = cursor.fetchone()
+    verifier, is_enabled = cursor.fetchone() or (None, False)
     parts = re.fullmatch(r"SCRAM-SHA-256\$(\d+):(.+)\$.+:(.+)", verifier or "")
     if parts is None or not is_enabled:
         return False
@@ -79,10 +107,12 @@ def owner_login(cursor: Any, database: Database) -> dict[str, str]:
     could switch back to the superuser. So if the owner cannot log in, as after `unlink`, a member
     of its role does. No application can have that member's name, and thus its password.
     """
-    role = database.owner
+    cursor.execute("SELECT oid, rolsuper FROM pg_roles WHERE rolname = %s", [database.owner])
+    oid, is_superuser = cursor.fetchone()
+    if is_superuser:
+        return {"PGUSER": USER, "PGDATABASE": database.name}
+    role = database.owner if may_log_in(cursor, database.owner) else f"muster.operator.{oid}"
     if not may_log_in(cursor, role):
-        cursor.execute("SELECT oid FROM pg_roles WHERE rolname = %s", [database.owner])
-        role = f"muster.operator.{cursor.fetchone()[0]}"
         with cursor.connection:
             cursor.execute("SELECT pg_advisory_xact_lock(hashtext(%s))", [role])
             enable(cursor, role)

@@ -1,0 +1,121 @@
+"""Links and unlinks applications on one server. Each test has applications of its own."""
+
+from __future__ import annotations
+
+import unittest
+from typing import Any
+
+import plain_server
+from layout import Failure
+from links import catalog, commands, logins
+from links.linking import Link
+from plain_server import admin, sql
+from psycopg2 import OperationalError
+from sessions import PRIMARY, connect
+
+
+def setUpModule() -> None:
+    plain_server.start()
+
+
+def link(app: str, **options: Any) -> Any:
+    return commands.link(Link(app, **options), resets_password=False)
+
+
+def use_of(name: str) -> tuple[str, ...]:
+    """A database's kind, followed by its applications."""
+    database = catalog.resolve(connect(), name)
+    return (database.kind, *database.apps)
+
+
+class Links(unittest.TestCase):
+    def assert_refused(self, url: str, reason: str = "authentication failed") -> None:
+        self.assertRaisesRegex(OperationalError, reason, connect, url)
+
+    # This name sorts first, so the catalog has no tables yet.
+    def test_0_6_links_need_no_record(self) -> None:
+        sql(PRIMARY, "CREATE ROLE old LOGIN PASSWORD %s", logins.password_of("old"))
+        sql(PRIMARY, "CREATE DATABASE old OWNER old")
+        self.assertEqual(use_of("old"), ("linked", "old"))
+        self.assert_refused(commands.unlink("old")["url"])
+        self.assertEqual(use_of("old"), ("unlinked",))
+        sql(plain_server.link("old"), "SELECT")
+
+    def test_a_worker_shares_all_databases_until_it_is_unlinked(self) -> None:
+        shop = link("shop", suffixes=["queue"])
+        worker = link("worker", partner="shop")
+        self.assertEqual(link("worker"), worker)
+        self.assertEqual(use_of("shop_queue"), ("further", "shop", "worker"))
+        session = connect(worker["further"]["queue"], {})
+        # Connection pools reset their sessions like this.
+        session.execute("DISCARD ALL")
+        session.execute("CREATE TABLE jobs ()")
+        bystander = connect(shop["further"]["queue"], {})
+
+        self.assertEqual(commands.unlink("worker"), commands.unlink("worker"))
+        self.assertRaises(OperationalError, session.execute, "SELECT")
+        self.assert_refused(worker["url"])
+        bystander.execute("DROP TABLE jobs")
+
+        self.assertEqual(sql(link("worker")["url"], "SELECT current_user"), [("worker",)])
+        self.assert_refused(worker["url"], "permission denied")
+        self.assert_refused(worker["further"]["queue"], "permission denied")
+
+    def test_unlinking_the_owner_keeps_its_data_and_its_partners(self) -> None:
+        url = link("my-blog")["url"]
+        sql(url, "CREATE TABLE posts AS SELECT 1")
+        mailer = connect(link("mailer", partner="my-blog")["url"], {})
+        locker = connect(url, {})
+        locker.execute("BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'another'")
+        self.assertEqual(commands.unlink("my-blog")["others"], ["mailer"])
+        self.assert_refused(url)
+        mailer.execute("TABLE posts")
+        self.assertEqual(use_of("my-blog"), ("linked", "mailer"))
+
+        commands.unlink("mailer")
+        who = "SELECT current_user, rolsuper FROM posts, pg_roles WHERE rolname = session_user"
+        self.assertEqual(admin("psql", "my-blog", "-XAtc", who), "my-blog|f")
+        self.assertEqual(use_of("my-blog"), ("unlinked",))
+        link("my-blog")
+        self.assertEqual(sql(url, "TABLE posts"), [(1,)])
+
+    def test_extensions_ignore_the_settings_of_the_database(self) -> None:
+        url = link("maps")["url"]
+        sql(url, "ALTER DATABASE maps SET role = maps")
+        sql(url, "ALTER DATABASE maps SET default_transaction_read_only = on")
+        maps = link("maps", suffixes=["tiles"], extensions=["earthdistance"])
+        for each in (url, maps["further"]["tiles"]):
+            sql(each, "SELECT public.ll_to_earth(0, 0)")
+
+    def test_a_role_in_other_use_is_not_taken_over(self) -> None:
+        link("bank")
+        sql(PRIMARY, "CREATE ROLE ada LOGIN PASSWORD 'hers'; CREATE ROLE staff")
+        for role in ("ada", "staff"):
+            self.assertFalse(link(role, partner="bank")["works"])
+            self.assertEqual(
+                sql(PRIMARY, "SELECT pg_has_role(%s, 'bank', 'member')", role), [(False,)]
+            )
+            self.assertRaisesRegex(Failure, "not a linked", commands.unlink, role)
+
+    def test_a_refused_link_changes_nothing(self) -> None:
+        link("wiki", suffixes=["cache"])
+        link("new_queue")
+        link("new_jobs", partner="wiki")
+        refusals = {
+            "superuser": Link("postgres"),
+            "reserved": Link("pg_monitor"),
+            "wiki_cache is the name of another role's": Link("wiki_cache"),
+            "new_queue is the name of another role's": Link("new", suffixes=["cache", "queue"]),
+            "another application": Link("new", suffixes=["jobs"]),
+            "63 bytes": Link("n" * 58, suffixes=["cache"]),
+            "no extension": Link("new", extensions=['cube"; --']),
+            "absent is not a linked": Link("new", partner="absent"),
+            "wiki_cache is not a linked": Link("new", partner="wiki_cache"),
+            "its own data": Link("new_queue", partner="wiki"),
+            "shares the database of wiki": Link("new_jobs", partner="new_queue"),
+        }
+        names = "SELECT rolname FROM pg_roles UNION ALL SELECT datname FROM pg_database ORDER BY 1"
+        before = sql(PRIMARY, names)
+        for reason, request in refusals.items():
+            self.assertRaisesRegex(Failure, reason, commands.link, request, True)
+        self.assertEqual(sql(PRIMARY, names), before)
