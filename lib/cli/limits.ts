@@ -83,6 +83,8 @@ export const SHOWN_PROBLEMS = 20;
 export const TASK_POLL_MS = 1_000;
 /** Bytes of a repository's address and credentials as JSON: each at its longest. */
 export const REPOSITORY_ACCESS_BYTES = 262_144;
+/** Milliseconds that a database's status waits for its details, since the primary may be down. */
+export const POSTGRES_STATUS_MS = 5_000;
 /** Milliseconds for a link, which may have to wait for a checkpoint. */
 export const POSTGRES_COMMAND_MS = 120_000;
 /** Milliseconds for a switchover: its script waits for five minutes, and then the copies return. */

@@ -27,6 +27,7 @@ import appUrls from "./page/views/app_urls.js" with { type: "text" };
 import appVolumes from "./page/views/app_volumes.js" with { type: "text" };
 import application from "./page/views/application.js" with { type: "text" };
 import applications from "./page/views/applications.js" with { type: "text" };
+import databases from "./page/views/databases.js" with { type: "text" };
 import events from "./page/views/events.js" with { type: "text" };
 import job from "./page/views/job.js" with { type: "text" };
 import jobTimeline from "./page/views/job_timeline.js" with { type: "text" };
@@ -83,6 +84,7 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "views/app_volumes.js": appVolumes,
   "views/application.js": application,
   "views/applications.js": applications,
+  "views/databases.js": databases,
   "views/events.js": events,
   "views/job.js": job,
   "views/job_timeline.js": jobTimeline,

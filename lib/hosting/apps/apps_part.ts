@@ -29,13 +29,16 @@ import {
   APPS_SERVICE,
   type AppView,
   checkVotersIsolate,
+  DATABASE_USAGE_SERVICE,
   EXEC_SERVICE,
   IMAGE_CHECK_SERVICE,
   IMAGES_SERVICE,
   needsOfAppRequest,
   needsOfImageRequest,
+  needsOfUsageRequest,
   notIsolated,
   parseAppRequest,
+  parseUsageRequest,
   PORT_CHECK_SERVICE,
   type VolumeList,
 } from "./protocol/mod.ts";
@@ -113,6 +116,13 @@ export class Apps implements Part {
         const page = await (this.#accepting?.logs ?? this.#logs)?.read(request, signal);
         return (page ?? { lines: [], next: 0, end: 0, isKnown: false }) as unknown as Json;
       },
+    },
+    [DATABASE_USAGE_SERVICE]: {
+      from: "anyone",
+      needs: needsOfUsageRequest,
+      token: "direct-or-relayed",
+      serve: async (body) =>
+        await this.#accepted().databases.serve(parseUsageRequest(body)) as unknown as Json,
     },
     [EXEC_SERVICE]: {
       from: "anyone",

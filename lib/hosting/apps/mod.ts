@@ -22,6 +22,7 @@
  * | a member's side                             | `agent/`                          |
  * | the environment of a one-off process        | `live_command.ts`                 |
  * | `muster exec`                               | `exec/`                           |
+ * | a database server's sizes and slow queries  | `database_usage/`                 |
  * | programs with `cron`                        | `cron/`                           |
  * | whose proxies a member's proxy trusts       | `peers/`                          |
  * | Patroni's store, for programs with `etcd`   | `patroni_store/`                  |

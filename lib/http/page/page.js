@@ -8,6 +8,7 @@ import { redeem, takeCode } from "./sign_in.js";
 import { members, store, update } from "./store.js";
 import { Application } from "./views/application.js";
 import { Applications } from "./views/applications.js";
+import { Databases } from "./views/databases.js";
 import { Activity } from "./views/events.js";
 import { Job } from "./views/job.js";
 import { Keys } from "./views/keys.js";
@@ -31,6 +32,7 @@ const SECTIONS = [
   ["now", "Overview", "M2 9h3l2.5-6 3 12L13 9h3"],
   ["members", "Members", "M2 3h14v5H2zM2 10h14v5H2zM5 5.5h1M5 12.5h1"],
   ["apps", "Applications", "M3 3h5v5H3zM10 3h5v5h-5zM3 10h5v5H3zM10 10h5v5h-5z"],
+  ["databases", "Databases", "M3 4a6 2 0 1012 0A6 2 0 103 4v10a6 2 0 0012 0V4M3 9a6 2 0 0012 0"],
   ["services", "Services", "M9 2l6 3.5v7L9 16l-6-3.5v-7zM3 5.5L9 9l6-3.5M9 9v7"],
   ["queues", "Queues", "M3 9h12v6H3zM4 6h10M6 3h6"],
   ["schedules", "Schedules", "M9 2a7 7 0 100 14A7 7 0 009 2M9 5v4l3 2"],
@@ -60,6 +62,8 @@ function Route({ route: [section, name, tab, id] }) {
       return name ? h(Member, { name }) : h(Members, null);
     case "apps":
       return name ? h(Application, { name, tab, filter: id }) : h(Applications, null);
+    case "databases":
+      return h(Databases, { name });
     case "services":
       return name ? h(Service, { name }) : h(Services, null);
     case "queues":

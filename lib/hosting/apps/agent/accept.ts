@@ -27,6 +27,7 @@ import { DEPLOY_CALL_MS } from "../limits.ts";
 import type { LiveCommand } from "../live_command.ts";
 import { ACCESS_SERVICE, DEPLOYS_TAG, LEASE_SERVICE, SYNC_SERVICE } from "../sync.ts";
 import { MemberStandbys } from "../standby/member/mod.ts";
+import { UsageMeter } from "../database_usage/mod.ts";
 import { Commands } from "../exec/mod.ts";
 import { ProxyPeers, type ProxyPortOptions } from "../peers/mod.ts";
 import { MemberVolumes, VolumeDisk, VolumeService } from "../volumes/mod.ts";
@@ -45,6 +46,8 @@ export interface Accepting {
   readonly logs: MemberLogs;
   /** Runs operators' commands. */
   readonly commands: Commands;
+  /** Measures its database servers. */
+  readonly databases: UsageMeter;
   /** Runs its programs with `cron`. */
   readonly cron: CronRunner;
   /** Serves the master's requests about its volumes. */
@@ -182,6 +185,13 @@ export async function acceptDeploys(
     command: (...wanted) => agent.command(...wanted),
     log: (line) => logs.add(line),
   });
+  const databases = new UsageMeter({
+    clock: node.ports.clock,
+    processes,
+    application: (app) =>
+      agent.applications().find(({ application }) => application.name === app)?.application,
+    command: (app, signal) => agent.command(app, {}, signal),
+  });
   const volumes = new VolumeService(node, processes, held, (place) => agent.useOf(place));
   await held.disk.cleanUp();
   await standbys.load();
@@ -194,6 +204,7 @@ export async function acceptDeploys(
     standbys,
     command: (app, signal) => agent.command(app, {}, signal),
     commands,
+    databases,
     logs,
     cron,
     peers,
@@ -209,6 +220,7 @@ export async function acceptDeploys(
       master.stop();
       await Promise.all([
         commands.stop(),
+        databases.stop(),
         standbys.stop().then(() => volumes.stop()),
         agent.stop(),
         peers.stop(),

@@ -7,7 +7,7 @@ import { h } from "../libraries.js";
 /** @import { Query } from "../api.js" */
 /** @import { BackupStatus, VolumeBackup } from "../../../hosting/backups/protocol/mod.ts" */
 /** @import { Problem } from "../../../monitoring/problems/mod.ts" */
-/** @import { StandbyView, VolumeView } from "../../../hosting/apps/protocol/mod.ts" */
+/** @import { CopyView, StandbyView, VolumeView } from "../../../hosting/apps/protocol/mod.ts" */
 
 const KINDS = {
   single: "On one member",
@@ -82,15 +82,7 @@ function volumeCard({ app, name, kind, path, copies, ...volume }, backup) {
       "Kept": KINDS[kind],
       "Last backup": backup ? backupAge(backup) : null,
     }),
-    replication && table(replication.copies, [
-      ["Copy", ({ number }) => number, "number"],
-      ["Member", ({ member }) => memberLink(member)],
-      ["Role", ({ role }) => badge(role)],
-      ["Ready", ({ isReady }) => isReady ? "Yes" : "No"],
-      ["Can take over", ({ canTakeOver }) => canTakeOver ? "Yes" : "No"],
-      ["Lag", ({ lagBytes }) => bytes(lagBytes ?? null), "number"],
-      ["Note", ({ note }) => note, "fill wide"],
-    ], "No copy is left"),
+    replication && copiesTable(replication.copies),
     table([...copies, ...previous], [
       ["Member", ({ member }) => memberLink(member)],
       ["State", ({ state }) => badge(state)],
@@ -98,4 +90,17 @@ function volumeCard({ app, name, kind, path, copies, ...volume }, backup) {
       ["Directory", ({ directory }) => directory && h("code", null, directory), "fill wide"],
     ], "No member holds it yet"),
   );
+}
+
+/** @param {readonly CopyView[]} copies Those of a volume that its program replicates. */
+export function copiesTable(copies) {
+  return table(copies, [
+    ["Copy", ({ number }) => number, "number"],
+    ["Member", ({ member }) => memberLink(member)],
+    ["Role", ({ role }) => badge(role)],
+    ["Ready", ({ isReady }) => isReady ? "Yes" : "No"],
+    ["Can take over", ({ canTakeOver }) => canTakeOver ? "Yes" : "No"],
+    ["Lag", ({ lagBytes }) => bytes(lagBytes ?? null), "number"],
+    ["Note", ({ note }) => note, "fill wide"],
+  ], "No copy is left");
 }

@@ -1,0 +1,97 @@
+/**
+ * Gathers what `muster postgres status` shows. The primary and the backups are asked concurrently,
+ * and a failure of either is only a note: the status matters most when something is down.
+ */
+import { ClusterError, type Millis } from "../../base/core/mod.ts";
+import { primaryOf } from "../../hosting/apps/copies/mod.ts";
+import {
+  type CopyView,
+  DATABASE_USAGE_SERVICE,
+  type ServerUsage,
+} from "../../hosting/apps/protocol/mod.ts";
+import { BACKUPS_SERVICE, type BackupStatus } from "../../hosting/backups/protocol/mod.ts";
+import type { FailoverClient } from "../../messaging/client/mod.ts";
+import type { Database } from "./database.ts";
+
+type Caller = Pick<FailoverClient, "call" | "askMaster">;
+
+/** One server, as `--json` prints it. */
+export interface ServerStatus {
+  readonly name: string;
+  readonly port: number;
+  readonly wanted: number;
+  readonly copies: readonly CopyView[];
+  readonly problems: readonly string[];
+  /** `null` if the primary did not report it. */
+  readonly usage: ServerUsage | null;
+  /** The times that can be restored, in Unix milliseconds; `null` if they are unknown. */
+  readonly periods: readonly { readonly from: number; readonly to: number }[] | null;
+  /** Why `usage` or `periods` is missing, and what is wrong with the archive. */
+  readonly notes: readonly string[];
+}
+
+/** Describes servers. `timeoutMs` limits the wait for their usage and periods. */
+export function gatherStatus(
+  client: Caller,
+  servers: readonly Database[],
+  timeoutMs: Millis,
+): Promise<ServerStatus[]> {
+  if (servers.length === 0) return Promise.resolve([]);
+  const backups = client.askMaster(BACKUPS_SERVICE, { op: "status" }, { timeoutMs })
+    .then((status) => status as unknown as BackupStatus, (error) => ClusterError.from(error));
+  return Promise.all(servers.map(async (server) => {
+    const { view: { name, problems = [] }, port, replication: { wanted, copies } } = server;
+    const measured = await usageOf(client, server, timeoutMs);
+    const archived = periodsIn(await backups, name);
+    return {
+      name,
+      port,
+      wanted,
+      copies,
+      problems: problems.map(({ message }) => message.replace(/^Volume data:/, `${name}:`)),
+      usage: measured.usage,
+      periods: archived.periods,
+      notes: [...archived.notes, ...measured.notes],
+    };
+  }));
+}
+
+async function usageOf(
+  client: Caller,
+  { view: { name: app }, replication }: Database,
+  timeoutMs: Millis,
+): Promise<Pick<ServerStatus, "usage" | "notes">> {
+  const missing = (reason: string) => ({
+    usage: null,
+    notes: [`Cannot list its databases: ${reason}`],
+  });
+  const member = primaryOf(replication.copies)?.member;
+  if (member === undefined) return missing("there is no primary");
+  const call = { service: DATABASE_USAGE_SERVICE, node: member.id, timeoutMs };
+  try {
+    const usage = await client.call({ ...call, body: { app, text: true } }).catch((error) => {
+      if (ClusterError.from(error).code !== "FORBIDDEN") throw error;
+      return client.call({ ...call, body: { app } });
+    });
+    return { usage: usage as unknown as ServerUsage, notes: [] };
+  } catch (error) {
+    const { code, message } = ClusterError.from(error);
+    if (code === "UNKNOWN_SERVICE") return missing("a member's version is too old: upgrade it");
+    if (code === "TIMEOUT") return missing(`${member.name} did not answer in time (--timeout)`);
+    return missing(message);
+  }
+}
+
+function periodsIn(
+  status: BackupStatus | ClusterError,
+  name: string,
+): Pick<ServerStatus, "periods" | "notes"> {
+  if (status instanceof ClusterError) {
+    return { periods: null, notes: [`Cannot tell which times can be restored: ${status.message}`] };
+  }
+  if (status.settings === null) {
+    return { periods: [], notes: ["Backups are off: see muster backups setup"] };
+  }
+  const { periods = [], problem } = status.archives?.find(({ app }) => app === name) ?? {};
+  return { periods, notes: problem === undefined ? [] : [problem] };
+}

@@ -1,0 +1,132 @@
+import {
+  type Clock,
+  ClusterError,
+  Masker,
+  onAbort,
+  type Processes,
+  type ProgramStart,
+  sleep,
+  startIn,
+} from "../../../base/core/mod.ts";
+import type { Application } from "../config/mod.ts";
+import type { LiveCommand } from "../live_command.ts";
+import type { ServerUsage, UsageRequest } from "../protocol/mod.ts";
+import {
+  MEASURE_ERROR_CHARACTERS,
+  MEASURE_GRACE_MS,
+  MEASURE_MS,
+  MEASURE_OUTPUT_BYTES,
+  MEASURE_PAUSE_MS,
+} from "./limits.ts";
+import { readUsage, withoutQueryText } from "./report.ts";
+
+const COMMAND = ["/usr/bin/python3", "-B", "admin.py", "usage"];
+
+/** What measuring needs of its member. */
+export interface UsageSource {
+  /** Times the pauses and the script. */
+  readonly clock: Clock;
+  /** Starts the script. */
+  readonly processes: Pick<Processes, "startCommand">;
+  /** The configuration of an application that runs here. */
+  application(app: string): Application | undefined;
+  /** Prepares a one-off process in its release. */
+  command(app: string, signal: AbortSignal): Promise<LiveCommand>;
+}
+
+/** How the script has ended, and what it has printed. */
+interface Outcome {
+  readonly code: number;
+  readonly out: string;
+  readonly err: string;
+}
+
+/** Measures the database servers on this member. Concurrent callers share one run of the script. */
+export class UsageMeter {
+  readonly #source: UsageSource;
+  readonly #over = new AbortController();
+  /** The measurement that is waiting or running, by application. */
+  readonly #pending = new Map<string, Promise<ServerUsage>>();
+  /** When the last measurement of any server ended. */
+  #endedAt = -Infinity;
+
+  /** Runs nothing until it is asked. */
+  constructor(source: UsageSource) {
+    this.#source = source;
+  }
+
+  /** Serves a caller that is authorized. */
+  async serve({ app, text }: UsageRequest): Promise<ServerUsage> {
+    if (!isDatabaseServer(this.#source.application(app))) {
+      throw new ClusterError("APP_NOT_FOUND", `That member runs no database server named ${app}`);
+    }
+    const pending = this.#pending.get(app) ?? this.#measure(app).finally(() => {
+      this.#pending.delete(app);
+      this.#endedAt = this.#source.clock.now();
+    });
+    this.#pending.set(app, pending);
+    return text ? await pending : withoutQueryText(await pending);
+  }
+
+  /** Ends the scripts that are running. */
+  async stop(): Promise<void> {
+    this.#over.abort(new ClusterError("SHUTTING_DOWN", "That member is stopping"));
+    await Promise.allSettled(this.#pending.values());
+  }
+
+  async #measure(app: string): Promise<ServerUsage> {
+    const { clock } = this.#source;
+    const { signal } = this.#over;
+    // Unlike a cache, a pause never shows a database that the caller has just dropped.
+    const pauseMs = this.#endedAt + MEASURE_PAUSE_MS - clock.now();
+    if (pauseMs > 0) await sleep(clock, pauseMs, signal);
+    signal.throwIfAborted();
+    using live = await this.#source.command(app, signal);
+    const start = startIn(live, { command: COMMAND, stopTimeoutMs: MEASURE_GRACE_MS });
+    return usageFrom(await this.#run(start), new Masker(Object.values(live.secrets)));
+  }
+
+  async #run(start: ProgramStart): Promise<Outcome> {
+    const { clock, processes } = this.#source;
+    const printed = { out: "", err: "" };
+    let leftBytes = MEASURE_OUTPUT_BYTES;
+    const process = await processes.startCommand(start, {
+      bytes(stream, bytes) {
+        leftBytes -= bytes.length;
+        // The script's JSON is ASCII, so no character of it spans two chunks.
+        if (leftBytes >= 0) printed[stream] += new TextDecoder().decode(bytes);
+        return Promise.resolve();
+      },
+    });
+    process.end();
+    const timer = clock.setTimer(MEASURE_MS, () => process.stop());
+    const stopListening = onAbort(this.#over.signal, () => process.stop());
+    if (this.#over.signal.aborted) process.stop();
+    try {
+      const { code } = await process.ended;
+      return { code, ...printed };
+    } finally {
+      timer.cancel();
+      stopListening();
+    }
+  }
+}
+
+/** Recognizes `muster postgres create`'s template. Viewers must not run another `admin.py`. */
+function isDatabaseServer(application: Application | undefined): boolean {
+  return application?.volumes?.["data"]?.copies !== undefined &&
+    application.secrets?.includes("POSTGRES_LINK_KEY") === true;
+}
+
+function usageFrom({ code, out, err }: Outcome, masker: Masker): ServerUsage {
+  if (code !== 0) {
+    const reason = masker.mask(err).trim().split("\n").at(-1) || `its script exited with ${code}`;
+    throw new ClusterError("FAILED", reason.slice(0, MEASURE_ERROR_CHARACTERS).toWellFormed());
+  }
+  try {
+    return readUsage(out);
+  } catch {
+    // The parser's message would quote the output, which has the text of queries.
+    throw new ClusterError("FAILED", "its script printed an invalid report");
+  }
+}

@@ -1,0 +1,74 @@
+/** The service that reports what is on a server of `muster postgres`, and how it is used. */
+import { ADMIN_NEEDS, type Need } from "../../../base/core/mod.ts";
+import { boolean, matching, object } from "../../../base/core/shapes/mod.ts";
+
+/** A service of the primary's member: it takes a {@linkcode UsageRequest}. */
+export const DATABASE_USAGE_SERVICE = "muster.database-usage";
+
+/** The body of a call of {@linkcode DATABASE_USAGE_SERVICE}. */
+export interface UsageRequest {
+  /** The application that is the server. */
+  readonly app: string;
+  /** Asks for the text of the queries, which needs `admin`. */
+  readonly text?: boolean;
+}
+
+/** The reply of {@linkcode DATABASE_USAGE_SERVICE}. Applications can choose its strings. */
+export interface ServerUsage {
+  /** The primary's client connections, to all databases. */
+  readonly connections: number;
+  /** How many it accepts from roles that have no reserved ones. */
+  readonly maxConnections: number;
+  /** By name, without `postgres` and the templates. */
+  readonly databases: readonly DatabaseUsage[];
+  /** The queries with the highest total time, highest first. */
+  readonly queries: readonly QueryUsage[];
+  /** What is missing from this report, and why. */
+  readonly notes: readonly string[];
+}
+
+/** One database on a server. */
+export interface DatabaseUsage {
+  /** Its name in PostgreSQL. */
+  readonly name: string;
+  /** `linked`, `further`, `unlinked`, `beside`, `replaced`, `loading` or `other`. */
+  readonly kind: string;
+  /** The role that owns it. */
+  readonly owner: string;
+  /** The applications that are linked to it. */
+  readonly apps: readonly string[];
+  /** Its size on the primary's disk; `null` if that could not be measured. */
+  readonly bytes: number | null;
+  /** The client connections to it. */
+  readonly connections: number;
+}
+
+/** All runs of one statement in one database, as `pg_stat_statements` has counted them. */
+export interface QueryUsage {
+  /** The database's name. */
+  readonly database: string;
+  /** Its `queryid`, in decimal. */
+  readonly id: string;
+  /** How many runs have completed. */
+  readonly calls: number;
+  /** The time of all of them. */
+  readonly totalMs: number;
+  /** The time of the slowest. */
+  readonly maxMs: number;
+  /** The start of the statement, if the request had `text`. */
+  readonly text?: string;
+}
+
+const app = matching("the name of an application", /^[\w-]{1,63}$/);
+const request = object({ app }, { text: boolean });
+
+/** Validates a request, or throws `BAD_REQUEST`. */
+export function parseUsageRequest(body: unknown): UsageRequest {
+  request(body, DATABASE_USAGE_SERVICE);
+  return body as UsageRequest;
+}
+
+/** The rights that a request needs. A query's comments and constants can hold users' data. */
+export function needsOfUsageRequest(body: unknown): readonly Need[] {
+  return parseUsageRequest(body).text ? ADMIN_NEEDS : [{ action: "see" }];
+}
