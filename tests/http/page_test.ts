@@ -11,6 +11,7 @@ import { httpOfNode } from "../support/http_node.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { KillablePorts } from "../support/killable_ports.ts";
 import { APP_SCENARIOS } from "./console_app_scenarios.ts";
+import { showsDatabases } from "./console_database_scenario.ts";
 import { proxyTo, SCENARIOS } from "./console_scenarios.ts";
 import { MARKUP, withReleases } from "./deployed_app.ts";
 
@@ -398,6 +399,7 @@ function rollsBack(t: Deno.TestContext, browser: Browser): Promise<void> {
     for (const [name, scenario] of Object.entries(APP_SCENARIOS)) {
       await t.step(name, () => scenario(page, access));
     }
+    await t.step("only an admin reads a database's queries", () => showsDatabases(page, access));
   });
 }
 

@@ -9,7 +9,11 @@ import {
   DATABASE_USAGE_SERVICE,
   type ServerUsage,
 } from "../../hosting/apps/protocol/mod.ts";
-import { BACKUPS_SERVICE, type BackupStatus } from "../../hosting/backups/protocol/mod.ts";
+import {
+  type ArchiveView,
+  BACKUPS_SERVICE,
+  type BackupStatus,
+} from "../../hosting/backups/protocol/mod.ts";
 import type { FailoverClient } from "../../messaging/client/mod.ts";
 import type { Database } from "./database.ts";
 
@@ -24,13 +28,13 @@ export interface ServerStatus {
   readonly problems: readonly string[];
   /** `null` if the primary did not report it. */
   readonly usage: ServerUsage | null;
-  /** The times that can be restored, in Unix milliseconds; `null` if they are unknown. */
-  readonly periods: readonly { readonly from: number; readonly to: number }[] | null;
-  /** Why `usage` or `periods` is missing, and what is wrong with the archive. */
+  /** What can be restored; `null` if that is unknown, or there is no archive. */
+  readonly archive: ArchiveView | null;
+  /** Why `usage` or `archive` is `null`. */
   readonly notes: readonly string[];
 }
 
-/** Describes servers. `timeoutMs` limits the wait for their usage and periods. */
+/** Describes servers. `timeoutMs` limits the wait for their usage and archives. */
 export function gatherStatus(
   client: Caller,
   servers: readonly Database[],
@@ -42,7 +46,7 @@ export function gatherStatus(
   return Promise.all(servers.map(async (server) => {
     const { view: { name, problems = [] }, port, replication: { wanted, copies } } = server;
     const measured = await usageOf(client, server, timeoutMs);
-    const archived = periodsIn(await backups, name);
+    const archived = archiveIn(await backups, name);
     return {
       name,
       port,
@@ -50,7 +54,7 @@ export function gatherStatus(
       copies,
       problems: problems.map(({ message }) => message.replace(/^Volume data:/, `${name}:`)),
       usage: measured.usage,
-      periods: archived.periods,
+      archive: archived.archive,
       notes: [...archived.notes, ...measured.notes],
     };
   }));
@@ -82,16 +86,17 @@ async function usageOf(
   }
 }
 
-function periodsIn(
+function archiveIn(
   status: BackupStatus | ClusterError,
   name: string,
-): Pick<ServerStatus, "periods" | "notes"> {
+): Pick<ServerStatus, "archive" | "notes"> {
   if (status instanceof ClusterError) {
-    return { periods: null, notes: [`Cannot tell which times can be restored: ${status.message}`] };
+    return { archive: null, notes: [`Cannot tell which times can be restored: ${status.message}`] };
   }
-  if (status.settings === null) {
-    return { periods: [], notes: ["Backups are off: see muster backups setup"] };
-  }
-  const { periods = [], problem } = status.archives?.find(({ app }) => app === name) ?? {};
-  return { periods, notes: problem === undefined ? [] : [problem] };
+  const archive = status.archives?.find(({ app }) => app === name);
+  if (archive !== undefined) return { archive, notes: [] };
+  const advice = status.settings === null
+    ? "backups are off (muster backups setup)"
+    : `it has no archive (muster postgres update ${name})`;
+  return { archive: null, notes: [`No point in time can be restored: ${advice}`] };
 }

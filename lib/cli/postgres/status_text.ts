@@ -1,5 +1,6 @@
 /** Formats `muster postgres status`. Names and queries come from applications, and are escaped. */
 import type { QueryUsage, ServerUsage } from "../../hosting/apps/protocol/mod.ts";
+import type { ArchiveView, Period } from "../../hosting/backups/protocol/mod.ts";
 import { timeText } from "../backups/mod.ts";
 import { copiesText } from "../commands/apps/mod.ts";
 import {
@@ -18,12 +19,13 @@ const QUERY_COLUMNS = 100;
 
 /** One server's copies, restorable periods, databases and slowest queries. */
 export function statusText(status: ServerStatus, paint: Paint): string {
-  const { name, port, copies, problems, usage, periods, notes } = status;
+  const { name, port, copies, problems, usage, archive, notes } = status;
   const sections = [
     [`${name}, at port ${port}`, copiesText(copies, paint), ...problems.map(sanitize)],
     usage === null ? [] : databaseLines(name, usage, paint),
     usage === null ? [] : queryLines(usage.queries, paint),
-    [...periodLines(periods), ...notes.map(sanitize)],
+    archive === null ? [] : archiveLines(archive),
+    notes.map(sanitize),
   ];
   return sections.map((lines) => lines.join("\n")).filter(Boolean).join("\n\n");
 }
@@ -67,15 +69,16 @@ function queryLines(queries: readonly QueryUsage[], paint: Paint): string[] {
   return ["Slowest queries, by total time:", table(header, rows, [1, 2, 3, 4], paint)];
 }
 
+function archiveLines({ periods, problem }: ArchiveView): string[] {
+  if (problem !== undefined) return [...periods.map(periodText), sanitize(problem)];
+  return periods.length === 0 ? ["No point in time can be restored yet"] : periods.map(periodText);
+}
+
 /** The times are rounded inwards to seconds, so that `restore --at` accepts both ends. */
-function periodLines(periods: ServerStatus["periods"]): string[] {
-  if (periods === null) return [];
-  if (periods.length === 0) return ["No point in time can be restored"];
-  return periods.map(({ from, to }) => {
-    const first = Math.min(Math.ceil(from / 1_000) * 1_000, to);
-    const last = Math.max(Math.floor(to / 1_000) * 1_000, first);
-    return `Restorable from ${timeText(first)} to ${timeText(last)}`;
-  });
+function periodText({ from, to }: Period): string {
+  const first = Math.min(Math.ceil(from / 1_000) * 1_000, to);
+  const last = Math.max(Math.floor(to / 1_000) * 1_000, first);
+  return `Restorable from ${timeText(first)} to ${timeText(last)}`;
 }
 
 function table(header: string[], rows: string[][], right: number[], paint: Paint): string {

@@ -24,11 +24,11 @@ export function Databases({ name }) {
       const server = name ? servers.find((each) => each.name === name) : servers[0];
       const tabs = servers.map((each) => {
         const href = url`#databases/${each.name}`;
-        return h("a", { href, "aria-current": each === server && "page" }, each.name);
+        return h("a", { href, "aria-current": each === server }, each.name);
       });
       const absent = name ? `There is no server named ${name}.` : "There is no PostgreSQL server.";
       return [
-        tabs.length > 0 && h("nav", { class: "tabs", "aria-label": "Servers" }, tabs),
+        tabs.length > 0 && box("tabs", tabs),
         server
           ? h(Server, { key: server.name, server })
           : box("card empty", hint(absent, cli("postgres", "create", name || "db"))),

@@ -1,0 +1,5 @@
+import { NEEDS_PLAIN_SERVER, runPythonTests } from "./plain_server.ts";
+
+Deno.test("a server reports its databases and slowest queries", NEEDS_PLAIN_SERVER, async () => {
+  await runPythonTests("usage_test");
+});
