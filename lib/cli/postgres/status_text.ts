@@ -1,7 +1,6 @@
 /** Formats `muster postgres status`. Names and queries come from applications, and are escaped. */
 import type { QueryUsage, ServerUsage } from "../../hosting/apps/protocol/mod.ts";
 import type { ArchiveView, Period } from "../../hosting/backups/protocol/mod.ts";
-import { timeText } from "../backups/mod.ts";
 import { copiesText } from "../commands/apps/mod.ts";
 import {
   clipText,
@@ -79,6 +78,10 @@ function periodText({ from, to }: Period): string {
   const first = Math.min(Math.ceil(from / 1_000) * 1_000, to);
   const last = Math.max(Math.floor(to / 1_000) * 1_000, first);
   return `Restorable from ${timeText(first)} to ${timeText(last)}`;
+}
+
+function timeText(at: number): string {
+  return new Date(at).toISOString().replace(".000Z", "Z");
 }
 
 function table(header: string[], rows: string[][], right: number[], paint: Paint): string {
