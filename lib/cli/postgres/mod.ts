@@ -10,6 +10,8 @@
  * | `create` and `update`                         | `deploy.ts`                 |
  * | `link` and `unlink`                           | `link.ts`, `unlink.ts`      |
  * | the secrets that hold a link's URLs           | `link_secrets.ts`           |
+ * | `status`                                      | `status.ts`                 |
+ * | what it gathers, and how it prints that       | `status_report.ts`, `status_text.ts` |
  * | `set`                                         | `set.ts`                    |
  *
  * @module
