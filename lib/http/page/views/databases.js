@@ -28,7 +28,7 @@ export function Databases({ name }) {
       });
       const absent = name ? `There is no server named ${name}.` : "There is no PostgreSQL server.";
       return [
-        tabs.length > 0 && box("tabs", tabs),
+        tabs.length > 1 && box("tabs names", tabs),
         server
           ? h(Server, { key: server.name, server })
           : box("card empty", hint(absent, cli("postgres", "create", name || "db"))),
@@ -83,8 +83,11 @@ function Server({ server }) {
  */
 function databaseList(server, { databases, connections, maxConnections, notes }) {
   const appLink = (/** @type {string} */ app) => box("", link(url`apps/${app}`, app));
-  const drop = (/** @type {string} */ name) =>
-    h("code", { class: "command" }, cli("postgres", "drop", server, name));
+  const drops = databases.filter(({ kind }) => kind === "replaced").map((each) => {
+    const command = cli("postgres", "drop", server, each.name);
+    const freed = each.bytes === null ? "its space" : bytes(each.bytes);
+    return box("pager", hint(`To free ${freed}:`, command));
+  });
   return [
     notes.map((note) => box("notice doubtful", note)),
     table(databases, [
@@ -93,9 +96,9 @@ function databaseList(server, { databases, connections, maxConnections, notes })
       ["Applications", ({ apps }) => apps.length > 0 ? apps.map(appLink) : null],
       ["Size", (each) => bytes(each.bytes), "number"],
       ["Connections", (each) => number(each.connections), "number"],
-      ["To delete", ({ kind, name }) => kind === "replaced" && drop(name), "wide"],
     ], hint("No application has a database.", cli("postgres", "link", server, "APP"))),
     box("pager", `${number(connections)} of ${number(maxConnections)} connections are in use`),
+    drops,
   ];
 }
 
