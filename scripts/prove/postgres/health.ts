@@ -5,11 +5,14 @@
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { until } from "../support/host_nodes.ts";
 import { type DatabaseLab, freeze, PATRONI, type Scenario } from "./database_lab.ts";
+import { usage } from "./usage.ts";
 
 const SERIALIZABLE = "default_transaction_isolation=serializable";
 
 /** The scenarios, by the names that `--only` takes. */
 export const HEALTH: Record<string, Scenario> = {
+  usage,
+
   /** Session defaults that an operator sets for clients must not break a failover. */
   async "session-settings"(lab, { primary }) {
     const settings = `${SERIALIZABLE} idle_session_timeout=1500ms exit_on_error=on`;
