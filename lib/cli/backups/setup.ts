@@ -1,5 +1,6 @@
 import {
   KEPT_RUNS,
+  LONGEST_ARCHIVE_MS,
   LONGEST_INTERVAL_MS,
   repositoryKind,
   SHORTEST_INTERVAL_MS,
@@ -16,6 +17,7 @@ import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { runTask, TASK_FLAGS } from "./task.ts";
 
 const PASSWORD_BYTES = 20;
+const DAY_MS = 86_400_000;
 
 /** `muster backups setup`: chooses the repository and the schedule. */
 export const setupCommand: Command = {
@@ -27,6 +29,7 @@ export const setupCommand: Command = {
     { name: "keep-hourly", value: "N", summary: "keep a backup of each of the last N hours (24)" },
     { name: "keep-daily", value: "N", summary: "likewise for days (14)" },
     { name: "keep-weekly", value: "N", summary: "likewise for weeks (8)" },
+    { name: "keep-archive", value: "DURATION", summary: "keep databases' archives this long (7d)" },
     { name: "new", summary: "create the repository again if it has disappeared" },
     ...REPOSITORY_FLAGS,
     ...TASK_FLAGS,
@@ -47,8 +50,13 @@ export const setupCommand: Command = {
     const [repository] = args.positionals;
     const keep = ["hourly", "daily", "weekly"]
       .map((rule) => [rule, integerOf(args, `keep-${rule}`, 0, KEPT_RUNS)]);
-    const schedule = { everyMs: intervalOf(args), keep: Object.fromEntries(keep) };
-    const hasSchedule = schedule.everyMs || keep.some(([, count]) => count !== undefined);
+    const schedule = {
+      everyMs: durationOf(args, "every", LONGEST_INTERVAL_MS),
+      keep: Object.fromEntries(keep),
+      keepArchiveMs: durationOf(args, "keep-archive", LONGEST_ARCHIVE_MS),
+    };
+    const hasSchedule = schedule.everyMs || schedule.keepArchiveMs ||
+      keep.some(([, count]) => count !== undefined);
     const hasKeys = REPOSITORY_FLAGS.some(({ name }) => args.text(name) !== undefined);
     if (repository === undefined && (hasKeys || args.isOn("new") || !hasSchedule)) {
       throw new UsageError("backups setup needs a REPOSITORY, unless it only changes the schedule");
@@ -103,10 +111,11 @@ async function newPassword(args: ParsedArguments, { output }: CommandContext): P
   return password;
 }
 
-function intervalOf(args: ParsedArguments): number | undefined {
-  const text = args.text("every");
+function durationOf(args: ParsedArguments, flag: string, longestMs: number): number | undefined {
+  const text = args.text(flag);
   if (text === undefined) return undefined;
-  const everyMs = Math.round(parsePeriod(text));
-  if (everyMs >= SHORTEST_INTERVAL_MS && everyMs <= LONGEST_INTERVAL_MS) return everyMs;
-  throw new UsageError(`Invalid --every "${text}": expected a duration from 1m to 31d`);
+  const durationMs = Math.round(parsePeriod(text));
+  if (durationMs >= SHORTEST_INTERVAL_MS && durationMs <= longestMs) return durationMs;
+  const expected = `a duration from 1m to ${longestMs / DAY_MS}d`;
+  throw new UsageError(`Invalid --${flag} "${text}": expected ${expected}`);
 }

@@ -37,7 +37,7 @@ import {
   type PendingPart,
 } from "./protocol/mod.ts";
 import type { RecoveryOrder, ResticHost } from "./repository/mod.ts";
-import { EXPOSED, metricsOf, statusOf } from "./status.ts";
+import { archiveMetricsOf, EXPOSED, metricsOf, statusOf } from "./status.ts";
 
 /** An operator's request, as a member passes it on to the master. */
 type Relayed = { readonly request: Json; readonly seesDetails: boolean };
@@ -112,11 +112,11 @@ export class Backups implements Part {
   }
 
   /** Only the master reports backups, which belong to no one member. */
-  metrics(): Iterable<Metric> {
+  *metrics(): Iterable<Metric> {
     const { consensus, apps } = this.#below;
-    return consensus.isLeading
-      ? metricsOf(this.#table.copy.record, [...apps.records.values()])
-      : [];
+    if (!consensus.isLeading) return;
+    yield* metricsOf(this.#table.copy.record, [...apps.records.values()]);
+    yield* archiveMetricsOf(this.#master.current?.archives ?? []);
   }
 
   /** What the reply to `ca --rotate --stolen` says about backups. */
@@ -210,6 +210,7 @@ export class Backups implements Part {
       apps: [...apps.records.values()],
       now: Math.floor(this.#node.ports.clock.wallTime()),
       saving: master?.saving,
+      archives: master?.archives,
       pending,
       isExposed: secrets.own().some((each) =>
         each.name === record.settings?.secret && each.isExposed

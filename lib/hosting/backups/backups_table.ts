@@ -14,23 +14,34 @@ import type { Ancestor, Forgotten, RecoveryOrder } from "./repository/mod.ts";
 /** The runs that are kept by default: two months, in 46 runs. */
 export const DEFAULT_RETENTION: Retention = { hourly: 24, daily: 14, weekly: 8 };
 
+/** When backups are made, and how long they are kept. */
+export interface Schedule {
+  readonly everyMs: number;
+  readonly keep: Retention;
+  /** Absent unless an operator has set it. */
+  readonly keepArchiveMs?: number;
+}
+
+/** Copies only the fields of a schedule. */
+export function scheduleOf({ everyMs, keep, keepArchiveMs }: Schedule): Schedule {
+  return { everyMs, keep, ...keepArchiveMs !== undefined && { keepArchiveMs } };
+}
+
 /** What `backups setup` has stored. */
-export interface BackupSettings {
+export interface BackupSettings extends Schedule {
   /** The repository's address, without credentials. */
   readonly repository: string;
   /** restic's id for it. */
   readonly id: string;
   /** The name of the cluster's secret that holds the `RepositoryAccess`. */
   readonly secret: string;
-  readonly everyMs: number;
-  readonly keep: Retention;
 }
 
 /** All that the cluster stores about backups. The runs themselves are listed in the repository. */
 export interface BackupRecord {
   readonly settings: BackupSettings | null;
   /** From before `backups off`: the default retention would delete runs that this one keeps. */
-  readonly lastSchedule?: Pick<BackupSettings, "everyMs" | "keep">;
+  readonly lastSchedule?: Schedule;
   /** Where its earlier repositories were. `setup` creates no other there, unless it is told to. */
   readonly addresses?: readonly string[];
   /** The clusters before this one, oldest first, and this one with its latest run. */

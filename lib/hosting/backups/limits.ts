@@ -62,3 +62,36 @@ export const FORGOTTEN_SNAPSHOTS = 1_000;
 export const SMALL_FILE_BYTES = 1_000_000;
 /** Milliseconds for a member that has just become a learner to answer: many heartbeats. */
 export const NEW_LEARNER_MS = 3_000;
+
+/** Milliseconds between snapshots of an archive: about that much is lost with all hosts. */
+export const ARCHIVE_INTERVAL_MS = 60_000;
+/** Milliseconds between them while they pile up: each makes every listing slower. */
+export const SLOW_ARCHIVE_INTERVAL_MS = 600_000;
+/** Redundant snapshots of an archive at which it slows down: three hours of failed deletions. */
+export const SLOWING_SNAPSHOTS = 180;
+/** Redundant snapshots that are deleted without waiting for a run: more than an hour makes. */
+export const REDUNDANT_SNAPSHOTS = 75;
+/** Milliseconds before a failed snapshot is first repeated, as in a failover; it then doubles. */
+export const ARCHIVE_RETRY_MS = 5_000;
+/** Milliseconds of files that a volume collects before it deletes them: 168 snapshots a week. */
+export const ARCHIVE_BATCH_MS = 3_600_000;
+/** Milliseconds that archives are kept, by default: most mistakes are noticed within a week. */
+export const KEEP_ARCHIVE_MS = 7 * 86_400_000;
+/** Milliseconds that a snapshot may be late before that is a problem: failovers are shorter. */
+export const STALE_ARCHIVE_MS = 540_000;
+/** Milliseconds that a gap stays a problem after its end: long enough for alerts to be sent. */
+export const GAP_REPORTED_MS = 3_600_000;
+/** Milliseconds between the first two runs for an archive without a base; it then doubles. */
+export const BASE_RETRY_MS = 300_000;
+/** Milliseconds of the longest such pause: each run backs up the whole cluster. */
+export const LONGEST_BASE_RETRY_MS = 86_400_000;
+/** Milliseconds for a `flush` command: the next is due by then. */
+export const FLUSH_MS = 60_000;
+/** Milliseconds that a run or a restore waits for an archive: that command, and a short upload. */
+export const FLUSH_WAIT_MS = 90_000;
+/** Files in an archive's directory: two months of an idle database without its repository. */
+export const ARCHIVE_FILES = 100_000;
+/** Spans in one snapshot, each of which is a tag. A directory without a gap has one. */
+export const ARCHIVE_SPANS = 16;
+/** Periods of one archive in the status, which must fit a frame. */
+export const LISTED_PERIODS = 64;

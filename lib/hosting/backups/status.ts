@@ -2,9 +2,10 @@
 import { backupCommandOf, type VolumeOptions } from "../apps/config/mod.ts";
 import { type AppRecord, releaseOf, type VolumeRecord } from "../apps/mod.ts";
 import { formatAge, type Metric, type Millis } from "../../base/core/mod.ts";
-import type { BackupRecord } from "./backups_table.ts";
+import { type BackupRecord, scheduleOf } from "./backups_table.ts";
 import { FAILED_RUN_PAUSE_MS, LATE_VOLUME_MS } from "./limits.ts";
 import {
+  type ArchiveView,
   type BackupFault,
   type BackupStatus,
   NO_BACKUPS,
@@ -25,6 +26,16 @@ export interface RecordedVolume {
   readonly leftOut: string | undefined;
 }
 
+/** What the master knows of a volume's archive. */
+export interface ArchiveState extends Omit<ArchiveView, "problem"> {
+  /** What needs attention. */
+  readonly faults: readonly BackupFault[];
+  /** The first of those, or else something that is too brief or too deliberate for an alert. */
+  readonly notice: Omit<BackupFault, "kind"> | undefined;
+  /** How long it has not advanced, under this master. Absent if the application has it off. */
+  readonly lagMs?: Millis;
+}
+
 /** What a status is made from. */
 export interface StatusInput {
   readonly record: BackupRecord;
@@ -34,6 +45,7 @@ export interface StatusInput {
   readonly saving?: ReadonlyMap<string, number> | undefined;
   /** What a restore has yet to fetch. */
   readonly pending?: readonly PendingPart[];
+  readonly archives?: readonly ArchiveState[] | undefined;
   readonly isHeld: boolean;
   readonly isExposed: boolean;
   /** Whether to include the address, and errors, which may quote files and programs. */
@@ -73,12 +85,12 @@ export function statusOf(input: StatusInput): Omit<BackupStatus, "progress" | "p
     ...faultsOf(input),
     ...lateVolumes(input).map((text): BackupFault => ({ kind: "note", text })),
   ];
+  const archives = input.archives?.map((each) => archiveView(each, seesDetails)) ?? [];
   return {
     now,
     settings: settings && {
       ...seesDetails && { repository: settings.repository },
-      everyMs: settings.everyMs,
-      keep: settings.keep,
+      ...scheduleOf(settings),
     },
     completeAt,
     last: last && (seesDetails ? last : withoutDetails(last)),
@@ -92,7 +104,8 @@ export function statusOf(input: StatusInput): Omit<BackupStatus, "progress" | "p
         ...runningSince !== undefined && { runningSince },
       };
     }),
-    problems: faults.map(({ text, reason }) => reason === undefined ? text : `${text}: ${reason}`),
+    ...archives.length > 0 && { archives },
+    problems: faults.map(lineOf),
     faults,
   };
 }
@@ -108,6 +121,26 @@ export function* metricsOf(record: BackupRecord, apps: readonly AppRecord[]): It
     const seconds = (backedUpAt[volume.id] ?? 0) / 1_000;
     if (!leftOut) yield ["muster_volume_backup_timestamp_seconds", seconds, { app, volume: name }];
   }
+}
+
+/** Likewise for the archives that are on. */
+export function* archiveMetricsOf(archives: readonly ArchiveState[]): Iterable<Metric> {
+  for (const { app, volume, lagMs, faults } of archives) {
+    if (lagMs === undefined) continue;
+    const hasGap = faults.some(({ kind }) => kind === "archive-gap");
+    yield ["muster_volume_archive_lag_seconds", Math.floor(lagMs / 1_000), { app, volume }];
+    yield ["muster_volume_archive_gap", Number(hasGap), { app, volume }];
+  }
+}
+
+function archiveView(state: ArchiveState, seesDetails: boolean): ArchiveView {
+  const { app, volume, periods, storedAt, notice } = state;
+  const problem = notice && (seesDetails ? lineOf(notice) : notice.text);
+  return { app, volume, periods, storedAt, ...problem && { problem } };
+}
+
+function lineOf({ text, reason }: Omit<BackupFault, "kind">): string {
+  return reason === undefined ? text : `${text}: ${reason}`;
 }
 
 function lateVolumes({ record: { settings }, apps, now, saving }: StatusInput): string[] {
@@ -151,6 +184,9 @@ function* faultsOf(input: StatusInput): Iterable<BackupFault> {
   }
   for (const note of last?.notes ?? []) {
     if (seesDetails) yield fault("note", "The last backup notes", note);
+  }
+  for (const { kind, text, reason } of input.archives?.flatMap(({ faults }) => faults) ?? []) {
+    yield fault(kind, text, reason);
   }
   if (pruneError !== null) yield fault("prune", "Old backups could not be deleted", pruneError);
   if (damaged.length > 0) {

@@ -27,6 +27,8 @@ const KINDS: Readonly<Record<BackupFault["kind"], { code: ProblemCode; next: str
   overdue: { code: "BACKUP_OVERDUE", next: "muster backups run" },
   prune: { code: "BACKUP_PRUNE_FAILING", next: "muster backups run" },
   damaged: { code: "BACKUP_DAMAGED", next: "muster backups verify" },
+  "archive-stale": { code: "ARCHIVE_STALE", next: "muster backups run" },
+  "archive-gap": { code: "ARCHIVE_GAP", next: "muster volume list" },
   note: { code: "BACKUP_NOTE", next: "muster backups list" },
 };
 
@@ -52,7 +54,7 @@ export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
       ...KINDS[kind],
       message: [...new Set(group.map(({ text }) => text))].join(". "),
       detail: [...reasons].join("; ") || undefined,
-      possibleCauses: kind === "none" || kind === "overdue" ? [BACKUP_FAILED_ID] : [],
+      possibleCauses: possibleCausesOfKind(kind, reports),
     };
     if (kind !== "failed") {
       yield symptom;
@@ -68,6 +70,15 @@ export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
       possibleCauses: missed.flatMap((part) => possibleCausesOf(part, reports)),
     };
   }
+}
+
+function possibleCausesOfKind(kind: BackupFault["kind"], reports: Reports): string[] {
+  if (kind === "none" || kind === "overdue") return [BACKUP_FAILED_ID];
+  if (kind !== "archive-stale") return [];
+  const archives = reports.backups.value?.archives?.filter(({ problem }) => problem) ?? [];
+  return archives.flatMap(({ app, volume }) =>
+    possibleCausesOf(`volume:${app}/${volume}`, reports)
+  );
 }
 
 /**

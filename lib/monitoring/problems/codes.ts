@@ -62,6 +62,8 @@ const TRAITS = {
   BACKUP_OVERDUE: { severity: "warning", rules: ["BackupOverdue", "VolumeBackupOverdue"] },
   BACKUP_PRUNE_FAILING: { severity: "warning", rules: ["BackupPruneFailing"] },
   BACKUP_DAMAGED: { severity: "warning" },
+  ARCHIVE_STALE: { severity: "warning", rules: ["ArchiveStale"] },
+  ARCHIVE_GAP: { severity: "warning", rules: ["ArchiveGap"] },
   BACKUP_NOTE: { severity: "advice" },
 
   TRANSACTION_STUCK: { severity: "critical", rules: ["TransactionInDoubt"] },

@@ -200,6 +200,23 @@ export const ALERT_RULES: readonly AlertRule[] = [
     advice: "`muster status` says why",
   },
   {
+    name: "MusterArchiveStale",
+    expr: `${ofMaster("app, volume", metric("muster_volume_archive_lag_seconds"))} > 600`,
+    lasts: "10m",
+    severity: "warning",
+    summary: "The archive of {{ $labels.app }}/{{ $labels.volume }} has not advanced for " +
+      "{{ $value | humanizeDuration }}",
+    advice: "`muster status` says why",
+  },
+  {
+    name: "MusterArchiveGap",
+    expr: `${ofMaster("app, volume", metric("muster_volume_archive_gap"))} == 1`,
+    lasts: "1m",
+    severity: "warning",
+    summary: "Some recent times of {{ $labels.app }}/{{ $labels.volume }} cannot be restored",
+    advice: "`muster status` says which. Check the repository, and the free space of the volume",
+  },
+  {
     name: "MusterCronFailed",
     expr: `${metric("muster_cron_failed")} == 1`,
     lasts: "1m",

@@ -155,6 +155,7 @@ const FREE: Record<string, string> = {
   "": `name $schema env secrets groups groups.*.singleton volumes volumes.*.path volumes.*.perMember
     install build build.command build.outputs migrate hookTimeoutMs environments environmentOf
     ephemeral`,
+  "volumes.*.archive.": "path flush replay",
   "programs.*.": `command workers concurrency queue protocol env maxMemory startTimeoutMs
     drainTimeoutMs stopTimeoutMs hungAfterMs minHealthyMs replace after group fenced perService
     stopSignal check checkRestartMs singleton replicas etcd tcp.primary listen user
@@ -172,11 +173,12 @@ const FREE: Record<string, string> = {
 /** Like `CLAIMS`, but applied to `COPIED`, since a file with `copies` can have no other volume. */
 const COPY_CLAIMS: Record<string, Excess> = {
   "volumes.*.copies": ["volumes.data.copies", 5, '"copies": 5'],
+  "volumes.*.archive": ["volumes.data.archive", { path: "a", flush: "x", replay: "x" }, "archive"],
   "programs.*.tcp.each": ["programs.main.tcp.each", { PORT: 20 }, "the private ports after 20"],
 };
 const COPIED: JsonObject = {
   name: "db",
-  volumes: { data: { path: "data", copies: 3 } },
+  volumes: { data: { path: "data", copies: 3, backup: "x" } },
   programs: { main: { command: "x", tcp: { port: 1, primary: "http://127.0.0.1:$PORT" } } },
 };
 

@@ -111,6 +111,8 @@ const FIRING: Record<string, Scenario> = {
   NoBackup: backupFault("unset"),
   BackupOverdue: backupFault("overdue"),
   VolumeBackupOverdue: backupFault("overdue"),
+  ArchiveStale: backupFault("archive-stale"),
+  ArchiveGap: backupFault("archive-gap"),
   BackupPruneFailing: backupFault("prune"),
   CronFailed: { apps: [{ cron: [{ program: "sum", last: { state: "failed", reason: OUTPUT } }] }] },
   CronBlocked: { apps: [{ cron: [{ program: "sum", problem: OUTPUT }] }] },

@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { commandWords } from "../../workers/configuration/mod.ts";
-import type { VolumeOptions } from "./fields.ts";
+import type { ArchiveOptions, VolumeOptions } from "./fields.ts";
 import { BACKUP_COMMAND_MS } from "./limits.ts";
 import { overlaps, releasePath } from "./release_paths.ts";
 
@@ -67,6 +67,11 @@ export function backupCommandOf(
   { backup = true, backupTimeoutMs: timeoutMs = BACKUP_COMMAND_MS }: VolumeOptions,
 ): { words: readonly string[]; timeoutMs: number } | undefined {
   return typeof backup === "boolean" ? undefined : { words: commandWords(backup), timeoutMs };
+}
+
+/** The executable and arguments of an archive's `flush`. */
+export function flushCommandOf({ flush }: ArchiveOptions): readonly string[] {
+  return commandWords(flush);
 }
 
 function checkBackup(name: string, options: VolumeOptions): void {

@@ -50,6 +50,13 @@ export { discardRestored, stageRestored } from "./replacement.ts";
 export * from "./rules.ts";
 export * from "./service.ts";
 export * from "./survey.ts";
-export { diskUsage, runTool, syncFiles, type ToolSetting, type ToolStreams } from "./tools.ts";
+export {
+  diskUsage,
+  linkFiles,
+  runTool,
+  syncFiles,
+  type ToolSetting,
+  type ToolStreams,
+} from "./tools.ts";
 export { volumeViews } from "./views.ts";
 export * from "./volume_disk.ts";

@@ -84,6 +84,16 @@ export function syncFiles(setting: ToolSetting): Promise<void> {
   return run(setting, ["sync", "-f", "."], {});
 }
 
+/** Hard-links files into the directory `target`. A symbolic link is not followed. */
+export function linkFiles(
+  setting: ToolSetting,
+  paths: readonly string[],
+  target: string,
+): Promise<void> {
+  const input = [new TextEncoder().encode(paths.join("\0"))];
+  return run(setting, ["xargs", "-0", "ln", "-P", "-t", target, "--"], { input });
+}
+
 /** The disk space that a directory takes; `null` if it cannot be measured. */
 export async function diskUsage(setting: ToolSetting): Promise<number | null> {
   let text = "";

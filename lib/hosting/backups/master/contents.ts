@@ -17,6 +17,7 @@ import {
   volumePart,
 } from "../repository/mod.ts";
 import { type RecordedVolume, volumesOf } from "../status.ts";
+import { historyFields } from "./archives/mod.ts";
 import { saveReleases } from "./releases.ts";
 import { membersOf, type Session, wallTime, write } from "./session.ts";
 import { openStateFile } from "./state_file.ts";
@@ -60,7 +61,9 @@ export class RunContents {
   }
 
   /** The state comes first, so a restore repeats a job rather than loses its effect. */
-  async save(about: Pick<Manifest, "ancestors" | "everyMs" | "keep">): Promise<Manifest> {
+  async save(
+    about: Pick<Manifest, "ancestors" | "everyMs" | "keep" | "keepArchiveMs">,
+  ): Promise<Manifest> {
     const session = this.#session;
     const { state, backends, certificates } = session.dependencies;
     const { apps, secrets } = await session.whenUnlocked(() => this.#saveState());
@@ -205,16 +208,12 @@ export class RunContents {
   ): Promise<Saved> {
     const { dependencies } = this.#session;
     const { driver } = await dependencies.apps.onMaster();
-    const { id, epoch, holder, movingTo } = volume;
+    const { id, holder, movingTo } = volume;
     const host = holder && driver.roster.host(holder.id);
     if (movingTo) throw new Error(`it is being moved to ${movingTo.name}`);
     if (!host?.isPresent) throw new Error(`it is on ${holder?.name}, which is down or gone`);
     const release = (await driver.read()).get(app)?.live?.release ?? 0;
-    const tags = this.#tags(part, {
-      volume: id,
-      epoch: volume.copies?.generation ?? epoch,
-      release,
-    });
+    const tags = this.#tags(part, { ...historyFields(volume), release });
     const job = { op: "save-volume", app, name, volume, options, tags, isConcurrent } as const;
     dependencies.saving.set(id, wallTime(dependencies));
     return await this.#session.ask(host, job, part).finally(() => dependencies.saving.delete(id));

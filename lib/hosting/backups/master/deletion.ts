@@ -4,14 +4,20 @@
  * A run is one backup of the cluster. It has a restic snapshot for each part (the state, a volume,
  * or an application's releases), and a manifest snapshot whose tags list those parts. If an expired
  * run has the last backup of a volume or of releases, it is trimmed: that part stays, under a new
- * manifest. `planExpiry` decides what expires, and this file carries that out.
+ * manifest. So does a backup that an archive is replayed on. `planExpiry` and `planArchiveExpiry`
+ * decide what expires, and this file carries that out.
  */
 import { ClusterError } from "../../../base/core/mod.ts";
-import { PRUNE_INTERVAL_MS } from "../limits.ts";
+import { DEFAULT_RETENTION } from "../backups_table.ts";
+import { KEEP_ARCHIVE_MS, PRUNE_INTERVAL_MS } from "../limits.ts";
 import type { BackupRequest, TaskResults } from "../protocol/mod.ts";
 import {
+  type ArchiveExpiry,
+  archiveHistories,
   type Expiry,
+  type Listing,
   MANIFEST_FILE,
+  planArchiveExpiry,
   planExpiry,
   reasonOf,
   releasePart,
@@ -21,13 +27,48 @@ import {
   volumePart,
 } from "../repository/mod.ts";
 import { volumesOf } from "../status.ts";
-import { type Session, storedRepository, wallTime, write } from "./session.ts";
+import { type BackupsDependencies, Session, storedRepository, wallTime, write } from "./session.ts";
+import type { Task } from "./tasks.ts";
 
 /** The contents of a trimmed run's manifest. It is a stub, since only its tags are needed. */
 const TRIMMED_MANIFEST = '{"format":1}';
 
 /** The time to wait for a locked repository. Deletion can be left to the next run. */
 const NO_WAIT_MS = 0;
+
+/** What has expired of this cluster's runs and archives, once the run `latest` has ended. */
+export function expiryOf(
+  dependencies: BackupsDependencies,
+  listing: Listing,
+  latest: number,
+): Expiry {
+  const { cluster, table: { copy: { record: { settings, forgotten } } } } = dependencies;
+  const keep = settings?.keep ?? DEFAULT_RETENTION;
+  const archives = archiveExpiryOf(dependencies, listing);
+  const runs = planExpiry(listing.snapshots, cluster, latest, keep, forgotten, archives.bases);
+  return { ...runs, expired: [...runs.expired, ...archives.expired] };
+}
+
+function archiveExpiryOf(dependencies: BackupsDependencies, listing: Listing): ArchiveExpiry {
+  const { cluster, table } = dependencies;
+  const keepMs = table.copy.record.settings?.keepArchiveMs ?? KEEP_ARCHIVE_MS;
+  return planArchiveExpiry(archiveHistories(listing, [cluster]), wallTime(dependencies) - keepMs);
+}
+
+/** Deletes the archives' expired snapshots, if runs are too rare to do that, or fail. */
+export async function cleanUpArchives(
+  dependencies: BackupsDependencies,
+  task: Task,
+): Promise<object> {
+  const { access, isExposed } = await storedRepository(dependencies);
+  if (isExposed) return {};
+  const session = await Session.open(dependencies, task, access);
+  let skipped: string | undefined;
+  const listing = await session.restic.listing((problem) => skipped = problem);
+  const expired = [...archiveExpiryOf(dependencies, listing).expired];
+  await prune(session, { manifests: [], expired }, skipped);
+  return {};
+}
 
 /**
  * Deletes the expired snapshots after a run. Also frees their data with `restic prune`, if that is
@@ -48,6 +89,7 @@ export async function prune(
   try {
     // The unreadable snapshot may be a manifest. Its parts would look unused, and be deleted.
     if (listingError !== undefined) throw new Error(listingError);
+    using _turn = await beginDeletion(session);
     await expire(session, expiry);
     const isRetry = pruneError !== null;
     if (isRetry || Math.abs(now - prunedAt) >= PRUNE_INTERVAL_MS) {
@@ -68,6 +110,7 @@ export async function prune(
 /**
  * Deletes the last backups of an application or volume that is no longer backed up, which retention
  * would otherwise keep forever. A run that has not expired keeps those parts until it expires.
+ * Their archives are deleted at once.
  */
 export async function forget(
   session: Session,
@@ -85,32 +128,36 @@ export async function forget(
     const reason = `${inUse} is still backed up: see muster undeploy and muster volume delete`;
     throw new ClusterError("BAD_REQUEST", `Cannot forget ${title}, as ${reason}`);
   }
-  const snapshots = await restic.snapshots((problem) => {
+  const { snapshots, archives } = await restic.listing((problem) => {
     throw new ClusterError("FAILED", `Nothing was deleted: ${problem}`);
   });
   const own = snapshots.filter((each) => each.cluster === cluster);
   const targets = own.filter(({ part }) => isTarget(part));
-  if (targets.length === 0) {
+  const archived = archives.filter((each) => each.cluster === cluster && isTarget(each.part));
+  if (targets.length + archived.length === 0) {
     throw new ClusterError("BAD_REQUEST", `This cluster has no backup of ${title}`);
   }
 
   const runs = runsOf(own);
   const latest = runs.at(-1)?.number ?? 0;
-  const { settings: { keep } } = await storedRepository(dependencies);
   const forgotten = Object.fromEntries([
     ...earlierForgotten(session, own),
     ...targets.map(({ part }) => [part, latest]),
   ]);
   await write(dependencies, { forgotten });
-  const expiry = planExpiry(own, cluster, latest, keep, forgotten);
-  await expire(session, expiry);
+  await dependencies.table.read();
+  const others = archives.filter(({ part }) => !isTarget(part));
+  const expiry = expiryOf(dependencies, { snapshots, archives: others }, latest);
+  const expired = [...expiry.expired, ...archived.map(({ id }) => id)];
+  using _turn = await beginDeletion(session);
+  await expire(session, { ...expiry, expired });
 
   const keptTargets = targets.filter(({ id }) => !expiry.expired.includes(id));
   const keptRuns = runs.filter(({ manifest, parts }) =>
     !expiry.expired.includes(manifest) && parts.keys().some(isTarget)
   );
   return {
-    deleted: targets.length - keptTargets.length,
+    deleted: targets.length - keptTargets.length + archived.length,
     remaining: countHoldingRuns(keptRuns, keptTargets, latest),
   };
 }
@@ -151,6 +198,11 @@ async function currentParts({ dependencies }: Session, app: string): Promise<str
   return parts;
 }
 
+function beginDeletion({ dependencies, task }: Session): Promise<Disposable> {
+  task.tell("waiting to delete old backups");
+  return dependencies.archives.gate.beginDeletion(task.signal);
+}
+
 /**
  * Stores the manifests of the trimmed runs, and then deletes the expired snapshots. In that order,
  * an interruption cannot leave a kept part without a manifest that lists it.
@@ -163,4 +215,5 @@ async function expire(session: Session, { manifests, expired }: Expiry): Promise
     await session.whenUnlocked(() => restic.storeWhole(MANIFEST_FILE, tags, bytes), NO_WAIT_MS);
   }
   await session.whenUnlocked(() => restic.forget(expired), NO_WAIT_MS);
+  if (expired.length > 0) await session.dependencies.archives.refresh(restic);
 }

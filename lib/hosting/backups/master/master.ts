@@ -8,8 +8,9 @@ import {
   type TaskView,
 } from "../protocol/mod.ts";
 import type { RecoveryOrder } from "../repository/mod.ts";
-import { isRunDue } from "../status.ts";
-import { forget } from "./deletion.ts";
+import { type ArchiveState, isRunDue } from "../status.ts";
+import { Archives } from "./archives/mod.ts";
+import { cleanUpArchives, forget } from "./deletion.ts";
 import { listRuns, restoreVolume, verifyRun } from "./reading.ts";
 import { Recovery } from "./recovery.ts";
 import { backUp, reportFailure } from "./run.ts";
@@ -26,8 +27,12 @@ export class BackupMaster {
   readonly #recovery: Recovery;
 
   /** Works until `over` aborts. */
-  constructor(dependencies: Omit<BackupsDependencies, "over" | "saving">, over: AbortSignal) {
-    this.#dependencies = { ...dependencies, over, saving: new Map() };
+  constructor(
+    dependencies: Omit<BackupsDependencies, "over" | "saving" | "archives">,
+    over: AbortSignal,
+  ) {
+    const shared = { ...dependencies, over, saving: new Map() };
+    this.#dependencies = { ...shared, archives: new Archives(shared) };
     this.#tasks = new Tasks(dependencies.node.ports.clock, over);
     this.#recovery = new Recovery(this.#dependencies);
   }
@@ -42,6 +47,11 @@ export class BackupMaster {
     return this.#dependencies.saving;
   }
 
+  /** The state of each volume's archive. */
+  get archives(): ArchiveState[] {
+    return this.#dependencies.archives.states;
+  }
+
   /** What a restored cluster has yet to fetch. */
   get pending(): PendingPart[] {
     return this.#recovery.pending;
@@ -49,13 +59,15 @@ export class BackupMaster {
 
   /** Starts what is due. It resolves once the term and all its processes have ended. */
   async run(): Promise<void> {
-    const { over, table, node: { ports: { clock, ids } } } = this.#dependencies;
+    const { over, table, archives, node: { ports: { clock, ids } } } = this.#dependencies;
     for (let isCurrent = false; !over.aborted; await sleep(clock, BACKUPS_TICK_MS, over)) {
       isCurrent ||= await table.read().then(() => true, () => false);
+      if (isCurrent) archives.tick();
       const work = isCurrent && this.progress === undefined && this.#due();
       if (work) this.#tasks.start(ids.next(), "routine", work);
     }
     await this.#tasks.settled();
+    await archives.settled();
   }
 
   /** Starts or follows an operator's task. */
@@ -96,8 +108,15 @@ export class BackupMaster {
     const dependencies = this.#dependencies;
     const { record, record: { running } } = dependencies.table.copy;
     if (running !== null) return () => reportFailure(dependencies, running, "the master changed");
-    const isDue = !dependencies.hold.isHeld &&
-      isRunDue(record, dependencies.node.ports.clock.wallTime());
-    return isDue ? (task) => backUp(dependencies, task) : this.#recovery.next();
+    if (dependencies.hold.isHeld) return this.#recovery.next();
+    const isScheduled = isRunDue(record, dependencies.node.ports.clock.wallTime());
+    switch (isScheduled ? "run" : dependencies.archives.takeTask()) {
+      case "run":
+        return (task) => backUp(dependencies, task);
+      case "cleanup":
+        return (task) => cleanUpArchives(dependencies, task);
+      default:
+        return this.#recovery.next();
+    }
   }
 }

@@ -16,6 +16,7 @@
  * | the state's file                          | `state_file.ts`   |
  * | listing, verifying and restoring a volume | `reading.ts`      |
  * | fetching a restored cluster's data        | `recovery.ts`     |
+ * | storing archives every minute             | `archives/`       |
  *
  * @module
  */

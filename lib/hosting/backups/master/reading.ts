@@ -4,6 +4,10 @@ import { BackupReader } from "../../../cluster/state/backup_file/mod.ts";
 import { LISTED_CHARACTERS, REPORTED_PARTS } from "../limits.ts";
 import type { BackupRequest, Omission, RunChoice, TaskResults } from "../protocol/mod.ts";
 import {
+  archiveHistories,
+  type ArchiveSnapshot,
+  chainsOf,
+  coverOf,
   historyOf,
   lineReader,
   readManifest,
@@ -60,8 +64,26 @@ export async function verifyRun(
       : restic.dump(id, "/", ({ length }) => task.tell(part, bytes += length, view.bytes)))
       .catch(note(part));
   }
-  if (isLatest(choice)) await write(dependencies, { damaged: damaged.map(({ part }) => part) });
+  if (isLatest(choice)) {
+    for (const { id, part } of await archivesAfter(session, run)) {
+      const title = part.replace("volume:", "archive:");
+      task.tell(title);
+      await restic.dump(id, "/", () => {}).catch(note(title));
+    }
+    await write(dependencies, { damaged: damaged.map(({ part }) => part) });
+  }
   return { run: view, damaged, warnings };
+}
+
+/** The snapshots that bring a run's volumes up to the ends of their archives. */
+async function archivesAfter({ restic }: Session, run: Run): Promise<ArchiveSnapshot[]> {
+  const bases = [...run.parts.values()].filter((each) => tagged(each, "span").length > 0);
+  if (bases.length === 0) return [];
+  const chains = archiveHistories(await restic.listing(), [run.cluster]).flatMap(chainsOf);
+  return chains.flatMap((chain) => {
+    const base = chain.bases.find(({ snapshot }) => bases.some(({ id }) => id === snapshot.id));
+    return base ? coverOf(chain, base.after).map(({ snapshot }) => snapshot) : [];
+  });
 }
 
 /** Replaces a volume with its backup. */
@@ -98,7 +120,7 @@ export async function replaceVolume(
   target: NamedMember,
   volumeId?: string,
 ): Promise<string[]> {
-  const { dependencies: { apps, node }, task } = session;
+  const { dependencies: { apps, archives, node }, task } = session;
   const { driver, restores } = await apps.onMaster();
   const copy = node.ports.ids.next();
   const id = volumeId ?? copy;
@@ -107,6 +129,8 @@ export async function replaceVolume(
     await session.ask(target, job, volumePart(app, name)).catch((error) => {
       throw new ClusterError("FAILED", `${app}/${name} is unchanged: ${messageOf(error)}`);
     });
+    // The times up to now then stay restorable. A broken volume must be replaced even so.
+    await archives.flush(app, name, task.signal);
     task.tell(`waiting for the programs and commands of ${app} to stop`);
     return await restores.replace({ app, name }, { node: target.id, copy, id }, task.signal);
   } catch (error) {

@@ -3,7 +3,7 @@ import { DEPLOYS_TAG } from "../../apps/protocol/mod.ts";
 import { copyOn, named } from "../../apps/volumes/mod.ts";
 import { backoffMs, isLive, type Millis } from "../../../base/core/mod.ts";
 import { ALERTS_OWNER } from "../../secrets/mod.ts";
-import { NO_RUNS } from "../backups_table.ts";
+import { NO_RUNS, scheduleOf } from "../backups_table.ts";
 import { LONGEST_RECOVERY_RETRY_MS, RECOVERY_RETRY_MS } from "../limits.ts";
 import type { PendingPart, RepositoryAccess } from "../protocol/mod.ts";
 import {
@@ -114,7 +114,7 @@ export class Recovery {
     const run = historyOf(runs, [recovery.from]).find(({ number }) => number === recovery.from.run);
     if (run === undefined) throw new Error(problem);
     const manifest = await readManifest(session.restic, run.manifest);
-    const { secrets, certificates, everyMs, keep, ancestors } = manifest;
+    const { secrets, certificates, ancestors } = manifest;
     if (secrets.some(({ app }) => app === ALERTS_OWNER)) await dependencies.alerts.enable();
     if (!dependencies.hold.isHeld) {
       throw new Error("muster resume --force has given up the recovery");
@@ -128,7 +128,7 @@ export class Recovery {
       lineage,
       recovery,
     };
-    await storeRepository(dependencies, access, { id, everyMs, keep }, fields);
+    await storeRepository(dependencies, access, { id, ...scheduleOf(manifest) }, fields);
   }
 
   /** One member fetches the files, and the others get them from it as in a deploy. */

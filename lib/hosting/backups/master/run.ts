@@ -1,12 +1,11 @@
 import { ClusterError, sleep } from "../../../base/core/mod.ts";
-import type { BackupRecord } from "../backups_table.ts";
+import { type BackupRecord, scheduleOf } from "../backups_table.ts";
 import { KEPT_ANCESTORS, REPORTED_PARTS } from "../limits.ts";
 import type { RunReport, TaskResults } from "../protocol/mod.ts";
 import {
-  type Expiry,
   historyOf,
   lastCopy,
-  planExpiry,
+  type Listing,
   reasonOf,
   type Run,
   runsOf,
@@ -14,7 +13,7 @@ import {
 } from "../repository/mod.ts";
 import { EXPOSED, volumesOf } from "../status.ts";
 import { RunContents } from "./contents.ts";
-import { prune } from "./deletion.ts";
+import { expiryOf, prune } from "./deletion.ts";
 import { type BackupsDependencies, Session, storedRepository, wallTime, write } from "./session.ts";
 import type { Task } from "./tasks.ts";
 
@@ -38,10 +37,10 @@ export async function backUp(
   const claim = () =>
     write(dependencies, { running, lineage: [...ancestors, { cluster, run: running.number }] });
   await claim();
-  let ended: { session: Session; last: RunReport; expiry: Expiry };
+  let ended: { session: Session; last: RunReport; listing: Listing };
   let skipped: string | undefined;
   try {
-    const { access, isExposed, settings: { everyMs, keep } } = await storedRepository(dependencies);
+    const { access, isExposed, settings } = await storedRepository(dependencies);
     if (isExposed) throw new Error(EXPOSED);
     const session = await Session.open(dependencies, task, access);
     const before = (await session.restic.snapshots()).filter((each) => each.cluster === cluster);
@@ -52,9 +51,11 @@ export async function backUp(
       await claim();
     }
     const contents = new RunContents(session, running, damaged[0] ? undefined : previous);
-    const { missed, leftOut, notes } = await contents.save({ ancestors, everyMs, keep });
-    const snapshots = await session.restic.snapshots((problem) => skipped = problem);
-    const history = historyOf(runsOf(snapshots), table.copy.record.lineage);
+    const { missed, leftOut, notes } = await contents.save({ ancestors, ...scheduleOf(settings) });
+    // A base can be replayed only once the archive has reached its end.
+    await dependencies.archives.flushAll(task.signal);
+    const listing = await session.restic.listing((problem) => skipped = problem);
+    const history = historyOf(runsOf(listing.snapshots), table.copy.record.lineage);
     const run = history.find((each) => each.cluster === cluster && each.number === running.number);
     if (run === undefined) throw new Error("the repository does not list it");
     const last: RunReport = {
@@ -69,13 +70,14 @@ export async function backUp(
       notes: notes.slice(0, REPORTED_PARTS),
     };
     await report(dependencies, last, agesOf(dependencies, history));
-    const expiry = planExpiry(snapshots, cluster, run.number, keep, table.copy.record.forgotten);
-    ended = { session, last, expiry };
+    ended = { session, last, listing };
   } catch (error) {
     return await reportFailure(dependencies, running, error);
   }
-  const pruneError = await prune(ended.session, ended.expiry, skipped);
-  return { ...ended.last, ...pruneError && { pruneError } };
+  const { session, last, listing } = ended;
+  const expiry = expiryOf(dependencies, listing, last.number);
+  const pruneError = await prune(session, expiry, skipped);
+  return { ...last, ...pruneError && { pruneError } };
 }
 
 /**

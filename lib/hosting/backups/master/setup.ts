@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { ClusterError, isLive, isWithin, messageOf, sleep } from "../../../base/core/mod.ts";
-import { BACKUPS_TABLE, DEFAULT_RETENTION, NO_RUNS } from "../backups_table.ts";
+import { BACKUPS_TABLE, DEFAULT_RETENTION, NO_RUNS, scheduleOf } from "../backups_table.ts";
 import { BACKUP_INTERVAL_MS, KEPT_ADDRESSES, NEW_LEARNER_MS } from "../limits.ts";
 import {
   type BackupRequest,
@@ -32,9 +32,11 @@ export async function setUp(
   if (request.access !== undefined) await recovery.beginWith(task, request.access);
   const { settings, lastSchedule } = (await dependencies.table.read()).record;
   const before = settings ?? lastSchedule;
+  const keepArchiveMs = request.keepArchiveMs ?? before?.keepArchiveMs;
   const schedule = {
     everyMs: request.everyMs ?? before?.everyMs ?? BACKUP_INTERVAL_MS,
     keep: { ...DEFAULT_RETENTION, ...before?.keep, ...request.keep },
+    ...keepArchiveMs !== undefined && { keepArchiveMs },
   };
   if (request.access === undefined) {
     if (settings === null) throw refusal("The first backups setup needs a repository");
@@ -71,7 +73,7 @@ export async function turnOff(
     throw refusal("This cluster is still being restored from the repository: see muster status");
   }
   if (settings !== null) {
-    const lastSchedule = { everyMs: settings.everyMs, keep: settings.keep };
+    const lastSchedule = scheduleOf(settings);
     const addresses = usedAddresses(dependencies);
     await write(dependencies, { ...NO_RUNS, settings: null, lastSchedule, addresses });
   }

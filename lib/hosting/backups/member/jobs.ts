@@ -40,6 +40,19 @@ export interface Jobs {
     },
     Saved,
   ];
+  /** Runs the `flush` command, which may delete the files up to `kept`, and stores the archive. */
+  "save-archive": [
+    {
+      app: string;
+      name: string;
+      volume: VolumeRecord;
+      path: string;
+      command: readonly string[];
+      tags: string[];
+      kept?: string;
+    },
+    SavedArchive,
+  ];
   /** Fetches a volume as the unused `copy`. */
   "fetch-volume": [
     { app: string; name: string; snapshot: string; bytes: number; copy: string },
@@ -68,6 +81,14 @@ export interface Saved {
   readonly snapshot: string;
   /** What the operator should know. */
   readonly note?: string;
+}
+
+/** An archive that has been stored, or is not in use. */
+export interface SavedArchive {
+  /** The beginning of its snapshot's id. */
+  readonly snapshot?: string;
+  /** Why the application keeps no archive. */
+  readonly off?: string;
 }
 
 /** Releases that have been stored. */

@@ -13,11 +13,15 @@ import {
   type ResticHost,
   tagsOf,
 } from "../repository/mod.ts";
-import type { Description, Job, LackingRelease, SavedReleases } from "./jobs.ts";
+import { ArchiveJob } from "./archive_job.ts";
+import type { Description, Job, LackingRelease, SavedArchive, SavedReleases } from "./jobs.ts";
 import { VolumeJobs } from "./volume_jobs.ts";
 
 /** Where `muster machine` lists the packages of `--install`. */
 const PACKAGES_FILE = "/etc/muster/packages";
+
+/** The jobs that run beside a task's. They cancel no others, and no others cancel them. */
+const INDEPENDENT_JOBS: readonly Job["op"][] = ["unlock", "save-archive"];
 
 /** Serves the master's jobs on this member. */
 export class MemberJobs {
@@ -25,6 +29,8 @@ export class MemberJobs {
   readonly #accepting: Accepting | undefined;
   /** The results of the running jobs, keyed by the controller that cancels each. */
   readonly #open = new Map<AbortController, Promise<object>>();
+  /** The volumes whose archives are being stored, as `APP/NAME`. */
+  readonly #archiving = new Set<string>();
 
   /** `accepting` is absent without `--deploys`. */
   constructor(host: ResticHost, accepting: Accepting | undefined) {
@@ -50,7 +56,7 @@ export class MemberJobs {
     report().catch((error) => own.abort(error));
     const perform = () => this.#perform(job, access, signal, (...now) => progress = now);
     try {
-      if (job.op === "unlock") return await perform() as Json;
+      if (INDEPENDENT_JOBS.includes(job.op)) return await perform() as Json;
       const isConcurrent = job.op === "save-volume" && job.isConcurrent;
       const result = isConcurrent ? perform() : this.#endOpenJobs().then(perform);
       this.#open.set(own, result);
@@ -98,6 +104,8 @@ export class MemberJobs {
         return await this.#fetchRelease(job, restic, progress) ?? {};
       case "save-volume":
         return await volumes().save(job);
+      case "save-archive":
+        return await this.#saveArchive(job, restic, signal);
       case "fetch-volume":
         return await volumes().fetch(job) ?? {};
       default:
@@ -166,6 +174,19 @@ export class MemberJobs {
     const objects = `${scratch.path}/objects`;
     await files.import(app, live, objects);
     for (const each of earlier) await files.import(app, each, objects).catch(() => {});
+  }
+
+  /** The job of an earlier master may not have ended yet, and uses the same directory. */
+  async #saveArchive(
+    job: Job<"save-archive">,
+    restic: Restic,
+    signal: AbortSignal,
+  ): Promise<SavedArchive> {
+    const key = `${job.app}/${job.name}`;
+    const work = new ArchiveJob(this.#host, this.#accepted(), job, signal);
+    if (this.#archiving.has(key)) throw new Error("an earlier attempt is still running");
+    this.#archiving.add(key);
+    return await work.save(restic).finally(() => this.#archiving.delete(key));
   }
 
   async #discardFetched(): Promise<void> {

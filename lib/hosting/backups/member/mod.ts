@@ -9,6 +9,8 @@
  * | consistent copies of changing files      | `copies/`         |
  * | the pipelines of a `backup` command      | `pipefail.ts`     |
  * | what a backup says about differences     | `notes.ts`        |
+ * | flushing and storing an archive          | `archive_job.ts`  |
+ * | what commands say about an archive       | `archive_reports.ts` |
  *
  * @module
  */

@@ -14,7 +14,15 @@ import { formatAge, messageOf, sleep } from "../../../base/core/mod.ts";
 import { ownExecutable } from "../../web/mod.ts";
 import { COPIES_MS, PROGRESS_MS, VOLUME_READS } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
-import { lineReader, type OnProgress, Restic, type ResticHost } from "../repository/mod.ts";
+import {
+  lineReader,
+  type OnProgress,
+  readSmallFile,
+  Restic,
+  type ResticHost,
+  spanText,
+} from "../repository/mod.ts";
+import { BASE_FILE, parseBaseReport } from "./archive_reports.ts";
 import { COPIES_SOURCE, type CopiesReports } from "./copies/mod.ts";
 import type { Job, Saved } from "./jobs.ts";
 import { changesNote, notesOf, savedWith } from "./notes.ts";
@@ -175,6 +183,7 @@ export class VolumeJobs {
     const needed = await diskUsage(this.#setting(volume)) ?? 0;
     const run = () => this.#runCommand(job.app, command, output);
     const warning = await this.#withRoom(output, needed, run);
+    const baseTags = job.options.archive ? await this.#takeBaseTags(output) : [];
     const setting = this.#setting(scratch.path);
     const prepared = await this.#runCopies(scratch.path, "measure");
     if (prepared.isEmpty || files.info(output)?.kind !== "directory") {
@@ -182,10 +191,20 @@ export class VolumeJobs {
     }
     const snapshot = await this.#restic.backUp(
       { ...setting, paths: ["data", "copies"] },
-      [...job.tags, `bytes=${prepared.bytes}`],
+      [...job.tags, ...baseTags, `bytes=${prepared.bytes}`],
       this.#progress,
     );
     return savedWith(snapshot, [warning, ...notesOf(prepared)]);
+  }
+
+  /** Turns the file that makes a backup a base into tags, and deletes it. */
+  async #takeBaseTags(output: string): Promise<string[]> {
+    const { files } = this.#disk;
+    const path = `${output}/${BASE_FILE}`;
+    if (files.info(output)?.kind !== "directory" || files.info(path)?.kind !== "file") return [];
+    const span = parseBaseReport(await readSmallFile(files, path));
+    await files.remove(path);
+    return span ? [`span=${spanText(span)}`] : [];
   }
 
   /** Runs a volume's `backup` command. Returns a warning if its pipelines were not checked. */

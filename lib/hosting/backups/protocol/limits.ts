@@ -8,3 +8,5 @@ export const KEPT_RUNS = 400;
 export const CREDENTIAL_CHARACTERS = 16_384;
 /** Milliseconds for one request to the master: it covers an election. */
 export const BACKUPS_REQUEST_MS = 15_000;
+/** Milliseconds that archives are kept, at most. Each hour is a snapshot, listed every minute. */
+export const LONGEST_ARCHIVE_MS = 90 * 86_400_000;

@@ -12,7 +12,12 @@ import {
   tagged,
 } from "../../../base/core/shapes/mod.ts";
 import { REPOSITORY_ACCESS } from "./access.ts";
-import { KEPT_RUNS, LONGEST_INTERVAL_MS, SHORTEST_INTERVAL_MS } from "./limits.ts";
+import {
+  KEPT_RUNS,
+  LONGEST_ARCHIVE_MS,
+  LONGEST_INTERVAL_MS,
+  SHORTEST_INTERVAL_MS,
+} from "./limits.ts";
 import type { BackupStatus, TaskView } from "./views.ts";
 
 /** The service for backups, which only the members of a secured cluster have. */
@@ -44,6 +49,7 @@ export const BACKUP_OPERATIONS = {
       isNew: boolean,
       everyMs: integer(SHORTEST_INTERVAL_MS, LONGEST_INTERVAL_MS),
       keep: object({}, { hourly: count, daily: count, weekly: count }),
+      keepArchiveMs: integer(SHORTEST_INTERVAL_MS, LONGEST_ARCHIVE_MS),
     }),
     reply: theTask,
     rights: ["admin"],

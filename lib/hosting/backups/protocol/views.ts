@@ -21,7 +21,17 @@ export interface Omission {
 /** Something about backups that needs attention. */
 export interface BackupFault {
   /** `unset`: not set up. `none`: no run is complete yet. `exposed`: their key was stolen. */
-  readonly kind: "unset" | "none" | "exposed" | "failed" | "overdue" | "prune" | "damaged" | "note";
+  readonly kind:
+    | "unset"
+    | "none"
+    | "exposed"
+    | "failed"
+    | "overdue"
+    | "prune"
+    | "damaged"
+    | "archive-stale"
+    | "archive-gap"
+    | "note";
   /** A one-line summary, without the contents of files or the output of programs. */
   readonly text: string;
   /** The cause. It may quote files and programs, so only callers who may operate see it. */

@@ -24,6 +24,8 @@ export interface Manifest extends Pick<RunReport, "missed" | "leftOut" | "notes"
   readonly everyMs: number;
   /** The retention. */
   readonly keep: Retention;
+  /** How long archives are kept, if that was set. */
+  readonly keepArchiveMs?: number;
   /** The members. */
   readonly members: readonly BackedUpMember[];
   /** The live release of each application in the state, with the id of its files. */

@@ -26,7 +26,7 @@ export * from "./archive_retention.ts";
 export * from "./catalog.ts";
 export { openResticHost, readSmallFile, type ResticHost } from "./launch.ts";
 export * from "./manifest.ts";
-export { lineReader, reasonOf } from "./output.ts";
+export { lineReader, messageIn, reasonOf } from "./output.ts";
 export * from "./plan.ts";
 export * from "./restic.ts";
 export * from "./retention.ts";

@@ -68,6 +68,8 @@ export interface BackupSource extends Workplace {
   readonly paths: readonly string[];
   /** A file of patterns to skip. */
   readonly excludeFile?: string;
+  /** Whether a file counts as unchanged despite a new ctime, as after a new hard link. */
+  readonly ignoresChangeTime?: boolean;
 }
 
 interface Invocation extends Pick<ToolStreams, "input"> {
@@ -157,6 +159,7 @@ export class Restic {
     const startedAt = this.#host.clock.wallTime();
     let unread: JsonObject | undefined;
     const args = [...excludeFile ? ["--exclude-file", excludeFile] : [], ...paths];
+    if (source.ignoresChangeTime) args.unshift("--ignore-ctime");
     const id = await this.#save(args, tags, {
       place: source,
       message: (message) => {
@@ -167,7 +170,8 @@ export class Restic {
       },
     });
     if (unread === undefined) return id;
-    throw new ClusterError("FAILED", `restic cannot read ${fileError(unread)}`);
+    const details = { snapshot: id };
+    throw new ClusterError("FAILED", `restic cannot read ${fileError(unread)}`, { details });
   }
 
   /**

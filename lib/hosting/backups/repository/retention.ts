@@ -23,6 +23,7 @@ export interface Expiry {
  * only periods that have a run, so neither an outage nor a wrong clock empties the repository.
  *
  * @param latest the number of the run that has just ended. A new master may have begun the next.
+ * @param bases the ids of the volumes' snapshots that archives need.
  */
 export function planExpiry(
   snapshots: readonly Snapshot[],
@@ -30,6 +31,7 @@ export function planExpiry(
   latest: number,
   retention: Retention,
   forgotten: Forgotten = {},
+  bases: ReadonlySet<string> = new Set(),
 ): Expiry {
   const own = snapshots.filter((each) => each.cluster === cluster);
   const all = runsOf(own).reverse();
@@ -39,8 +41,11 @@ export function planExpiry(
     kept.flatMap(({ manifest, parts }) => [manifest, ...parts.values().map(({ id }) => id)]),
   );
   const manifests: string[][] = [];
-  for (const [run, parts] of lastOfEachGeneration(all, forgotten)) {
-    if (kept.includes(run)) continue;
+  const lastCopies = lastOfEachGeneration(all, forgotten);
+  for (const run of all) {
+    const parts = [...run.parts.values()]
+      .filter((each) => bases.has(each.id) || lastCopies.get(run)?.includes(each));
+    if (kept.includes(run) || parts.length === 0) continue;
     for (const { id } of parts) needed.add(id);
     const tags = trimmedTags(run, parts);
     const stored = own.find((each) =>

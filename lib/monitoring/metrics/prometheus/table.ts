@@ -506,6 +506,18 @@ export const METRICS: readonly MetricKind[] = [
     help: "Whether the last attempt to delete old backups failed (from the master)",
   },
   {
+    name: "muster_volume_archive_lag_seconds",
+    type: "gauge",
+    help: "Time since a volume's archive last advanced, or since the election (from the master)",
+    labels: ["app", "volume"],
+  },
+  {
+    name: "muster_volume_archive_gap",
+    type: "gauge",
+    help: "Whether a volume's archive has had a gap in the last hour (from the master)",
+    labels: ["app", "volume"],
+  },
+  {
     name: "muster_volume_backup_timestamp_seconds",
     type: "gauge",
     help: "Start of a volume's last good backup, in Unix time; 0 if none (from the master)",
