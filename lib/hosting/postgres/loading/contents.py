@@ -1,0 +1,80 @@
+"""Reads a dump's table of contents, and selects the entries that pg_restore loads.
+
+The selection is not a security check: an entry's SQL need not match its title. What confines a
+dump is the role that loads it.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Mapping
+from dataclasses import dataclass, field
+
+# Kinds of entries that need a superuser, or connect a database to others.
+OMITTED_KINDS = (
+    "EVENT TRIGGER",
+    "FOREIGN DATA WRAPPER",
+    "PUBLICATION",
+    "SERVER",
+    "SUBSCRIPTION",
+)
+# Kinds that are omitted with what they depend on. Any other, above all a table, fails the load.
+DEPENDENT_KINDS = ("COMMENT", "FOREIGN TABLE", "USER MAPPING", "VIEW")
+
+IDENTIFIER = r'(\w+|"(?:[^"]|"")+")'
+CREATE_EXTENSION = re.compile(
+    rf"^CREATE EXTENSION IF NOT EXISTS {IDENTIFIER} WITH SCHEMA {IDENTIFIER};$", re.MULTILINE
+)
+
+
+@dataclass
+class Entry:
+    number: int
+    # The kind, the schema or "-", and the name, like "TABLE DATA public orders".
+    title: str
+    dependencies: set[int] = field(default_factory=set)
+
+    def is_a(self, *kinds: str) -> bool:
+        return self.title.startswith(tuple(f"{kind} " for kind in kinds))
+
+
+def parse_entries(listing: str) -> list[Entry]:
+    """Parses the output of `pg_restore --list --verbose`."""
+    entries: list[Entry] = []
+    for line in listing.split("\n"):
+        # The last word is the owner, which may be empty.
+        if entry := re.fullmatch(r"(\d{1,10}); \d+ \d+ (.*) [^ ]*", line):
+            entries.append(Entry(int(entry[1]), entry[2]))
+        elif entries and line.startswith(";\tdepends on:"):
+            entries[-1].dependencies = set(map(int, re.findall(r"\d{1,10}", line)))
+    return entries
+
+
+def parse_extensions(script: str) -> dict[str, str]:
+    """Maps each extension in pg_dump's SQL to its schema. Each follows those that it requires."""
+    return {_unquote(name): _unquote(schema) for name, schema in CREATE_EXTENSION.findall(script)}
+
+
+def select(
+    entries: Iterable[Entry], created: Mapping[str, str], omitted_extensions: Collection[str]
+) -> tuple[list[Entry], list[Entry]]:
+    """Returns the entries to load, and those whose omission the operator must know of.
+
+    `created` maps the extensions that exist already to their schemas.
+    """
+    existing = {f"SCHEMA - {schema}" for schema in ("public", *created.values())}
+    existing |= {f"EXTENSION - {name}" for name in created}
+    unwanted = {f"EXTENSION - {name}" for name in omitted_extensions}
+    loaded = []
+    omitted: dict[int, Entry] = {}
+    for entry in entries:
+        follows = entry.is_a(*DEPENDENT_KINDS) and omitted.keys() & entry.dependencies
+        if follows or entry.is_a(*OMITTED_KINDS) or entry.title in unwanted:
+            omitted[entry.number] = entry
+        elif entry.title not in existing and not entry.is_a("COMMENT - EXTENSION", "DATABASE"):
+            loaded.append(entry)
+    return loaded, [each for each in omitted.values() if not each.is_a("COMMENT")]
+
+
+def _unquote(identifier: str) -> str:
+    return identifier[1:-1].replace('""', '"') if identifier.startswith('"') else identifier

@@ -1,0 +1,88 @@
+"""Runs pg_restore on a dump: to list it, and to load it."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+
+from layout import Failure, data_major
+
+from loading.contents import Entry, parse_entries, parse_extensions
+from loading.progress import ProgramFailure, Progress
+from loading.sources import Source, path_of, unnamed_file
+
+# A table of contents takes about 100 bytes for each table, index or large object.
+LISTING_BYTES = 256 << 20
+# More would take processors and connections from the applications, which keep running.
+JOBS = 2
+SKIPPED = ("--no-owner", "--no-acl", "--no-tablespaces", "--no-security-labels")
+
+# What to tell the operator before an error of pg_restore that matches.
+EXPLANATIONS = {
+    r"^unsupported version": "the dump is from a newer pg_dump: use that of PostgreSQL {major},"
+    " or a server from muster postgres create --major",
+    r"^(could not (read from input|find block|uncompress)|input file is too short)": (
+        "the dump is truncated or damaged"
+    ),
+    r'^role ".*" does not exist': "the dump names a role: create it with muster postgres shell",
+    r"^(must be superuser|permission denied)": "the dump needs more rights than an application has",
+}
+
+
+class Dump:
+    def __init__(self, source: Source, progress: Progress) -> None:
+        self._source = source
+        self._progress = progress
+        # Without --create, the list lacks the entry for the database's settings.
+        self.entries = parse_entries(self._read(["--list", "--verbose", "--create"], None))
+        extensions = [each for each in self.entries if each.is_a("EXTENSION")]
+        # The schema of each extension, by its name.
+        self.extensions = parse_extensions(self._read([], extensions))
+
+    def has(self, kind: str) -> bool:
+        return any(each.is_a(kind) for each in self.entries)
+
+    def restore(
+        self, entries: Sequence[Entry], login: Mapping[str, str], measure: Callable[[], int]
+    ) -> None:
+        flags = ["--exit-on-error", f"--jobs={JOBS}", f"--dbname={login['PGDATABASE']}", *SKIPPED]
+        self._run(flags, entries, login, measure)
+
+    def _read(self, flags: Sequence[str], entries: Sequence[Entry] | None) -> str:
+        with unnamed_file() as output:
+            path = path_of(output)
+            size = partial(os.path.getsize, path)
+            self._run([*flags, f"--file={path}"], entries, {}, size, output.fileno())
+            if size() > LISTING_BYTES:
+                raise Failure(f"the dump's table of contents exceeds {LISTING_BYTES >> 20} MiB")
+            return output.read().decode(errors="replace")
+
+    def _run(
+        self,
+        flags: Sequence[str],
+        entries: Sequence[Entry] | None,
+        login: Mapping[str, str],
+        measure: Callable[[], int],
+        *descriptors: int,
+    ) -> None:
+        """Runs pg_restore on some entries, or for `None` on all."""
+        command = ["pg_restore", *flags, self._source.path]
+        with unnamed_file() as selection:
+            if entries is not None:
+                selection.writelines(b"%d\n" % each.number for each in entries)
+                selection.flush()
+                command.append(f"--use-list={path_of(selection)}")
+            inherited = [*descriptors, *self._source.descriptors, selection.fileno()]
+            try:
+                self._progress.run(command, login, measure, inherited)
+            except ProgramFailure as error:
+                raise Failure(_explain(str(error))) from error
+
+
+def _explain(error: str) -> str:
+    for pattern, explanation in EXPLANATIONS.items():
+        if re.search(pattern, error):
+            return f"{explanation.format(major=data_major())} ({error})"
+    return f"pg_restore failed: {error}"

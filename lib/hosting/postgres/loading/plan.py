@@ -1,0 +1,142 @@
+"""Decides what a load creates and replaces, and refuses one that could not finish."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from layout import Failure
+from links import catalog
+
+from loading import temporary
+from loading.control import column, lock_database, session_in, size_of
+from loading.progress import RESERVE_BYTES, free_bytes
+
+# What belongs to one database, and would stay with it under another name.
+OBSTACLES = """
+SELECT format('the prepared transaction %%L: commit it or roll it back', gid)
+FROM pg_prepared_xacts WHERE database = %(name)s
+UNION ALL SELECT format('the replication slot %%I: drop that first', slot_name)
+FROM pg_replication_slots WHERE database = %(name)s
+UNION ALL SELECT format('the subscription %%I: drop that first', subname)
+FROM pg_subscription WHERE subdbid = %(oid)s
+"""
+
+# The most WAL that a copy keeps: until a checkpoint, and for a standby that lags. NULL is no limit.
+WAL_LIMIT = """
+SELECT pg_size_bytes(current_setting('max_wal_size'))
+    + nullif(pg_size_bytes(current_setting('max_slot_wal_keep_size')), -1)
+"""
+
+# Roles that have been granted something in a database, other than through its owner.
+GRANTEES = """
+SELECT DISTINCT rolname FROM pg_shdepend JOIN pg_roles r ON r.oid = refobjid
+WHERE dbid = %s AND deptype = 'a' AND rolname !~ '^pg_' AND NOT pg_has_role(r.oid, %s, 'USAGE')
+ORDER BY 1
+"""
+
+
+@dataclass(frozen=True)
+class Request:
+    """What `lib/cli/postgres/load.ts` asks for."""
+
+    # The server's name, for the commands that messages suggest.
+    server: str
+    # An application or a database.
+    name: str
+    # The value of `--as`.
+    beside: str | None
+    # The expected bytes of data, or `None` for as many as the current database has.
+    size: int | None
+    # The name of each copy's member, by the copy's id.
+    copies: dict[str, str]
+    # Whether the operator has agreed to replace a database.
+    may_replace: bool = False
+
+
+@dataclass(frozen=True)
+class Plan:
+    server: str
+    # The name and owner that the loaded database gets.
+    name: str
+    owner: str
+    # The database whose locale, settings and access it gets. `None` if that has been dropped.
+    current: catalog.Database | None
+
+    @property
+    def replaced(self) -> catalog.Database | None:
+        return self.current if self.current and self.current.name == self.name else None
+
+
+def make_plan(control: Any, request: Request) -> Plan:
+    """Cleans up after earlier loads, locks the name to be loaded, and checks the request."""
+    temporary.discard_abandoned(control)
+    resolved = catalog.find(control, request.name)
+    name = resolved.name if resolved else request.name
+    lock_database(control, request.beside or name)
+    # Another load may have replaced it just before the lock.
+    current = catalog.find(control, name)
+    plan = Plan(request.server, request.beside or name, current.owner if current else name, current)
+    _check_owner(control, plan)
+    if plan.replaced and not request.beside:
+        check_obstacles(control, plan.replaced)
+    else:
+        _check_unused(control, plan.name)
+    current_size = size_of(control, name) if current else 0
+    _check_disks(control, request.copies, current_size if request.size is None else request.size)
+    return plan
+
+
+def check_obstacles(control: Any, database: catalog.Database) -> None:
+    """Raises `Failure` if a database cannot be replaced or dropped."""
+    control.execute(OBSTACLES, {"name": database.name, "oid": database.oid})
+    if obstacle := control.fetchone():
+        raise Failure(f"{database.name} has {obstacle[0]}")
+
+
+def plan_warnings(control: Any, plan: Plan) -> list[str]:
+    """What the operator should know before agreeing to replace a database."""
+    if plan.replaced is None:
+        return []
+    warnings = []
+    if plan.name == plan.owner and (further := catalog.further_names(control, plan.owner)):
+        warnings.append(f"the other databases of {plan.owner} are unchanged: {', '.join(further)}")
+    if roles := column(control, GRANTEES, plan.replaced.oid, plan.owner):
+        warnings.append(f"grants within {plan.name} must be made again for {', '.join(roles)}")
+    return warnings
+
+
+def current_extensions(plan: Plan) -> set[str]:
+    if plan.current is None:
+        return set()
+    with session_in(plan.current.name) as cursor:
+        return set(column(cursor, "SELECT extname FROM pg_extension"))
+
+
+def _check_owner(control: Any, plan: Plan) -> None:
+    statement = "SELECT rolsuper FROM pg_roles WHERE rolname = %s AND rolname !~ '^pg_'"
+    found = column(control, statement, plan.owner)
+    if not found:
+        command = f"muster postgres link {plan.server} {plan.owner}"
+        raise Failure(f"{plan.server} has no database {plan.owner}: to create it, run {command}")
+    if found == [True]:
+        raise Failure("its owner is a superuser, whose rights a dump's functions would get")
+
+
+def _check_unused(control: Any, name: str) -> None:
+    catalog.check_name(name)
+    exists = column(control, "SELECT 1 FROM pg_database WHERE datname = %s", name)
+    if exists or name in catalog.shares(control):
+        raise Failure(f"the name {name} is in use: choose another, or drop that database")
+
+
+def _check_disks(control: Any, copies: dict[str, str], size: int) -> None:
+    wal = min(size, column(control, WAL_LIMIT)[0] or size)
+    needed = size + wal + RESERVE_BYTES
+    for copy, member in copies.items():
+        free = free_bytes(copy)
+        if free is not None and free < needed:
+            raise Failure(
+                f"the data, its WAL and a reserve need {needed >> 20} MiB,"
+                f" but {member} has {free >> 20} MiB free"
+            )

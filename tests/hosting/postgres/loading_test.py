@@ -1,0 +1,393 @@
+"""Loads, copies and drops databases on one server. Only `Essentials` and `Parsing` run in CI."""
+
+from __future__ import annotations
+
+import gzip
+import json
+import os
+import random
+import signal
+import subprocess
+import sys
+import threading
+import time
+import unittest
+from collections.abc import Callable
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
+from typing import Any
+
+import psycopg2
+from layout import VOLUME, Failure
+from loading import contents
+from loading.control import quote
+from plain_server import admin, link, run, sql, start, stop
+from sessions import PRIMARY, connect, query
+
+SOURCE = "postgres:///source"
+# `forged` overwrites the statement that sets this comment.
+PLACEHOLDER = f"COMMENT ON TABLE public.t IS '{'x' * 400}';"
+LEFTOVERS = """
+SELECT datname FROM pg_database WHERE datname ~ '^muster' OR NOT datallowconn AND NOT datistemplate
+UNION SELECT rolname FROM pg_roles WHERE rolname ~ '^muster'
+"""
+
+
+def setUpModule() -> None:
+    start(wal_level="logical", max_connections="30", max_locks_per_transaction="32")
+
+
+def dump_of(script: str) -> bytes:
+    query(PRIMARY, "DROP DATABASE IF EXISTS source")
+    query(PRIMARY, "CREATE DATABASE source")
+    sql(SOURCE, script)
+    return subprocess.check_output(["pg_dump", "--format=custom", "source"])
+
+
+def forged(dump: bytes, statement: str) -> bytes:
+    return dump.replace(PLACEHOLDER.encode(), statement.ljust(len(PLACEHOLDER)).encode())
+
+
+def request(name: str, **fields: object) -> str:
+    usual = {"server": "db", "beside": None, "size": 0, "copies": {}, "may_replace": True}
+    return json.dumps({**usual, "name": name, **fields})
+
+
+def load(name: str, stdin: bytes, source: str = "file", **fields: object) -> dict[str, Any]:
+    output = admin("loading", "load", request(name, **fields), *source.split(), stdin=stdin)
+    events = [json.loads(line) for line in output.splitlines()]
+    warnings = "\n".join(each["warning"] for each in events if "warning" in each)
+    return {**events[-1]["loaded"], "warnings": warnings}
+
+
+def spawn(*words: str) -> Any:
+    pipes: Any = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
+    command = [sys.executable, "admin.py", "loading", *words]
+    return subprocess.Popen(command, start_new_session=True, **pipes)
+
+
+def start_load(name: str, dump: bytes, **fields: object) -> Any:
+    process = spawn("load", request(name, **fields), "file")
+    process.stdin.write(dump)
+    process.stdin.close()
+    return process
+
+
+def copy(source: str, target: str) -> dict[str, Any]:
+    with spawn("share", source) as sharing:
+        return load(target, sharing.stdout.readline(), "server")
+
+
+def drop(name: str) -> None:
+    oid = json.loads(admin("loading", "check-drop", "db", name))["oid"]
+    admin("loading", "drop", "db", name, str(oid))
+
+
+def until(condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 120
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.02)
+
+
+def waiting_for(event: str) -> list[Any]:
+    return query(PRIMARY, "SELECT pid FROM pg_stat_activity WHERE wait_event = %s", event)
+
+
+class Case(unittest.TestCase):
+    """Each test has an application, whose table `t` says "old". In `dump` it says "new"."""
+
+    dump: bytes
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.dump = dump_of(f"CREATE TABLE t AS SELECT 'new' AS v; {PLACEHOLDER}")
+
+    def setUp(self) -> None:
+        self.app = self._testMethodName[len("test_") :][:50]
+        self.url = link(self.app)
+        sql(self.url, "CREATE TABLE t AS SELECT 'old' AS v")
+
+    def tearDown(self) -> None:
+        self.assertEqual(query(PRIMARY, LEFTOVERS), [])
+
+    def expect(self, value: str) -> None:
+        self.assertEqual(sql(self.url, "TABLE t"), [(value,)])
+
+    def refuses(self, dump: bytes, reason: str, **fields: Any) -> None:
+        with self.assertRaisesRegex(Failure, reason):
+            load(self.app, dump, **fields)
+        self.expect("old")
+
+    def clean_up(self) -> None:
+        """Does what the next load would, once the server has noticed that the last one is dead."""
+        until(lambda: not query(PRIMARY, "SELECT FROM pg_locks WHERE locktype = 'advisory'"))
+        admin("loading", "check", request(self.app))
+
+
+class Essentials(Case):
+    def test_a_load_keeps_the_settings_and_can_be_undone(self) -> None:
+        query(
+            PRIMARY,
+            f"""CREATE ROLE "re%ader"; GRANT CONNECT ON DATABASE {self.app} TO "re%ader";
+            ALTER DATABASE {self.app} SET search_path = "a, b", public;
+            ALTER DATABASE {self.app} CONNECTION LIMIT 9;
+            ALTER ROLE {self.app} IN DATABASE {self.app} SET work_mem = '7MB'""",
+        )
+        properties = """SELECT datdba, datacl, datconnlimit, current_setting('search_path'),
+            current_setting('work_mem') FROM pg_database WHERE datname = current_database()"""
+        before = sql(self.url, properties)
+        own = connect(self.url, {})
+        other = connect(SOURCE)
+        replaced = load(self.app, gzip.compress(self.dump))["replaced"]
+        self.expect("new")
+        self.assertEqual(sql(self.url, properties), before)
+        sql(self.url, "ALTER TABLE t ADD n int; CREATE TABLE more ()")
+        self.assertRaises(psycopg2.Error, own.execute, "SELECT")
+        other.execute("SELECT")
+        other.connection.close()
+        copy(replaced, self.app)
+        self.expect("old")
+        drop(replaced)
+        self.assertRaisesRegex(Failure, "first run muster postgres unlink", drop, self.app)
+
+    def test_a_bad_or_killed_load_changes_nothing(self) -> None:
+        self.refuses(b"SELECT 1;\n", "Plain SQL is refused")
+        self.refuses(forged(self.dump, f"DROP DATABASE {self.app} (FORCE)"), "must be owner")
+        with start_load(self.app, forged(self.dump, "SELECT pg_sleep(600)")) as process:
+            until(lambda: waiting_for("PgSleep"))
+            self.refuses(self.dump, "another command is loading")
+            os.killpg(process.pid, signal.SIGKILL)
+        self.expect("old")
+        self.clean_up()
+
+
+class Parsing(unittest.TestCase):
+    def test_any_name_survives(self) -> None:
+        pieces = ['"', " ", ";", "é", "a", "\nCREATE EXTENSION IF NOT EXISTS b WITH SCHEMA c;\n"]
+        for seed in range(500):
+            generator = random.Random(seed)
+            name, schema = ("".join(generator.choices(pieces, k=4)) for _ in range(2))
+            script = f"CREATE EXTENSION IF NOT EXISTS {quote(name)} WITH SCHEMA {quote(schema)};"
+            self.assertEqual(contents.parse_extensions(script), {name: schema}, seed)
+            title = f"TABLE {schema} {name}".replace("\n", " ")
+            listing = f";\n{seed}; 1 2 {title} {generator.choice(['', 'o'])}\n;\tdepends on: 3 4\n"
+            self.assertEqual(contents.parse_entries(listing), [contents.Entry(seed, title, {3, 4})])
+
+
+class Dumps(Case):
+    def test_damaged_files_are_refused(self) -> None:
+        self.refuses(b"", "is empty")
+        self.refuses(self.dump[:6] + b"\x63" + self.dump[7:], "newer pg_dump")
+        self.refuses(gzip.compress(self.dump)[:-4], "truncated")
+        for length in (5, 100, -30, -8, -1):
+            self.refuses(self.dump[:length], "truncated")
+
+    def test_a_dump_has_no_rights_outside_its_database(self) -> None:
+        in_database = "DO $$BEGIN EXECUTE format('{}', current_database()); END$$"
+        for statement in (
+            "COPY public.t TO PROGRAM 'touch ran'",
+            "SELECT pg_read_file('PG_VERSION')",
+            "RESET ROLE; SET SESSION AUTHORIZATION postgres",
+            f"SET ROLE {self.app}",
+            f"ALTER ROLE {self.app} PASSWORD 'changed'",
+            "CREATE EXTENSION dblink",
+            f"\\connect {self.app}",
+            "\\! touch ran",
+            in_database.format("ALTER DATABASE %I IS_TEMPLATE true"),
+            "BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'x'; PREPARE TRANSACTION 'p'; FAIL",
+        ):
+            self.refuses(forged(self.dump, statement), "denied|must |syntax error")
+        self.assertEqual(list(Path().rglob("ran")), [])
+
+    def test_functions_run_only_as_the_temporary_role(self) -> None:
+        dump = dump_of("""
+            CREATE FUNCTION f(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$BEGIN
+                ASSERT session_user ~ '^muster' OR current_database() = 'source'; RETURN n; END$$;
+            CREATE TABLE t AS SELECT 1 AS n; CREATE INDEX ON t (f(n));
+            CREATE MATERIALIZED VIEW m AS SELECT f(n) FROM t;
+            ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY""")
+        self.assertEqual(load(self.app, dump)["warnings"], "")
+        self.assertEqual(
+            sql(self.url, "SELECT attname FROM pg_stats WHERE tablename = 'm'"), [("f",)]
+        )
+
+    def test_a_providers_additions_are_omitted(self) -> None:
+        dump = dump_of("""
+            DROP SCHEMA public; CREATE SCHEMA public; COMMENT ON SCHEMA public IS 'mine';
+            CREATE SCHEMA heroku_ext; CREATE EXTENSION "uuid-ossp" SCHEMA heroku_ext;
+            CREATE EXTENSION pg_stat_statements; CREATE VIEW slow AS TABLE pg_stat_statements;
+            CREATE TABLE t AS SELECT 'new' AS v; CREATE PUBLICATION p FOR TABLE t;
+            CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w;
+            CREATE USER MAPPING FOR postgres SERVER s;
+            CREATE FOREIGN TABLE far (n int DEFAULT 1) SERVER s; COMMENT ON COLUMN far.n IS 'n';
+            CREATE SCHEMA _heroku;
+            CREATE FUNCTION _heroku.f() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
+            CREATE EVENT TRIGGER e ON sql_drop EXECUTE FUNCTION _heroku.f();
+            COMMENT ON EVENT TRIGGER e IS 'e'; COMMENT ON DATABASE source IS 'd';
+            ALTER DATABASE source SET work_mem = '9MB'""")
+        warnings = load(self.app, dump)["warnings"]
+        for text in ("EVENT TRIGGER e", "FOREIGN TABLE", "VIEW public slow", "ALTER DATABASE"):
+            self.assertIn(text, warnings)
+        self.expect("new")
+        sql(self.url, 'SELECT uuid_generate_v4(); DROP EXTENSION "uuid-ossp"')
+
+    def test_an_untrusted_extension_needs_approval(self) -> None:
+        dump = dump_of("""CREATE EXTENSION earthdistance CASCADE;
+            CREATE TABLE t AS SELECT 1.0::float AS x;
+            CREATE INDEX ON t USING gist (ll_to_earth(x, x))""")
+        self.refuses(dump, f"link db {self.app} --extension earthdistance$")
+        self.refuses(dump.replace(b"earthdistance", b"venusdistance"), "not installed")
+        copy("source", self.app)
+        self.assertEqual(load(self.app, dump)["warnings"], "")
+        sql(self.url, "INSERT INTO t VALUES (2)")
+
+    def test_policies_are_never_omitted(self) -> None:
+        dump = dump_of("CREATE ROLE anon; CREATE TABLE t (); CREATE POLICY p ON t TO anon")
+        self.refuses(dump.replace(b"anon", b"gone"), "names a role.*gone")
+        self.assertRegex(load(self.app, dump)["warnings"], "policies.*anon")
+
+    def test_more_objects_than_locks(self) -> None:
+        for _ in range(20):
+            sql(self.url, "SELECT lo_from_bytea(0, 'a') FROM generate_series(1, 500)")
+        copy(self.app, self.app)
+        statement = "SELECT count(lo_get(oid)) FROM pg_largeobject_metadata"
+        self.assertEqual(sql(self.url, statement), [(10_000,)])
+
+
+class Targets(Case):
+    def test_a_replay_loads_beside_or_after_a_drop(self) -> None:
+        directory = VOLUME / ".muster-replayed-1"
+        run("pg_dump", "--format=directory", f"--file={directory}", "source")
+        loaded = load(self.app, b"", f"directory {directory.name}", beside="Before")
+        self.assertEqual((loaded["replaced"], directory.exists()), (None, False))
+        self.assertEqual(sql(f"{self.url}&dbname=Before", "TABLE t"), [("new",)])
+        for name in ("Before", self.app, "template1"):
+            self.refuses(self.dump, "is in use", beside=name)
+        query(PRIMARY, f"DROP DATABASE {self.app}")
+        load(self.app, self.dump)
+        self.expect("new")
+        self.assertRaisesRegex(Failure, "postgres link db nobody", load, "nobody", self.dump)
+        self.assertRaisesRegex(Failure, "superuser", load, "source", self.dump)
+
+    def test_the_locale_is_kept(self) -> None:
+        options = "TEMPLATE template0 LOCALE_PROVIDER icu ICU_LOCALE 'de'"
+        query(PRIMARY, f"DROP DATABASE {self.app}")
+        query(PRIMARY, f"CREATE DATABASE {self.app} OWNER {self.app} {options}")
+        load(self.app, self.dump)
+        self.assertEqual(sql(self.url, "SELECT 'ä' < 'b'"), [(True,)])
+
+    def test_prepared_transactions_and_slots_refuse(self) -> None:
+        sql(self.url, "BEGIN; PREPARE TRANSACTION 'p'")
+        self.refuses(self.dump, "prepared transaction 'p'")
+        sql(self.url, "ROLLBACK PREPARED 'p'")
+        sql(f"dbname={self.app}", "SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+        self.refuses(self.dump, "replication slot s")
+
+    def test_session_defaults_do_not_apply(self) -> None:
+        for setting in ("statement_timeout = 1", "default_transaction_read_only = on"):
+            query(PRIMARY, f"ALTER ROLE ALL SET {setting}")
+        try:
+            self.assertEqual(copy(self.app, self.app)["warnings"], "")
+        finally:
+            query(PRIMARY, "ALTER ROLE ALL RESET ALL")
+
+
+class Faults(Case):
+    def test_clients_that_reconnect_lose_no_row(self) -> None:
+        acknowledged = []
+        is_done = threading.Event()
+
+        def write() -> None:
+            while not is_done.is_set():
+                with suppress(psycopg2.Error):
+                    cursor = connect(self.url, {})
+                    while not is_done.is_set():
+                        cursor.execute(
+                            "INSERT INTO t SELECT random() FROM pg_sleep(0.05) RETURNING v"
+                        )
+                        acknowledged.append(cursor.fetchone())
+
+        writers = [threading.Thread(target=write, daemon=True) for _ in range(8)]
+        for writer in writers:
+            writer.start()
+        replaced = load(self.app, self.dump)["replaced"]
+        is_done.set()
+        for writer in writers:
+            writer.join()
+        stored = sql(self.url, "TABLE t") + sql(f"{self.url}&dbname={replaced}", "TABLE t")
+        self.assertLess(set(acknowledged), set(stored))
+
+    def test_a_kill_at_any_step_leaves_a_whole_database(self) -> None:
+        for number in (signal.SIGTERM, signal.SIGKILL):
+            for step in (b"Uploading", b"Loading", b"Analyzing", b"Exchanging"):
+                with start_load(self.app, self.dump) as process:
+                    next(line for line in process.stdout if step in line)
+                    os.killpg(process.pid, number)
+                self.clean_up()
+                self.assertIn(sql(self.url, "TABLE t"), ([("old",)], [("new",)]))
+
+    def test_a_kill_or_crash_within_the_exchange_leaves_it_open(self) -> None:
+        lock = "SELECT FROM pg_locks WHERE classid = 'pg_database'::regclass AND mode ~ '^AccessEx'"
+        for crashes in (False, True):
+            # A frozen session cannot end, so the rename waits with its lock.
+            session = connect(self.url, {}).connection
+            pid = session.get_backend_pid()
+            os.kill(pid, signal.SIGSTOP)
+            with start_load(self.app, self.dump) as process:
+                next(line for line in process.stdout if b"Exchanging" in line)
+                until(lambda: query(PRIMARY, lock))
+                if crashes:
+                    stop("immediate")
+                    start()
+                    self.assertEqual(process.wait(), 1)
+                else:
+                    process.kill()
+                    os.kill(pid, signal.SIGCONT)
+            self.expect("old")
+            self.clean_up()
+
+    def test_an_unconfirmed_commit_is_reported(self) -> None:
+        def require_standby(name: str) -> None:
+            query(PRIMARY, "ALTER SYSTEM SET synchronous_standby_names = %s", name)
+            query(PRIMARY, "SELECT pg_reload_conf()")
+            until(lambda: query(PRIMARY, "SHOW synchronous_standby_names") == [(name,)])
+            query(PRIMARY, "CHECKPOINT")
+
+        def cancel_waits() -> bool:
+            for (pid,) in waiting_for("SyncRep"):
+                query(PRIMARY, "SELECT pg_cancel_backend(%s)", pid)
+            return process.poll() is not None
+
+        blocker = connect()
+        blocker.execute(f"BEGIN; COMMENT ON DATABASE {self.app} IS NULL")
+        self.addCleanup(require_standby, "")
+        with start_load(self.app, self.dump) as process:
+            until(lambda: waiting_for("object"))
+            require_standby("absent")
+            blocker.connection.close()
+            until(cancel_waits)
+            self.assertIn(b"was not confirmed", process.stderr.read())
+            self.assertNotIn(process.returncode, (0, 1))
+
+    def test_a_standbys_disk_refuses_or_stops_a_load(self) -> None:
+        status = {"freeBytes": 2 << 30}
+
+        class Standby(BaseHTTPRequestHandler):
+            def do_GET(self) -> None:
+                self.wfile.write(b"HTTP/1.0 503 \r\n\r\n" + json.dumps(status).encode())
+
+        with HTTPServer(("127.0.0.1", 0), Standby) as server:
+            threading.Thread(target=server.serve_forever, daemon=True).start()
+            os.environ["EACH_STATUS_PORT"] = str(server.server_port - 1)
+            copies = {"copy1_a": "n1"}
+            self.refuses(self.dump, "need 2560 MiB, but n1", copies=copies, size=1 << 30)
+            endless = forged(self.dump, "SELECT pg_sleep(600)")
+            with start_load(self.app, endless, copies=copies) as process:
+                until(lambda: waiting_for("PgSleep"))
+                # Another load neither waits for this one nor takes it for abandoned.
+                load(self.app, self.dump, beside="meanwhile")
+                status["freeBytes"] = 1 << 20
+                self.assertIn(b"are free on n1", process.stderr.read())
+            server.shutdown()

@@ -1,0 +1,6 @@
+import { NEEDS_PLAIN_SERVER, runPythonTests } from "./plain_server.ts";
+
+// The scenario `load-dumps` of `scripts/prove/postgres.ts` runs the module's other tests.
+Deno.test("a load replaces a database completely or not at all", NEEDS_PLAIN_SERVER, async () => {
+  await runPythonTests("loading_test.Essentials", "loading_test.Parsing");
+});
