@@ -7,9 +7,12 @@ import { AppSession, awaitCopies, execCommand } from "../commands/apps/mod.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { POSTGRES_SWITCHOVER_MS } from "../limits.ts";
 import { jsonLine } from "../terminal/mod.ts";
+import { copyCommand } from "./copy.ts";
 import { findDatabase, runAdmin, warnBeforeMove } from "./database.ts";
 import { create, update } from "./deploy.ts";
+import { dropCommand } from "./drop.ts";
 import { FLAGS } from "./flags.ts";
+import { importCommand } from "./import.ts";
 import { linkCommand } from "./link.ts";
 import { set } from "./set.ts";
 import { statusCommand } from "./status.ts";
@@ -43,6 +46,9 @@ export const postgresCommand: Command = {
     unlink: () => Promise.resolve(unlinkCommand),
     status: () => Promise.resolve(statusCommand),
     shell: () => Promise.resolve(shellCommand),
+    import: () => Promise.resolve(importCommand),
+    copy: () => Promise.resolve(copyCommand),
+    drop: () => Promise.resolve(dropCommand),
     switchover: () => Promise.resolve(switchoverCommand),
     set: () => Promise.resolve(setCommand),
     update: () => Promise.resolve(updateCommand),

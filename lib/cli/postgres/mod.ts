@@ -12,6 +12,8 @@
  * | the secrets that hold a link's URLs           | `link_secrets.ts`           |
  * | `status`                                      | `status.ts`                 |
  * | what it gathers, and how it prints that       | `status_report.ts`, `status_text.ts` |
+ * | `import`, `copy` and `drop`                   | `import.ts`, `copy.ts`, `drop.ts` |
+ * | loading a database, and asking first          | `load.ts`, `confirm.ts`     |
  * | `set`                                         | `set.ts`                    |
  *
  * @module
