@@ -93,3 +93,11 @@ export const POSTGRES_SWITCHOVER_MS = 420_000;
 export const BROWSER_LINK_MS = 120_000;
 /** Milliseconds that a join token lasts by default: an hour is enough to start a machine. */
 export const JOIN_LIFE_MS = 3_600_000;
+
+/** Milliseconds that a database's deploy waits for a member's memory size. It can do without. */
+export const HOST_MEMORY_MS = 10_000;
+/**
+ * A host's memory is rounded up to this, since it varies slightly from boot to boot. Each change
+ * would make `muster postgres update` restart a database that is up to date.
+ */
+export const HOST_MEMORY_STEP_MEGABYTES = 256;

@@ -19,6 +19,7 @@ import { askSecrets } from "../programs/secret_rollout.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
 import { type Database, databaseIn, findDatabase, warnBeforeMove } from "./database.ts";
+import { fitToCluster } from "./cluster_fit.ts";
 import {
   applicationOf,
   LINK_KEY,
@@ -128,7 +129,7 @@ async function deployTemplate(
     .catch((error) => {
       if (ClusterError.from(error).code !== "COMPARE_FAILED") throw error;
     });
-  await deployRelease(session, context, templateOf(options), {
+  await deployRelease(session, context, templateOf(await fitToCluster(session, options)), {
     message: POSTGRES_MESSAGE,
     choices: { approve: [] },
     isForced: args.isOn("force"),

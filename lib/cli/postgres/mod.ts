@@ -8,6 +8,7 @@
  * | the commands and their help                   | `command.ts`                |
  * | finding a database, and running its scripts   | `database.ts`               |
  * | `create` and `update`                         | `deploy.ts`                 |
+ * | what they adapt to the members                | `cluster_fit.ts`            |
  * | `link` and `unlink`                           | `link.ts`, `unlink.ts`      |
  * | the secrets that hold a link's URLs           | `link_secrets.ts`           |
  * | `status`                                      | `status.ts`                 |

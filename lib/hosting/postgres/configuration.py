@@ -7,6 +7,7 @@ import shutil
 from pathlib import Path
 from typing import Any
 
+import memory
 import store
 from layout import DATA, USER, VOLUME, program
 
@@ -14,6 +15,7 @@ from layout import DATA, USER, VOLUME, program
 def initial_settings() -> dict[str, Any]:
     """A new database's dynamic configuration, which all copies share through Patroni's store."""
     disk_megabytes = shutil.disk_usage(VOLUME).total >> 20
+    host_megabytes = os.environ.get("POSTGRES_HOST_MEGABYTES") or memory.local_megabytes()
     return {
         # The TTL of the primary's leader lock is the shortest that Patroni allows. With a shorter
         # retry_timeout, Patroni would demote the primary whenever the store is unavailable during
@@ -31,6 +33,7 @@ def initial_settings() -> dict[str, Any]:
         "postgresql": {
             "use_pg_rewind": True,
             "parameters": {
+                memory.HOST_SETTING: f"{host_megabytes}MB",
                 "max_prepared_transactions": 100,
                 "max_slot_wal_keep_size": f"{max(256, disk_megabytes // 10)}MB",
                 # Patroni needs some, as does each standby's monitor.py, which polls the primary.

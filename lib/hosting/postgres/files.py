@@ -17,6 +17,7 @@ from typing import Any
 
 import psutil
 import store
+from archive import base, pruning
 from configuration import initial_settings
 from layout import (
     DATA,
@@ -76,6 +77,7 @@ def begin_history(major: str, password: str) -> None:
         if os.environ["MUSTER_GENERATION"] != "0":
             raise Failure("this copy has no database: adopt another, or restore a backup")
         _initialize(major)
+    pruning.clear()
     # A former standby needs archive recovery, since crash recovery would miss a timeline that began
     # after the last restartpoint.
     if (DATA / "standby.signal").exists():
@@ -140,6 +142,7 @@ def clone(major: str) -> Any:
         _make_standby(NEW, major)
         if store.leader()[0] != name:
             raise Failure("the primary has changed during the clone")
+        pruning.clear()
         if DATA.exists():
             rename(DATA, OLD)
         rename(NEW, DATA)
@@ -155,6 +158,7 @@ def back_up(target: Path) -> None:
     cursor = connect()
     with closing(cursor.connection):
         _base_backup(cursor, "postgres://", target, data_major())
+        base.describe(cursor, target)
 
 
 def _base_backup(cursor: Any, url: str, target: Path, major: str) -> None:
@@ -201,6 +205,9 @@ def _make_standby(directory: Path, major: str) -> None:
         "port": os.environ["PORT"],
         "hba_file": str(directory / "pg_hba.conf"),
         "ident_file": str(directory / "pg_ident.conf"),
+        # The file has the primary's values, which are for its release and its host.
+        "archive_mode": "off",
+        "shared_buffers": "128MB",
         "hot_standby": "off",
         "recovery_target": "immediate",
         "recovery_target_action": "shutdown",

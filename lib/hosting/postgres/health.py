@@ -46,6 +46,10 @@ SELECT
         current_setting('archive_command') || current_setting('archive_library') = ''
         OR last_failed_time > coalesce(last_archived_time, '-infinity'))
       THEN 'archive_command is missing or fails, so WAL will fill its disk'
+    WHEN current_setting('archive_mode') <> 'off'
+        AND current_setting('server_version_num')::int >= 160000
+        AND '' NOT IN (current_setting('archive_command'), current_setting('archive_library'))
+      THEN 'archive_command and archive_library are both set, so WAL will fill its disk'
   END
 FROM pg_stat_archiver
 """

@@ -20,6 +20,7 @@ from urllib.parse import urlsplit
 # release to release.
 VOLUME = Path("data").resolve()
 DATA = VOLUME / "pg"
+WAL = DATA / "pg_wal"
 CONFIGURATION = VOLUME / "patroni.json"
 PASSWORD_FILE = VOLUME / "pgpass"
 # monitor.py records here how far this copy's WAL has got. `muster volume adopt` compares the copies

@@ -8,6 +8,7 @@
  * | its status endpoint, which the node polls  | `monitor.py`, `health.py`                |
  * | creating, cloning and backing up its files | `files.py`                               |
  * | the settings that it starts with           | `configuration.py`                       |
+ * | the defaults that each copy adds to them   | `setting_defaults.py`, `memory.py`       |
  * | the server side of `muster postgres`       | `admin.py`, `settings.py`                |
  * | applications' roles and databases          | `links/`                                 |
  * | importing, copying and dropping databases  | `loading/`                               |
@@ -34,12 +35,14 @@ import configuration from "./configuration.py" with { type: "text" };
 import files from "./files.py" with { type: "text" };
 import health from "./health.py" with { type: "text" };
 import layout from "./layout.py" with { type: "text" };
+import memory from "./memory.py" with { type: "text" };
 import monitor from "./monitor.py" with { type: "text" };
 import patroniMain from "./patroni_main.py" with { type: "text" };
 import requirements from "./requirements.py" with { type: "text" };
 import roles from "./roles.py" with { type: "text" };
 import serve from "./serve.py" with { type: "text" };
 import sessions from "./sessions.py" with { type: "text" };
+import settingDefaults from "./setting_defaults.py" with { type: "text" };
 import settingRollout from "./setting_rollout.py" with { type: "text" };
 import settingRules from "./setting_rules.py" with { type: "text" };
 import settings from "./settings.py" with { type: "text" };
@@ -58,6 +61,10 @@ export interface TemplateOptions {
   readonly on: Readonly<Record<string, string>>;
   /** PostgreSQL's version, if the database is new. By default the newest that is installed. */
   readonly major?: number | undefined;
+  /** The memory of the smallest eligible host. By default, that of the first copy's host. */
+  readonly hostMegabytes?: number | undefined;
+  /** Whether the WAL is archived, which needs nodes of 0.7.0 or later. */
+  readonly hasArchive?: boolean;
 }
 
 /** The secret from which `muster postgres link` derives each application's password. */
@@ -73,12 +80,14 @@ const SCRIPTS = {
   files,
   health,
   layout,
+  memory,
   monitor,
   patroni_main: patroniMain,
   requirements,
   roles,
   serve,
   sessions,
+  setting_defaults: settingDefaults,
   setting_rollout: settingRollout,
   setting_rules: settingRules,
   settings,
@@ -86,6 +95,11 @@ const SCRIPTS = {
   store,
 };
 const PACKAGES = { archive, links, loading, replay, usage };
+const ARCHIVE = {
+  path: "archive",
+  flush: [...PYTHON, "admin.py", "archive", "flush"],
+  replay: [...PYTHON, "-m", "replay.main"],
+};
 const NO_PYTHON = "Packages are missing: run muster machine upgrade --install " +
   "postgresql,patroni,python3-etcd";
 
@@ -101,7 +115,8 @@ export function packScripts(): Packed {
 }
 
 /** What a database's `services.json` would say. */
-export function applicationOf({ name, copies, port, on, major }: TemplateOptions): Application {
+export function applicationOf(options: TemplateOptions): Application {
+  const { name, copies, port, on, major, hostMegabytes, hasArchive } = options;
   // The base ports of PostgreSQL, Patroni's API and `monitor.py`. Copy N is at the base plus N.
   const each = { PORT: port + 8, API_PORT: port + 18, STATUS_PORT: port + 28 };
   return readApplication({
@@ -117,10 +132,19 @@ export function applicationOf({ name, copies, port, on, major }: TemplateOptions
       EACH_API_PORT: String(each.API_PORT),
       EACH_STATUS_PORT: String(each.STATUS_PORT),
       ...major !== undefined && { POSTGRES_MAJOR: String(major) },
+      ...hostMegabytes !== undefined && { POSTGRES_HOST_MEGABYTES: String(hostMegabytes) },
+      ...hasArchive && { POSTGRES_ARCHIVE: "on" },
     },
     install: `test -x ${PYTHON[0]} || { echo '${NO_PYTHON}'; exit 1; }; ` +
       `${PYTHON.join(" ")} requirements.py`,
-    volumes: { data: { path: "data", copies, backup: [...PYTHON, "admin.py", "backup"] } },
+    volumes: {
+      data: {
+        path: "data",
+        copies,
+        backup: [...PYTHON, "admin.py", "backup"],
+        ...hasArchive && { archive: ARCHIVE },
+      },
+    },
     programs: {
       postgres: {
         command: [...PYTHON, "serve.py"],

@@ -1,7 +1,10 @@
-"""Runs Patroni, patched to connect with the settings in sessions.py. It has no option for that.
+"""Runs Patroni with two patches, for which it has no options.
 
-Its sessions would otherwise inherit the server's settings. With a serializable default isolation,
-for example, it could not query a standby, and so would never promote one.
+It connects with the settings in sessions.py. Its sessions would otherwise inherit the server's.
+With a serializable default isolation, it could not query a standby, and would never promote one.
+
+It also gives the server the settings in setting_defaults.py. Those in Patroni's own configuration
+file would override the operator's.
 """
 
 from __future__ import annotations
@@ -17,6 +20,8 @@ def main() -> None:
     # PostgreSQL, which does not need them.
     import patroni.__main__
     import patroni.psycopg
+    from patroni.postgresql.config import ConfigHandler
+    from setting_defaults import with_defaults
 
     original = patroni.psycopg.connect
     ours = startup_options(settings_for(data_major()))
@@ -25,7 +30,14 @@ def main() -> None:
         # The last value of a setting wins, so Patroni keeps its own time limits.
         return original(*arguments, options=f"{ours} {options}", **keywords)
 
+    original_parameters = ConfigHandler.get_server_parameters
+
+    def server_parameters(handler: Any, config: dict[str, Any]) -> Any:
+        parameters = with_defaults(config["parameters"])
+        return original_parameters(handler, {**config, "parameters": parameters})
+
     patroni.psycopg.connect = connect
+    ConfigHandler.get_server_parameters = server_parameters
     patroni.__main__.main()
 
 

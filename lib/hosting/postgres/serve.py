@@ -24,6 +24,7 @@ import files
 import psutil
 import slots
 import store
+from archive import upkeep
 from configuration import local_configuration
 from layout import (
     CONFIGURATION,
@@ -66,6 +67,7 @@ def main() -> None:
             ports.enter_context(reserve(int(os.environ[variable])))
         signal.signal(signal.SIGTERM, lambda *_: stop(monitor))
         monitor.start()
+        upkeep.start(monitor)
         major, password = retry(monitor, prepare)
 
         def clone() -> None:

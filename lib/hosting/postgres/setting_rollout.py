@@ -11,6 +11,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
+import setting_defaults
 import store
 from health import check_server
 from layout import Failure, call_patroni, copy_status, copy_title, patroni_state, patroni_url
@@ -180,7 +181,8 @@ def _confirm_line(setting: str, value: Any, line: list[Any] | None) -> None:
         return
     file, written, is_applied, error, kind, unit = line
     if value is None:
-        is_wanted = file.endswith(".base.conf") or _has_patroni_default(setting)
+        has_default = _has_patroni_default(setting) or setting in setting_defaults.NAMES
+        is_wanted = file.endswith(".base.conf") or has_default
     else:
         text = "replica" if (setting, value) == ("wal_level", "hot_standby") else str(value)
         is_wanted = written == text or compare_values(kind, unit, written, text)

@@ -7,9 +7,11 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
+import memory
 import psycopg2
 from layout import DATA, Failure, copy_title, program
 from patroni.postgresql.config import ConfigHandler
+from patroni.utils import parse_int
 from sessions import SESSION_SETTINGS, cause_of, query
 
 # The settings that users cannot change, since replication, failover or durability depends on them.
@@ -79,6 +81,8 @@ def check(name: str, value: str, copy_count: int) -> None:
         return
     if FIXED.fullmatch(name):
         raise Failure(f"{name} cannot be changed, because replication or failover depends on it")
+    if name == memory.HOST_SETTING and (parse_int(value, "MB") or 0) <= 0:
+        raise Failure(f"{name} needs a size, such as 8GB")
     if PER_SESSION.fullmatch(name):
         advice = f": set default_{name}" if name.startswith("transaction") else ""
         raise Failure(f"{name} has no effect as a server setting{advice}")

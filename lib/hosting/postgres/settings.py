@@ -11,12 +11,15 @@ from configuration import initial_settings
 from health import check_server
 from layout import Failure, copy_title
 from sessions import TRANSIENT_ERRORS
+from setting_defaults import ARCHIVER, with_defaults
 from setting_rollout import Rollout
 
 
 def show() -> None:
-    for name, value in sorted(store.settings()["postgresql"]["parameters"].items()):
-        print(f"{name}={value}")
+    for name, value in sorted(_effective().items()):
+        # A script that applied this list again would tie the archive to this release's directory.
+        if ARCHIVER not in str(value):
+            print(f"{name}={value}")
 
 
 def change(assignments: list[str]) -> None:
@@ -33,10 +36,10 @@ def change(assignments: list[str]) -> None:
     defaults = initial_settings()["postgresql"]["parameters"]
     wanted = {name: value or defaults.get(name) for name, value in given.items()}
     resets = [name for name, value in given.items() if not value]
-    previous = _configured_values([name for name in given if name not in resets])
+    previous = _configured_values(sorted(set(given) - set(resets) - set(_effective())))
     previous.update(_set_parameters(wanted))
     try:
-        confirmed = rollout.apply(wanted, resets)
+        confirmed = rollout.apply(_expected(wanted), resets)
     except TRANSIENT_ERRORS as error:
         outcome = _undo({name: previous.get(name) for name in wanted})
         raise Failure(f"the previous settings are back, because {error}{outcome}") from error
@@ -49,6 +52,16 @@ def change(assignments: list[str]) -> None:
             check_server(urls[copy])
         except Failure as error:
             print(f"Warning: on {copy_title(copy)}, {error}")
+
+
+def _effective() -> dict[str, Any]:
+    return with_defaults(store.settings()["postgresql"]["parameters"])
+
+
+def _expected(stored: dict[str, Any]) -> dict[str, Any]:
+    """What the copies should show for settings that have just been stored."""
+    effective = _effective()
+    return {name: None if value is None else effective.get(name) for name, value in stored.items()}
 
 
 def _configured_values(names: list[str]) -> dict[str, Any]:
@@ -69,7 +82,7 @@ def _undo(previous: dict[str, Any]) -> str:
     with suppress(*TRANSIENT_ERRORS):
         rollout = Rollout()
         expected = sorted(rollout.members)
-        if expected and rollout.apply(previous, []) == expected:
+        if expected and rollout.apply(_expected(previous), []) == expected:
             return ""
     return ". Not every copy runs with them yet: see muster postgres status"
 

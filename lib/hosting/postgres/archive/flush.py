@@ -1,0 +1,124 @@
+"""Brings the primary's archive up to the present, and tells the node what it holds."""
+
+from __future__ import annotations
+
+import time
+from contextlib import suppress
+from typing import Any
+
+from layout import DATA, VOLUME, WAL, Failure
+from setting_defaults import ARCHIVER
+
+from archive import markers
+from archive.directory import Archive, is_queued
+from archive.segments import History, archived_name, history_name, number_of, timeline_of
+
+# For how long to wait for PostgreSQL's archiver. If it is further behind, earlier markers count.
+ARCHIVER_SECONDS = 20
+POLL_SECONDS = 0.02
+# The node accepts this many spans. Each beyond the first follows a gap.
+MAX_SPANS = 16
+
+
+def flush(cursor: Any, kept: str) -> dict[str, object]:
+    """Returns the node's report. The repository has all segments up to `kept`, unless it is ""."""
+    if reason := why_off(cursor):
+        return {"off": reason}
+    _check_is_local(cursor)
+    archive = Archive(VOLUME)
+    archive.create()
+    # PostgreSQL would crash if it could not create the segment after the switch.
+    archive.check_disk()
+    marker_time = markers.commit(cursor)
+    last = _switch_segment(cursor)
+    history = History.load(WAL, timeline_of(last))
+    histories = _add_histories(archive, history)
+    _add_skipped(archive, history, kept, last)
+    _remove_unneeded(archive, history, kept, last)
+
+    segments = [name for name in archive.segments() if name <= last and history.has(name)]
+    if not segments:
+        raise Failure("no WAL is archived: see muster logs")
+    times = {name: at for name, at in markers.load().items() if name >= segments[0]}
+    times[last] = marker_time
+    with suppress(OSError):
+        markers.save(times)
+    spans = spans_of(segments, history, times)[-MAX_SPANS:]
+    return {"spans": spans, "files": [archived_name(name) for name in histories + segments]}
+
+
+def why_off(cursor: Any) -> str | None:
+    """Why the server does not write to the archive, or `None` if it does."""
+    cursor.execute(
+        "SELECT current_setting('archive_mode'), current_setting('archive_command'),"
+        " current_setting('archive_library')"
+    )
+    mode, command, library = cursor.fetchone()
+    if mode == "off":
+        return "archive_mode is off"
+    if library:
+        return "it has its own archive_library"
+    return None if ARCHIVER in command else "it has its own archive_command"
+
+
+def spans_of(segments: list[str], history: History, times: dict[str, int]) -> list[dict[str, Any]]:
+    """Groups sorted segments into runs without a gap, each with the time of its last marker."""
+    spans: list[dict[str, Any]] = []
+    for name in segments:
+        before = history.before(name)
+        if not spans or spans[-1]["last"] != before:
+            spans.append({"after": before, "last": name, "time": 0})
+        spans[-1]["last"] = name
+        spans[-1]["time"] = times.get(name, spans[-1]["time"])
+    return spans
+
+
+def _check_is_local(cursor: Any) -> None:
+    """The session leads to the primary, which may have moved since the node chose this copy."""
+    cursor.execute("SELECT pg_read_file('postmaster.pid')")
+    with suppress(FileNotFoundError):
+        if cursor.fetchone()[0] == (DATA / "postmaster.pid").read_text():
+            return
+    raise Failure("this copy is no longer the primary")
+
+
+def _switch_segment(cursor: Any) -> str:
+    """Finishes the current segment, waits for the archiver, and returns the segment's name."""
+    # At a segment's boundary, versions differ in which segment they name for a position.
+    cursor.execute("SELECT pg_walfile_name(pg_switch_wal() - 1)")
+    name = str(cursor.fetchone()[0])
+    deadline = time.monotonic() + ARCHIVER_SECONDS
+    while is_queued(WAL, name) and time.monotonic() < deadline:
+        time.sleep(POLL_SECONDS)
+    return name
+
+
+def _add_histories(archive: Archive, history: History) -> list[str]:
+    """Returns the names of the history files. PostgreSQL skips those that came with a clone."""
+    names = [history_name(timeline) for timeline in history.timelines]
+    present = [name for name in names if (WAL / name).exists()]
+    for name in present:
+        archive.add(WAL / name)
+    return present
+
+
+def _add_skipped(archive: Archive, history: History, kept: str, last: str) -> None:
+    """Fills gaps from `pg_wal`, which keeps segments for a while after they are archived.
+
+    The archiver skips a segment while the disk is low. It also misses the last one from a primary
+    that died while it sent that segment's padding. Segments before the archive's oldest are left
+    alone, since they were removed on purpose.
+    """
+    oldest = min(map(number_of, [*archive.segments(), last]))
+    for number in range(oldest, number_of(last) + 1):
+        name = history.segment(number)
+        if name > kept and not is_queued(WAL, name):
+            with suppress(OSError):
+                archive.add(WAL / name)
+
+
+def _remove_unneeded(archive: Archive, history: History, kept: str, last: str) -> None:
+    """Removes the segments that the repository keeps, and those that a failover has undone."""
+    for name in archive.segments():
+        if name < last and (name <= kept or not history.has(name)):
+            archive.remove(name)
