@@ -118,10 +118,10 @@ class Monitor:
         server = ThreadingHTTPServer(("127.0.0.1", int(os.environ["STATUS_PORT"])), Handler)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         # Each task can block for seconds, and must not delay the others.
-        _repeat(self._watch_replication, POLL_SECONDS)
-        _repeat(self._watch_health, POLL_SECONDS / 2)
-        _repeat(self._watch_failover, POLL_SECONDS)
-        _repeat(self._watch_slots, SLOTS_SECONDS)
+        repeat(self._watch_replication, POLL_SECONDS)
+        repeat(self._watch_health, POLL_SECONDS / 2)
+        repeat(self._watch_failover, POLL_SECONDS)
+        repeat(self._watch_slots, SLOTS_SECONDS)
 
     def _answer(self) -> tuple[bool, dict[str, object]]:
         """Returns whether this copy is the primary, and the body of the response."""
@@ -297,7 +297,7 @@ def _has_room(byte_count: int) -> bool:
     return shutil.disk_usage(VOLUME).free >= byte_count
 
 
-def _repeat(task: Callable[[], None], pause_seconds: float) -> None:
+def repeat(task: Callable[[], None], pause_seconds: float) -> None:
     """Runs a task again and again, in a thread of its own."""
 
     def run() -> None:

@@ -6,7 +6,7 @@ import time
 from contextlib import closing
 
 from layout import VOLUME
-from monitor import Monitor, _repeat
+from monitor import Monitor, repeat
 from sessions import connect
 
 from archive import pruning
@@ -39,5 +39,5 @@ def start(monitor: Monitor) -> None:
             time.sleep(POLL_SECONDS)
 
     # They are separate, so that an unresponsive primary cannot hold up the pruning.
-    _repeat(prune_archive, PRUNE_SECONDS)
-    _repeat(fill_archive, POLL_SECONDS)
+    repeat(prune_archive, PRUNE_SECONDS)
+    repeat(fill_archive, POLL_SECONDS)
