@@ -56,7 +56,8 @@ export function runChoice(args: ParsedArguments, context: CommandContext): RunCh
   throw new UsageError(`Invalid --backup "${id}": expected an ID from muster backups list`);
 }
 
-function timeOf(text: string, context: CommandContext): number {
+/** Reads the value of `--at`, as Unix milliseconds. */
+export function timeOf(text: string, context: CommandContext): number {
   const now = context.ports().clock.wallTime();
   try {
     // Digits such as 20260131090000 would be read as Unix milliseconds. That is centuries ahead,

@@ -27,6 +27,7 @@ import {
 import type { CommandContext } from "../context.ts";
 import { EXIT } from "../exit_code.ts";
 import { REPOSITORY_ACCESS_BYTES } from "../limits.ts";
+import { archiveNotes } from "../output/archive_notes.ts";
 import { shutdownSignal } from "../programs/shutdown_signal.ts";
 import { formatBytes, jsonLine, sanitize } from "../terminal/mod.ts";
 import { timeText } from "./task.ts";
@@ -109,7 +110,8 @@ async function temporaryHost(context: CommandContext): Promise<ResticHost & Asyn
   return { ...host, [Symbol.asyncDispose]: () => files.remove(directory) };
 }
 
-function planText({ run, members, volumes, warnings }: RestorePlan, folder?: string): string {
+function planText(plan: RestorePlan, folder?: string): string {
+  const { run, members, volumes, warnings } = plan;
   const memberLines = members.map(({ name, tags, mayVote, packages }) =>
     `  --name ${name}${Object.entries(tags).map((tag) => ` --tag ${tag.join("=")}`).join("")}` +
     `${mayVote ? "" : ", without a vote"}${packages[0] ? `, with ${packages.join(", ")}` : ""}`
@@ -118,6 +120,7 @@ function planText({ run, members, volumes, warnings }: RestorePlan, folder?: str
     `The backup of ${timeText(run.startedAt)} is from cluster ${run.cluster}, whose members were:`,
     ...memberLines,
     ...volumes.map(({ app, name, member }) => `The volume ${app}/${name} goes to ${member}`),
+    ...archiveNotes(plan),
     ...warnings.map((warning) => `Warning: ${warning}`),
     folder === undefined
       ? "Nothing was changed"

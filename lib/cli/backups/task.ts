@@ -39,6 +39,7 @@ export async function runTask<Op extends keyof TaskResults>(
     await client.askMaster(BACKUPS_SERVICE, body as Json, patience, TASK_POLL_MS)
       .catch(explained) as TaskView<TaskResults[Op]>;
   const check = op === "restore-volume" ? "muster volume list" : "muster status";
+  const isReplay = op === "plan-replay" || op === "replay";
   let line = context.progress(op);
   try {
     let view = await ask(JSON.parse(JSON.stringify({ ...fields, op, task })));
@@ -51,13 +52,18 @@ export async function runTask<Op extends keyof TaskResults>(
       }
       line.tell(bytes, totalBytes, bytes > 0 ? formatBytes(bytes) : "");
       if (ports.clock.now() < endAt) continue;
-      throw new ClusterError("TIMEOUT", `The work goes on (${step}): see ${check}`);
+      const reason = isReplay
+        ? `Timed out (${step}), and nothing was changed`
+        : `The work goes on (${step}): see ${check}`;
+      throw new ClusterError("TIMEOUT", reason);
     }
     if (view.result !== undefined) return view.result;
     if (view.error?.code !== "NOT_MASTER") {
       throw ClusterError.from({ ...view.error, retryable: false });
     }
-    const advice = `the outcome is unknown: check ${check} before you repeat it`;
+    const advice = isReplay
+      ? "nothing was changed: repeat the command"
+      : `the outcome is unknown: check ${check} before you repeat it`;
     throw new ClusterError("FAILED", `The master changed meanwhile, so ${advice}`);
   } finally {
     line[Symbol.dispose]();

@@ -15,6 +15,7 @@ import {
   runChoice,
 } from "../arguments/repository_flags.ts";
 import { UsageError } from "../exit_code.ts";
+import { archiveNotes } from "../output/archive_notes.ts";
 import { workerLinesOf } from "../output/error_report.ts";
 import { failure, refuse } from "./checks.ts";
 import type { Host } from "./host.ts";
@@ -40,6 +41,8 @@ export class Recovery {
   readonly #mapping: ReadonlyMap<string, string>;
   /** Set by `plan`, unless an earlier attempt has restored the data directory. */
   #pending: { readonly first: Software; readonly plan: RestorePlan } | undefined;
+  /** What `conclude` says about the planned run's archives. */
+  #archiveNotes: readonly string[] = [];
 
   private constructor(session: Session, access: RepositoryAccess) {
     const { args, context } = session;
@@ -87,6 +90,7 @@ export class Recovery {
       session.say(`  ${app}/${name} on ${member}, as of ${new Date(backedUpAt).toISOString()}`);
     }
     for (const warning of inheritance.warnings) session.warn(warning);
+    this.#archiveNotes = archiveNotes(plan);
     return inheritance;
   }
 
@@ -117,6 +121,7 @@ export class Recovery {
       "A restored cluster fetches its secrets, releases and volumes, and runs nothing until it is " +
         "resumed. Its programs then have the original cluster's secrets",
     );
+    for (const note of this.#archiveNotes) session.say(note);
     const flag = Object.keys(contexts).length > 1 ? ` --context ${login}` : "";
     session.say(`To rehearse with one application, run: muster resume APP${flag}`);
     session.say(`Once the original cluster is gone, start everything: muster resume${flag}`);

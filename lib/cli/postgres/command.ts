@@ -49,6 +49,7 @@ export const postgresCommand: Command = {
     import: () => Promise.resolve(importCommand),
     copy: () => Promise.resolve(copyCommand),
     drop: () => Promise.resolve(dropCommand),
+    restore: () => import("./restore.ts").then(({ restoreCommand }) => restoreCommand),
     switchover: () => Promise.resolve(switchoverCommand),
     set: () => Promise.resolve(setCommand),
     update: () => Promise.resolve(updateCommand),

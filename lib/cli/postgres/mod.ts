@@ -3,20 +3,23 @@
  * replicated volume, in which Patroni runs PostgreSQL. Nodes treat it like any other, except that
  * they report when its scripts need an update. Those scripts are in `lib/hosting/postgres`.
  *
- * | owns                                          | file                        |
- * |-----------------------------------------------|-----------------------------|
- * | the commands and their help                   | `command.ts`                |
- * | finding a database, and running its scripts   | `database.ts`               |
- * | `create` and `update`                         | `deploy.ts`                 |
- * | what they adapt to the members                | `cluster_fit.ts`            |
- * | `link` and `unlink`                           | `link.ts`, `unlink.ts`      |
- * | the secrets that hold a link's URLs           | `link_secrets.ts`           |
- * | `status`                                      | `status.ts`                 |
- * | what it gathers, and how it prints that       | `status_report.ts`, `status_text.ts` |
- * | `import`, `copy` and `drop`                   | `import.ts`, `copy.ts`, `drop.ts` |
- * | loading a database, and asking first          | `load.ts`, `confirm.ts`     |
- * | `set`                                         | `set.ts`                    |
+ * | owns                                        | file                                 |
+ * |---------------------------------------------|--------------------------------------|
+ * | the commands and their help                 | `command.ts`                         |
+ * | finding a database, and running its scripts | `database.ts`                        |
+ * | `create` and `update`                       | `deploy.ts`                          |
+ * | what they adapt to the members              | `cluster_fit.ts`                     |
+ * | `link` and `unlink`                         | `link.ts`, `unlink.ts`               |
+ * | the secrets that hold a link's URLs         | `link_secrets.ts`                    |
+ * | `status`                                    | `status.ts`                          |
+ * | what it gathers, and how it prints that     | `status_report.ts`, `status_text.ts` |
+ * | `import`, `copy` and `drop`                 | `import.ts`, `copy.ts`, `drop.ts`    |
+ * | loading a database, and asking first        | `load.ts`, `confirm.ts`              |
+ * | `set`                                       | `set.ts`                             |
+ * | `restore`                                   | `restore.ts`                         |
+ * | what other restores say about databases     | `rewind_notes.ts`                    |
  *
  * @module
  */
 export { postgresCommand } from "./command.ts";
+export { rewindWarning, sayLatest } from "./rewind_notes.ts";

@@ -41,8 +41,7 @@ export function gatherStatus(
   timeoutMs: Millis,
 ): Promise<ServerStatus[]> {
   if (servers.length === 0) return Promise.resolve([]);
-  const backups = client.askMaster(BACKUPS_SERVICE, { op: "status" }, { timeoutMs })
-    .then((status) => status as unknown as BackupStatus, (error) => ClusterError.from(error));
+  const backups = backupStatus(client, timeoutMs);
   return Promise.all(servers.map(async (server) => {
     const { view: { name, problems = [] }, port, replication: { wanted, copies } } = server;
     const measured = await usageOf(client, server, timeoutMs);
@@ -60,7 +59,17 @@ export function gatherStatus(
   }));
 }
 
-async function usageOf(
+/** The status of the backups, or the error that has prevented it. */
+export function backupStatus(
+  client: Caller,
+  timeoutMs: Millis,
+): Promise<BackupStatus | ClusterError> {
+  return client.askMaster(BACKUPS_SERVICE, { op: "status" }, { timeoutMs })
+    .then((status) => status as unknown as BackupStatus, (error) => ClusterError.from(error));
+}
+
+/** A server's databases and queries, or a note on why they are unknown. */
+export async function usageOf(
   client: Caller,
   { view: { name: app }, replication }: Database,
   timeoutMs: Millis,
@@ -86,7 +95,8 @@ async function usageOf(
   }
 }
 
-function archiveIn(
+/** A server's archive, or a note on why it has none. */
+export function archiveIn(
   status: BackupStatus | ClusterError,
   name: string,
 ): Pick<ServerStatus, "archive" | "notes"> {

@@ -44,6 +44,13 @@ export const VOLUME_READS = 3;
 /** Milliseconds that restic gets to remove its lock when it is stopped: one request. */
 export const RESTIC_GRACE_MS = 3_000;
 
+/** Milliseconds for a `replay` command: a terabyte takes less, and it ends with its caller. */
+export const REPLAY_MS = 86_400_000;
+/** Milliseconds that a replay goes on without its caller, who retries a request for 30 s. */
+export const ABANDONED_REPLAY_MS = 40_000;
+/** Milliseconds after a restore in which `latest` means the lost writes: a slow recovery. */
+export const RECENT_RESTORE_MS = 86_400_000;
+
 /** Tasks that have not ended: people start them, and most wait for each other. */
 export const OPEN_TASKS = 8;
 /** Ended tasks whose results are kept: their callers ask within a second. */

@@ -74,8 +74,11 @@ export const resumeCommand: Command = {
     for (const item of view.bound) session.say(`${named(item)} is now bound to your token`);
     for (const item of view.paused) session.say(`${named(item)} stays paused`);
     for (const note of view.notes) session.say(`Note: ${note}`);
-    const apps = ("apps" in before ? before.apps : [before]).map(({ name }) => name);
+    const views = "apps" in before ? before.apps : [before];
+    const apps = views.map(({ name }) => name);
     const problems = await untilRunning(waiting, apps);
+    const { sayLatest } = await import("../../postgres/mod.ts");
+    await sayLatest(session, views.filter(({ isHeld }) => isHeld));
     if (app !== undefined) session.say("The cluster stays held until muster resume");
     if (args.isOn("json")) output.out(jsonLine({ wasHeld: true, apps, ...view, problems }));
     else if (problems.length > 0) {

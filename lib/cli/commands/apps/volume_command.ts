@@ -153,11 +153,16 @@ const restoreCommand: Command = {
     const request = { app, volume, ...runChoice(args, context), node: args.text("to") };
     const endAt = deadlineOf(args, context);
     await checkMasterKeepsCopies(args, context);
+    const rewound = await warnOfDatabases(args, context);
     const { run, warnings } = await runTask(args, context, "restore-volume", request);
     await using session = await AppSession.open(args, context);
     session.say(`Restored the backup of ${timeText(run.startedAt)}`);
     session.warn(warnings);
-    const list = { ...await session.ask({ op: "volumes", app }), run, warnings };
+    const list = {
+      ...await session.ask({ op: "volumes", app }),
+      run,
+      warnings: [...rewound, ...warnings],
+    };
     return await finish({ session, args, context, endAt }, list);
   },
 };
@@ -308,6 +313,17 @@ async function checkMasterKeepsCopies(
     "The master has an older version, in which a restore can delete the previous copy: upgrade " +
       `the cluster, or first run muster volume delete ${app}/${volume} --previous`,
   );
+}
+
+/** Prints which databases a restore of this volume rewinds, if any, and returns that warning. */
+async function warnOfDatabases(args: ParsedArguments, context: CommandContext): Promise<string[]> {
+  const { rewindWarning } = await import("../../postgres/mod.ts");
+  const { app, volume } = volumeOf(args);
+  await using session = await AppSession.open(args, context);
+  const warning = await rewindWarning(session, app, volume);
+  const warnings = warning === undefined ? [] : [warning];
+  session.warn(warnings);
+  return warnings;
 }
 
 /** The list once the volume is no longer being moved. */

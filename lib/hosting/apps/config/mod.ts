@@ -50,7 +50,12 @@ export {
   type StandbyOptions,
   standbyOptionsOf,
 } from "./standby_rules.ts";
-export { backupCommandOf, flushCommandOf, volumePathWarnings } from "./volume_rules.ts";
+export {
+  backupCommandOf,
+  flushCommandOf,
+  replayCommandOf,
+  volumePathWarnings,
+} from "./volume_rules.ts";
 export {
   copyPortsOf,
   DEFAULT_TCP_HOST,

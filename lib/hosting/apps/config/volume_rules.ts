@@ -74,6 +74,11 @@ export function flushCommandOf({ flush }: ArchiveOptions): readonly string[] {
   return commandWords(flush);
 }
 
+/** The words of an archive's `replay` command. */
+export function replayCommandOf({ replay }: ArchiveOptions): readonly string[] {
+  return commandWords(replay);
+}
+
 function checkBackup(name: string, options: VolumeOptions): void {
   const { archive, backup, backupTimeoutMs, copies, perMember, source } = options;
   const wrong = (why: string) => new TypeError(`volumes.${name}.${why}`);

@@ -13,12 +13,13 @@ import { Archives } from "./archives/mod.ts";
 import { cleanUpArchives, forget } from "./deletion.ts";
 import { listRuns, restoreVolume, verifyRun } from "./reading.ts";
 import { Recovery } from "./recovery.ts";
+import { findReplay, replay } from "./replay.ts";
 import { backUp, reportFailure } from "./run.ts";
 import { type BackupsDependencies, Session } from "./session.ts";
 import { setUp, turnOff } from "./setup.ts";
-import { type Priority, type Task, Tasks } from "./tasks.ts";
+import { type FollowedTask, type Priority, type Task, Tasks } from "./tasks.ts";
 
-type Work = (task: Task) => Promise<object>;
+type Work = (task: FollowedTask) => Promise<object>;
 
 /** Follows the schedule and serves operators, while this node is the master. */
 export class BackupMaster {
@@ -99,6 +100,10 @@ export class BackupMaster {
         return ["routine", async (task) => await verifyRun(await open(task), request)];
       case "forget":
         return ["routine", async (task) => await forget(await open(task), request)];
+      case "plan-replay":
+        return ["parallel", async (task) => await findReplay(await open(task), request)];
+      case "replay":
+        return ["parallel", (task) => replay(dependencies, task, request)];
       case "restore-volume":
         return ["urgent", async (task) => await restoreVolume(await open(task), request)];
     }

@@ -8,6 +8,12 @@ export interface Task {
   tell(step: string, bytes?: number, totalBytes?: number): void;
 }
 
+/** A task that can tell whether its caller is still there. */
+export interface FollowedTask extends Task {
+  /** The time since a caller last asked about it. */
+  unfollowedMs(): number;
+}
+
 /** A `routine` task waits its turn. An `urgent` one ends those first. A `parallel` one reads. */
 export type Priority = "routine" | "urgent" | "parallel";
 
@@ -15,6 +21,7 @@ interface OpenTask {
   readonly priority: Priority;
   readonly abort: AbortController;
   readonly ended: AbortController;
+  followedAt: number;
   progress?: Progress;
 }
 
@@ -38,7 +45,7 @@ export class Tasks {
   }
 
   /** Starts a task, unless an earlier attempt of the request has. */
-  start(id: string, priority: Priority, work: (task: Task) => Promise<object>): void {
+  start(id: string, priority: Priority, work: (task: FollowedTask) => Promise<object>): void {
     if (this.#open.has(id) || this.#ended.has(id)) return;
     const those = (wanted: Priority) =>
       [...this.#open.values()].filter((each) => each.priority === wanted);
@@ -48,14 +55,20 @@ export class Tasks {
     for (const { abort } of priority === "urgent" ? those("routine") : []) {
       abort.abort(new ClusterError("CANCELLED", "a restore or a new setup has interrupted it"));
     }
-    const open: OpenTask = { priority, abort: new AbortController(), ended: new AbortController() };
+    const open: OpenTask = {
+      priority,
+      abort: new AbortController(),
+      ended: new AbortController(),
+      followedAt: this.#clock.now(),
+    };
     const signal = AbortSignal.any([open.abort.signal, this.#over]);
     const tell = (step: string, bytes = 0, totalBytes = 0) =>
       void (open.progress = { step, bytes, totalBytes });
+    const unfollowedMs = () => this.#clock.now() - open.followedAt;
     const run = async () => {
       signal.throwIfAborted();
       tell("opening the repository");
-      return { result: await work({ signal, tell }) };
+      return { result: await work({ signal, tell, unfollowedMs }) };
     };
     this.#open.set(id, open);
     void (priority === "parallel" ? run() : this.#turn.run(run)).catch((error) => {
@@ -71,7 +84,10 @@ export class Tasks {
   /** Describes a task, once it has ended or after a moment. */
   async follow(id: string): Promise<TaskView> {
     const open = this.#open.get(id);
-    if (open !== undefined) await sleep(this.#clock, PROGRESS_MS, open.ended.signal);
+    if (open !== undefined) {
+      open.followedAt = this.#clock.now();
+      await sleep(this.#clock, PROGRESS_MS, open.ended.signal);
+    }
     const ended = this.#over.aborted ? undefined : this.#ended.get(id);
     if (ended !== undefined) return ended;
     if (open === undefined || this.#over.aborted) {

@@ -53,6 +53,23 @@ export interface Jobs {
     },
     SavedArchive,
   ];
+  /**
+   * Runs `command` on the base `snapshot` and the `archives`. It streams -1 bytes once it no longer
+   * reads the repository. `path` is the result in the volume, and `output` the command's last line.
+   */
+  replay: [
+    {
+      app: string;
+      name: string;
+      snapshot: string;
+      bytes: number;
+      archives: readonly string[];
+      command: readonly string[];
+      at: number;
+      last: string;
+    },
+    { path: string; output: string },
+  ];
   /** Fetches a volume as the unused `copy`. */
   "fetch-volume": [
     { app: string; name: string; snapshot: string; bytes: number; copy: string },

@@ -15,13 +15,14 @@ import {
 } from "../repository/mod.ts";
 import { ArchiveJob } from "./archive_job.ts";
 import type { Description, Job, LackingRelease, SavedArchive, SavedReleases } from "./jobs.ts";
+import { ReplayJob } from "./replay_job.ts";
 import { VolumeJobs } from "./volume_jobs.ts";
 
 /** Where `muster machine` lists the packages of `--install`. */
 const PACKAGES_FILE = "/etc/muster/packages";
 
 /** The jobs that run beside a task's. They cancel no others, and no others cancel them. */
-const INDEPENDENT_JOBS: readonly Job["op"][] = ["unlock", "save-archive"];
+const INDEPENDENT_JOBS: readonly Job["op"][] = ["unlock", "save-archive", "replay"];
 
 /** Serves the master's jobs on this member. */
 export class MemberJobs {
@@ -108,6 +109,8 @@ export class MemberJobs {
         return await this.#saveArchive(job, restic, signal);
       case "fetch-volume":
         return await volumes().fetch(job) ?? {};
+      case "replay":
+        return await new ReplayJob(this.#host, access, this.#accepted(), signal).run(job, progress);
       default:
         throw new Error("its version lacks that job: upgrade it");
     }

@@ -10,9 +10,9 @@ import {
   type ToolSetting,
   type VolumeDisk,
 } from "../../apps/volumes/mod.ts";
-import { formatAge, messageOf, sleep } from "../../../base/core/mod.ts";
+import { formatAge, messageOf } from "../../../base/core/mod.ts";
 import { ownExecutable } from "../../web/mod.ts";
-import { COPIES_MS, PROGRESS_MS, VOLUME_READS } from "../limits.ts";
+import { COPIES_MS, VOLUME_READS } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
 import {
   lineReader,
@@ -27,6 +27,7 @@ import { COPIES_SOURCE, type CopiesReports } from "./copies/mod.ts";
 import type { Job, Saved } from "./jobs.ts";
 import { changesNote, notesOf, savedWith } from "./notes.ts";
 import { NO_PIPEFAIL, withPipefail } from "./pipefail.ts";
+import { noSpaceMessage, type RoomGuard, withRoom } from "./room.ts";
 
 /** How a compiled binary is told to run `copies/`. `main.ts` repeats it. */
 const COPIES_ARGUMENT = "internal-backup-copies";
@@ -49,6 +50,7 @@ export class VolumeJobs {
   readonly #member: Accepting;
   readonly #disk: VolumeDisk;
   readonly #failed = new AbortController();
+  readonly #guard: RoomGuard;
   readonly #signal: AbortSignal;
   readonly #restic: Restic;
   readonly #progress: OnProgress;
@@ -63,6 +65,7 @@ export class VolumeJobs {
     this.#host = host;
     this.#member = member;
     this.#disk = member.held.disk;
+    this.#guard = { clock: host.clock, files: this.#disk.files, failed: this.#failed };
     this.#signal = AbortSignal.any([signal, this.#failed.signal]);
     this.#restic = new Restic(host, access, this.#signal);
     this.#progress = progress;
@@ -80,21 +83,26 @@ export class VolumeJobs {
 
   /** Fetches a snapshot into a new directory. The current copy is not touched. */
   async fetch({ app, name, snapshot, bytes, copy }: Job<"fetch-volume">): Promise<void> {
-    const { files } = this.#disk;
     await using scratch = await this.#disk.scratch();
-    const setting = this.#setting(scratch.path);
-    await this.#download(snapshot, bytes, scratch.path);
-    if (setting.isIsolated && files.info(scratch.path)?.owner === 0) {
+    const data = await this.fetchFiles(snapshot, bytes, scratch.path);
+    await syncFiles(this.#setting(scratch.path));
+    await stageRestored(this.#disk, { app, name }, copy, data);
+  }
+
+  /** Fetches a snapshot into a scratch directory, and returns the path of the volume's files. */
+  async fetchFiles(snapshot: string, bytes: number, directory: string): Promise<string> {
+    const { files } = this.#disk;
+    await this.#download(snapshot, bytes, directory);
+    if (this.#member.isolates && files.info(directory)?.owner === 0) {
       // Root restores the old owners, whose files it could not use in a sandbox.
-      const start = { command: CHOWN_TO_ROOT, cwd: scratch.path };
-      const code = await runTool(setting.processes, start, this.#signal, {});
+      const start = { command: CHOWN_TO_ROOT, cwd: directory };
+      const code = await runTool(this.#host.processes, start, this.#signal, {});
       if (code !== 0) throw new Error(`chown exited with status ${code}`);
     }
-    if (files.info(`${scratch.path}/copies`)) await this.#runCopies(scratch.path, "merge");
-    const data = `${scratch.path}/data`;
+    if (files.info(`${directory}/copies`)) await this.#runCopies(directory, "merge");
+    const data = `${directory}/data`;
     if (files.info(data)?.kind !== "directory") throw new Error("the backup has no files of it");
-    await syncFiles(setting);
-    await stageRestored(this.#disk, { app, name }, copy, data);
+    return data;
   }
 
   async #download(snapshot: string, bytes: number, directory: string): Promise<void> {
@@ -109,7 +117,7 @@ export class VolumeJobs {
       );
     }
     const restore = () => restic.restore(snapshot, directory, this.#progress, { isSparse });
-    await this.#withRoom(directory, Math.min(bytes, withHoles), restore);
+    await withRoom(this.#guard, directory, Math.min(bytes, withHoles), restore);
   }
 
   /** Has restic read the volume. If files change meanwhile, it copies them first and retries. */
@@ -182,7 +190,7 @@ export class VolumeJobs {
     await files.createDirectory(output, (files.info(volume)?.mode ?? 0) & 0o777 | 0o700);
     const needed = await diskUsage(this.#setting(volume)) ?? 0;
     const run = () => this.#runCommand(job.app, command, output);
-    const warning = await this.#withRoom(output, needed, run);
+    const warning = await withRoom(this.#guard, output, needed, run);
     const baseTags = job.options.archive ? await this.#takeBaseTags(output) : [];
     const setting = this.#setting(scratch.path);
     const prepared = await this.#runCopies(scratch.path, "measure");
@@ -242,25 +250,6 @@ export class VolumeJobs {
     return warning;
   }
 
-  /** Refuses or stops work that would leave the programs and the node without disk space. */
-  async #withRoom<Value>(
-    directory: string,
-    bytes: number,
-    work: () => Promise<Value>,
-  ): Promise<Value> {
-    const room = () => this.#disk.files.room(directory) ?? Infinity;
-    if (bytes > room()) throw new Error(noSpaceMessage(bytes));
-    const done = new AbortController();
-    const watch = async () => {
-      while (!done.signal.aborted) {
-        if (room() < 0) this.#failed.abort(new Error("the disk is full"));
-        await sleep(this.#host.clock, PROGRESS_MS, done.signal);
-      }
-    };
-    const [, value] = await Promise.all([watch(), work().finally(() => done.abort())]);
-    return value;
-  }
-
   async #runCopies<Mode extends keyof CopiesReports>(
     cwd: string,
     mode: Mode,
@@ -301,10 +290,6 @@ export class VolumeJobs {
     const { processes } = this.#host;
     return { processes, isIsolated: this.#member.isolates, directory, signal: this.#signal };
   }
-}
-
-function noSpaceMessage(bytes: number): string {
-  return `the disk lacks ${Math.ceil(bytes / 2 ** 20) || 1} MiB for a second copy`;
 }
 
 function utf8(text: string): Uint8Array {

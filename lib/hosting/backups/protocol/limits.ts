@@ -10,3 +10,5 @@ export const CREDENTIAL_CHARACTERS = 16_384;
 export const BACKUPS_REQUEST_MS = 15_000;
 /** Milliseconds that archives are kept, at most. Each hour is a snapshot, listed every minute. */
 export const LONGEST_ARCHIVE_MS = 90 * 86_400_000;
+/** Arguments that a caller adds to a `replay` command: they only select a part of the data. */
+export const REPLAY_ARGUMENTS = 16;

@@ -1,5 +1,6 @@
 import type { Need } from "../../../base/core/mod.ts";
 import {
+  array,
   boolean,
   integer,
   matching,
@@ -16,6 +17,7 @@ import {
   KEPT_RUNS,
   LONGEST_ARCHIVE_MS,
   LONGEST_INTERVAL_MS,
+  REPLAY_ARGUMENTS,
   SHORTEST_INTERVAL_MS,
 } from "./limits.ts";
 import type { BackupStatus, TaskView } from "./views.ts";
@@ -87,6 +89,26 @@ export const BACKUP_OPERATIONS = {
       at,
       id,
       node: matching("a member", /^.{1,256}$/),
+    }),
+    reply: theTask,
+    rights: ["admin"],
+    audited: true,
+  }),
+  "plan-replay": operation({
+    description: "Starts to find the time `at`, or else the latest, in a volume's archive.",
+    request: object({ task, app: name, volume: name }, { at }),
+    reply: theTask,
+    rights: ["admin"],
+  }),
+  replay: operation({
+    description: "Starts a volume's `replay` command for such a plan. It stops unless followed.",
+    request: object({
+      task,
+      app: name,
+      volume: name,
+      at,
+      history: matching("the id of a history", /^[\w/-]{1,256}$/),
+      args: array(matching("an argument", /^[^\0]{0,1024}$/), REPLAY_ARGUMENTS),
     }),
     reply: theTask,
     rights: ["admin"],

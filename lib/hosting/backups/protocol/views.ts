@@ -207,6 +207,15 @@ export interface TaskResults {
   };
   /** How many snapshots were deleted, and how many unexpired runs still hold a forgotten part. */
   readonly forget: { readonly deleted: number; readonly remaining: number };
+  /** The exact time, the id of its history, and whether the volume still adds to that. */
+  readonly "plan-replay": {
+    readonly at: number;
+    readonly history: string;
+    readonly isCurrent: boolean;
+    readonly warnings: readonly string[];
+  };
+  /** The result is at `path` in the copy of the member with this id. `output` is the last line. */
+  readonly replay: { readonly member: string; readonly path: string; readonly output: string };
   /** `member` now holds the volume. */
   readonly "restore-volume": {
     readonly run: RunView;
@@ -235,6 +244,8 @@ export interface RestorePlan {
   readonly members: readonly BackedUpMember[];
   /** The volumes that will be restored. `member` is the name of the new one, after `--map`. */
   readonly volumes: readonly { app: string; name: string; member: string; backedUpAt: number }[];
+  /** The applications with an archive, which can have later writes. Absent if there are none. */
+  readonly archived?: readonly string[];
   /** What is missing, or from an earlier run. */
   readonly warnings: readonly string[];
 }

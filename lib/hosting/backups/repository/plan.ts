@@ -88,12 +88,14 @@ export function restorePlan(
   };
   const reasonOf = (part: string) =>
     missed.find((each) => each.part === part)?.reason ?? skipped ?? "its snapshot has been deleted";
+  const archived = volumes.filter(({ snapshot }) => tagged(snapshot, "span").length > 0);
   return {
     run: runView(run),
     members,
     volumes: volumes.map(({ app, name, holder, backedUpAt }) => (
       { app, name, member: mapping.get(holder.name) ?? holder.name, backedUpAt }
     )),
+    ...archived.length > 0 && { archived: archived.map(({ app }) => app) },
     warnings: [
       ...skipped ? [`There may be a later backup: ${skipped}`] : [],
       ...run.missed.map((part) =>

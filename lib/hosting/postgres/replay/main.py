@@ -40,10 +40,13 @@ def replay(directory: Path, last_segment: str, unix_ms: int, database: str) -> d
         cursor = connect(server.address(database), SUPERUSER_SESSION)
         with closing(cursor.connection):
             warnings = [*_roll_back_prepared(cursor), *_unlogged_warnings(cursor)]
-            facts = _describe(cursor)
+            cursor.execute("SELECT pg_database_size(current_database())")
+            (size,) = cursor.fetchone()
         _dump(server, database, major, directory / "out")
+    # A dump whose directory has not changed for long is deleted as abandoned.
+    (directory / "out").touch()
     last_commit_at = unix_ms_of(target.last_commit) if target.last_commit else None
-    return {"lastCommitAt": last_commit_at, "warnings": warnings, **facts}
+    return {"lastCommitAt": last_commit_at, "bytes": size, "warnings": warnings}
 
 
 def _allow_connections(server: Server, database: str, data: Path) -> None:
@@ -84,11 +87,6 @@ def _unlogged_warnings(cursor: Any) -> list[str]:
     )
     tables = cursor.fetchall()
     return [f"Unlogged tables are restored empty: {_listed(tables)}"] if tables else []
-
-
-def _describe(cursor: Any) -> dict[str, Any]:
-    cursor.execute("SELECT pg_database_size(current_database())")
-    return {"bytes": cursor.fetchone()[0]}
 
 
 def _dump(server: Server, database: str, major: str, target: Path) -> None:

@@ -1,0 +1,90 @@
+/**
+ * `muster postgres restore`. A member replays the server's archive and dumps one database, with
+ * `lib/hosting/postgres/replay`. That dump is then loaded like any other.
+ */
+import { ClusterError, isoTime } from "../../base/core/mod.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import { timeOf } from "../arguments/repository_flags.ts";
+import { runTask } from "../backups/mod.ts";
+import type { Command } from "../command.ts";
+import { AppSession } from "../commands/apps/mod.ts";
+import type { CommandContext } from "../context.ts";
+import { EXIT, UsageError } from "../exit_code.ts";
+import { POSTGRES_COMMAND_MS } from "../limits.ts";
+import { findDatabase } from "./database.ts";
+import { LOAD_FLAGS, prepareLoad, runLoad } from "./load.ts";
+import { archiveIn, backupStatus } from "./status_report.ts";
+
+/** What `replay/main.py` prints. */
+interface Replayed {
+  /** The time of the server's last replayed commit; `null` if there was none after the backup. */
+  readonly lastCommitAt: number | null;
+  /** The database's size at that time. */
+  readonly bytes: number;
+  readonly warnings: readonly string[];
+}
+
+/** `muster postgres restore`. */
+export const restoreCommand: Command = {
+  name: "postgres restore",
+  summary: "return one database to an earlier time",
+  usage: ["postgres restore DB APP --at TIME [--as NAME] [--yes] [FLAGS]"],
+  flags: [
+    { name: "at", value: "TIME", summary: "like 10m, 2026-03-01T09:00:00Z or latest" },
+    ...LOAD_FLAGS,
+  ],
+  details: "muster postgres status shows the times that can be restored. The application keeps " +
+    "running, and then its connections end once. The replaced database is kept until you drop " +
+    "it, and the server's other databases are not touched.\n" +
+    "After a restore of the cluster or the volume, --at latest brings back the writes that " +
+    "followed that backup.",
+  examples: [
+    ["muster postgres restore db shop --at 10m", "as it was ten minutes ago"],
+    ["muster postgres restore db shop --at 10m --as before", "beside it, to fetch rows from"],
+  ],
+  arguments: [2, 2],
+  run: restore,
+};
+
+async function restore(args: ParsedArguments, context: CommandContext): Promise<number> {
+  const [app = "", name = ""] = args.positionals;
+  const wanted = wantedTime(args, context);
+  await using session = await AppSession.open(args, context);
+  const volume = (await findDatabase(session, app)).volume.name;
+  const { archive, notes } = archiveIn(
+    await backupStatus(session.client, POSTGRES_COMMAND_MS),
+    app,
+  );
+  if (archive === null) throw new ClusterError("BAD_REQUEST", notes.join(". "));
+
+  const plan = await runTask(args, context, "plan-replay", { app, volume, at: wanted });
+  const { at, history } = plan;
+  if (!plan.isCurrent) {
+    const what = wanted === undefined ? "the end of the archive from" : "from";
+    session.say(`${isoTime(at)} is ${what} before ${app} was last restored or moved`);
+  }
+  session.warn(plan.warnings);
+  const description = `its data of ${isoTime(at)}`;
+  const load = await prepareLoad(session, args, context, { app, name, description });
+
+  session.say(`Recovering ${load.database} on a temporary server`);
+  const request = { app, volume, at, history, args: [load.database] };
+  const { member, path, output } = await runTask(args, context, "replay", request);
+  const { lastCommitAt, bytes, warnings }: Replayed = JSON.parse(output);
+  const commit = lastCommitAt && `; the server's last commit was at ${isoTime(lastCommitAt)}`;
+  session.say(`Reached ${isoTime(at)}${commit ?? ""}`);
+  session.warn(warnings);
+  Object.assign(session.facts, { at, lastCommitAt });
+
+  // The disks are checked again, since the database may have been much larger at that time.
+  const sized = { ...load, request: { ...load.request, size: bytes } };
+  await runLoad(sized, { type: "directory", member, path });
+  return EXIT.done;
+}
+
+/** Reads `--at`. Returns `undefined` for `latest`. */
+function wantedTime(args: ParsedArguments, context: CommandContext): number | undefined {
+  const text = args.text("at");
+  if (text === undefined) throw new UsageError("Specify the time with --at, like --at 10m");
+  return text === "latest" ? undefined : timeOf(text, context);
+}

@@ -1,0 +1,36 @@
+/** What `muster volume restore` and `muster resume` say about database servers. */
+import type { AppView } from "../../hosting/apps/protocol/mod.ts";
+import type { AppSession } from "../commands/apps/mod.ts";
+import { POSTGRES_STATUS_MS } from "../limits.ts";
+import { databaseIn } from "./database.ts";
+import { archiveIn, backupStatus, usageOf } from "./status_report.ts";
+
+/**
+ * Lists the databases that a restore of a volume rewinds. Returns `undefined` unless it is a
+ * server's volume. A server that is down cannot name them, and must be restored all the same.
+ */
+export async function rewindWarning(
+  session: AppSession,
+  app: string,
+  volume: string,
+): Promise<string | undefined> {
+  const server = await session.ask({ op: "show", app }).then(databaseIn, () => undefined);
+  if (server?.volume.name !== volume) return undefined;
+  const { usage } = await usageOf(session.client, server, POSTGRES_STATUS_MS);
+  const names = usage?.databases.map(({ name }) => name).join(", ");
+  return `This rewinds every database in ${app}${names ? `: ${names}` : ""}. ` +
+    "muster postgres restore rewinds only one";
+}
+
+/** Tells how to get the writes after a backup, for the servers among these applications. */
+export async function sayLatest(session: AppSession, apps: readonly AppView[]): Promise<void> {
+  const servers = apps.filter(databaseIn).map(({ name }) => name);
+  if (servers.length === 0) return;
+  const status = await backupStatus(session.client, POSTGRES_STATUS_MS);
+  for (const server of servers.filter((each) => archiveIn(status, each).archive !== null)) {
+    session.say(
+      `${server} lacks the writes after its backup. To bring them back, run for each database: ` +
+        `muster postgres restore ${server} APP --at latest`,
+    );
+  }
+}

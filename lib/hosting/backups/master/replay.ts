@@ -1,0 +1,139 @@
+/**
+ * Recovers a volume's data to a point in time, beside the volume. Planning is a task of its own, so
+ * that an operator can confirm the exact time before the long work begins.
+ */
+import { replayCommandOf } from "../../apps/config/mod.ts";
+import { ClusterError, isoTime, messageOf, sleep } from "../../../base/core/mod.ts";
+import { ABANDONED_REPLAY_MS, PROGRESS_MS } from "../limits.ts";
+import type { BackupRequest, TaskResults } from "../protocol/mod.ts";
+import { type ArchiveHistory, periodsOf, planReplay, taggedNumber } from "../repository/mod.ts";
+import { type RecordedVolume, volumesOf } from "../status.ts";
+import { historiesOf, isCurrentHistory } from "./archives/mod.ts";
+import { type Candidate, type Choice, chooseLatest, chooseTime, covers } from "./replay_choice.ts";
+import { type BackupsDependencies, Session, wallTime } from "./session.ts";
+import type { FollowedTask } from "./tasks.ts";
+
+type History = ArchiveHistory & Candidate & { readonly id: string };
+
+/** Finds the history and the time that a request means, or refuses it. */
+export async function findReplay(
+  session: Session,
+  { app, volume: name, at }: BackupRequest<"plan-replay">,
+): Promise<TaskResults["plan-replay"]> {
+  const { dependencies, task } = session;
+  const recorded = archivedVolume(dependencies, app, name);
+  if (at !== undefined) {
+    const current = (await listHistories(session, recorded)).find(({ isCurrent }) => isCurrent);
+    if (current && covers(current, at)) return viewOf({ history: current, at }, []);
+  }
+  task.tell("storing the archive");
+  const failure = await dependencies.archives.flush(app, name, task.signal);
+  const notes = failure === undefined ? [] : [`The archive is not up to date: ${failure}`];
+  const histories = await listHistories(session, recorded);
+  try {
+    if (at !== undefined) return viewOf(chooseTime(histories, at), []);
+    const { restoredAt } = recorded.volume;
+    const choice = chooseLatest(histories, restoredAt && wallTime(dependencies) - restoredAt);
+    return viewOf(choice, [...choice.history.isCurrent ? notes : [], ...laterDataNotes(choice)]);
+  } catch (cause) {
+    throw new ClusterError("BAD_REQUEST", [messageOf(cause), ...notes].join(". "), { cause });
+  }
+}
+
+/** Has the primary's member replay the archive. This stops if its caller has gone. */
+export async function replay(
+  dependencies: BackupsDependencies,
+  task: FollowedTask,
+  request: BackupRequest<"replay">,
+): Promise<TaskResults["replay"]> {
+  const stop = new AbortController();
+  const signal = AbortSignal.any([task.signal, stop.signal]);
+  const watch = async () => {
+    while (!signal.aborted && task.unfollowedMs() < ABANDONED_REPLAY_MS) {
+      await sleep(dependencies.node.ports.clock, PROGRESS_MS, signal);
+    }
+    stop.abort(new ClusterError("CANCELLED", "The restore was stopped, since nobody followed it"));
+  };
+  const watching = watch();
+  try {
+    task.tell("waiting for a deletion in the repository");
+    using hold = await dependencies.archives.gate.holdDeletions(signal);
+    task.tell("opening the repository");
+    const tell = (step: string, bytes = 0, totalBytes = 0) => {
+      if (bytes >= 0) return task.tell(step, bytes, totalBytes);
+      hold[Symbol.dispose]();
+      task.tell("replaying the archive");
+    };
+    return await replayOnHolder(await Session.open(dependencies, { signal, tell }), request);
+  } finally {
+    stop.abort();
+    await watching;
+  }
+}
+
+async function replayOnHolder(
+  session: Session,
+  { app, volume: name, at, history: id, args }: BackupRequest<"replay">,
+): Promise<TaskResults["replay"]> {
+  const failure = (reason: string) =>
+    new ClusterError("FAILED", `Cannot replay ${app}/${name} to ${isoTime(at)}: ${reason}`);
+  const recorded = archivedVolume(session.dependencies, app, name);
+  const history = (await listHistories(session, recorded)).find((each) => each.id === id);
+  const plan = history && planReplay(history, at);
+  if (plan === undefined) throw failure("the repository no longer has that time");
+  const { holder } = recorded.volume;
+  if (holder === undefined) throw failure("it has no primary");
+  const job = {
+    op: "replay",
+    app,
+    name,
+    at,
+    last: plan.last,
+    snapshot: plan.base.snapshot.id,
+    bytes: taggedNumber(plan.base.snapshot, "bytes"),
+    archives: plan.snapshots.map(({ id }) => id),
+    command: [...recorded.command, ...args],
+  } as const;
+  const replayed = await session.ask(holder, job, "fetching the backup").catch((error) => {
+    session.task.signal.throwIfAborted();
+    throw failure(messageOf(error));
+  });
+  return { ...replayed, member: holder.id };
+}
+
+function archivedVolume(
+  { apps }: BackupsDependencies,
+  app: string,
+  name: string,
+): RecordedVolume & { readonly command: readonly string[] } {
+  const record = apps.records.get(app);
+  const recorded = record && volumesOf(record).find((each) => each.name === name);
+  if (recorded?.options.archive === undefined) {
+    throw new ClusterError("BAD_REQUEST", `${app} has no volume ${name} with an "archive"`);
+  }
+  return { ...recorded, command: replayCommandOf(recorded.options.archive) };
+}
+
+async function listHistories(
+  { dependencies, restic }: Session,
+  { app, name, volume }: RecordedVolume,
+): Promise<History[]> {
+  return historiesOf(dependencies, await restic.listing(), app, name).map((history) => ({
+    ...history,
+    id: [history.cluster, history.volume, history.generation, history.restoredAt].join("/"),
+    periods: periodsOf(history),
+    isCurrent: isCurrentHistory(dependencies, history, volume),
+  }));
+}
+
+/** Warns if a history went on after the last time that it can restore. */
+function laterDataNotes({ history: { bases, archives }, at }: Choice<History>): string[] {
+  const backedUpAt = bases.at(-1)?.time ?? 0;
+  if (backedUpAt > at) return [`The backup of ${isoTime(backedUpAt)} is later than the archive`];
+  const endedAt = archives.at(-1)?.spans.at(-1)?.time ?? 0;
+  return endedAt > at ? [`A gap in the archive loses the writes up to ${isoTime(endedAt)}`] : [];
+}
+
+function viewOf({ history, at }: Choice<History>, warnings: string[]): TaskResults["plan-replay"] {
+  return { at, history: history.id, isCurrent: history.isCurrent, warnings };
+}
