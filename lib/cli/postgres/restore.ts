@@ -2,7 +2,8 @@
  * `muster postgres restore`. A member replays the server's archive and dumps one database, with
  * `lib/hosting/postgres/replay`. That dump is then loaded like any other.
  */
-import { ClusterError, isoTime } from "../../base/core/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
+import { exactTime } from "../../hosting/backups/protocol/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { timeOf } from "../arguments/repository_flags.ts";
 import { runTask } from "../backups/mod.ts";
@@ -61,18 +62,18 @@ async function restore(args: ParsedArguments, context: CommandContext): Promise<
   const { at, history } = plan;
   if (!plan.isCurrent) {
     const what = wanted === undefined ? "the end of the archive from" : "from";
-    session.say(`${isoTime(at)} is ${what} before ${app} was last restored or moved`);
+    session.say(`${exactTime(at)} is ${what} before ${app} was last restored or moved`);
   }
   session.warn(plan.warnings);
-  const description = `its data of ${isoTime(at)}`;
+  const description = `its data of ${exactTime(at)}`;
   const load = await prepareLoad(session, args, context, { app, name, description });
 
   session.say(`Recovering ${load.database} on a temporary server`);
   const request = { app, volume, at, history, args: [load.database] };
   const { member, path, output } = await runTask(args, context, "replay", request);
   const { lastCommitAt, bytes, warnings }: Replayed = JSON.parse(output);
-  const commit = lastCommitAt && `; the server's last commit was at ${isoTime(lastCommitAt)}`;
-  session.say(`Reached ${isoTime(at)}${commit ?? ""}`);
+  const commit = lastCommitAt && `; the server's last commit was at ${exactTime(lastCommitAt)}`;
+  session.say(`Reached ${exactTime(at)}${commit ?? ""}`);
   session.warn(warnings);
   Object.assign(session.facts, { at, lastCommitAt });
 

@@ -3,9 +3,9 @@
  * that an operator can confirm the exact time before the long work begins.
  */
 import { replayCommandOf } from "../../apps/config/mod.ts";
-import { ClusterError, isoTime, messageOf, sleep } from "../../../base/core/mod.ts";
+import { ClusterError, messageOf, sleep } from "../../../base/core/mod.ts";
 import { ABANDONED_REPLAY_MS, PROGRESS_MS } from "../limits.ts";
-import type { BackupRequest, TaskResults } from "../protocol/mod.ts";
+import { type BackupRequest, exactTime, type TaskResults } from "../protocol/mod.ts";
 import { type ArchiveHistory, periodsOf, planReplay, taggedNumber } from "../repository/mod.ts";
 import { type RecordedVolume, volumesOf } from "../status.ts";
 import { historiesOf, isCurrentHistory } from "./archives/mod.ts";
@@ -76,7 +76,7 @@ async function replayOnHolder(
   { app, volume: name, at, history: id, args }: BackupRequest<"replay">,
 ): Promise<TaskResults["replay"]> {
   const failure = (reason: string) =>
-    new ClusterError("FAILED", `Cannot replay ${app}/${name} to ${isoTime(at)}: ${reason}`);
+    new ClusterError("FAILED", `Cannot replay ${app}/${name} to ${exactTime(at)}: ${reason}`);
   const recorded = archivedVolume(session.dependencies, app, name);
   const history = (await listHistories(session, recorded)).find((each) => each.id === id);
   const plan = history && planReplay(history, at);
@@ -129,9 +129,9 @@ async function listHistories(
 /** Warns if a history went on after the last time that it can restore. */
 function laterDataNotes({ history: { bases, archives }, at }: Choice<History>): string[] {
   const backedUpAt = bases.at(-1)?.time ?? 0;
-  if (backedUpAt > at) return [`The backup of ${isoTime(backedUpAt)} is later than the archive`];
+  if (backedUpAt > at) return [`The backup of ${exactTime(backedUpAt)} is later than the archive`];
   const endedAt = archives.at(-1)?.spans.at(-1)?.time ?? 0;
-  return endedAt > at ? [`A gap in the archive loses the writes up to ${isoTime(endedAt)}`] : [];
+  return endedAt > at ? [`A gap in the archive loses the writes up to ${exactTime(endedAt)}`] : [];
 }
 
 function viewOf({ history, at }: Choice<History>, warnings: string[]): TaskResults["plan-replay"] {

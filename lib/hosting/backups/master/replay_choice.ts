@@ -2,9 +2,9 @@
  * Decides which history of a volume an operator's time refers to. A restore of the volume or of the
  * cluster ends one history and begins another, and so does a move or an adoption.
  */
-import { ClusterError, isoTime } from "../../../base/core/mod.ts";
+import { ClusterError } from "../../../base/core/mod.ts";
 import { RECENT_RESTORE_MS } from "../limits.ts";
-import type { Period } from "../protocol/mod.ts";
+import { exactTime, type Period } from "../protocol/mod.ts";
 
 /** A history, as far as the choice depends on it. */
 export interface Candidate {
@@ -36,10 +36,10 @@ export function chooseTime<History extends Candidate>(
   const periods = histories.flatMap(({ periods }) => periods);
   const before = Math.max(...periods.map(({ to }) => to).filter((time) => time < at));
   const after = Math.min(...periods.map(({ from }) => from).filter((time) => time > at));
-  const nearest = [before, after].filter(Number.isFinite).map((time) => isoTime(time));
-  if (nearest.length === 0) throw noPeriod(isoTime(at));
+  const nearest = [before, after].filter(Number.isFinite).map(exactTime);
+  if (nearest.length === 0) throw noPeriod(exactTime(at));
   const subject = nearest.length === 1 ? "time in the archive is" : "times in the archive are";
-  throw refusal(isoTime(at), `the nearest ${subject} ${nearest.join(" and ")}`);
+  throw refusal(exactTime(at), `the nearest ${subject} ${nearest.join(" and ")}`);
 }
 
 /**
@@ -64,8 +64,8 @@ export function chooseLatest<History extends Candidate>(
   }
   const isPredecessor = earlier.history === histories.findLast(({ isCurrent }) => !isCurrent);
   if (isPredecessor && (restoredAgoMs ?? Infinity) <= RECENT_RESTORE_MS) return earlier;
-  const choices = [`--at ${isoTime(earlier.at)} for the data before that`];
-  if (current !== undefined) choices.push(`--at ${isoTime(current.at)} for the current data`);
+  const choices = [`--at ${exactTime(earlier.at)} for the data before that`];
+  if (current !== undefined) choices.push(`--at ${exactTime(current.at)} for the current data`);
   const reason = "that is ambiguous, since the volume has been restored, moved or created again";
   throw refusal("latest", `${reason}. Use ${choices.join(", or ")}`);
 }

@@ -6,7 +6,8 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Accepting } from "../../../../lib/hosting/apps/agent/mod.ts";
 import { VolumeDisk } from "../../../../lib/hosting/apps/volumes/volume_disk.ts";
-import type { Job, Saved } from "../../../../lib/hosting/backups/member/mod.ts";
+import type { Job, Jobs, Saved } from "../../../../lib/hosting/backups/member/mod.ts";
+import { ReplayJob } from "../../../../lib/hosting/backups/member/replay_job.ts";
 import { VolumeJobs } from "../../../../lib/hosting/backups/member/volume_jobs.ts";
 import {
   openResticHost,
@@ -58,6 +59,8 @@ export interface Member extends AsyncDisposable {
   save(backup?: string | string[]): Promise<Saved>;
   /** Restores a snapshot. `bytes` overrides the size that the snapshot's tag records. */
   fetch(saved: Saved, bytes?: number): Promise<void>;
+  /** Runs a script as the `replay` command on a snapshot, for the time 7 and the position END. */
+  replay(base: Saved, script: string): Promise<Jobs["replay"][1]>;
 }
 
 /** Creates a member with an empty volume and repository. */
@@ -91,13 +94,21 @@ export async function createMember({ restic, isIsolated }: Setup): Promise<Membe
   const host = await openResticHost({ clock, processes, files, directory: `${data}/backups` });
   const disk = new VolumeDisk({ clock, ids: new SystemIds() } as never, files, data);
   await disk.create(VOLUME_KEY, MARKER);
-  const isolation = isIsolated ? { release, home: release, volumes: [] } : undefined;
+  const volumes = [disk.directoryOf(VOLUME_KEY)];
+  const isolation = isIsolated ? { release, home: release, volumes } : undefined;
   // A fake of the member's deploy agent, through which backups reach volumes and run commands.
   const accepting = {
     held: { disk, changes: { run: (change: () => unknown) => change() } },
     isolates: isIsolated,
     logs: { add() {} },
-    command: () => ({ release: 1, cwd: release, env: {}, isolation, [Symbol.dispose]() {} }),
+    command: () => ({
+      release: 1,
+      cwd: release,
+      env: {},
+      secrets: { PASSWORD: "the application's" },
+      isolation,
+      [Symbol.dispose]() {},
+    }),
   } as unknown as Accepting;
   const { signal } = new AbortController();
   const jobs = () => new VolumeJobs(host, access, accepting, signal, () => {});
@@ -117,6 +128,11 @@ export async function createMember({ restic, isIsolated }: Setup): Promise<Membe
       const all = await new Restic(host, access, signal).snapshots();
       bytes ??= taggedNumber(all.find(({ id }) => id.startsWith(snapshot))!, "bytes");
       await jobs().fetch({ op: "fetch-volume", ...VOLUME_KEY, snapshot, bytes, copy: MARKER.id });
+    },
+    replay({ snapshot }, script) {
+      const source = { ...VOLUME_KEY, snapshot, bytes: 0, archives: [], at: 7, last: "END" };
+      const job = { op: "replay", ...source, command: ["sh", "-ec", script] } as const;
+      return new ReplayJob(host, access, accepting, signal).run(job, () => {});
     },
     async [Symbol.asyncDispose]() {
       await disk.stop();
