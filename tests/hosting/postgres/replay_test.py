@@ -23,6 +23,12 @@ from sessions import PRIMARY
 SHOP = "postgres:///shop"
 FORGED = "\nrmgr: Transaction lsn: 0/1, prev 0/0 desc: COMMIT 2999-01-01 00:00:00.000000 UTC\n"
 STORED = Path("stored").resolve()
+# With the smallest batches, this short history has several, and a record that spans two.
+REPLAY = """
+import runpy, replay.wal
+replay.wal.BATCH_SEGMENTS = 1
+runpy.run_module("replay.main", run_name="__main__")
+"""
 
 
 def moment() -> int:
@@ -57,6 +63,7 @@ class Replays(unittest.TestCase):
         cls.middle = switch_segment()
         sql(SHOP, "BEGIN; TRUNCATE cache; PREPARE TRANSACTION %s", FORGED)
         sql(SHOP, "BEGIN; CREATE TABLE other (); PREPARE TRANSACTION 'other'")
+        sql(SHOP, "SELECT pg_logical_emit_message(true, '', repeat(repeat('x', 1024), 16384))")
         sql(SHOP, "INSERT INTO numbers VALUES (3)")
         cls.before_truncate = moment()
         sql(SHOP, "TRUNCATE numbers; INSERT INTO numbers VALUES (4)")
@@ -85,7 +92,7 @@ class Replays(unittest.TestCase):
             Path(directory, "archive", segments.archived_name(without)).unlink(missing_ok=True)
             variables = {"DIR": directory, "TIME": unix_ms, "LAST": self.last}
             environment = [f"MUSTER_REPLAY_{name}={value}" for name, value in variables.items()]
-            report = run("env", *environment, sys.executable, "-m", "replay.main", "shop")
+            report = run("env", *environment, sys.executable, "-c", REPLAY, "shop")
             rows = run("pg_restore", "--data-only", "--file=-", f"{directory}/out")
         return json.loads(report), re.findall(r"(?m)^\d+$", rows)
 
