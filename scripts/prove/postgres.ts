@@ -21,10 +21,17 @@ import { NetworkLab } from "./support/network_lab.ts";
 import { DatabaseLab, type Scenario } from "./postgres/database_lab.ts";
 import { FAULTS, withoutSynchronousMode } from "./postgres/faults.ts";
 import { HEALTH, upgrade } from "./postgres/health.ts";
+import { LOADING } from "./postgres/loading.ts";
 import { OPERATIONS } from "./postgres/operations.ts";
 
 const CONTROL = "without-synchronous-mode";
-const SCENARIOS: Record<string, Scenario> = { upgrade, ...HEALTH, ...OPERATIONS, ...FAULTS };
+const SCENARIOS: Record<string, Scenario> = {
+  upgrade,
+  ...HEALTH,
+  ...LOADING,
+  ...OPERATIONS,
+  ...FAULTS,
+};
 const flags = parseArgs(Deno.args, {
   string: ["only"],
   boolean: ["faults", "operations", "unisolated", "released"],
@@ -64,7 +71,7 @@ console.log("Passed");
 
 /** All scenarios but `upgrade`, unless `--faults` or `--operations` selects one group. */
 function defaultNames(): string[] {
-  const operations = Object.keys({ ...HEALTH, ...OPERATIONS });
+  const operations = Object.keys({ ...HEALTH, ...LOADING, ...OPERATIONS });
   const faults = [...Object.keys(FAULTS), CONTROL];
   if (flags["faults"] && !flags["operations"]) return faults;
   if (flags["operations"] && !flags["faults"]) return operations;

@@ -122,7 +122,7 @@ class Case(unittest.TestCase):
 
     def clean_up(self) -> None:
         """Does what the next load would, once the server has noticed that the last one is dead."""
-        until(lambda: not query(PRIMARY, "SELECT FROM pg_locks WHERE locktype = 'advisory'"))
+        until(lambda: not query(PRIMARY, "SELECT 1 FROM pg_locks WHERE locktype = 'advisory'"))
         admin("loading", "check", request(self.app))
 
 
@@ -192,7 +192,7 @@ class Dumps(Case):
             "RESET ROLE; SET SESSION AUTHORIZATION postgres",
             f"SET ROLE {self.app}",
             f"ALTER ROLE {self.app} PASSWORD 'changed'",
-            "CREATE EXTENSION dblink",
+            "CREATE EXTENSION dblink SCHEMA public",
             f"\\connect {self.app}",
             "\\! touch ran",
             in_database.format("ALTER DATABASE %I IS_TEMPLATE true"),
@@ -329,7 +329,7 @@ class Faults(Case):
                 self.assertIn(sql(self.url, "TABLE t"), ([("old",)], [("new",)]))
 
     def test_a_kill_or_crash_within_the_exchange_leaves_it_open(self) -> None:
-        lock = "SELECT FROM pg_locks WHERE classid = 'pg_database'::regclass AND mode ~ '^AccessEx'"
+        lock = "SELECT 1 FROM pg_locks WHERE classid = 'pg_database'::regclass AND mode ~ 'Excl'"
         for crashes in (False, True):
             # A frozen session cannot end, so the rename waits with its lock.
             session = connect(self.url, {}).connection

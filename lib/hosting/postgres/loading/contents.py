@@ -17,9 +17,10 @@ OMITTED_KINDS = (
     "PUBLICATION",
     "SERVER",
     "SUBSCRIPTION",
+    "USER MAPPING",
 )
 # Kinds that are omitted with what they depend on. Any other, above all a table, fails the load.
-DEPENDENT_KINDS = ("COMMENT", "FOREIGN TABLE", "USER MAPPING", "VIEW")
+DEPENDENT_KINDS = ("COMMENT", "DEFAULT", "FOREIGN TABLE", "VIEW")
 
 IDENTIFIER = r'(\w+|"(?:[^"]|"")+")'
 CREATE_EXTENSION = re.compile(
@@ -73,7 +74,7 @@ def select(
             omitted[entry.number] = entry
         elif entry.title not in existing and not entry.is_a("COMMENT - EXTENSION", "DATABASE"):
             loaded.append(entry)
-    return loaded, [each for each in omitted.values() if not each.is_a("COMMENT")]
+    return loaded, [each for each in omitted.values() if not each.is_a("COMMENT", "DEFAULT")]
 
 
 def _unquote(identifier: str) -> str:

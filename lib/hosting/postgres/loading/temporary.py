@@ -62,7 +62,9 @@ def temporary_role(control: Any) -> Iterator[Role]:
         # FORCE ROW LEVEL SECURITY applies even to a table's owner, and would fail a dump or load.
         control.execute(
             f"CREATE ROLE {quote(role.name)} LOGIN BYPASSRLS PASSWORD %s;"
-            f"ALTER ROLE {quote(role.name)} SET temp_file_limit = -1",
+            f"ALTER ROLE {quote(role.name)} SET temp_file_limit = -1;"
+            # ANALYZE would log a warning for each system table that it skips.
+            f"ALTER ROLE {quote(role.name)} SET log_min_messages = error",
             [verifier],
         )
         yield role
