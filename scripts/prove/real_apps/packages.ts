@@ -12,6 +12,8 @@ export const TOOLCHAIN = new URL("../../../.toolchain", import.meta.url).pathnam
 const GITEA = `${TOOLCHAIN}/gitea`;
 /** A newer restic than Debian's, and servers for its repositories. */
 export const BACKUP_TOOLS = `${TOOLCHAIN}/backups`;
+/** An older PostgreSQL than `muster postgres` runs. */
+export const OLD_POSTGRES = `${TOOLCHAIN}/postgresql13`;
 /** Proofs that run side by side take turns to install. */
 const INSTALL_LOCK = `${TOOLCHAIN}/install.lock`;
 const CONDA = "micromamba create -y -q --override-channels -c conda-forge";
@@ -45,6 +47,19 @@ export function installGitea(): Promise<void> {
 export async function installBackupPackages(): Promise<void> {
   await installDebian(["restic", "openssh-server"]);
   await installConda("restic=0.18 seaweedfs=4.18 rclone", BACKUP_TOOLS, "weed");
+}
+
+/**
+ * Installs Django and Redmine with their drivers for PostgreSQL, PostGIS and {@link OLD_POSTGRES}.
+ */
+export async function installDumpPackages(): Promise<void> {
+  await installDebian([
+    ...DEBIAN_PACKAGES,
+    "postgresql-15-postgis-3",
+    "python3-dj-database-url",
+    "ruby-pg",
+  ]);
+  await installConda("postgresql=13", OLD_POSTGRES, "postgres");
 }
 
 /** Installs Chromium, and fills the cache from which the hosts run `npm ci`. No package is run. */

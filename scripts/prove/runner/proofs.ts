@@ -183,6 +183,11 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     needs: [...LAB, "bwrap", "postgresql", "patroni", "restic", "mkfs.ext4"],
     short: ["--only switchover,session-settings,cut-primary-master,without-synchronous-mode"],
   },
+  "postgres-dumps": {
+    script: "postgres_dumps.ts",
+    needs: [...LAB, "apt-get", "micromamba", "openssl", "patroni"],
+    short: ["django"],
+  },
   standby: {
     script: "standby.ts",
     needs: [...LAB, ...STORES, "bwrap", "mkfs.ext4", "/usr/bin/restic", "/usr/bin/rsync"],
