@@ -49,7 +49,7 @@ export const linkCommand: Command = {
       summary: "create an extension that needs a superuser",
     },
     { name: "as", value: "NAME", summary: "the secret that gets the URL (DATABASE_URL)" },
-    { name: "replace", summary: "overwrite that secret if it has another value" },
+    { name: "replace", summary: "overwrite the secrets if they have other values" },
     ...FLAGS,
   ],
   details: "The role and the database are named after APP, which need not be deployed yet. It " +
