@@ -167,7 +167,11 @@ async function follow({ session, context, app }: Load, script: AdminScript): Pro
     }
   } catch (error) {
     // The script exits with 1 only if it is sure that it has replaced nothing.
-    if (loaded === undefined && script.exitCode === 1) throw error;
+    if (loaded === undefined && script.exitCode === 1) {
+      progress[Symbol.dispose]();
+      session.say("The load has stopped, and has replaced nothing");
+      throw error;
+    }
     reason = ClusterError.from(error).message;
   }
   if (loaded !== undefined) return loaded;

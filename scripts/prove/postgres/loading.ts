@@ -8,6 +8,12 @@ import { typeOn, until } from "../support/host_nodes.ts";
 import type { HostCommand } from "../support/isolated_host.ts";
 import type { DatabaseLab, Scenario } from "./database_lab.ts";
 
+const WIKI = {
+  name: "wiki",
+  uses: ["db/postgres", "next/postgres"],
+  secrets: ["DATABASE_URL"],
+  programs: { idle: { command: "sleep infinity", protocol: "none", minHealthyMs: 0 } },
+};
 /** A table whose index stalls a load in the statement that `stall` names. */
 const STALLING_TABLE = `
   DROP TABLE IF EXISTS pages, stall;
@@ -45,12 +51,16 @@ export const LOADING: Record<string, Scenario> = {
     assertEquals(await lab.superuser(SHOP_SESSIONS), sessions);
 
     await lab.run("muster postgres create next --copies 1");
+    lab.laptop.write("wiki", { "services.json": JSON.stringify(WIKI) });
+    await lab.run("muster deploy wiki");
     await lab.run(`muster postgres link next wiki --as NEW_DATABASE_URL
+      muster maintenance wiki
       muster postgres copy next db/wiki wiki --yes
-      muster postgres link next wiki --replace`);
+      muster postgres link next wiki --replace
+      muster maintenance wiki --off`);
     assertEquals(await sql(lab, "next wiki", "SELECT current_user, * FROM pages"), "wiki|42");
     await untilClean(lab);
-    await lab.run("muster undeploy next; muster volume delete next/data");
+    await lab.run("muster undeploy wiki; muster undeploy next; muster volume delete next/data");
   },
 
   /** The operator's machine dies during a load, which then cleans up by itself. */

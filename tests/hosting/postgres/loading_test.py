@@ -243,10 +243,42 @@ class Dumps(Case):
         self.assertEqual(load(self.app, dump)["warnings"], "")
         sql(self.url, "INSERT INTO t VALUES (2)")
 
+    def test_postgis_keeps_the_rows_of_its_own_tables(self) -> None:
+        statement = "SELECT 1 FROM pg_available_extensions WHERE name = 'postgis_tiger_geocoder'"
+        if not query(PRIMARY, statement):
+            self.skipTest("PostGIS is not installed")
+        # PostGIS's container image has these two extensions in every database.
+        dump_of("""CREATE EXTENSION postgis_topology CASCADE;
+            CREATE EXTENSION postgis_tiger_geocoder CASCADE;
+            INSERT INTO spatial_ref_sys (srid) VALUES (990001);
+            CREATE TABLE t (); SELECT topology.CreateTopology('roads', 990001);
+            SELECT topology.AddTopoGeometryColumn('roads', 'public', 't', 'at', 'POINT')""")
+        copy("source", self.app)
+        statement = "SELECT srid FROM layer, topology JOIN spatial_ref_sys USING (srid)"
+        self.assertEqual(sql(self.url, statement), [(990001,)])
+
     def test_policies_are_never_omitted(self) -> None:
         dump = dump_of("CREATE ROLE anon; CREATE TABLE t (); CREATE POLICY p ON t TO anon")
         self.refuses(dump.replace(b"anon", b"gone"), "names a role.*gone")
         self.assertRegex(load(self.app, dump)["warnings"], "policies.*anon")
+
+    def test_a_copy_has_the_same_objects_and_owners(self) -> None:
+        script = """CREATE SCHEMA "a b"; CREATE EXTENSION citext SCHEMA "a b";
+            CREATE TYPE e AS ENUM ('a'); CREATE TYPE r AS RANGE (subtype = float8);
+            CREATE DOMAIN d AS int CHECK (VALUE > 0); CREATE COLLATION c FROM "C";
+            CREATE TEXT SEARCH CONFIGURATION s (COPY = english); CREATE SEQUENCE "100%";
+            CREATE TABLE p (id serial PRIMARY KEY, n "a b".citext) PARTITION BY RANGE (id);
+            CREATE TABLE p1 PARTITION OF p DEFAULT; INSERT INTO p DEFAULT VALUES;
+            CREATE UNLOGGED TABLE "SERVER" (id int GENERATED ALWAYS AS IDENTITY REFERENCES p);
+            CREATE STATISTICS s ON id, n FROM p1;
+            CREATE AGGREGATE a (int) (sfunc = int4pl, stype = int);
+            CREATE VIEW v AS SELECT n FROM p GROUP BY id; COMMENT ON SCHEMA public IS 'mine'"""
+        sql(self.url, script)
+        before = run("pg_dump", self.app)
+        self.assertEqual(copy(self.app, self.app)["warnings"], "")
+        changes = set(before.splitlines()) ^ set(run("pg_dump", self.app).splitlines())
+        # Each dump has a random key for psql's restricted mode.
+        self.assertEqual([line for line in changes if "restrict " not in line], [])
 
     def test_more_objects_than_locks(self) -> None:
         for _ in range(20):

@@ -7,9 +7,11 @@ dump is the role that loads it.
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 
+# The database and its extensions exist before pg_restore runs, and its role may not own them.
+PREPARED_KINDS = ("COMMENT - EXTENSION", "DATABASE", "EXTENSION")
 # Kinds of entries that need a superuser, or connect a database to others.
 OMITTED_KINDS = (
     "EVENT TRIGGER",
@@ -57,14 +59,9 @@ def parse_extensions(script: str) -> dict[str, str]:
 
 
 def select(
-    entries: Iterable[Entry], created: Mapping[str, str], omitted_extensions: Collection[str]
+    entries: Iterable[Entry], omitted_extensions: Collection[str]
 ) -> tuple[list[Entry], list[Entry]]:
-    """Returns the entries to load, and those whose omission the operator must know of.
-
-    `created` maps the extensions that exist already to their schemas.
-    """
-    existing = {f"SCHEMA - {schema}" for schema in ("public", *created.values())}
-    existing |= {f"EXTENSION - {name}" for name in created}
+    """Returns the entries to load, and those whose omission the operator must know of."""
     unwanted = {f"EXTENSION - {name}" for name in omitted_extensions}
     loaded = []
     omitted: dict[int, Entry] = {}
@@ -72,9 +69,15 @@ def select(
         follows = entry.is_a(*DEPENDENT_KINDS) and omitted.keys() & entry.dependencies
         if follows or entry.is_a(*OMITTED_KINDS) or entry.title in unwanted:
             omitted[entry.number] = entry
-        elif entry.title not in existing and not entry.is_a("COMMENT - EXTENSION", "DATABASE"):
+        elif not entry.is_a(*PREPARED_KINDS):
             loaded.append(entry)
     return loaded, [each for each in omitted.values() if not each.is_a("COMMENT", "DEFAULT")]
+
+
+def without_schemas(entries: Iterable[Entry], schemas: Iterable[str]) -> list[Entry]:
+    """Leaves out the entries that would create these schemas, but not their contents."""
+    titles = tuple(f"SCHEMA - {schema}" for schema in schemas)
+    return [each for each in entries if each.title not in titles]
 
 
 def _unquote(identifier: str) -> str:

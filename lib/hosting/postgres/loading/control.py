@@ -19,6 +19,7 @@ SETTINGS = {
     # A database's owner can set a default role for all of its sessions.
     "role": "none",
     "synchronous_commit": "on",
+    "client_min_messages": "warning",
     # Without this, a killed script's statement would run on, and keep its locks.
     "client_connection_check_interval": "1s",
 }
@@ -29,9 +30,9 @@ def open_control() -> Any:
 
 
 @contextmanager
-def session_in(database: str) -> Iterator[Any]:
+def session_in(database: str, **settings: str) -> Iterator[Any]:
     """A cursor in an untrusted database. It must not read the tables or call the functions."""
-    cursor = connect(make_dsn(dbname=database), SETTINGS)
+    cursor = connect(make_dsn(dbname=database), {**SETTINGS, **settings})
     with closing(cursor.connection):
         yield cursor
 

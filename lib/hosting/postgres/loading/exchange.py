@@ -30,13 +30,14 @@ ATTEMPTS = 3
 TERMINATE_SECONDS = 0.05
 # The transaction blocks the application's connections, so it must end if this script freezes.
 BEGIN = (
-    "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '20s'; SET LOCAL lock_timeout = '20s';"
-    "SET LOCAL client_min_messages = warning"
+    "BEGIN; SET LOCAL idle_in_transaction_session_timeout = '20s'; SET LOCAL lock_timeout = '20s'"
 )
 
 # ALTER DATABASE SET would need different quoting for lists, such as search_path, and other values.
+# The new database has settings only if an extension has made them.
 COPY_SETTINGS = """
-DELETE FROM pg_db_role_setting WHERE setdatabase = %(new)s;
+DELETE FROM pg_db_role_setting WHERE setdatabase = %(new)s
+    AND setrole IN (SELECT setrole FROM pg_db_role_setting WHERE setdatabase = %(current)s);
 INSERT INTO pg_db_role_setting
 SELECT %(new)s, setrole, setconfig FROM pg_db_role_setting WHERE setdatabase = %(current)s
 """
@@ -81,7 +82,6 @@ def settings_of(control: Any, oid: int) -> list[str]:
 
 def _configure(control: Any, plan: Plan, name: str, oid: int, search_path: str | None) -> None:
     control.execute(f"ALTER DATABASE {quote(name)} OWNER TO {quote(plan.owner)}")
-    # With --as, another load may have replaced the current database, which is harmless.
     if plan.current:
         values = {"name": name, "new": oid, "current": plan.current.oid}
         control.execute(COPY_SETTINGS, values)
@@ -153,7 +153,7 @@ def _commit(control: Any) -> None:
     try:
         control.execute("COMMIT")
         # If its wait for the standby is cancelled, a commit succeeds with a warning.
-        doubts = [each for each in notices if each.startswith("WARNING")]
+        doubts = notices
     except psycopg2.Error as error:
         doubts = [cause_of(error)]
     if doubts:

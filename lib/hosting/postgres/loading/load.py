@@ -42,6 +42,7 @@ def load(request: Request, source: Source) -> None:
     with temporary_role(control) as role:
         emit(step="Loading it into a new database")
         oid = staging.create(control, plan, role.name, wanted)
+        entries = contents.without_schemas(entries, staging.schemas_of(role.name))
 
         def measure() -> int:
             source.touch()
@@ -69,7 +70,7 @@ def _choose_contents(
     # In a database of this cluster, only a superuser can have created an untrusted extension.
     approved = current if source.kind == "file" else set(dump.extensions)
     wanted = extensions.choose(control, plan, dump.extensions, approved)
-    entries, omitted = contents.select(dump.entries, wanted, dump.extensions.keys() - wanted)
+    entries, omitted = contents.select(dump.entries, dump.extensions.keys() - wanted)
     _warn("not loaded", [each.title.replace(" - ", " ", 1) for each in omitted])
     if plan.replaced:
         lost = sorted(current - {*wanted, "plpgsql"})

@@ -1,7 +1,7 @@
 """The new database, from its creation until its contents belong to the application.
 
 A temporary role with the same name loads it. Logged in as the application, a dump could drop the
-current database or change the password. The superuser owns the database until the exchange, so
+current database or change the password. The superuser owns the database during the load, so
 the dump cannot change its settings or who may connect.
 """
 
@@ -34,13 +34,20 @@ def create(control: Any, plan: Plan, name: str, wanted: Mapping[str, str]) -> in
     """Creates the database `name` with the `wanted` extensions, and returns its OID."""
     # Whatever has been added to template1 is also in a dump, and would conflict.
     options = f"TEMPLATE template0 {_locale_options(control, plan)}"
-    oid = catalog.create_database(control, name, USER, options)
+    oid = catalog.create_database(control, name, name, options)
     catalog.record(control, oid, "loading", plan.name)
-    control.execute(f"GRANT ALL ON DATABASE {quote(name)} TO {quote(name)}")
-    with session_in(name) as cursor:
+    # Some of PostGIS's scripts rely on the default search path, and on owning the database.
+    with session_in(name, search_path='"$user", public') as cursor:
         cursor.execute(f"ALTER SCHEMA public OWNER TO {quote(name)}")
         extensions.create(cursor, name, wanted)
+    control.execute(f"ALTER DATABASE {quote(name)} OWNER TO {USER}")
+    control.execute(f"GRANT ALL ON DATABASE {quote(name)} TO {quote(name)}")
     return oid
+
+
+def schemas_of(name: str) -> list[str]:
+    with session_in(name) as cursor:
+        return column(cursor, "SELECT nspname FROM pg_namespace")
 
 
 def hand_over(control: Any, name: str, owner: str) -> None:

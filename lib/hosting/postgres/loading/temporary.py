@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import secrets
+import signal
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -69,6 +70,8 @@ def temporary_role(control: Any) -> Iterator[Role]:
         )
         yield role
     finally:
+        # The script is about to exit anyway, and a signal would cut the cleanup short.
+        signal.signal(signal.SIGTERM, signal.SIG_IGN)
         with suppress(*TRANSIENT_ERRORS):
             discard(control, role.name)
 
