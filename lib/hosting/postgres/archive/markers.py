@@ -8,9 +8,11 @@ from __future__ import annotations
 
 import json
 import threading
+from contextlib import suppress
 from typing import Any
 
 from layout import VOLUME, Failure, write_file
+from sessions import TRANSIENT_ERRORS
 
 # Has the times of this copy's markers, by the segment up to which recovery to that time reads.
 FILE = VOLUME / "archive.markers"
@@ -29,14 +31,20 @@ def commit(cursor: Any, seconds: float = CONFIRM_SECONDS) -> int:
     connection = cursor.connection
     cursor.execute("SET synchronous_commit = on; SET client_min_messages = warning")
     connection.notices.clear()
-    # `statement_timeout` does not apply while a commit waits for the standby.
-    timer = threading.Timer(seconds, connection.cancel)
-    timer.daemon = True
-    timer.start()
+    is_done = threading.Event()
+
+    # `statement_timeout` does not apply while a commit waits for the standby. A request to cancel
+    # can get lost, so it is repeated.
+    def cancel_when_late() -> None:
+        while not is_done.wait(seconds):
+            with suppress(*TRANSIENT_ERRORS):
+                connection.cancel()
+
+    threading.Thread(target=cancel_when_late, daemon=True).start()
     try:
         cursor.execute(MARKER)
     finally:
-        timer.cancel()
+        is_done.set()
     # A commit whose wait is cancelled succeeds with a warning.
     if connection.notices:
         raise Failure("no standby confirms commits: see muster postgres status")
