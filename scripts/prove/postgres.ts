@@ -18,6 +18,7 @@ import { assert, assertEquals } from "@std/assert";
 import { parseArgs } from "@std/cli/parse-args";
 import { mainOf } from "../../tests/support/release.ts";
 import { NetworkLab } from "./support/network_lab.ts";
+import { ARCHIVE } from "./postgres/archive.ts";
 import { DatabaseLab, type Scenario } from "./postgres/database_lab.ts";
 import { FAULTS, withoutSynchronousMode } from "./postgres/faults.ts";
 import { HEALTH, upgrade } from "./postgres/health.ts";
@@ -28,6 +29,7 @@ const CONTROL = "without-synchronous-mode";
 const SCENARIOS: Record<string, Scenario> = {
   upgrade,
   ...HEALTH,
+  ...ARCHIVE,
   ...LOADING,
   ...OPERATIONS,
   ...FAULTS,
@@ -71,7 +73,7 @@ console.log("Passed");
 
 /** All scenarios but `upgrade`, unless `--faults` or `--operations` selects one group. */
 function defaultNames(): string[] {
-  const operations = Object.keys({ ...HEALTH, ...LOADING, ...OPERATIONS });
+  const operations = Object.keys({ ...HEALTH, ...ARCHIVE, ...LOADING, ...OPERATIONS });
   const faults = [...Object.keys(FAULTS), CONTROL];
   if (flags["faults"] && !flags["operations"]) return faults;
   if (flags["operations"] && !flags["faults"]) return operations;
