@@ -2,39 +2,20 @@
  * Shared by the `muster postgres` commands: finds a database among the deployed applications, and
  * runs its administration script, `lib/hosting/postgres/admin.py`, on a member.
  */
-import { isPostgresRelease, primaryOf } from "../../hosting/apps/copies/mod.ts";
+import { primaryOf } from "../../hosting/apps/copies/mod.ts";
 import {
-  type AppView,
   type CopyView,
   EXEC_SERVICE,
   type ExecOutput,
   type ExecResult,
-  type ReplicationView,
-  type VolumeView,
 } from "../../hosting/apps/protocol/mod.ts";
 import { ClusterError, type Millis } from "../../base/core/mod.ts";
 import { openStream, type Stream, type StreamLimits } from "../../base/streams/mod.ts";
 import type { AppSession } from "../commands/apps/mod.ts";
+import { type Database, databaseIn } from "../programs/database_servers.ts";
 import { PYTHON } from "../../hosting/postgres/mod.ts";
 
-/** An application that `muster postgres create` has deployed. */
-export interface Database {
-  readonly view: AppView;
-  readonly volume: VolumeView;
-  readonly replication: ReplicationView;
-  /** Where clients reach the primary. */
-  readonly port: number;
-}
-
-/** Returns the application as a database, or `undefined` if it is not one. */
-export function databaseIn(view: AppView): Database | undefined {
-  // `muster postgres` marks the releases that it deploys by their message.
-  const message = view.releases.find(({ number }) => number === view.live)?.message;
-  const volume = view.volumes?.find(({ name }) => name === "data");
-  const port = view.privatePorts?.[0]?.port;
-  if (!isPostgresRelease(message ?? "") || !volume?.replication || !port) return undefined;
-  return { view, volume, replication: volume.replication, port };
-}
+export { type Database, databaseIn };
 
 /** Fetches the database named `app`. Throws if that application is not a database. */
 export async function findDatabase(session: AppSession, app: string): Promise<Database> {

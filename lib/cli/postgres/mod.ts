@@ -17,9 +17,8 @@
  * | loading a database, and asking first        | `load.ts`, `confirm.ts`              |
  * | `set`                                       | `set.ts`                             |
  * | `restore`                                   | `restore.ts`                         |
- * | what other restores say about databases     | `rewind_notes.ts`                    |
+ * | the flags that most commands share          | `flags.ts`                           |
  *
  * @module
  */
 export { postgresCommand } from "./command.ts";
-export { rewindWarning, sayLatest } from "./rewind_notes.ts";

@@ -12,9 +12,9 @@ import { AppSession } from "../commands/apps/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { POSTGRES_COMMAND_MS } from "../limits.ts";
+import { archiveIn, backupStatus } from "../programs/database_servers.ts";
 import { findDatabase } from "./database.ts";
 import { LOAD_FLAGS, prepareLoad, runLoad } from "./load.ts";
-import { archiveIn, backupStatus } from "./status_report.ts";
 
 /** What `replay/main.py` prints. */
 interface Replayed {

@@ -22,6 +22,7 @@
  * | `muster exec`                                   | `exec_command.ts`    |
  * | `muster maintenance`                            | `maintenance.ts`     |
  * | `muster resume`                                 | `resume.ts`          |
+ * | what restores say about database servers        | `database_notes.ts`  |
  * | `muster tunnel`                                 | `tunnel_command.ts`  |
  * | `muster volume`                                 | `volume_command.ts`  |
  * | waiting for a volume's programs                 | `volume_programs.ts` |

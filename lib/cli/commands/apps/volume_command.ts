@@ -17,6 +17,7 @@ import { jsonLine, paletteFor, sanitize } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
 import { previousCopiesOf, volumesText } from "./app_text.ts";
 import { awaitCopies } from "./copies.ts";
+import { rewindWarning } from "./database_notes.ts";
 import { MOVE_CHECK_MS, PROMOTION_SETTLE_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
 import { awaitPrograms, type VolumeRun } from "./volume_programs.ts";
 
@@ -317,7 +318,6 @@ async function checkMasterKeepsCopies(
 
 /** Prints which databases a restore of this volume rewinds, if any, and returns that warning. */
 async function warnOfDatabases(args: ParsedArguments, context: CommandContext): Promise<string[]> {
-  const { rewindWarning } = await import("../../postgres/mod.ts");
   const { app, volume } = volumeOf(args);
   await using session = await AppSession.open(args, context);
   const warning = await rewindWarning(session, app, volume);

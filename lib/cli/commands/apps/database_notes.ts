@@ -1,9 +1,8 @@
 /** What `muster volume restore` and `muster resume` say about database servers. */
-import type { AppView } from "../../hosting/apps/protocol/mod.ts";
-import type { AppSession } from "../commands/apps/mod.ts";
-import { POSTGRES_STATUS_MS } from "../limits.ts";
-import { databaseIn } from "./database.ts";
-import { archiveIn, backupStatus, usageOf } from "./status_report.ts";
+import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
+import { POSTGRES_STATUS_MS } from "../../limits.ts";
+import { archiveIn, backupStatus, databaseIn, usageOf } from "../../programs/database_servers.ts";
+import type { AppSession } from "./app_session.ts";
 
 /**
  * Lists the databases that a restore of a volume rewinds. Returns `undefined` unless it is a

@@ -1,0 +1,90 @@
+/** Recognizes the servers of `muster postgres`, and asks for their databases and archives. */
+import { ClusterError, type Millis } from "../../base/core/mod.ts";
+import { isPostgresRelease, primaryOf } from "../../hosting/apps/copies/mod.ts";
+import {
+  type AppView,
+  DATABASE_USAGE_SERVICE,
+  type ReplicationView,
+  type ServerUsage,
+  type VolumeView,
+} from "../../hosting/apps/protocol/mod.ts";
+import {
+  type ArchiveView,
+  BACKUPS_SERVICE,
+  type BackupStatus,
+} from "../../hosting/backups/protocol/mod.ts";
+import type { FailoverClient } from "../../messaging/client/mod.ts";
+
+/** What these requests need of a client. */
+export type Caller = Pick<FailoverClient, "call" | "askMaster">;
+
+/** An application that `muster postgres create` has deployed. */
+export interface Database {
+  readonly view: AppView;
+  readonly volume: VolumeView;
+  readonly replication: ReplicationView;
+  /** Where clients reach the primary. */
+  readonly port: number;
+}
+
+/** Returns the application as a database, or `undefined` if it is not one. */
+export function databaseIn(view: AppView): Database | undefined {
+  // `muster postgres` marks the releases that it deploys by their message.
+  const message = view.releases.find(({ number }) => number === view.live)?.message;
+  const volume = view.volumes?.find(({ name }) => name === "data");
+  const port = view.privatePorts?.[0]?.port;
+  if (!isPostgresRelease(message ?? "") || !volume?.replication || !port) return undefined;
+  return { view, volume, replication: volume.replication, port };
+}
+
+/** The status of the backups, or the error that has prevented it. */
+export function backupStatus(
+  client: Caller,
+  timeoutMs: Millis,
+): Promise<BackupStatus | ClusterError> {
+  return client.askMaster(BACKUPS_SERVICE, { op: "status" }, { timeoutMs })
+    .then((status) => status as unknown as BackupStatus, (error) => ClusterError.from(error));
+}
+
+/** A server's databases and queries, or a note on why they are unknown. */
+export async function usageOf(
+  client: Caller,
+  { view: { name: app }, replication }: Database,
+  timeoutMs: Millis,
+): Promise<{ usage: ServerUsage | null; notes: string[] }> {
+  const missing = (reason: string) => ({
+    usage: null,
+    notes: [`Cannot list its databases: ${reason}`],
+  });
+  const member = primaryOf(replication.copies)?.member;
+  if (member === undefined) return missing("there is no primary");
+  const call = { service: DATABASE_USAGE_SERVICE, node: member.id, timeoutMs };
+  try {
+    const usage = await client.call({ ...call, body: { app, text: true } }).catch((error) => {
+      if (ClusterError.from(error).code !== "FORBIDDEN") throw error;
+      return client.call({ ...call, body: { app } });
+    });
+    return { usage: usage as unknown as ServerUsage, notes: [] };
+  } catch (error) {
+    const { code, message } = ClusterError.from(error);
+    if (code === "UNKNOWN_SERVICE") return missing("a member's version is too old: upgrade it");
+    if (code === "TIMEOUT") return missing(`${member.name} did not answer in time (--timeout)`);
+    return missing(message);
+  }
+}
+
+/** A server's archive, or a note on why it has none. */
+export function archiveIn(
+  status: BackupStatus | ClusterError,
+  name: string,
+): { archive: ArchiveView | null; notes: string[] } {
+  if (status instanceof ClusterError) {
+    return { archive: null, notes: [`Cannot tell which times can be restored: ${status.message}`] };
+  }
+  const archive = status.archives?.find(({ app }) => app === name);
+  if (archive !== undefined) return { archive, notes: [] };
+  const advice = status.settings === null
+    ? "backups are off (muster backups setup)"
+    : `it has no archive (muster postgres update ${name})`;
+  return { archive: null, notes: [`No point in time can be restored: ${advice}`] };
+}
