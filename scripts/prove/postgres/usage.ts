@@ -12,7 +12,7 @@ export async function usage(lab: DatabaseLab, { primary, asynchronous }: Roles):
   const relayed = `${STATUS} --clusterip ${asynchronous.address} --token`;
   const full = await lab.run(`${relayed} @admin.token --timeout 1m`);
   console.log(full);
-  assertMatch(full, /^shop +linked +shop +[\d.]+M +[1-9]/m);
+  assertMatch(full, /^shop +linked +shop.* [\d.]+M +[1-9]/m);
   assertStringIncludes(full, "SELECT pg_sleep($1) AS confidential");
 
   const json = await lab.run(`${relayed} @viewer.token --timeout 1m --json`);

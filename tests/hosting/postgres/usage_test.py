@@ -58,8 +58,11 @@ class UsageTest(unittest.TestCase):
         )
         self.assertGreater(usage["databases"][0]["bytes"], 1 << 20)
 
-    def test_2_adds_up_roles_and_skips_databases_that_are_not_in_use(self) -> None:
-        for url in (urls["shop"], "postgres:///shop", "postgres:///old", PRIMARY):
+    def test_2_adds_up_roles_and_skips_the_superuser_and_replaced_databases(self) -> None:
+        counted = [urls["shop"], f"{urls['shop']}&user=reader&password=reader"]
+        skipped = ["postgres:///shop", f"{urls['shop']}&dbname=old"]
+        sql(PRIMARY, "CREATE ROLE reader LOGIN PASSWORD 'reader' IN ROLE shop")
+        for url in counted + skipped:
             sql(url, f"SELECT upper('private') /* {'x' * 5000} */, 1")
         [query] = [each for each in report()["queries"] if "upper" in each["text"]]
         self.assertEqual((query["database"], query["calls"], len(query["text"])), ("shop", 2, 2000))

@@ -9,15 +9,15 @@ from layout import Failure
 LISTED_QUERIES = 10
 TEXT_CHARACTERS = 2_000
 
-# The extension counts each role separately, and an application can have several. Roles that no
-# longer exist are left out, such as the temporary one that has loaded a dump.
+# The extension counts each role separately, and an application can have several. Muster's own
+# queries are left out: those of the superuser, and of the dropped roles that have loaded dumps.
 SLOWEST_QUERY = """
 SELECT datname, queryid::text, sum(calls)::bigint, sum(total_exec_time), max(max_exec_time),
   coalesce(min(left(query, %(characters)s)), '')
 FROM {schema}.pg_stat_statements(true)
   JOIN pg_database ON pg_database.oid = dbid
   JOIN pg_roles ON pg_roles.oid = userid
-WHERE dbid = ANY(%(databases)s::oid[]) AND toplevel AND calls > 0
+WHERE dbid = ANY(%(databases)s::oid[]) AND toplevel AND calls > 0 AND rolname <> current_user
 GROUP BY datname, queryid ORDER BY sum(total_exec_time) DESC LIMIT %(count)s
 """
 FIELDS = ("database", "id", "calls", "totalMs", "maxMs", "text")
