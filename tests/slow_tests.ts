@@ -65,6 +65,7 @@ export const SLOW_TESTS: readonly string[] = [
   "hosting/apps/volume_recovery_test.ts",
   "hosting/apps/volume_users_test.ts",
   "hosting/apps/volumes_test.ts",
+  "hosting/backups/archive_test.ts",
   "hosting/backups/processes_test.ts",
   "hosting/backups/repository_faults_test.ts",
   "hosting/backups/runs_test.ts",

@@ -154,6 +154,22 @@ groups:
         annotations:
           summary: "Old backups of {{ $labels.job }} cannot be deleted, so the repository keeps growing"
           description: "`muster status` says why"
+      - alert: MusterArchiveStale
+        expr: "max by (job, app, volume) (max_over_time(muster_volume_archive_lag_seconds[1m])) > 600"
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The archive of {{ $labels.app }}/{{ $labels.volume }} has not advanced for {{ $value | humanizeDuration }}"
+          description: "`muster status` says why"
+      - alert: MusterArchiveGap
+        expr: "max by (job, app, volume) (max_over_time(muster_volume_archive_gap[1m])) == 1"
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Some recent times of {{ $labels.app }}/{{ $labels.volume }} cannot be restored"
+          description: "`muster status` says which. Check the repository, and the free space of the volume"
       - alert: MusterCronFailed
         expr: "muster_cron_failed == 1"
         for: 1m

@@ -154,6 +154,8 @@ Deno.test("an archive stops growing, and its end outlasts any outage", () => {
   repository.expire(9_000);
   const periods = repository.histories.flatMap(periodsOf);
   assertEquals(periods, [{ from: 299 * HOUR_MS, to: 300 * HOUR_MS }]);
+  const backedUp = new Set([VOLUME.part]);
+  assertEquals(planArchiveExpiry(repository.histories, 9_000 * HOUR_MS, backedUp).bases.size, 0);
 });
 
 Deno.test("a copy may delete only what it has stored itself, once an hour", () => {

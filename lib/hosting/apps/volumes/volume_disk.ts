@@ -371,6 +371,10 @@ export class VolumeDisk {
 
   /** Starts to delete what an earlier process has left unfinished. */
   async cleanUp(): Promise<void> {
+    // A former primary makes no further backup, which would clear its scratch directory.
+    for (const place of await this.list().catch(() => [])) {
+      await this.#abandonScratch(place).catch(() => {});
+    }
     const temporaries = `${this.#root}/.muster-tmp`;
     for (const name of await this.files.list(temporaries).catch(() => [])) {
       this.#removeLater(`${temporaries}/${name}`);
@@ -380,6 +384,11 @@ export class VolumeDisk {
   /** Waits for the deletions in progress. */
   async stop(): Promise<void> {
     await this.#removals;
+  }
+
+  async #abandonScratch(place: VolumePlace): Promise<void> {
+    const path = `${this.homeOf(place)}/copies`;
+    if (this.files.info(path) !== undefined) await this.files.rename(path, await this.#temporary());
   }
 
   /** The next start tries again if it fails. */

@@ -15,6 +15,7 @@ import {
   type ArchiveExpiry,
   archiveHistories,
   type Expiry,
+  isFault,
   type Listing,
   MANIFEST_FILE,
   planArchiveExpiry,
@@ -52,7 +53,11 @@ export function expiryOf(
 function archiveExpiryOf(dependencies: BackupsDependencies, listing: Listing): ArchiveExpiry {
   const { cluster, table } = dependencies;
   const keepMs = table.copy.record.settings?.keepArchiveMs ?? KEEP_ARCHIVE_MS;
-  return planArchiveExpiry(archiveHistories(listing, [cluster]), wallTime(dependencies) - keepMs);
+  const since = wallTime(dependencies) - keepMs;
+  const backedUp = runsOf(listing.snapshots)
+    .filter((run) => run.cluster === cluster && run.startedAt >= since)
+    .flatMap(({ parts }) => [...parts.keys()]);
+  return planArchiveExpiry(archiveHistories(listing, [cluster]), since, new Set(backedUp));
 }
 
 /** Deletes the archives' expired snapshots, if runs are too rare to do that, or fail. */
@@ -100,8 +105,10 @@ export async function prune(
       if (repacks) prunedAt = now;
     }
     pruneError = null;
+    dependencies.archives.noteDeletion({ wasLocked: false });
   } catch (error) {
-    if (!task.signal.aborted) pruneError = reasonOf(error);
+    dependencies.archives.noteDeletion({ wasLocked: isFault(error, "locked") });
+    if (!task.signal.aborted && !dependencies.archives.isLockExpected) pruneError = reasonOf(error);
   }
   await write(dependencies, { prunedAt, pruneError });
   return pruneError;

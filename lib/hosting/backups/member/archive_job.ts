@@ -89,6 +89,7 @@ export class ArchiveJob {
     if (code !== 0) {
       throw new Error(`its flush command exited with status ${code}${said && ": "}${said}`);
     }
+    // A short secret can occur in a file's name, so only the reason for `off` is masked.
     return printed.includes('"files"') ? printed : masker.mask(printed);
   }
 

@@ -13,22 +13,24 @@ export interface ArchiveExpiry {
 }
 
 /**
- * Keeps every time from `since` on restorable. The end of a volume's last period stays at any age,
- * since no backup has those writes.
+ * Keeps every time from `since` on restorable. A volume without a backup since then also keeps the
+ * end of its last period, which may be the only copy of those writes.
  *
  * @param histories those of one cluster, oldest first.
+ * @param backedUp the parts that have a backup from `since` or later.
  */
 export function planArchiveExpiry(
   histories: readonly ArchiveHistory[],
   since: number,
+  backedUp: ReadonlySet<string> = new Set(),
 ): ArchiveExpiry {
   const needed = new Set<string>();
   const bases = new Set<string>();
-  for (const ofVolume of Map.groupBy(histories, ({ part }) => part).values()) {
+  for (const [part, ofVolume] of Map.groupBy(histories, ({ part }) => part)) {
     const chains = ofVolume.flatMap(chainsOf);
     const lastPeriod = chains.findLast((chain) => chain.bases.length > 0);
     for (const chain of chains) {
-      const start = keptFrom(chain, since, chain === lastPeriod);
+      const start = keptFrom(chain, since, chain === lastPeriod && !backedUp.has(part));
       if (start === undefined) continue;
       // The span that reaches furthest may not know its time.
       const latest = chain.spans.filter(({ time }) => time === chain.time).slice(-1);
@@ -41,12 +43,12 @@ export function planArchiveExpiry(
 }
 
 /** The position after which a chain is kept, or `undefined` if all of it has expired. */
-function keptFrom(chain: Chain, since: number, isLastPeriod: boolean): string | undefined {
+function keptFrom(chain: Chain, since: number, isPinned: boolean): string | undefined {
   const recent = chain.spans.find(({ snapshot }) => snapshot.storedAt >= since);
   const [first] = keptBases(chain, since);
   // A chain without a base can still get one, or another copy can fill the gap before it.
   if (first === undefined) return recent?.after;
-  return recent !== undefined || chain.time >= since || isLastPeriod ? first.after : undefined;
+  return recent !== undefined || chain.time >= since || isPinned ? first.after : undefined;
 }
 
 /**

@@ -4,7 +4,7 @@
  *
  *     every snapshot   muster-1  cluster=ID  run=NUMBER  part=PART
  *     release:APP      bytes=SIZE  files=HASH  kept=HASH…  checked=1, by which later runs reuse it
- *     volume:APP/NAME  bytes=SIZE  volume=ID  epoch=EPOCH  release=NUMBER
+ *     volume:APP/NAME  bytes=SIZE  volume=ID  epoch=EPOCH  restored=UNIX_MS  release=NUMBER
  *     manifest         started=UNIX_MS  has=PART@SNAPSHOT…  missed=PART…  [interim=1 | trimmed=1]
  *
  * Until the next deletion, a run can have several manifests, of which one counts.

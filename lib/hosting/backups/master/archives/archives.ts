@@ -1,6 +1,11 @@
 import { flushCommandOf } from "../../../apps/config/mod.ts";
 import { type Clock, type Millis, Semaphore, sleep } from "../../../../base/core/mod.ts";
-import { ARCHIVE_BATCH_MS, FLUSH_WAIT_MS, REDUNDANT_SNAPSHOTS } from "../../limits.ts";
+import {
+  ARCHIVE_BATCH_MS,
+  FLUSH_WAIT_MS,
+  REDUNDANT_SNAPSHOTS,
+  REPOSITORY_LOCK_MS,
+} from "../../limits.ts";
 import type { SavedArchive } from "../../member/mod.ts";
 import {
   ARCHIVE_TAG,
@@ -35,6 +40,8 @@ export class Archives {
   readonly #entries = new Map<string, Entry>();
   readonly #running = new Set<Promise<unknown>>();
   #nextCleanupAt: Millis = -Infinity;
+  /** Since when all deletions have found the repository locked. */
+  #lockedSince: Millis | undefined;
 
   constructor(dependencies: Omit<BackupsDependencies, "archives">) {
     this.#dependencies = { ...dependencies, archives: this };
@@ -46,6 +53,20 @@ export class Archives {
     return this.#updateEntries().map(({ recorded: { app, name }, tracker }) =>
       tracker.state(app, name, this.#clock.now(), wallTime(this.#dependencies))
     );
+  }
+
+  /**
+   * Whether the last deletion met a lock that is no problem yet. A primary that is lost while it
+   * stores its archive leaves one, which takes half an hour to become stale.
+   */
+  get isLockExpected(): boolean {
+    if (this.#entries.size === 0 || this.#lockedSince === undefined) return false;
+    return this.#clock.now() - this.#lockedSince < REPOSITORY_LOCK_MS;
+  }
+
+  /** Notes how a deletion has ended. */
+  noteDeletion({ wasLocked }: { wasLocked: boolean }): void {
+    this.#lockedSince = wasLocked ? this.#lockedSince ?? this.#clock.now() : undefined;
   }
 
   /** Starts to store the archives that are due. */
