@@ -175,8 +175,8 @@ async function follow({ session, context, app }: Load, script: AdminScript): Pro
     reason = ClusterError.from(error).message;
   }
   if (loaded !== undefined) return loaded;
-  const message = `${reason}. The load took effect either completely or not at all: if it did, ` +
-    `muster postgres status ${app} lists the new or the replaced database`;
+  const message = `${reason}. If the load has finished, muster postgres status ${app} lists the ` +
+    "new or the replaced database";
   throw ClusterError.from({ code: "FAILED", message, ...OUTCOME_UNKNOWN });
 }
 

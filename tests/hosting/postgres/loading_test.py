@@ -35,7 +35,12 @@ UNION SELECT rolname FROM pg_roles WHERE rolname ~ '^muster'
 
 
 def setUpModule() -> None:
-    start(wal_level="logical", max_connections="30", max_locks_per_transaction="32")
+    start(
+        shared_preload_libraries="pg_stat_statements",
+        wal_level="logical",
+        max_connections="30",
+        max_locks_per_transaction="32",
+    )
 
 
 def dump_of(script: str) -> bytes:
@@ -301,6 +306,7 @@ class Targets(Case):
         load(self.app, self.dump)
         self.expect("new")
         self.assertRaisesRegex(Failure, "postgres link db nobody", load, "nobody", self.dump)
+        self.assertRaisesRegex(Failure, "--also cache", load, f"{self.app}_cache", self.dump)
         self.assertRaisesRegex(Failure, "superuser", load, "source", self.dump)
 
     def test_the_locale_is_kept(self) -> None:

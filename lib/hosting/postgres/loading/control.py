@@ -20,6 +20,8 @@ SETTINGS = {
     "role": "none",
     "synchronous_commit": "on",
     "client_min_messages": "warning",
+    # Otherwise `muster postgres status` would list these queries among the application's.
+    "pg_stat_statements.track": "none",
     # Without this, a killed script's statement would run on, and keep its locks.
     "client_connection_check_interval": "1s",
 }

@@ -117,10 +117,18 @@ def _check_owner(control: Any, plan: Plan) -> None:
     statement = "SELECT rolsuper FROM pg_roles WHERE rolname = %s AND rolname !~ '^pg_'"
     found = column(control, statement, plan.owner)
     if not found:
-        command = f"muster postgres link {plan.server} {plan.owner}"
+        command = f"muster postgres link {plan.server} {_link_arguments(control, plan.owner)}"
         raise Failure(f"{plan.server} has no database {plan.owner}: to create it, run {command}")
     if found == [True]:
         raise Failure("its owner is a superuser, whose rights a dump's functions would get")
+
+
+def _link_arguments(control: Any, name: str) -> str:
+    """The arguments of the `link` that creates a database, which may be a further one."""
+    for each in reversed(catalog.databases(control)):
+        if each.kind == "linked" and name.startswith(f"{each.name}_"):
+            return f"{each.name} --also {name[len(each.name) + 1 :]}"
+    return name
 
 
 def _check_unused(control: Any, name: str) -> None:

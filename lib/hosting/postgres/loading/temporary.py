@@ -23,7 +23,7 @@ from loading.control import SETTINGS, column, lock_database, quote, session_in, 
 
 # Neither an application's name nor the value of `--as` can contain a dot.
 PREFIX = "muster.loading_"
-SUPERUSER_SETTINGS = ("session_preload_libraries", "temp_file_limit")
+SUPERUSER_SETTINGS = ("pg_stat_statements.track", "session_preload_libraries", "temp_file_limit")
 
 
 @dataclass(frozen=True)
