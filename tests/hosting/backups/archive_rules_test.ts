@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { randomBelow, SeededRandom, shuffle } from "../../../lib/base/core/mod.ts";
 import { SLOWING_SNAPSHOTS } from "../../../lib/hosting/backups/limits.ts";
-import { DeletionGate } from "../../../lib/hosting/backups/master/archives/deletion_gate.ts";
+import { DeletionGate } from "../../../lib/hosting/backups/master/deletion_gate.ts";
 import { ArchiveTracker } from "../../../lib/hosting/backups/master/archives/tracker.ts";
 import { parseFlushReport } from "../../../lib/hosting/backups/member/archive_reports.ts";
 import {

@@ -23,7 +23,7 @@ type Work = (task: FollowedTask) => Promise<object>;
 
 /** Follows the schedule and serves operators, while this node is the master. */
 export class BackupMaster {
-  readonly #dependencies: BackupsDependencies;
+  readonly #dependencies: BackupsDependencies & { readonly archives: Archives };
   readonly #tasks: Tasks;
   readonly #recovery: Recovery;
 

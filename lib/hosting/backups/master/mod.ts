@@ -19,6 +19,8 @@
  * | storing archives every minute             | `archives/`        |
  * | replaying an archive                      | `replay.ts`        |
  * | the history that a time refers to         | `replay_choice.ts` |
+ * | what tasks need from that                 | `archiving.ts`     |
+ * | taking turns with deletions               | `deletion_gate.ts` |
  *
  * @module
  */

@@ -11,7 +11,7 @@ import { LOCK_RETRY_MS, PROGRESS_MS, REPOSITORY_LOCK_MS } from "../limits.ts";
 import type { Job, Jobs } from "../member/mod.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
 import { isFault, Restic, type ResticHost } from "../repository/mod.ts";
-import type { Archives } from "./archives/mod.ts";
+import type { Archiving } from "./archiving.ts";
 import type { Task } from "./tasks.ts";
 
 /** What the master works with. */
@@ -24,7 +24,7 @@ export interface BackupsDependencies extends BackupsParts {
   readonly over: AbortSignal;
   /** The ids of the volumes that a run is storing now, and since when. */
   readonly saving: Map<string, number>;
-  readonly archives: Archives;
+  readonly archives: Archiving;
   host(): Promise<ResticHost>;
 }
 

@@ -17,7 +17,8 @@ import {
 } from "../../repository/mod.ts";
 import { type ArchiveState, type RecordedVolume, volumesOf } from "../../status.ts";
 import { type BackupsDependencies, Session, storedRepository, wallTime } from "../session.ts";
-import { DeletionGate } from "./deletion_gate.ts";
+import type { Archiving } from "../archiving.ts";
+import { DeletionGate } from "../deletion_gate.ts";
 import { historiesOf, historyFields, isCurrentHistory } from "./histories.ts";
 import { ArchiveTracker, type Outcome, type Source } from "./tracker.ts";
 
@@ -32,8 +33,7 @@ interface Entry {
 }
 
 /** One master's work on archives. Each volume has its own schedule, so none delays another. */
-export class Archives {
-  /** Every deletion in the repository must pass this. */
+export class Archives implements Archiving {
   readonly gate: DeletionGate = new DeletionGate();
   readonly #dependencies: BackupsDependencies;
   readonly #clock: Clock;
@@ -55,16 +55,11 @@ export class Archives {
     );
   }
 
-  /**
-   * Whether the last deletion met a lock that is no problem yet. A primary that is lost while it
-   * stores its archive leaves one, which takes half an hour to become stale.
-   */
   get isLockExpected(): boolean {
     if (this.#entries.size === 0 || this.#lockedSince === undefined) return false;
     return this.#clock.now() - this.#lockedSince < REPOSITORY_LOCK_MS;
   }
 
-  /** Notes how a deletion has ended. */
   noteDeletion({ wasLocked }: { wasLocked: boolean }): void {
     this.#lockedSince = wasLocked ? this.#lockedSince ?? this.#clock.now() : undefined;
   }
@@ -77,11 +72,6 @@ export class Archives {
     }
   }
 
-  /**
-   * Stores a volume's archive now, if it has one and the cluster is not held.
-   *
-   * @returns the reason if that has failed, or is taking long. It rejects only if `signal` aborts.
-   */
   async flush(app: string, volume: string, signal: AbortSignal): Promise<string | undefined> {
     const entry = this.#updateEntries()
       .find(({ recorded }) => recorded.app === app && recorded.name === volume);
@@ -93,12 +83,10 @@ export class Archives {
     return ended.signal.aborted ? (await attempt).failure : "it is still being stored";
   }
 
-  /** Like `flush`, for all volumes. */
   async flushAll(signal: AbortSignal): Promise<void> {
     await Promise.all(this.states.map(({ app, volume }) => this.flush(app, volume, signal)));
   }
 
-  /** Updates the status after a deletion. If that fails, the next attempt makes up for it. */
   async refresh(restic: Restic): Promise<void> {
     if (this.#entries.size === 0) return;
     const listing = await restic.listing().catch(() => undefined);

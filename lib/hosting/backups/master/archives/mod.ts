@@ -6,7 +6,6 @@
  * |----------------------------------------------|--------------------|
  * | storing archives, and listing the repository | `archives.ts`      |
  * | one volume's schedule and problems           | `tracker.ts`       |
- * | taking turns with deletions                  | `deletion_gate.ts` |
  * | which histories belong to a volume           | `histories.ts`     |
  *
  * @module

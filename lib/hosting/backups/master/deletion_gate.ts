@@ -1,4 +1,4 @@
-import { onAbort } from "../../../../base/core/mod.ts";
+import { onAbort } from "../../../base/core/mod.ts";
 
 /**
  * Keeps deletions apart from the work that runs beside the master's tasks. restic deletes under an
