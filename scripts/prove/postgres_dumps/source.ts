@@ -40,7 +40,8 @@ export async function dumpAfter(
     trap '${control} stop' EXIT
     createdb -h 127.0.0.1 -U u4f2 d9c1
     ${commands}
-    psql $DATABASE_URL -c 'CREATE ROLE analyst; GRANT SELECT ON ALL TABLES IN SCHEMA public TO analyst'
+    psql $DATABASE_URL -c 'CREATE ROLE analyst'
+    psql $DATABASE_URL -c 'GRANT SELECT ON ALL TABLES IN SCHEMA public TO analyst'
     pg_dump --format custom --file ${dump} $DATABASE_URL`);
   return dump;
 }
