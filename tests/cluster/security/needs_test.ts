@@ -49,6 +49,7 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
   ],
   "muster.images": ["pull", "resolve", "architecture"]
     .map((op) => ({ op, member: "n", plan: { application: {} } })),
+  "muster.database-usage": [{ app: "a" }, { app: "a", text: true }],
   "muster.logs": [{ app: "a", after: 0 }],
   "muster.tx": [{ op: "begin" }, { op: "list" }],
   "muster.kv": [
