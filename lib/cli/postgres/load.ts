@@ -5,7 +5,7 @@
 import { base64Pieces } from "../../hosting/apps/protocol/mod.ts";
 import { ClusterError, type JsonObject, OUTCOME_UNKNOWN } from "../../base/core/mod.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";
-import type { Flag, ParsedArguments } from "../arguments/flags.ts";
+import { type Flag, hasFlag, type ParsedArguments } from "../arguments/flags.ts";
 import type { AppSession } from "../commands/apps/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
@@ -180,14 +180,14 @@ async function follow({ session, context, app }: Load, script: AdminScript): Pro
   throw ClusterError.from({ code: "FAILED", message, ...OUTCOME_UNKNOWN });
 }
 
-function report({ session, app }: Load, { database, replaced, tables, bytes }: Loaded): void {
+function report({ session, args, app }: Load, { database, replaced, tables, bytes }: Loaded): void {
+  const login = hasFlag(args, "context") ? ` --context ${args.text("context")}` : "";
+  const suggest = (purpose: string, command: string): void =>
+    session.say(`To ${purpose}, run muster postgres ${command}${login}`);
   const contents = `${tables} ${tables === 1 ? "table" : "tables"}, ${formatBytes(bytes)}`;
   session.say(`Loaded ${database} in ${app}: ${contents}`);
-  if (replaced === null) {
-    session.say(`To query it, run muster postgres shell ${app} ${database}`);
-    return;
-  }
+  if (replaced === null) return suggest("query it", `shell ${app} ${database}`);
   session.say(`The previous database is kept as ${replaced}`);
-  session.say(`To undo this, run muster postgres copy ${app} ${replaced} ${database}`);
-  session.say(`To free its space, run muster postgres drop ${app} ${replaced}`);
+  suggest("undo this", `copy ${app} ${replaced} ${database}`);
+  suggest("free its space", `drop ${app} ${replaced}`);
 }
