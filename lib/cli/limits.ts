@@ -85,6 +85,12 @@ export const TASK_POLL_MS = 1_000;
 export const REPOSITORY_ACCESS_BYTES = 262_144;
 /** Milliseconds that a database's status waits for its details, since the primary may be down. */
 export const POSTGRES_STATUS_MS = 5_000;
+/**
+ * Milliseconds that a command waits for copies to report to a new master, which takes about 1 s.
+ */
+export const COPY_REPORTS_MS = 3_000;
+/** Milliseconds between its checks: each makes the master ask all members. */
+export const COPY_REPORTS_CHECK_MS = 250;
 /** Milliseconds for a link, which may have to wait for a checkpoint. */
 export const POSTGRES_COMMAND_MS = 120_000;
 /** Milliseconds for a switchover: its script waits for five minutes, and then the copies return. */

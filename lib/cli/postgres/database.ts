@@ -12,14 +12,15 @@ import {
 import { ClusterError, type Millis } from "../../base/core/mod.ts";
 import { openStream, type Stream, type StreamLimits } from "../../base/streams/mod.ts";
 import type { AppSession } from "../commands/apps/mod.ts";
-import { type Database, databaseIn } from "../programs/database_servers.ts";
+import { type Database, databaseIn, onceReported } from "../programs/database_servers.ts";
 import { PYTHON } from "../../hosting/postgres/mod.ts";
 
 export { type Database, databaseIn };
 
 /** Fetches the database named `app`. Throws if that application is not a database. */
 export async function findDatabase(session: AppSession, app: string): Promise<Database> {
-  const database = databaseIn(await session.ask({ op: "show", app }));
+  const show = async () => [await session.ask({ op: "show", app })];
+  const [database] = await onceReported(session.clock, show);
   if (database !== undefined) return database;
   throw new ClusterError("BAD_REQUEST", `${app} has no live release from muster postgres create`);
 }

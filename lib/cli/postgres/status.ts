@@ -4,8 +4,9 @@ import type { Command } from "../command.ts";
 import { AppSession } from "../commands/apps/mod.ts";
 import { EXIT } from "../exit_code.ts";
 import { POSTGRES_STATUS_MS } from "../limits.ts";
+import { onceReported } from "../programs/database_servers.ts";
 import { jsonLine, paletteFor } from "../terminal/mod.ts";
-import { databaseIn, findDatabase } from "./database.ts";
+import { findDatabase } from "./database.ts";
 import { FLAGS } from "./flags.ts";
 import { gatherStatus } from "./status_report.ts";
 import { statusText } from "./status_text.ts";
@@ -25,7 +26,7 @@ export const statusCommand: Command = {
     const [name] = args.positionals;
     await using session = await AppSession.open(args, context);
     const found = name === undefined
-      ? (await session.ask({ op: "list" })).apps.flatMap((view) => databaseIn(view) ?? [])
+      ? await onceReported(session.clock, async () => (await session.ask({ op: "list" })).apps)
       : [await findDatabase(session, name)];
     const timeoutMs = timeoutOf(args) ?? POSTGRES_STATUS_MS;
     const databases = await gatherStatus(session.client, found, timeoutMs);

@@ -1,5 +1,5 @@
 /** Recognizes the servers of `muster postgres`, and asks for their databases and archives. */
-import { ClusterError, type Millis } from "../../base/core/mod.ts";
+import { type Clock, ClusterError, type Millis, sleep } from "../../base/core/mod.ts";
 import { isPostgresRelease, primaryOf } from "../../hosting/apps/copies/mod.ts";
 import {
   type AppView,
@@ -14,6 +14,7 @@ import {
   type BackupStatus,
 } from "../../hosting/backups/protocol/mod.ts";
 import type { FailoverClient } from "../../messaging/client/mod.ts";
+import { COPY_REPORTS_CHECK_MS, COPY_REPORTS_MS } from "../limits.ts";
 
 /** What these requests need of a client. */
 export type Caller = Pick<FailoverClient, "call" | "askMaster">;
@@ -35,6 +36,27 @@ export function databaseIn(view: AppView): Database | undefined {
   const port = view.privatePorts?.[0]?.port;
   if (!isPostgresRelease(message ?? "") || !volume?.replication || !port) return undefined;
   return { view, volume, replication: volume.replication, port };
+}
+
+/**
+ * The databases among the applications that `fetch` returns. A master that has just been elected
+ * knows no primary and no ready copy, so this waits a little for the members' reports.
+ */
+export async function onceReported(
+  clock: Clock,
+  fetch: () => Promise<readonly AppView[]>,
+): Promise<Database[]> {
+  let giveUpAt: Millis | undefined;
+  while (true) {
+    const databases = (await fetch()).flatMap((view) => databaseIn(view) ?? []);
+    // The first request may itself have waited for the election.
+    giveUpAt ??= clock.now() + COPY_REPORTS_MS;
+    const copies = databases.flatMap(({ replication }) => replication.copies);
+    if (!copies.some(({ isUnreported }) => isUnreported) || clock.now() >= giveUpAt) {
+      return databases;
+    }
+    await sleep(clock, COPY_REPORTS_CHECK_MS);
+  }
 }
 
 /** The status of the backups, or the error that has prevented it. */

@@ -5,6 +5,7 @@ import {
 } from "../../../hosting/apps/protocol/mod.ts";
 import { FailoverClient } from "../../../messaging/client/mod.ts";
 import {
+  type Clock,
   ClusterError,
   formatAge,
   isInDoubt,
@@ -54,6 +55,11 @@ export class AppSession extends AppClient {
     const bounds = { withinMs: timeoutOf(args) };
     const client = await FailoverClient.connect(context.ports(), membersOf(args), bounds);
     return new AppSession(client, args, context);
+  }
+
+  /** The command's clock. */
+  get clock(): Clock {
+    return this.#context.ports().clock;
   }
 
   /** Prints a line of progress, unless the output is JSON. */

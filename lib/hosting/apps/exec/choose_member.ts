@@ -1,4 +1,4 @@
-import { type Clock, ClusterError, retry } from "../../../base/core/mod.ts";
+import { type Clock, ClusterError, type Millis, sleep } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { heldError } from "../../../cluster/state/mod.ts";
 import { primaryOf } from "../copies/mod.ts";
@@ -7,26 +7,39 @@ import { COMMAND_CHECK_MS, FIRST_REPORT_MS } from "./limits.ts";
 
 /**
  * {@linkcode chooseMember}, on the view that `show` fetches. A master that has just been elected
- * knows no member's release, so this waits a little for their reports.
+ * knows no member's release and no primary, so this waits a little for their reports.
  */
-export function chooseOnceReported(
+export async function chooseOnceReported(
   clock: Clock,
   { program, self, signal }: { program?: string | undefined; self: string; signal?: AbortSignal },
   show: () => Promise<AppView>,
 ): Promise<AppMemberView> {
-  let lacksReports = false;
-  return retry(clock, async () => {
+  let giveUpAt: Millis | undefined;
+  while (true) {
     const view = await show();
-    lacksReports = view.members.some(({ state, release, problem }) =>
-      state === "behind" && release === null && problem === undefined
-    );
-    return chooseMember(view, program, self);
-  }, {
-    pauseMs: COMMAND_CHECK_MS,
-    giveUpAt: clock.now() + FIRST_REPORT_MS,
-    signals: [signal],
-    shouldRetry: (error) => lacksReports && ClusterError.from(error).code === "UNAVAILABLE",
-  });
+    // The first request may itself have waited for the election.
+    giveUpAt ??= clock.now() + FIRST_REPORT_MS;
+    if (clock.now() >= giveUpAt) return chooseMember(view, program, self);
+    try {
+      const chosen = chooseMember(view, program, self);
+      if (!mayHaveUnreportedPrimary(view)) return chosen;
+    } catch (error) {
+      if (ClusterError.from(error).code !== "UNAVAILABLE" || !lacksReports(view)) throw error;
+    }
+    await sleep(clock, COMMAND_CHECK_MS, signal);
+    signal?.throwIfAborted();
+  }
+}
+
+function lacksReports({ members }: AppView): boolean {
+  return members.some(({ state, release, problem }) =>
+    state === "behind" && release === null && problem === undefined
+  );
+}
+
+function mayHaveUnreportedPrimary({ volumes = [] }: AppView): boolean {
+  const copies = volumes.flatMap(({ replication }) => replication?.copies ?? []);
+  return primaryOf(copies) === undefined && copies.some(({ isUnreported }) => isUnreported);
 }
 
 /**
