@@ -56,9 +56,12 @@ export function runChoice(args: ParsedArguments, context: CommandContext): RunCh
   throw new UsageError(`Invalid --backup "${id}": expected an ID from muster backups list`);
 }
 
-/** Reads the value of `--at`, as Unix milliseconds. */
-export function timeOf(text: string, context: CommandContext): number {
-  const now = context.ports().clock.wallTime();
+/** Reads the value of `--at`, as Unix milliseconds. A period like `10m` counts back from `now`. */
+export function timeOf(
+  text: string,
+  context: CommandContext,
+  now: number = context.ports().clock.wallTime(),
+): number {
   try {
     // Digits such as 20260131090000 would be read as Unix milliseconds. That is centuries ahead,
     // and would select the latest backup.

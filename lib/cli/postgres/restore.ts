@@ -49,14 +49,18 @@ export const restoreCommand: Command = {
 
 async function restore(args: ParsedArguments, context: CommandContext): Promise<number> {
   const [app = "", name = ""] = args.positionals;
-  const wanted = wantedTime(args, context);
+  const { clock } = context.ports();
+  const startedAt = clock.now();
+  // This only rejects an invalid --at before connecting.
+  wantedTime(args, context, Infinity);
   await using session = await AppSession.open(args, context);
   const volume = (await findDatabase(session, app)).volume.name;
-  const { archive, notes } = archiveIn(
-    await backupStatus(session.client, POSTGRES_COMMAND_MS),
-    app,
-  );
+  const status = await backupStatus(session.client, POSTGRES_COMMAND_MS);
+  if (status instanceof ClusterError) throw status;
+  const { archive, notes } = archiveIn(status, app);
   if (archive === null) throw new ClusterError("BAD_REQUEST", notes.join(". "));
+  // Commits have the cluster's time, and this machine's clock may be wrong.
+  const wanted = wantedTime(args, context, status.now - (clock.now() - startedAt));
 
   const plan = await runTask(args, context, "plan-replay", { app, volume, at: wanted });
   const { at, history } = plan;
@@ -84,8 +88,12 @@ async function restore(args: ParsedArguments, context: CommandContext): Promise<
 }
 
 /** Reads `--at`. Returns `undefined` for `latest`. */
-function wantedTime(args: ParsedArguments, context: CommandContext): number | undefined {
+function wantedTime(
+  args: ParsedArguments,
+  context: CommandContext,
+  now: number,
+): number | undefined {
   const text = args.text("at");
   if (text === undefined) throw new UsageError("Specify the time with --at, like --at 10m");
-  return text === "latest" ? undefined : timeOf(text, context);
+  return text === "latest" ? undefined : timeOf(text, context, now);
 }
