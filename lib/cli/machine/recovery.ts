@@ -41,8 +41,8 @@ export class Recovery {
   readonly #mapping: ReadonlyMap<string, string>;
   /** Set by `plan`, unless an earlier attempt has restored the data directory. */
   #pending: { readonly first: Software; readonly plan: RestorePlan } | undefined;
-  /** What `conclude` says about the planned run's archives. */
-  #archiveNotes: readonly string[] = [];
+  /** The planned run's applications that have an archive. */
+  #archived: readonly string[] = [];
 
   private constructor(session: Session, access: RepositoryAccess) {
     const { args, context } = session;
@@ -90,7 +90,7 @@ export class Recovery {
       session.say(`  ${app}/${name} on ${member}, as of ${new Date(backedUpAt).toISOString()}`);
     }
     for (const warning of inheritance.warnings) session.warn(warning);
-    this.#archiveNotes = archiveNotes(plan);
+    this.#archived = plan.archived ?? [];
     return inheritance;
   }
 
@@ -121,8 +121,8 @@ export class Recovery {
       "A restored cluster fetches its secrets, releases and volumes, and runs nothing until it is " +
         "resumed. Its programs then have the original cluster's secrets",
     );
-    for (const note of this.#archiveNotes) session.say(note);
     const flag = Object.keys(contexts).length > 1 ? ` --context ${login}` : "";
+    for (const note of archiveNotes({ archived: this.#archived }, flag)) session.say(note);
     session.say(`To rehearse with one application, run: muster resume APP${flag}`);
     session.say(`Once the original cluster is gone, start everything: muster resume${flag}`);
   }

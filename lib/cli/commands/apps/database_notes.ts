@@ -21,15 +21,23 @@ export async function rewindWarning(
     "muster postgres restore rewinds only one";
 }
 
-/** Tells how to get the writes after a backup, for the servers among these applications. */
-export async function sayLatest(session: AppSession, apps: readonly AppView[]): Promise<void> {
+/**
+ * Tells how to get the writes after a backup, for the servers among these applications.
+ *
+ * @param login the value of `--context`. Without it, a rehearsal's restore would go to production.
+ */
+export async function sayLatest(
+  session: AppSession,
+  apps: readonly AppView[],
+  login: string | undefined,
+): Promise<void> {
   const servers = apps.filter(databaseIn).map(({ name }) => name);
   if (servers.length === 0) return;
   const status = await backupStatus(session.client, POSTGRES_STATUS_MS);
   for (const server of servers.filter((each) => archiveIn(status, each).archive !== null)) {
     session.say(
       `${server} lacks the writes after its backup. To bring them back, run for each database: ` +
-        `muster postgres restore ${server} APP --at latest`,
+        `muster postgres restore ${server} APP --at latest${login ? ` --context ${login}` : ""}`,
     );
   }
 }

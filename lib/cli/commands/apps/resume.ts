@@ -78,7 +78,7 @@ export const resumeCommand: Command = {
     const views = "apps" in before ? before.apps : [before];
     const apps = views.map(({ name }) => name);
     const problems = await untilRunning(waiting, apps);
-    await sayLatest(session, views.filter(({ isHeld }) => isHeld));
+    await sayLatest(session, views.filter(({ isHeld }) => isHeld), args.text("context"));
     if (app !== undefined) session.say("The cluster stays held until muster resume");
     if (args.isOn("json")) output.out(jsonLine({ wasHeld: true, apps, ...view, problems }));
     else if (problems.length > 0) {
