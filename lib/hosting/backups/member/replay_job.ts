@@ -1,6 +1,6 @@
 import { type Accepting, runHook } from "../../apps/agent/mod.ts";
 import { ClusterError, messageOf } from "../../../base/core/mod.ts";
-import { REPLAY_MS } from "../limits.ts";
+import { REPLAY_MS, REPLAY_SPARE_BYTES } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
 import { type OnProgress, Restic, type ResticHost } from "../repository/mod.ts";
 import type { Job, Jobs } from "./jobs.ts";
@@ -27,8 +27,13 @@ export class ReplayJob {
     const { disk, disk: { files } } = this.#member.held;
     await using scratch = await disk.scratch();
     const out = `${scratch.path}/out`;
-    const guard = { clock: this.#host.clock, files, failed: this.#failed };
-    const output = await withRoom(guard, scratch.path, 0, async () => {
+    const guard = {
+      clock: this.#host.clock,
+      files,
+      failed: this.#failed,
+      spareBytes: REPLAY_SPARE_BYTES,
+    };
+    const output = await withRoom(guard, scratch.path, job.bytes, async () => {
       await this.#fetch(job, scratch.path, progress);
       progress(-1, 0);
       await files.createDirectory(out, 0o700);

@@ -1,5 +1,5 @@
 import { type Clock, type FileSystem, sleep } from "../../../base/core/mod.ts";
-import { PROGRESS_MS } from "../limits.ts";
+import { ROOM_CHECK_MS } from "../limits.ts";
 
 /** What watches a job's disk. */
 export interface RoomGuard {
@@ -7,22 +7,26 @@ export interface RoomGuard {
   readonly files: FileSystem;
   /** Stops the job. */
   readonly failed: AbortController;
+  /** The bytes to leave free beyond the node's own headroom. None by default. */
+  readonly spareBytes?: number;
 }
 
 /** Refuses or stops work that would leave the programs and the node without disk space. */
 export async function withRoom<Value>(
-  { clock, files, failed }: RoomGuard,
+  { clock, files, failed, spareBytes = 0 }: RoomGuard,
   directory: string,
   bytes: number,
   work: () => Promise<Value>,
 ): Promise<Value> {
   const room = () => files.room(directory) ?? Infinity;
-  if (bytes > room()) throw new Error(noSpaceMessage(bytes));
+  const needed = bytes + spareBytes;
+  if (needed > room()) throw new Error(noSpaceMessage(needed));
+  const reason = spareBytes > 0 ? "the disk is almost full" : "the disk is full";
   const done = new AbortController();
   const watch = async () => {
     while (!done.signal.aborted) {
-      if (room() < 0) failed.abort(new Error("the disk is full"));
-      await sleep(clock, PROGRESS_MS, done.signal);
+      if (room() < spareBytes) failed.abort(new Error(reason));
+      await sleep(clock, ROOM_CHECK_MS, done.signal);
     }
   };
   const [, value] = await Promise.all([watch(), work().finally(() => done.abort())]);
