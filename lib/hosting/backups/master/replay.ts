@@ -6,10 +6,28 @@ import { replayCommandOf } from "../../apps/config/mod.ts";
 import { ClusterError, messageOf, sleep } from "../../../base/core/mod.ts";
 import { ABANDONED_REPLAY_MS, PROGRESS_MS } from "../limits.ts";
 import { type BackupRequest, exactTime, type TaskResults } from "../protocol/mod.ts";
-import { type ArchiveHistory, periodsOf, planReplay, taggedNumber } from "../repository/mod.ts";
+import {
+  type ArchiveHistory,
+  historyOf,
+  lastCopy,
+  type Listing,
+  periodsOf,
+  planReplay,
+  runsOf,
+  taggedNumber,
+  volumePart,
+} from "../repository/mod.ts";
 import { type RecordedVolume, volumesOf } from "../status.ts";
 import { historiesOf, isCurrentHistory } from "./archives/mod.ts";
-import { type Candidate, type Choice, chooseLatest, chooseTime, covers } from "./replay_choice.ts";
+import {
+  type Candidate,
+  type Choice,
+  chooseLatest,
+  chooseTime,
+  covers,
+  type LastRestore,
+  repeatedRestoreNotes,
+} from "./replay_choice.ts";
 import { type BackupsDependencies, Session, wallTime } from "./session.ts";
 import type { FollowedTask } from "./tasks.ts";
 
@@ -29,12 +47,17 @@ export async function findReplay(
   task.tell("storing the archive");
   const failure = await dependencies.archives.flush(app, name, task.signal);
   const notes = failure === undefined ? [] : [`The archive is not up to date: ${failure}`];
-  const histories = await listHistories(session, recorded);
+  const listing = await session.restic.listing();
+  const histories = historiesIn(dependencies, listing, recorded);
   try {
     if (at !== undefined) return viewOf(chooseTime(histories, at), []);
-    const { restoredAt } = recorded.volume;
-    const choice = chooseLatest(histories, restoredAt && wallTime(dependencies) - restoredAt);
-    return viewOf(choice, [...choice.history.isCurrent ? notes : [], ...laterDataNotes(choice)]);
+    const restore = lastRestoreOf(dependencies, listing, recorded);
+    const choice = chooseLatest(histories, restore, wallTime(dependencies));
+    return viewOf(choice, [
+      ...choice.history.isCurrent ? notes : [],
+      ...laterDataNotes(choice),
+      ...repeatedRestoreNotes(histories, choice),
+    ]);
   } catch (cause) {
     throw new ClusterError("BAD_REQUEST", [messageOf(cause), ...notes].join(". "), { cause });
   }
@@ -114,16 +137,33 @@ function archivedVolume(
   return { ...recorded, command: replayCommandOf(recorded.options.archive) };
 }
 
-async function listHistories(
-  { dependencies, restic }: Session,
+async function listHistories(session: Session, recorded: RecordedVolume): Promise<History[]> {
+  return historiesIn(session.dependencies, await session.restic.listing(), recorded);
+}
+
+function historiesIn(
+  dependencies: BackupsDependencies,
+  listing: Listing,
   { app, name, volume }: RecordedVolume,
-): Promise<History[]> {
-  return historiesOf(dependencies, await restic.listing(), app, name).map((history) => ({
+): History[] {
+  return historiesOf(dependencies, listing, app, name).map((history) => ({
     ...history,
     id: [history.cluster, history.volume, history.generation, history.restoredAt].join("/"),
     periods: periodsOf(history),
     isCurrent: isCurrentHistory(dependencies, history, volume),
   }));
+}
+
+/** This reads the runs, since a backup that was made while the archive was off is no base. */
+function lastRestoreOf(
+  { table }: BackupsDependencies,
+  { snapshots }: Listing,
+  { app, name, volume: { restoredAt } }: RecordedVolume,
+): LastRestore | undefined {
+  if (restoredAt === undefined) return undefined;
+  const runs = historyOf(runsOf(snapshots), table.copy.record.lineage);
+  const before = runs.filter(({ startedAt }) => startedAt < restoredAt);
+  return { restoredAt, backedUpAt: lastCopy(before, volumePart(app, name))?.startedAt ?? 0 };
 }
 
 /** Warns if a history went on after the last time that it can restore. */

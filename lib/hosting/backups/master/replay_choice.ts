@@ -12,6 +12,16 @@ export interface Candidate {
   readonly periods: readonly Period[];
   /** Whether the volume is still adding to it. */
   readonly isCurrent: boolean;
+  /** When a backup had last replaced the volume, or 0. A move does not change it. */
+  readonly restoredAt: number;
+}
+
+/** The last time that a backup has replaced the volume. */
+export interface LastRestore {
+  /** When that was. */
+  readonly restoredAt: number;
+  /** When the volume's last backup before that began, or 0. */
+  readonly backedUpAt: number;
 }
 
 /** A time within one of a history's periods. */
@@ -44,30 +54,59 @@ export function chooseTime<History extends Candidate>(
 
 /**
  * Chooses the end of the history that a recent restore has replaced, since the current history then
- * lacks its last writes. Without earlier histories, chooses the end of the current one.
+ * lacks its last writes. Otherwise chooses the end of the current one, if there is no other.
  *
- * @param restoredAgoMs the age of the current history, if it began with a restore.
- * @throws {ClusterError} if the operator could mean either.
+ * @throws {ClusterError} if the operator could mean either, or those writes cannot be restored.
  */
 export function chooseLatest<History extends Candidate>(
   histories: readonly History[],
-  restoredAgoMs: number | undefined,
+  restore: LastRestore | undefined,
+  now: number,
 ): Choice<History> {
-  const ends = histories.flatMap((history) =>
-    history.periods.slice(-1).map(({ to }) => ({ history, at: to }))
-  );
+  const ends = endsOf(histories);
   const current = ends.find(({ history }) => history.isCurrent);
   const earlier = ends.findLast(({ history }) => !history.isCurrent);
-  if (earlier === undefined) {
-    if (current === undefined) throw noPeriod("latest");
-    return current;
+  if (ends.length === 0) throw noPeriod("latest");
+  const choices = [
+    ...earlier ? [`--at ${exactTime(earlier.at)} for the earlier data`] : [],
+    ...current ? [`--at ${exactTime(current.at)} for the current data`] : [],
+  ];
+  const refuse = (reason: string) => refusal("latest", `${reason}. Use ${choices.join(", or ")}`);
+
+  const previous = histories.findLast(({ isCurrent }) => !isCurrent);
+  const isRecent = restore !== undefined && now - restore.restoredAt <= RECENT_RESTORE_MS;
+  const hasMovedSince = previous?.restoredAt === restore?.restoredAt;
+  if (isRecent && !hasMovedSince) {
+    if (earlier && earlier.history === previous && earlier.at >= restore.backedUpAt) return earlier;
+    throw refuse("no archive continues the last backup from before the volume was restored");
   }
-  const isPredecessor = earlier.history === histories.findLast(({ isCurrent }) => !isCurrent);
-  if (isPredecessor && (restoredAgoMs ?? Infinity) <= RECENT_RESTORE_MS) return earlier;
-  const choices = [`--at ${exactTime(earlier.at)} for the data before that`];
-  if (current !== undefined) choices.push(`--at ${exactTime(current.at)} for the current data`);
-  const reason = "that is ambiguous, since the volume has been restored, moved or created again";
-  throw refusal("latest", `${reason}. Use ${choices.join(", or ")}`);
+  if (current && earlier === undefined) return current;
+  throw refuse("that is ambiguous, since the volume has been restored, moved or created again");
+}
+
+/**
+ * Warns if a replaced history was itself a recent restore, as when the first attempt chose the
+ * wrong backup. The writes that the operator wants may then be only in a history before it.
+ */
+export function repeatedRestoreNotes(
+  histories: readonly Candidate[],
+  { history, at }: Choice<Candidate>,
+): string[] {
+  if (history.isCurrent) return [];
+  const before = endsOf(histories.slice(0, histories.indexOf(history)));
+  const replaced = before.findLast((end) => end.history.restoredAt !== history.restoredAt);
+  if (replaced === undefined || at - history.restoredAt > RECENT_RESTORE_MS) return [];
+  return [
+    `The volume was also restored at ${exactTime(history.restoredAt)}. For the data before that, ` +
+    `use --at ${exactTime(replaced.at)}`,
+  ];
+}
+
+/** The last restorable time of each history that has one. */
+function endsOf<History extends Candidate>(histories: readonly History[]): Choice<History>[] {
+  return histories.flatMap((history) =>
+    history.periods.slice(-1).map(({ to }) => ({ history, at: to }))
+  );
 }
 
 /** Whether a history can restore a time. */
