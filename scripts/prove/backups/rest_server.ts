@@ -17,7 +17,8 @@ export function serveRepository(
   return `rest:http://${CLIENT_HOST}:${server.addr.port}/`;
 }
 
-async function answer(directory: string, request: Request): Promise<Response> {
+/** Answers one request of restic's REST protocol. */
+export async function answer(directory: string, request: Request): Promise<Response> {
   const path = directory + new URL(request.url).pathname.replace(/^\/data\/(..)/, "/data/$1/$1");
   if (request.method === "POST") {
     Deno.mkdirSync(dirname(path), { recursive: true });

@@ -2,19 +2,22 @@
  * The test cluster for the proofs and the benchmark of `muster postgres`. Its database has three
  * copies, each run by Patroni: a primary, a synchronous standby and an asynchronous standby.
  */
-import { assertEquals } from "@std/assert";
+import { setTimeout as delay } from "node:timers/promises";
+import { assert, assertEquals } from "@std/assert";
 import type { CopyView } from "../../../lib/hosting/apps/protocol/mod.ts";
 import { MAIN } from "../../../tests/support/main_module.ts";
 import { outputOf } from "../../../tests/support/npm_package.ts";
+import { installedMain } from "../../package/installed.ts";
 import { HostNodes, typeOn, until, untilHealthy } from "../support/host_nodes.ts";
 import { IsolatedHost } from "../support/isolated_host.ts";
-import { type Heal, MEMBER_HOSTS, type NetworkLab } from "../support/network_lab.ts";
+import { type Heal, MEMBER_HOSTS, NetworkLab } from "../support/network_lab.ts";
 import { RowWriters } from "./row_writers.ts";
 
 /** Matches the command line of Patroni. The brackets keep the pattern from matching itself. */
 export const PATRONI = "python3 -B patroni_mai[n]";
 
-const LAPTOP = "10.77.0.9";
+/** Covers a base backup that first waits five minutes, as after a failed one. */
+const ARCHIVE_WAIT_MS = 480_000;
 const DISK_SIZE = "24G";
 const SHOP = {
   name: "shop",
@@ -27,6 +30,19 @@ export interface Roles {
   readonly primary: IsolatedHost;
   readonly synchronous: IsolatedHost;
   readonly asynchronous: IsolatedHost;
+}
+
+/** The fields of `muster postgres status --json` that the proofs read. */
+export interface DatabaseStatus {
+  readonly copies: CopyView[];
+  readonly problems: string[];
+  readonly archive?: { readonly periods: Period[] } | null;
+}
+
+/** A range of times in Unix milliseconds, including both ends. */
+export interface Period {
+  readonly from: number;
+  readonly to: number;
 }
 
 /**
@@ -50,31 +66,45 @@ export class DatabaseLab implements AsyncDisposable {
   readonly #directory = Deno.makeTempDirSync({ prefix: "muster-postgres-" });
   readonly #mounts: string[] = [];
   readonly #hasDisks: boolean;
+  readonly #subnet: number;
   #added = 0;
 
-  /** With `hasDisks`, each host has a file system of its own, which can be filled. */
-  constructor(network: NetworkLab, hasDisks: boolean) {
+  /**
+   * With `hasDisks`, each host has a file system of its own, which can be filled. A cluster that
+   * starts with `recover` needs a `subnet` of its own.
+   */
+  constructor(network: NetworkLab, hasDisks: boolean, subnet = 0) {
     this.network = network;
     this.#hasDisks = hasDisks;
-    network.add(LAPTOP);
-    this.laptop = new IsolatedHost(network, this.#directory, "laptop", LAPTOP);
+    this.#subnet = subnet;
+    this.laptop = new IsolatedHost(network, this.#directory, "laptop", this.#newAddress(9));
     this.laptop.install(MAIN);
   }
 
   /** Starts the cluster, with more `flags` for each node, and creates and links the database. */
   async create(flags = ""): Promise<void> {
     for (const address of MEMBER_HOSTS) this.hosts.push(await this.#newHost(address));
-    const adapt = (node: string): string =>
-      IsolatedHost.unprivileged(
-        `${node.replace("muster", this.program)} ${this.isolation} ${flags}`,
-      );
-    await this.nodes.found(this.laptop, this.hosts as [IsolatedHost], adapt);
+    await this.#found(flags);
     const postgres = `${this.program} postgres`;
     console.log(await this.run(`${postgres} create db; ${postgres} link db shop`));
     this.laptop.write("shop", { "services.json": JSON.stringify(SHOP) });
     await this.run("muster deploy shop");
     this.url = await this.run("muster exec shop -- printenv DATABASE_URL");
-    await this.sql("CREATE TABLE numbers (name text)");
+    await this.sql("CREATE TABLE numbers (name text, at timestamptz DEFAULT clock_timestamp())");
+  }
+
+  /**
+   * Starts a held cluster on `count` new hosts. Returns the output of `restore`, which is the
+   * command `muster restore --from` without its `--data`.
+   */
+  async recover(count: number, restore: string, flags = ""): Promise<string> {
+    while (this.hosts.length < count) {
+      this.hosts.push(await this.#newHost(this.#newAddress(this.hosts.length + 1)));
+    }
+    const first = this.hosts[0] as IsolatedHost;
+    const output = await typeOn(first, asNode(first, `${restore} --data /var/lib/muster`));
+    await this.#found(flags);
+    return output;
   }
 
   /** Restarts all nodes with the current version of Muster instead of `program`. */
@@ -95,14 +125,14 @@ export class DatabaseLab implements AsyncDisposable {
 
   /** Adds a host to the cluster as a voter, and starts a client on it. */
   async addHost(): Promise<IsolatedHost> {
-    const address = `10.77.0.${10 + this.#added}`;
-    this.network.add(address);
+    const address = this.#newAddress(10 + this.#added);
     const host = await this.#newHost(address);
     host.write(".", { "join.token": await this.run("muster token create --voter 2>/dev/null") });
     const seeds = this.hosts.map((each) => each.address).join();
     await this.nodes.powerOn(
       host,
-      IsolatedHost.unprivileged(
+      asNode(
+        host,
         `muster --name ${host.name} --host ${address} --data /var/lib/muster --deploys --isolate ` +
           `--clusterip ${seeds} --token @join.token`,
       ),
@@ -156,7 +186,7 @@ export class DatabaseLab implements AsyncDisposable {
   }
 
   /** What `muster postgres status` reports, or empty arrays if the command fails. */
-  async status(): Promise<{ copies: CopyView[]; problems: string[] }> {
+  async status(): Promise<DatabaseStatus> {
     const text = await this.run("muster postgres status db --json 2>/dev/null || true");
     return JSON.parse(text || "{}").databases?.[0] ?? { copies: [], problems: [] };
   }
@@ -166,6 +196,16 @@ export class DatabaseLab implements AsyncDisposable {
     const matches = async (): Promise<boolean> =>
       pattern.test((await this.status()).problems.join());
     return until(`the status says ${pattern}`, matches, 1_000);
+  }
+
+  /** Waits until the archive reaches `time`, and returns the latest period that can be restored. */
+  async untilArchived(time: number = Date.now()): Promise<Period> {
+    for (const deadline = performance.now() + ARCHIVE_WAIT_MS;; await delay(2_000)) {
+      const status = await this.status();
+      const period = status.archive?.periods.findLast(({ to }) => to >= time);
+      if (period !== undefined) return period;
+      assert(performance.now() < deadline, `${time} is not archived: ${JSON.stringify(status)}`);
+    }
   }
 
   /** Waits until each host's client can write, and three copies are ready without warnings. */
@@ -194,7 +234,7 @@ export class DatabaseLab implements AsyncDisposable {
   /** The acknowledged rows that the primary lacks. */
   async lostRows(): Promise<string[]> {
     const expected = this.writers.rows.map(({ row }) => row);
-    const stored = new Set((await this.sql("TABLE numbers")).split("\n"));
+    const stored = new Set((await this.sql("SELECT name FROM numbers")).split("\n"));
     return expected.filter((row) => !stored.has(row));
   }
 
@@ -213,6 +253,18 @@ export class DatabaseLab implements AsyncDisposable {
     await Deno.remove(this.#directory, { recursive: true });
   }
 
+  #found(flags: string): Promise<void> {
+    const adapt = (node: string, host: IsolatedHost): string =>
+      asNode(host, `${node.replace("muster", this.program)} ${this.isolation} ${flags}`);
+    return this.nodes.found(this.laptop, this.hosts as [IsolatedHost], adapt);
+  }
+
+  #newAddress(number: number): string {
+    const address = `10.77.${this.#subnet}.${number}`;
+    this.network.add(address);
+    return address;
+  }
+
   async #newHost(address: string): Promise<IsolatedHost> {
     const name = `n${this.#added++}`;
     if (this.#hasDisks) {
@@ -225,6 +277,17 @@ export class DatabaseLab implements AsyncDisposable {
     host.install(MAIN);
     return host;
   }
+}
+
+/** As `NetworkLab.enter`, but the hosts run a bundle, which starts faster than the source. */
+export async function enterWithBundle(): Promise<NetworkLab> {
+  if (!Deno.env.has("MUSTER_TEST_MAIN")) Deno.env.set("MUSTER_TEST_MAIN", await installedMain());
+  return await NetworkLab.enter();
+}
+
+/** Runs a command unprivileged, under a host name by which restic can tell whose a lock is. */
+function asNode({ address }: IsolatedHost, command: string): string {
+  return `unshare --uts sh -ec 'hostname ${address}; ${IsolatedHost.unprivileged(command)}'`;
 }
 
 /** One test case. Afterwards the caller checks that no row is lost and all three copies recover. */

@@ -188,6 +188,12 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     needs: [...LAB, "apt-get", "micromamba", "openssl", "patroni"],
     short: ["django"],
   },
+  restores: {
+    script: "restores.ts",
+    needs: [...LAB, "releases", "bwrap", "postgresql", "patroni", "apt-get", "micromamba"],
+    runs: ["--restic 0.14", "--restic 0.18 --seed 2"],
+    short: ["--short"],
+  },
   standby: {
     script: "standby.ts",
     needs: [...LAB, ...STORES, "bwrap", "mkfs.ext4", "/usr/bin/restic", "/usr/bin/rsync"],
