@@ -22,6 +22,7 @@ export const SECTIONS = [
     "hosts",
     "postgres",
     "pgbench",
+    "restores",
     "deploy",
     "exec",
     "isolation",
@@ -87,6 +88,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   hosts    forwarding against two Caddys, a private port against two HAProxys; losing a host (needs root)
   postgres failovers and pgbench of muster postgres, against Patroni on etcd behind HAProxy (needs root)
   pgbench  the same without the failovers
+  restores a restore of 1 GB, against one by hand; the cost of the WAL archive (needs root, 12 minutes)
   deploy   10,000 files to three members, then one changed, against rsync if it is installed
   exec     muster exec of a command that does nothing, against muster members
   isolation  a worker's start, a call and a proxied request with --isolate, against a node without it

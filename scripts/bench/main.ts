@@ -23,6 +23,7 @@ import { measurePostgres, postgresTable } from "./postgres/mod.ts";
 import { measurePrograms } from "./programs/mod.ts";
 import { measureProxy, proxyTable } from "./proxy.ts";
 import { measureQueues, queueTable } from "./queues.ts";
+import { measureRestores, restoresTable } from "./restores.ts";
 import { measureStandby, standbyTable } from "./standby.ts";
 import { measureStatic, staticTable } from "./static_files.ts";
 import {
@@ -106,6 +107,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("postgres") || sections.has("pgbench")) {
     report("postgres", await measurePostgres(flags), postgresTable);
   }
+  if (sections.has("restores")) report("restores", await measureRestores(), restoresTable);
   if (sections.has("deploy")) report("deploy", await measureDeploy(rounds), deployTable);
   if (sections.has("exec")) report("exec", await measureExec(rounds), execTable);
   if (sections.has("isolation")) report("isolation", await measureIsolation(flags), isolationTable);

@@ -186,8 +186,8 @@ export class DatabaseLab implements AsyncDisposable {
   }
 
   /** What `muster postgres status` reports, or empty arrays if the command fails. */
-  async status(): Promise<DatabaseStatus> {
-    const text = await this.run("muster postgres status db --json 2>/dev/null || true");
+  async status(name = "db"): Promise<DatabaseStatus> {
+    const text = await this.run(`muster postgres status ${name} --json 2>/dev/null || true`);
     return JSON.parse(text || "{}").databases?.[0] ?? { copies: [], problems: [] };
   }
 

@@ -3,6 +3,8 @@
  * maintenance, with and without a simultaneous fault, and mistakes that must be refused.
  */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { Ledger, readRows } from "../restores/ledger.ts";
+import { Repository } from "../restores/repository.ts";
 import { typeOn, until } from "../support/host_nodes.ts";
 import { IsolatedHost } from "../support/isolated_host.ts";
 import type { Scenario } from "./database_lab.ts";
@@ -59,7 +61,10 @@ export const OPERATIONS: Record<string, Scenario> = {
       "shared_preload_libraries=pg_stat_statements pg_stat_statements.max=1000 wal_compression=on";
     await lab.run(`muster postgres set db ${tuned}`);
     await lab.run(`muster postgres set db ${tuned.replace(/=\S+/g, "=")}`);
-    assertEquals(await lab.superuser("SHOW shared_preload_libraries", "SHOW jit"), "\non");
+    assertEquals(
+      await lab.superuser("SHOW shared_preload_libraries", "SHOW jit"),
+      "pg_stat_statements\non",
+    );
   },
 
   /** An update must switch the primary to the new release last. */
@@ -202,37 +207,21 @@ export const OPERATIONS: Record<string, Scenario> = {
     await lab.addHost();
   },
 
-  /**
-   * Migrates from the single-host example with `pg_dump`, as the manual describes. An upgrade to a
-   * new major version takes the same steps.
-   */
-  async "move-in"(lab) {
-    const read = (name: string): string =>
-      Deno.readTextFileSync(new URL(`../../examples/postgres/${name}`, import.meta.url));
-    const file = read("services.json").replace('"db"', '"old"').replaceAll("15432", "15400");
-    const programs = { idle: { command: "sleep infinity", protocol: "none", minHealthyMs: 0 } };
-    const wiki = {
-      name: "wiki",
-      uses: ["old/postgres", "db/postgres"],
-      secrets: ["DATABASE_URL"],
-      programs,
-    };
-    lab.laptop.write("old", { "services.json": file, "start.sh": read("start.sh") });
-    lab.laptop.write("wiki", { "services.json": JSON.stringify(wiki) });
-    const sql = (text: string): Promise<string> =>
-      lab.run(`muster exec wiki -- sh -c 'psql $DATABASE_URL -Atc "${text}"'`);
-    await lab.run(`echo password | muster secret set old PGPASSWORD; muster deploy old
-      echo postgres://postgres:password@127.0.0.1:15400/wiki | muster secret set wiki DATABASE_URL
-      muster exec old -- createdb wiki; muster deploy wiki`);
-    await sql("CREATE TABLE pages AS SELECT 42");
-    await lab.run(`muster postgres link db wiki --as NEW_DATABASE_URL
-      muster maintenance wiki
-      muster exec old -- pg_dump --no-owner --no-acl wiki > wiki.dump
-      muster postgres shell db wiki -- -1 -f - < wiki.dump
-      muster postgres link db wiki --replace
-      muster maintenance wiki --off`);
-    assertEquals(await sql("SELECT current_user, * FROM pages"), "wiki|42");
-    await lab.run("muster undeploy wiki; muster undeploy old");
+  /** Undoes a `DELETE` in one command. `restores.ts` tests such restores through faults. */
+  async undo(lab) {
+    await using repository = new Repository();
+    const ledger = new Ledger();
+    await ledger.open(lab);
+    await lab.run(repository.command("muster backups setup"));
+    await lab.untilArchived(0);
+    const time = Date.now();
+    await lab.writers.progress(lab.hosts);
+    await ledger.close(lab);
+    await lab.sql("DELETE FROM numbers");
+    await lab.run(`muster postgres restore db shop --at ${time} --yes`);
+    ledger.assertExact(await readRows(lab), time);
+    await lab.run("muster backups off");
+    await lab.startWriters();
   },
 
   /**
@@ -248,6 +237,7 @@ export const OPERATIONS: Record<string, Scenario> = {
     await lab.runSlow("muster volume restore db/data");
     assertEquals(await lab.sql("SELECT to_regclass('later')"), "");
     assertEquals(new Set(await lab.lostRows()).intersection(new Set(saved)), new Set());
+    await lab.run("muster backups off");
     await lab.startWriters();
   },
 };

@@ -6,7 +6,7 @@ import { readRows, type Rows } from "./ledger.ts";
 import type { Site, Target } from "./site.ts";
 
 /** How the command refuses a time outside the periods. Any other failure fails the proof. */
-const REFUSAL = /nearest/i;
+const REFUSAL = /Cannot restore to/;
 
 /** The command that restores the application's database. */
 export function restoreCommand(time: number | "latest"): string {

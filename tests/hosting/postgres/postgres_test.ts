@@ -4,6 +4,7 @@
  */
 import { assertStringIncludes } from "@std/assert";
 import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
+import { isInstalled } from "../../support/is_installed.ts";
 import { outputOf } from "../../support/npm_package.ts";
 import { HAS_RELEASES } from "../../support/release.ts";
 
@@ -28,7 +29,7 @@ Deno.test(
 
 // The database defaults to serializable isolation, which prevents failovers under 0.6.0's scripts.
 Deno.test(
-  "a database created by 0.6.0 is updated, and then loses no row when its primary's host dies",
-  { ...options, ignore: ignore || !HAS_RELEASES },
-  () => prove("upgrade,kill-primary"),
+  "a database created by 0.6.0 is updated, loses no row in a failover, and undoes a DELETE",
+  { ...options, ignore: ignore || !HAS_RELEASES || !isInstalled("restic") },
+  () => prove("upgrade,kill-primary,undo"),
 );
