@@ -9,7 +9,7 @@ cd "$work"
 restic restore --quiet latest --tag muster-1,part=volume:db/data --target base
 restic restore --quiet "$1" --target .
 
-export PGDATA="$work/base/data"
+export PGDATA="$work/base/data/pg"
 PATH=/usr/lib/postgresql/$(cat "$PGDATA/PG_VERSION")/bin:$PATH
 chmod 700 "$PGDATA"
 touch "$PGDATA/recovery.signal"

@@ -5,6 +5,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals } from "@std/assert";
 import type { CopyView } from "../../../lib/hosting/apps/protocol/mod.ts";
+import type { ArchiveView, Period } from "../../../lib/hosting/backups/protocol/mod.ts";
 import { MAIN } from "../../../tests/support/main_module.ts";
 import { outputOf } from "../../../tests/support/npm_package.ts";
 import { installedMain } from "../../package/installed.ts";
@@ -36,13 +37,7 @@ export interface Roles {
 export interface DatabaseStatus {
   readonly copies: CopyView[];
   readonly problems: string[];
-  readonly archive?: { readonly periods: Period[] } | null;
-}
-
-/** A range of times in Unix milliseconds, including both ends. */
-export interface Period {
-  readonly from: number;
-  readonly to: number;
+  readonly archive?: ArchiveView | null;
 }
 
 /**

@@ -2,6 +2,7 @@
  * What happens to the cluster while its clients write. Each event marks times to which the proof
  * restores at the end. Checking them earlier would upload the archive, and so could hide a gap.
  */
+import { existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import type { DatabaseLab } from "../postgres/database_lab.ts";
@@ -116,18 +117,15 @@ export const EVENTS: Record<string, (site: Site) => Promise<void>> = {
   /** Every copy loses a segment before it is uploaded. */
   async "lost-segment"(site) {
     const { lab, repository } = site;
+    const { primary } = await lab.settled();
     const { to } = await lab.untilArchived();
     const heal = lab.network.block(CLIENT_HOST, repository.port);
     site.mark("in a lost segment");
-    const segment = await switchSegment(lab);
-    for (const { disk } of lab.hosts) {
-      await untilSucceeds(() =>
-        sh(`rm "$1"/muster/volumes/db/data/data/archive/$2*`, disk, segment)
-      );
-    }
+    await deleteSegment(lab, primary, await switchSegment(lab));
     site.mark("just after a lost segment");
     heal();
     await site.endGap(to);
+    assertMatch(await lab.run("muster status"), /has a gap/);
     site.mark("after the backup that ends a gap");
   },
 
@@ -174,6 +172,17 @@ export async function upgrade({ lab }: Site): Promise<void> {
 /** Completes the current WAL segment, and returns its name. */
 function switchSegment(lab: DatabaseLab): Promise<string> {
   return lab.superuser("SELECT pg_walfile_name(pg_switch_wal())");
+}
+
+/** Deletes a segment from all archives, and from the `pg_wal` that could replace it. */
+async function deleteSegment(lab: DatabaseLab, primary: IsolatedHost, name: string): Promise<void> {
+  const volumeOn = ({ disk }: IsolatedHost): string => `${disk}/muster/volumes/db/data/data`;
+  const files = [primary, ...lab.others(primary)].map((host) =>
+    `${volumeOn(host)}/archive/${name}.zst`
+  );
+  await until("all copies have archived it", () => files.every(existsSync));
+  await lab.superuser("CHECKPOINT");
+  await sh('rm -f "$@"', `${volumeOn(primary)}/pg/pg_wal/${name}`, ...files);
 }
 
 /** Commits a row on the primary alone, and fills its segment. */

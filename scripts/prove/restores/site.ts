@@ -1,5 +1,6 @@
 import { type Random, randomBetween, SeededRandom } from "../../../lib/base/core/mod.ts";
-import { DatabaseLab, type Period } from "../postgres/database_lab.ts";
+import type { Period } from "../../../lib/hosting/backups/protocol/mod.ts";
+import { DatabaseLab } from "../postgres/database_lab.ts";
 import type { NetworkLab } from "../support/network_lab.ts";
 import { Ledger } from "./ledger.ts";
 import { Repository } from "./repository.ts";
