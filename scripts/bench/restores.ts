@@ -140,7 +140,9 @@ async function measureIdle(repository: string, minutes: number): Promise<number>
   return (await size() - before) / minutes * MINUTES_PER_DAY;
 }
 
-/** The servers take turns. A turn of the plain one includes an upload of the other's idle minute. */
+/**
+ * The servers take turns. A turn of the plain one includes an upload of the other's idle minute.
+ */
 async function measureRates(
   servers: Record<"archived" | "plain", Server>,
   repository: string,

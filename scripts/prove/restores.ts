@@ -7,12 +7,14 @@
  *    time. A time may be refused only before a generation's first base backup, or where the proof
  *    has deleted a segment.
  * 4. As a negative control, the same check must fail for a time that is one second off.
- * 5. All hosts are destroyed, and `--at latest` must lose at most two minutes.
+ * 5. The older part of the archive expires, and the rest must still restore.
+ * 6. All hosts are destroyed, and `--at latest` must lose at most two minutes.
  *
  *     deno run -A scripts/prove/restores.ts [--restic 0.14|0.18] [--seed N] [--short | --only NAME,…]
  *
- * `--only` takes events, `upgrade` and `disaster`. Several runs can share a machine. It needs root,
- * bubblewrap, Debian's PostgreSQL, and Patroni 4.0.7 or later under `/usr`, and installs restic.
+ * `--only` takes events, `upgrade`, `expiry` and `disaster`. Several runs can share a machine. It
+ * needs root, bubblewrap, Debian's PostgreSQL, and Patroni 4.0.7 or later under `/usr`, and
+ * installs restic.
  *
  * @module
  */
@@ -22,14 +24,14 @@ import { mainOf } from "../../tests/support/release.ts";
 import { sh } from "./machines/shell.ts";
 import { enterWithBundle } from "./postgres/database_lab.ts";
 import { BACKUP_TOOLS, installBackupPackages } from "./real_apps/packages.ts";
-import { checkPeriods, checkTargets, control } from "./restores/checks.ts";
+import { checkPeriods, checkTargets, control, expiry } from "./restores/checks.ts";
 import { EVENTS, upgrade } from "./restores/events.ts";
 import { disaster } from "./restores/recoveries.ts";
 import { Site } from "./restores/site.ts";
 import { isInLab } from "./support/network_lab.ts";
 import { flagNumber } from "./support/table.ts";
 
-const ALL = ["upgrade", ...Object.keys(EVENTS), "disaster"];
+const ALL = ["upgrade", ...Object.keys(EVENTS), "expiry", "disaster"];
 const SHORT = ["cut-primary", "undo"];
 
 const flags = parseArgs(Deno.args, { string: ["only", "restic"], boolean: ["short"] });
@@ -57,6 +59,7 @@ await ledger.close(lab);
 await step("restores", () => checkTargets(site, lab, site.targets));
 await step("control", control);
 await step("periods", checkPeriods);
+if (names.includes("expiry")) await step("expiry", expiry);
 if (names.includes("disaster")) await step("disaster", disaster);
 console.log("Passed");
 

@@ -6,7 +6,10 @@ import { readRows, type Rows } from "./ledger.ts";
 import type { Site, Target } from "./site.ts";
 
 /** How the command refuses a time outside the periods. Any other failure fails the proof. */
-const REFUSAL = /Cannot restore to/;
+const REFUSAL = /Cannot restore to .* the nearest time/;
+
+/** Covers one backup run, during which the limit of the retention advances. */
+const RUN_MS = 90_000;
 
 /** The command that restores the application's database. */
 export function restoreCommand(time: number | "latest"): string {
@@ -65,6 +68,20 @@ export async function checkPeriods({ lab, gaps }: Site): Promise<void> {
     end = Math.max(end, period.to);
   }
   assertEquals(problems, []);
+}
+
+/** Lets the older half of the targets expire. The oldest of the others must still restore. */
+export async function expiry(site: Site): Promise<void> {
+  const { lab, targets, gaps } = site;
+  targets.sort((a, b) => a.time - b.time);
+  const expired = targets.splice(0, Math.floor(targets.length / 2));
+  const [kept] = targets as [Target];
+  const since = kept.time - RUN_MS;
+  await lab.run(`muster backups setup --keep-archive ${Date.now() - since}ms; muster backups run`);
+  const periods = (await lab.status()).archive?.periods;
+  assertEquals(periods?.filter(({ to }) => to < since), [], "Expired periods remain");
+  gaps.push({ from: 0, to: kept.time });
+  await checkTargets(site, lab, [...expired.slice(1, 2), kept]);
 }
 
 /** The negative control: the ledger must notice a restore that is one second early or late. */
