@@ -49,7 +49,7 @@ export const REPLAY_MS = 86_400_000;
 /** Bytes that a replay leaves free beyond the node's headroom: with less, archives drop files. */
 export const REPLAY_SPARE_BYTES = 1_073_741_824;
 /** Milliseconds between checks of a job's disk: at 2 GB/s, it writes less than the headroom. */
-export const ROOM_CHECK_MS = 100;
+export const JOB_DISK_CHECK_MS = 100;
 /** Milliseconds that a replay goes on without its caller, who retries a request for 30 s. */
 export const ABANDONED_REPLAY_MS = 40_000;
 /** Milliseconds after a restore in which `latest` means the lost writes: a slow recovery. */

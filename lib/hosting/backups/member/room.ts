@@ -1,5 +1,5 @@
 import { type Clock, type FileSystem, sleep } from "../../../base/core/mod.ts";
-import { ROOM_CHECK_MS } from "../limits.ts";
+import { JOB_DISK_CHECK_MS } from "../limits.ts";
 
 /** What watches a job's disk. */
 export interface RoomGuard {
@@ -26,7 +26,7 @@ export async function withRoom<Value>(
   const watch = async () => {
     while (!done.signal.aborted) {
       if (room() < spareBytes) failed.abort(new Error(reason));
-      await sleep(clock, ROOM_CHECK_MS, done.signal);
+      await sleep(clock, JOB_DISK_CHECK_MS, done.signal);
     }
   };
   const [, value] = await Promise.all([watch(), work().finally(() => done.abort())]);
