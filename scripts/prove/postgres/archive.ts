@@ -1,4 +1,4 @@
-/** Scenarios for the copies' own WAL archives. They run the node's flush, and need no repository. */
+/** Scenarios for the copies' WAL archives. They run the node's flush, and need no repository. */
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { PYTHON } from "../../../lib/hosting/postgres/mod.ts";
 import type { DatabaseLab, Scenario } from "./database_lab.ts";
