@@ -1,6 +1,6 @@
 /** Adapts a database's template to the members: to their memory, and to their version of Muster. */
 import { ClusterError, type JsonObject, type NodeId } from "../../base/core/mod.ts";
-import { readMemberMetrics } from "../../base/wire/mod.ts";
+import { readMemberMetrics, readMembersView } from "../../base/wire/mod.ts";
 import type { DeployPlan } from "../../hosting/apps/protocol/mod.ts";
 import { applicationOf, type TemplateOptions } from "../../hosting/postgres/mod.ts";
 import type { AppSession } from "../commands/apps/mod.ts";
@@ -25,7 +25,7 @@ export async function fitToCluster(
       `muster postgres update ${options.name}`,
     ]);
   }
-  const hostMegabytes = await smallestHost(session, plan);
+  const hostMegabytes = await smallestHost(session, await eligibleHosts(session, plan, options));
   return { ...options, hasArchive: archiving !== undefined, hostMegabytes };
 }
 
@@ -35,10 +35,26 @@ function isTooOld({ code, details, message }: ClusterError): boolean {
     message.includes("archive is not a known");
 }
 
-/** The least memory, in megabytes, that the members which could get a copy report. */
-async function smallestHost(session: AppSession, plan: DeployPlan): Promise<number | undefined> {
-  const eligible = plan.members.filter(({ isAway, programs }) => !isAway && programs.length > 0);
-  const answers = await Promise.allSettled(eligible.map(({ id }) => memoryBytesOf(session, id)));
+/** The members that could get a copy. A new server's plan places only its first copy. */
+async function eligibleHosts(
+  { client, signal }: AppSession,
+  plan: DeployPlan,
+  { on }: TemplateOptions,
+): Promise<NodeId[]> {
+  const answer = await client.request({ type: "members" }, { timeoutMs: HOST_MEMORY_MS, signal });
+  const matching = readMembersView(answer).members.filter(({ tags }) =>
+    Object.entries(on).every(([key, value]) => tags[key] === value)
+  );
+  return plan.members.filter(({ isTrusted, isAway }) => isTrusted && !isAway)
+    .map(({ id }) => id).filter((id) => matching.some((member) => member.id === id));
+}
+
+/** The least memory, in megabytes, that these members report. */
+async function smallestHost(
+  session: AppSession,
+  ids: readonly NodeId[],
+): Promise<number | undefined> {
+  const answers = await Promise.allSettled(ids.map((id) => memoryBytesOf(session, id)));
   const sizes = answers.flatMap((each) => each.status === "fulfilled" ? each.value : []);
   if (sizes.length === 0) return undefined;
   const steps = Math.ceil(Math.min(...sizes) / 2 ** 20 / HOST_MEMORY_STEP_MEGABYTES);
@@ -47,7 +63,8 @@ async function smallestHost(session: AppSession, plan: DeployPlan): Promise<numb
 
 /** The array is empty if the member does not measure its host. */
 async function memoryBytesOf({ client }: AppSession, node: NodeId): Promise<number[]> {
-  const call = { service: "muster.metrics", node, body: null, timeoutMs: HOST_MEMORY_MS };
+  const body = { usage: "host" };
+  const call = { service: "muster.metrics", node, body, timeoutMs: HOST_MEMORY_MS };
   const { samples } = readMemberMetrics(await client.call(call));
   return samples.filter(({ name }) => name === "muster_host_memory_bytes")
     .map(({ value }) => Number(value));
