@@ -120,6 +120,7 @@ export const SLOW_TESTS: readonly string[] = [
   "base/io/read_scheduler_test.ts",
   "base/io/tcp_network_test.ts",
   "hosting/logs/processes_test.ts",
+  "hosting/postgres/archive_test.ts",
   "hosting/postgres/loading_test.ts",
   "cluster/membership/swim/cluster_test.ts",
   "cluster/membership/swim/return_watch_test.ts",

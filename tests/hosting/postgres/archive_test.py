@@ -88,6 +88,15 @@ class ArchiveTest(unittest.TestCase):
         Path("hidden").rename(WAL / missing)
         self.assertEqual(len(flush()["spans"]), 1)
 
+    def test_flush_fails_while_nothing_can_be_archived(self) -> None:
+        flush()
+        ARCHIVE.unfinished.chmod(0o500)
+        try:
+            self.assertRaisesRegex(Failure, "no new WAL is archived", flush)
+        finally:
+            ARCHIVE.unfinished.chmod(0o700)
+        self.assertEqual(len(flush()["spans"]), 1)
+
     def test_operator_command_turns_the_archive_off(self) -> None:
         self.addCleanup(alter, "archive_command", archive_command())
         alter("archive_command", "true")

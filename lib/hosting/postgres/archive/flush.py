@@ -29,6 +29,7 @@ def flush(cursor: Any, kept: str) -> dict[str, object]:
     archive.create()
     # PostgreSQL would crash if it could not create the segment after the switch.
     archive.check_disk()
+    earlier = set(archive.segments())
     marker_time = markers.commit(cursor)
     last = _switch_segment(cursor)
     history = History.load(WAL, timeline_of(last))
@@ -37,8 +38,9 @@ def flush(cursor: Any, kept: str) -> dict[str, object]:
     _remove_unneeded(archive, history, kept, last)
 
     segments = [name for name in archive.segments() if name <= last and history.has(name)]
-    if not segments:
-        raise Failure("no WAL is archived: see muster logs")
+    # `archive_command` hides its failures from PostgreSQL, so only this check leads to an alert.
+    if earlier.issuperset(segments):
+        raise Failure("no new WAL is archived: see muster logs")
     times = {name: at for name, at in markers.load().items() if name >= segments[0]}
     times[last] = marker_time
     with suppress(OSError):
