@@ -11,7 +11,7 @@ import { type Database, findDatabase, runAdmin } from "./database.ts";
  * Starts the line that `settings.py` prints for each copy on which the new settings took effect.
  */
 const APPLIED = "Applied on copy ";
-/** Starts a line about a copy that has the new settings, but was already broken and still is. */
+/** Starts a warning, such as about a copy that was already broken and still is. */
 const WARNING = "Warning: ";
 
 /** `postgres set`: changes the settings, and lists them. */

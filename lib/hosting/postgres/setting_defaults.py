@@ -38,7 +38,7 @@ def with_defaults(shared: Mapping[str, Any]) -> dict[str, Any]:
         f"{STATISTICS}.track_utility": "off",
         **_memory(shared),
         **shared,
-        **_archiving({**shared, **_altered()}),
+        **_archiving(shared, _altered()),
         "shared_preload_libraries": _with_statistics(shared.get("shared_preload_libraries", "")),
     }
 
@@ -50,11 +50,14 @@ def archive_command() -> str:
     return f'{python.replace("%", "%%")} {ARCHIVER} "%p" || true'
 
 
-def _archiving(chosen: Mapping[str, Any]) -> dict[str, str]:
+def _archiving(shared: Mapping[str, Any], altered: Mapping[str, str]) -> dict[str, str]:
     """Turns the archive on, unless the nodes cannot store it or the operator has decided."""
+    chosen = {**shared, **altered}
     is_off = parse_bool(chosen.get("archive_mode")) is False
     has_own = chosen.get("archive_command") or chosen.get("archive_library")
-    if is_off or has_own or "POSTGRES_ARCHIVE" not in os.environ:
+    # Even an empty command would override ours, and PostgreSQL would then keep all WAL.
+    is_overridden = "archive_command" in altered
+    if is_off or has_own or is_overridden or "POSTGRES_ARCHIVE" not in os.environ:
         return {}
     # With "on", standbys would not archive, and each failover would leave a gap.
     return {"archive_mode": "always", "archive_command": archive_command()}

@@ -52,6 +52,10 @@ def change(assignments: list[str]) -> None:
             check_server(urls[copy])
         except Failure as error:
             print(f"Warning: on {copy_title(copy)}, {error}")
+    # The default `archive_mode=always` applies only with the built-in command.
+    has_own_archiver = given.get("archive_command") or given.get("archive_library")
+    if has_own_archiver and "archive_mode" not in _effective():
+        print("Warning: no WAL is archived until you also set archive_mode=on")
 
 
 def _effective() -> dict[str, Any]:

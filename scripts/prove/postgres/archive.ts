@@ -52,7 +52,8 @@ export const ARCHIVE: Record<string, Scenario> = {
       await lab.superuser("SHOW shared_buffers", "SHOW shared_preload_libraries"),
       "64MB\nauto_explain,pg_stat_statements",
     );
-    await set("archive_mode=on archive_command=true");
+    assertMatch(await set("archive_mode= archive_command=true"), /also set archive_mode=on/);
+    await set("archive_mode=on");
     assertEquals(await flush(lab), { off: "it has its own archive_command" });
     await set("archive_mode= archive_command= muster.host_memory= shared_preload_libraries=");
     // Undoing a change must not store the defaults as if the operator had chosen them.

@@ -103,6 +103,12 @@ class DefaultsTest(unittest.TestCase):
             with patch("setting_defaults.DATA", data):
                 self.assertNotIn("archive_command", with_defaults({}))
 
+    def test_empty_command_from_alter_system_keeps_archiving_off(self) -> None:
+        data = Path(tempfile.mkdtemp())
+        (data / "postgresql.auto.conf").write_text("archive_command = ''\n")
+        with patch("setting_defaults.DATA", data):
+            self.assertNotIn("archive_mode", with_defaults({}))
+
     def test_statistics_join_the_operators_libraries(self) -> None:
         for given in ("citus", "citus,pg_stat_statements"):
             settings = with_defaults({"shared_preload_libraries": given})
