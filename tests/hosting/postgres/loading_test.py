@@ -13,13 +13,13 @@ import threading
 import time
 import unittest
 from collections.abc import Callable
-from contextlib import suppress
+from contextlib import ExitStack, closing, suppress
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from typing import Any
 
 import psycopg2
-from layout import VOLUME, Failure
+from layout import VOLUME, Failure, data_major
 from loading import contents
 from loading.control import quote
 from plain_server import admin, link, run, sql, start, stop
@@ -84,6 +84,17 @@ def copy(source: str, target: str) -> dict[str, Any]:
         return load(target, sharing.stdout.readline(), "server")
 
 
+def restore(name: str, **fields: object) -> dict[str, Any]:
+    """Loads a database from its own dump, as after a replay."""
+    run("pg_dump", "--format=directory", f"--file={VOLUME}/.muster-replayed-1", name)
+    return load(name, b"", "directory .muster-replayed-1", **fields)
+
+
+def lines_of(name: str) -> list[str]:
+    # Each dump has a random key for psql's restricted mode.
+    return [line for line in run("pg_dump", name).splitlines() if "restrict " not in line]
+
+
 def drop(name: str) -> None:
     oid = json.loads(admin("loading", "check-drop", "db", name))["oid"]
     admin("loading", "drop", "db", name, str(oid))
@@ -143,6 +154,10 @@ class Essentials(Case):
         properties = """SELECT datdba, datacl, datconnlimit, current_setting('search_path'),
             current_setting('work_mem') FROM pg_database WHERE datname = current_database()"""
         before = sql(self.url, properties)
+        script = """GRANT SELECT ON t TO "re%ader";
+            CREATE FUNCTION ok() RETURNS bool LANGUAGE sql AS 'SELECT count(*) < 9 FROM t';
+            ALTER TABLE t ADD CHECK (ok())"""
+        sql(self.url, script)
         own = connect(self.url, {})
         other = connect(SOURCE)
         replaced = load(self.app, gzip.compress(self.dump))["replaced"]
@@ -154,6 +169,7 @@ class Essentials(Case):
         other.connection.close()
         copy(replaced, self.app)
         self.expect("old")
+        self.assertTrue(sql(self.url, "SELECT has_table_privilege('re%ader', 't', 'SELECT')")[0][0])
         drop(replaced)
         self.assertRaisesRegex(Failure, "first run muster postgres unlink", drop, self.app)
 
@@ -179,6 +195,117 @@ class Parsing(unittest.TestCase):
             title = f"TABLE {schema} {name}".replace("\n", " ")
             listing = f";\n{seed}; 1 2 {title} {generator.choice(['', 'o'])}\n;\tdepends on: 3 4\n"
             self.assertEqual(contents.parse_entries(listing), [contents.Entry(seed, title, {3, 4})])
+
+    def test_an_unknown_line_is_not_skipped(self) -> None:
+        self.assertRaises(Failure, contents.parse_entries, "; Header\n7: TABLE DATA public t o\n")
+
+
+class Restores(Case):
+    def test_functions_may_rely_on_the_search_path(self) -> None:
+        sql(self.url, f'ALTER DATABASE {self.app} SET search_path = public, "a, b"')
+        # Since PostgreSQL 17, such an index can be built only while the function has a path.
+        script = """CREATE SCHEMA "a, b"; CREATE EXTENSION unaccent SCHEMA "a, b";
+            CREATE FUNCTION f_unaccent(text) RETURNS text IMMUTABLE LANGUAGE sql
+                SET search_path FROM CURRENT AS $$SELECT unaccent('unaccent', $1)$$;
+            CREATE FUNCTION ok(text) RETURNS bool LANGUAGE plpgsql
+                AS 'BEGIN RETURN f_unaccent($1) = $1; END';
+            CREATE FUNCTION total() RETURNS int8 LANGUAGE sql
+                SET search_path FROM CURRENT AS 'SELECT count(*) FROM t';
+            CREATE FUNCTION inlined(text) RETURNS text LANGUAGE sql AS 'SELECT lower($1)';
+            CREATE FUNCTION own() RETURNS int LANGUAGE sql SET search_path = x AS 'SELECT 1';
+            ALTER TABLE t ADD g text GENERATED ALWAYS AS (f_unaccent(v)) STORED, ADD CHECK (ok(v));
+            CREATE INDEX ON t (f_unaccent(v)); CREATE INDEX ON t (inlined(v));
+            CREATE MATERIALIZED VIEW m AS SELECT total();
+            ALTER FUNCTION f_unaccent RESET ALL; ALTER FUNCTION total RESET ALL"""
+        sql(self.url, script)
+        before = lines_of(self.app)
+        restore(self.app)
+        dump = subprocess.check_output(["pg_dump", "--format=custom", self.app])
+        expected = "cannot maintain.*f_unaccent" if int(data_major()) >= 17 else "^$"
+        self.assertRegex(load(self.app, dump)["warnings"], expected)
+        self.assertEqual(lines_of(self.app), before)
+        self.assertEqual(sql(self.url, "SELECT * FROM t, m"), [("old", "old", 1)])
+
+    def test_privileges_are_kept(self) -> None:
+        query(PRIMARY, 'CREATE ROLE "re;port%"; CREATE ROLE gone')
+        script = """CREATE FUNCTION f() RETURNS int SECURITY DEFINER RETURN 1;
+            REVOKE ALL ON FUNCTION f FROM PUBLIC; REVOKE ALL ON SCHEMA public FROM PUBLIC;
+            GRANT USAGE ON SCHEMA public TO "re;port%"; GRANT SELECT (v) ON t TO "re;port%";
+            REVOKE DELETE ON t FROM CURRENT_USER;
+            ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+            CREATE TABLE "a;\nGRANT b" (); GRANT ALL ON "a;\nGRANT b" TO PUBLIC;
+            SELECT lo_create(7); GRANT SELECT ON LARGE OBJECT 7 TO "re;port%";
+            ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO "re;port%" """
+        sql(self.url, script)
+        before = lines_of(self.app)
+        restored = restore(self.app)
+        self.assertEqual((restored["warnings"], lines_of(self.app)), ("", before))
+        copy(restored["replaced"], self.app)
+        self.assertEqual(lines_of(self.app), before)
+        link("staging")
+        copy(self.app, "staging")
+        self.assertNotIn("re;port%", run("pg_dump", "staging"))
+
+        sql(self.url, "GRANT ALL ON FUNCTION f TO gone")
+        run("pg_dump", "--format=directory", f"--file={VOLUME}/.muster-replayed-1", self.app)
+        sql(f"dbname={self.app}", "DROP OWNED BY gone; DROP ROLE gone")
+        self.assertIn("TO gone", load(self.app, b"", "directory .muster-replayed-1")["warnings"])
+        self.assertEqual(lines_of(self.app), before)
+        self.assertRegex(load(self.app, self.dump)["warnings"], "grants.*re;port%")
+
+    def test_what_gets_weaker_is_named(self) -> None:
+        script = """CREATE TABLE audit (); CREATE EXTENSION pgcrypto;
+            REVOKE ALL ON FUNCTION pg_sleep FROM PUBLIC; CREATE PUBLICATION p;
+            CREATE FUNCTION f() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
+            CREATE EVENT TRIGGER e ON sql_drop EXECUTE FUNCTION f()"""
+        sql(f"dbname={self.app}", script)
+        warnings = admin("loading", "check", request(self.app))
+        self.assertIn('other roles own now: public.audit, public.f()"', warnings)
+        self.assertIn("event trigger e, publication p", warnings)
+        self.assertRegex(restore(self.app)["warnings"], "REVOKE.*pg_sleep")
+
+    def test_as_omits_what_needs_a_superuser(self) -> None:
+        script = """CREATE FUNCTION low(text) RETURNS text IMMUTABLE LANGUAGE internal AS 'lower';
+            CREATE FUNCTION hash(text) RETURNS text IMMUTABLE LANGUAGE internal AS 'md5_text';
+            CREATE FUNCTION wrapper(text) RETURNS text IMMUTABLE LANGUAGE sql
+                AS 'SELECT public.low($1)';
+            CREATE INDEX ON t (wrapper(v)); CREATE VIEW lowered AS SELECT low(v) FROM t;
+            CREATE MATERIALIZED VIEW m AS SELECT wrapper(v) FROM t;
+            CREATE CAST (text AS int) WITH INOUT; COMMENT ON FUNCTION low IS 'low';
+            CREATE OPERATOR CLASS o FOR TYPE text USING hash AS
+                OPERATOR 1 =, FUNCTION 1 hashtext(text);
+            CREATE INDEX ON t USING hash (v o);
+            CREATE TEXT SEARCH TEMPLATE e (LEXIZE = dsimple_lexize);
+            CREATE TEXT SEARCH DICTIONARY custom (TEMPLATE = e);
+            CREATE TEXT SEARCH DICTIONARY usual (TEMPLATE = simple, STOPWORDS = english);
+            ALTER TABLE t ALTER v SET DEFAULT hash(''), ADD CHECK (hash(v) <> '')"""
+        sql(f"dbname={self.app}", script)
+        self.assertRaisesRegex(Failure, "--as NAME", restore, self.app)
+        warnings = restore(self.app, beside="rows")["warnings"]
+        for pattern in ("FUNCTION public low", "CAST", "return NULL.*hash"):
+            self.assertRegex(warnings, pattern)
+        statement = "SELECT v, ts_lexize('usual', 'the') FROM t"
+        self.assertEqual(sql(f"{self.url}&dbname=rows", statement), [("old", [])])
+
+    def test_as_omits_constraints_that_the_rows_violate(self) -> None:
+        script = """CREATE TABLE p (v text PRIMARY KEY); CREATE TABLE c (v text REFERENCES p);
+            ALTER TABLE c ADD CHECK (user = 'postgres');
+            SET session_replication_role = replica; INSERT INTO c VALUES ('orphan')"""
+        sql(f"dbname={self.app}", script)
+        self.assertRegex(restore(self.app, beside="orphans")["warnings"], "(?s)c_check.*c_v_fkey")
+        self.assertEqual(sql(f"{self.url}&dbname=orphans", "TABLE c"), [("orphan",)])
+
+    def test_a_full_server_refuses_before_the_long_work(self) -> None:
+        with ExitStack() as stack:
+            held = []
+            with suppress(psycopg2.OperationalError):
+                while True:
+                    held.append(stack.enter_context(closing(connect(self.url, {}).connection)))
+            with self.assertRaisesRegex(Failure, "free connections"):
+                admin("loading", "check", request(self.app))
+            for connection in held[:4]:
+                connection.close()
+            restore(self.app)
 
 
 class Dumps(Case):
@@ -212,6 +339,9 @@ class Dumps(Case):
                 ASSERT session_user ~ '^muster' OR current_database() = 'source'; RETURN n; END$$;
             CREATE TABLE t AS SELECT 1 AS n; CREATE INDEX ON t (f(n));
             CREATE MATERIALIZED VIEW m AS SELECT f(n) FROM t;
+            CREATE DOMAIN d AS int CHECK (VALUE > f(0));
+            CREATE TABLE p (n int CHECK (n > f(0)), d d) PARTITION BY LIST ((n + f(1)));
+            CREATE TABLE p1 PARTITION OF p DEFAULT; CREATE INDEX ON p ((n + f(2))) WHERE n > f(3);
             ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY""")
         self.assertEqual(load(self.app, dump)["warnings"], "")
         self.assertEqual(
@@ -227,6 +357,7 @@ class Dumps(Case):
             CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w;
             CREATE USER MAPPING FOR postgres SERVER s;
             CREATE FOREIGN TABLE far (n int DEFAULT 1) SERVER s; COMMENT ON COLUMN far.n IS 'n';
+            CREATE MATERIALIZED VIEW near AS TABLE slow; CREATE INDEX ON near (queryid);
             CREATE SCHEMA _heroku;
             CREATE FUNCTION _heroku.f() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';
             CREATE EVENT TRIGGER e ON sql_drop EXECUTE FUNCTION _heroku.f();
@@ -279,11 +410,52 @@ class Dumps(Case):
             CREATE AGGREGATE a (int) (sfunc = int4pl, stype = int);
             CREATE VIEW v AS SELECT n FROM p GROUP BY id; COMMENT ON SCHEMA public IS 'mine'"""
         sql(self.url, script)
-        before = run("pg_dump", self.app)
+        before = lines_of(self.app)
         self.assertEqual(copy(self.app, self.app)["warnings"], "")
-        changes = set(before.splitlines()) ^ set(run("pg_dump", self.app).splitlines())
-        # Each dump has a random key for psql's restricted mode.
-        self.assertEqual([line for line in changes if "restrict " not in line], [])
+        self.assertEqual(lines_of(self.app), before)
+
+    def test_an_upload_that_is_cut_short_is_refused(self) -> None:
+        dump = dump_of("""CREATE TABLE a AS SELECT 1 AS n; CREATE TABLE b AS TABLE a;
+            SELECT lo_from_bytea(0, 'a'), lo_from_bytea(0, 'b')""")
+        for missing in range(1, 150, 13):
+            self.refuses(dump[:-missing], "truncated")
+
+    def test_odd_names_and_owners(self) -> None:
+        dump = dump_of("""CREATE ROLE "Jo Doe"; CREATE SCHEMA x AUTHORIZATION "Jo Doe";
+            CREATE EXTENSION citext SCHEMA x; CREATE SCHEMA "x Jo";
+            COMMENT ON SCHEMA x IS 'kept'; CREATE PUBLICATION omitted;
+            CREATE TABLE "x Jo"."a\n;\rb" AS SELECT 'new' AS v;
+            CREATE VIEW t AS TABLE "x Jo"."a\n;\rb"; ALTER VIEW t OWNER TO "Jo Doe" """)
+        load(self.app, dump)
+        self.expect("new")
+        self.assertIn("COMMENT ON SCHEMA x IS 'kept';", lines_of(self.app))
+
+    def test_pgvector(self) -> None:
+        if not query(PRIMARY, "SELECT 1 FROM pg_available_extensions WHERE name = 'vector'"):
+            self.skipTest("pgvector is not installed")
+        sql(f"dbname={self.app}", "CREATE EXTENSION vector")
+        script = """ALTER TABLE t ADD e vector(2) DEFAULT '[1,2]';
+            CREATE INDEX ON t USING hnsw (e vector_l2_ops); CREATE INDEX ON t USING ivfflat (e)"""
+        sql(self.url, script)
+        self.assertEqual(restore(self.app)["warnings"], "")
+        load(self.app, subprocess.check_output(["pg_dump", "--format=custom", self.app]))
+        self.assertEqual(sql(self.url, "SELECT v FROM t ORDER BY e <-> '[0,0]'"), [("old",)])
+
+    def test_dblink_reaches_no_more_than_any_role(self) -> None:
+        sql(f"dbname={self.app}", "CREATE EXTENSION dblink")
+        dump = dump_of(f"""CREATE EXTENSION dblink; CREATE TABLE t AS SELECT 'new' AS v;
+            GRANT ALL ON t TO PUBLIC; ALTER TABLE t ENABLE ROW LEVEL SECURITY; {PLACEHOLDER}""")
+        script = """BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'x'; COMMIT; SELECT public.dblink_exec(
+            'host=127.0.0.1 port=15432 password=x dbname={} user=' || user, '{}'); SELECT 1 / 0"""
+        self.refuses(forged(dump, script.format(self.app, "DELETE FROM t")), "permission denied")
+        self.refuses(forged(dump, script.format("source", "DELETE FROM t")), "by zero")
+        self.assertEqual(sql(SOURCE, "TABLE t"), [("new",)])
+        # What the role owns there prevents its drop, but must not prevent later loads.
+        owning = "ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC"
+        self.refuses(forged(dump, script.format("source", owning)), "by zero")
+        load(self.app, self.dump)
+        dump_of("SELECT")
+        self.clean_up()
 
     def test_more_objects_than_locks(self) -> None:
         for _ in range(20):

@@ -12,7 +12,7 @@ from links import catalog
 from loading import drop, sources
 from loading.control import open_control, size_of
 from loading.load import load
-from loading.plan import Request, make_plan, plan_warnings
+from loading.plan import Request, check_connections, make_plan, plan_warnings
 from loading.progress import emit
 
 
@@ -41,6 +41,7 @@ def main(command: str, *words: str) -> None:
 def _check(request: Request) -> None:
     control = open_control()
     plan = make_plan(control, request)
+    check_connections(control, request.server)
     emit(
         database=plan.current.name if plan.current else request.name,
         replacedBytes=size_of(control, plan.name) if plan.replaced else None,

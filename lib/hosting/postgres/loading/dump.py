@@ -15,10 +15,9 @@ from loading.sources import Source, path_of, unnamed_file
 
 # A table of contents takes about 100 bytes for each table, index or large object.
 LISTING_BYTES = 256 << 20
-# More would take processors and connections from the applications, which keep running.
-JOBS = 2
 SKIPPED = ("--no-owner", "--no-acl", "--no-tablespaces", "--no-security-labels")
 
+NEEDS_RIGHTS = r"^(must be (superuser|owner)|only superuser|permission denied)"
 # What to tell the operator before an error of pg_restore that matches.
 EXPLANATIONS = {
     r"^unsupported version": "the dump is from a newer pg_dump: use that of PostgreSQL {major},"
@@ -27,8 +26,21 @@ EXPLANATIONS = {
         "the dump is truncated or damaged"
     ),
     r'^role ".*" does not exist': "the dump names a role: create it with muster postgres shell",
-    r"^(must be superuser|permission denied)": "the dump needs more rights than an application has",
+    NEEDS_RIGHTS: "the dump needs more rights than an application has",
 }
+
+
+class RestoreFailure(Failure):
+    """pg_restore has exited with an error."""
+
+    def __init__(self, cause: ProgramFailure) -> None:
+        super().__init__(_explain(str(cause)))
+        self.needs_rights = re.search(NEEDS_RIGHTS, str(cause)) is not None
+        # Whether it has tried every entry, as it does without --exit-on-error.
+        self.has_finished = "warning: errors ignored on restore" in cause.output
+        # It names the entry that has failed only with --verbose.
+        entry = re.search(r"^pg_restore: from TOC entry (\d{1,10});", cause.output, re.MULTILINE)
+        self.entry_number = int(entry[1]) if entry else None
 
 
 class Dump:
@@ -36,19 +48,32 @@ class Dump:
         self._source = source
         self._progress = progress
         # Without --create, the list lacks the entry for the database's settings.
-        self.entries = parse_entries(self._read(["--list", "--verbose", "--create"], None))
+        self._listing = self._read(["--list", "--verbose", "--create"], None)
+        self.entries = parse_entries(self._listing)
         extensions = [each for each in self.entries if each.is_a("EXTENSION")]
         # The schema of each extension, by its name.
-        self.extensions = parse_extensions(self._read([], extensions))
+        self.extensions = parse_extensions(self.script(extensions))
 
     def has(self, kind: str) -> bool:
         return any(each.is_a(kind) for each in self.entries)
 
+    def belongs_to(self, role: str) -> bool:
+        """Whether a role of this name has owned the dumped database."""
+        line = rf"^\d+; \d+ \d+ DATABASE - .* {re.escape(role)}$"
+        return re.search(line, self._listing, re.MULTILINE) is not None
+
+    def script(self, entries: Sequence[Entry]) -> str:
+        """The SQL of some entries."""
+        return self._read([], entries) if entries else ""
+
     def restore(
-        self, entries: Sequence[Entry], login: Mapping[str, str], measure: Callable[[], int]
+        self,
+        entries: Sequence[Entry],
+        flags: Sequence[str],
+        login: Mapping[str, str],
+        measure: Callable[[], int],
     ) -> None:
-        flags = ["--exit-on-error", f"--jobs={JOBS}", f"--dbname={login['PGDATABASE']}", *SKIPPED]
-        self._run(flags, entries, login, measure)
+        self._run([*flags, f"--dbname={login['PGDATABASE']}", *SKIPPED], entries, login, measure)
 
     def _read(self, flags: Sequence[str], entries: Sequence[Entry] | None) -> str:
         with unnamed_file() as output:
@@ -78,7 +103,7 @@ class Dump:
             try:
                 self._progress.run(command, login, measure, inherited)
             except ProgramFailure as error:
-                raise Failure(_explain(str(error))) from error
+                raise RestoreFailure(error) from error
 
 
 def _explain(error: str) -> str:

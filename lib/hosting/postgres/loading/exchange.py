@@ -1,4 +1,4 @@
-"""Gives a loaded database its owner, settings and name, in one transaction.
+"""Gives a loaded database its settings, privileges and name, in one transaction.
 
 Connections are never disallowed, since a kill or failover could leave them so. A rename locks the
 database, which makes new connections wait, and then gives the open ones five seconds to end. A
@@ -81,7 +81,6 @@ def settings_of(control: Any, oid: int) -> list[str]:
 
 
 def _configure(control: Any, plan: Plan, name: str, oid: int, search_path: str | None) -> None:
-    control.execute(f"ALTER DATABASE {quote(name)} OWNER TO {quote(plan.owner)}")
     if plan.current:
         values = {"name": name, "new": oid, "current": plan.current.oid}
         control.execute(COPY_SETTINGS, values)

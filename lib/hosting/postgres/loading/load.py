@@ -2,31 +2,37 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Any
 
 from layout import Failure
 
-from loading import contents, extensions, staging
+from loading import contents, extensions, privileges, staging
 from loading.control import column, open_control, session_in, size_of
-from loading.dump import Dump
+from loading.dump import Dump, RestoreFailure
 from loading.exchange import exchange, settings_of
-from loading.plan import Plan, Request, current_extensions, make_plan
-from loading.progress import ProgramFailure, Progress, emit
+from loading.loader import Loader
+from loading.plan import Plan, Request, current_extensions, free_connections, make_plan
+from loading.progress import Progress, emit, warn_of
 from loading.sources import Source
 from loading.temporary import Role, temporary_role
 
 # Heroku has kept extensions in this schema, which is on its servers' search path.
 HEROKU_SCHEMA = "heroku_ext"
 HEROKU_PATH = f'"$user", public, {HEROKU_SCHEMA}'
-# How many objects a warning names, and how much of each name.
-WARNING_NAMES = 10
-NAME_CHARACTERS = 200
+# More would take processors and connections from the applications, which keep running.
+JOBS = 2
+AS_ADVICE = "With --as NAME, restore omits what needs a superuser, and constraints that fail"
 
 TABLE_COUNT = "SELECT count(*) FROM pg_tables WHERE tableowner = %s"
 POLICY_ROLES = """
 SELECT DISTINCT rolname FROM pg_policy JOIN pg_roles r ON r.oid = ANY (polroles)
 WHERE NOT pg_has_role(%s, r.oid, 'USAGE') ORDER BY 1
+"""
+# Roles that have been granted something in a database, other than through its owner.
+GRANTEES = """
+SELECT DISTINCT rolname FROM pg_shdepend JOIN pg_roles r ON r.oid = refobjid
+WHERE dbid = %s AND deptype = 'a' AND rolname !~ '^pg_' AND NOT pg_has_role(r.oid, %s, 'USAGE')
 """
 
 
@@ -39,27 +45,68 @@ def load(request: Request, source: Source) -> None:
     source.fetch(progress)
     dump = Dump(source, progress)
     wanted, entries = _choose_contents(control, plan, source, dump)
-    with temporary_role(control) as role:
-        emit(step="Loading it into a new database")
-        oid = staging.create(control, plan, role.name, wanted)
-        entries = contents.without_schemas(entries, staging.schemas_of(role.name))
+    may_omit = source.kind == "directory" and request.beside is not None
+    attempt = Attempt(control, plan, source, progress, dump, wanted, entries, may_omit)
+    try:
+        attempt.run(drops_checks=False)
+    except RestoreFailure as error:
+        if source.kind == "directory" and not may_omit:
+            raise Failure(f"{error}. {AS_ADVICE}") from error
+        if not may_omit or "violates check constraint" not in str(error):
+            raise
+        # A check that reads the clock or another table can reject rows that it once accepted.
+        emit(warning=f"loading it again without check constraints, since {error}")
+        attempt.run(drops_checks=True)
 
+
+@dataclass(frozen=True)
+class Attempt:
+    """The steps from creating the new database to the exchange. A failure leaves nothing behind."""
+
+    control: Any
+    plan: Plan
+    source: Source
+    progress: Progress
+    dump: Dump
+    # The schema of each extension to create, by its name.
+    extensions: dict[str, str]
+    entries: list[contents.Entry]
+    may_omit: bool
+
+    def run(self, drops_checks: bool) -> None:
+        control = self.control
+        plan = self.plan
+        with temporary_role(control) as role:
+            emit(step="Loading it into a new database")
+            oid = staging.create(control, plan, role.name, self.extensions)
+            loader = self._loader(role)
+            loader.load(self.entries, drops_checks)
+            emit(step="Analyzing it")
+            loader.finish()
+            staging.hand_over(control, role.name, plan.owner)
+            privileges.apply(control, role.name, plan.owner, self._privileges(loader.has_omitted))
+            summary = _inspect(control, plan, role, oid)
+            emit(step=f"{'Exchanging it with' if plan.replaced else 'Naming it'} {plan.name}")
+            search_path = HEROKU_PATH if HEROKU_SCHEMA in self.extensions.values() else None
+            replaced = exchange(control, plan, role.name, oid, search_path)
+            emit(loaded={"database": plan.name, "replaced": replaced, **summary})
+
+    def _loader(self, role: Role) -> Loader:
         def measure() -> int:
-            source.touch()
-            return size_of(control, role.name)
+            self.source.touch()
+            return size_of(self.control, role.name)
 
-        dump.restore(entries, role.login(role.name), measure)
-        emit(step="Analyzing it")
-        try:
-            progress.run(["psql", "-X", "-c", "ANALYZE"], role.login(role.name), measure)
-        except ProgramFailure as error:
-            emit(warning=f"queries may be slow, since ANALYZE failed: {error}")
-        staging.hand_over(control, role.name, plan.owner)
-        summary = _inspect(control, plan, role)
-        emit(step=f"{'Exchanging it with' if plan.replaced else 'Naming it'} {plan.name}")
-        search_path = HEROKU_PATH if HEROKU_SCHEMA in wanted.values() else None
-        replaced = exchange(control, plan, role.name, oid, search_path)
-        emit(loaded={"database": plan.name, "replaced": replaced, **summary})
+        # A job may connect before the server has released the previous connection.
+        jobs = JOBS if free_connections(self.control) > 2 * JOBS else 1
+        return Loader(self.dump, self.progress, role.login(role.name), measure, jobs, self.may_omit)
+
+    def _privileges(self, has_omitted: bool) -> list[str]:
+        if self.source.kind == "file" or not self.dump.belongs_to(self.plan.owner):
+            return []
+        entries = [each for each in self.entries if each.is_a("ACL", "DEFAULT ACL")]
+        statements = contents.parse_privileges(self.dump.script(entries))
+        # An omitted policy may have limited what a GRANT allows.
+        return [each for each in statements if not has_omitted or each.endswith("FROM PUBLIC")]
 
 
 def _choose_contents(
@@ -71,10 +118,10 @@ def _choose_contents(
     approved = current if source.kind == "file" else set(dump.extensions)
     wanted = extensions.choose(control, plan, dump.extensions, approved)
     entries, omitted = contents.select(dump.entries, dump.extensions.keys() - wanted)
-    _warn("not loaded", [each.title.replace(" - ", " ", 1) for each in omitted])
+    warn_of("not loaded", contents.names_of(omitted))
     if plan.replaced:
         lost = sorted(current - {*wanted, "plpgsql"})
-        _warn(f"{plan.name} loses the extensions that the dump lacks", lost)
+        warn_of(f"{plan.name} loses the extensions that the dump lacks", lost)
     if not dump.has("TABLE DATA"):
         emit(warning="the dump has no table data")
     has_settings = plan.current and settings_of(control, plan.current.oid)
@@ -83,17 +130,13 @@ def _choose_contents(
     return wanted, entries
 
 
-def _inspect(control: Any, plan: Plan, role: Role) -> dict[str, Any]:
+def _inspect(control: Any, plan: Plan, role: Role, oid: int) -> dict[str, Any]:
     with session_in(role.name) as cursor:
         roles = column(cursor, POLICY_ROLES, plan.owner)
         tables = column(cursor, TABLE_COUNT, plan.owner)[0]
-    _warn(f"some row security policies apply to other roles than {plan.owner}", roles)
+    warn_of(f"some row security policies apply to other roles than {plan.owner}", roles)
+    if plan.replaced:
+        before = set(column(control, GRANTEES, plan.replaced.oid, plan.owner))
+        after = set(column(control, GRANTEES, oid, plan.owner))
+        warn_of(f"these roles lose their grants within {plan.name}", sorted(before - after))
     return {"tables": tables, "bytes": size_of(control, role.name)}
-
-
-def _warn(text: str, names: Sequence[str]) -> None:
-    shown = [name[:NAME_CHARACTERS] for name in names[:WARNING_NAMES]]
-    if len(names) > WARNING_NAMES:
-        shown.append(f"and {len(names) - WARNING_NAMES} more")
-    if shown:
-        emit(warning=f"{text}: {', '.join(shown)}")

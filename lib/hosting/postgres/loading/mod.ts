@@ -9,7 +9,9 @@
  * | fetching the dump                        | `sources.py`                  |
  * | pg_restore, and the entries that it gets | `dump.py`, `contents.py`      |
  * | the new database                         | `staging.py`, `extensions.py` |
- * | putting that in place                    | `exchange.py`                 |
+ * | filling that                             | `loader.py`, `search_path.py` |
+ * | its GRANTs and REVOKEs                   | `privileges.py`               |
+ * | putting it in place                      | `exchange.py`                 |
  * | temporary roles, and cleanup             | `temporary.py`                |
  * | the superuser's sessions and locks       | `control.py`                  |
  * | progress, programs and free disk space   | `progress.py`                 |
@@ -25,8 +27,11 @@ import dump from "./dump.py" with { type: "text" };
 import exchange from "./exchange.py" with { type: "text" };
 import extensions from "./extensions.py" with { type: "text" };
 import load from "./load.py" with { type: "text" };
+import loader from "./loader.py" with { type: "text" };
 import plan from "./plan.py" with { type: "text" };
+import privileges from "./privileges.py" with { type: "text" };
 import progress from "./progress.py" with { type: "text" };
+import searchPath from "./search_path.py" with { type: "text" };
 import sources from "./sources.py" with { type: "text" };
 import staging from "./staging.py" with { type: "text" };
 import temporary from "./temporary.py" with { type: "text" };
@@ -42,8 +47,11 @@ export const MODULES: Readonly<Record<string, string>> = {
   exchange,
   extensions,
   load,
+  loader,
   plan,
+  privileges,
   progress,
+  search_path: searchPath,
   sources,
   staging,
   temporary,

@@ -10,7 +10,7 @@ from links import catalog
 
 from loading import temporary
 from loading.control import column, lock_database, session_in, size_of
-from loading.progress import RESERVE_BYTES, free_bytes
+from loading.progress import RESERVE_BYTES, free_bytes, listed
 
 # What belongs to one database, and would stay with it under another name.
 OBSTACLES = """
@@ -28,12 +28,34 @@ SELECT pg_size_bytes(current_setting('max_wal_size'))
     + nullif(pg_size_bytes(current_setting('max_slot_wal_keep_size')), -1)
 """
 
-# Roles that have been granted something in a database, other than through its owner.
-GRANTEES = """
-SELECT DISTINCT rolname FROM pg_shdepend JOIN pg_roles r ON r.oid = refobjid
-WHERE dbid = %s AND deptype = 'a' AND rolname !~ '^pg_' AND NOT pg_has_role(r.oid, %s, 'USAGE')
+# The relations and functions that neither belong to a role nor are built in or from an extension.
+# PostgreSQL's own objects have OIDs below 16384.
+OWNED_BY_OTHERS = """
+SELECT name FROM (
+    SELECT tableoid, oid, oid::regclass::text, relowner FROM pg_class
+    WHERE relkind IN ('r', 'p', 'v', 'm') AND relpersistence <> 't'
+    UNION ALL SELECT tableoid, oid, oid::regprocedure::text, proowner FROM pg_proc
+) AS objects (class, id, name, owner)
+WHERE id >= 16384 AND pg_get_userbyid(owner) <> %s AND NOT EXISTS (
+    SELECT FROM pg_depend WHERE classid = class AND objid = id AND deptype IN ('e', 'i'))
 ORDER BY 1
 """
+# What `contents.OMITTED_KINDS` keeps out of every loaded database.
+NEVER_LOADED = """
+SELECT 'event trigger ' || evtname FROM pg_event_trigger
+WHERE oid NOT IN (SELECT objid FROM pg_depend WHERE deptype = 'e')
+UNION ALL SELECT 'publication ' || pubname FROM pg_publication
+UNION ALL SELECT 'foreign server ' || srvname FROM pg_foreign_server
+"""
+
+# The connections that are left for a role that is no superuser.
+FREE_CONNECTIONS = """
+SELECT current_setting('max_connections')::int - count(*)
+    - (SELECT sum(setting::int) FROM pg_settings WHERE name ~ '^(superuser_)?reserved_connections')
+FROM pg_stat_activity WHERE backend_type = 'client backend'
+"""
+# Besides `control`: one for pg_restore, and one that the server has not released yet.
+MIN_CONNECTIONS = 2
 
 
 @dataclass(frozen=True)
@@ -94,6 +116,18 @@ def check_obstacles(control: Any, database: catalog.Database) -> None:
         raise Failure(f"{database.name} has {obstacle[0]}")
 
 
+def free_connections(control: Any) -> int:
+    return int(column(control, FREE_CONNECTIONS)[0])
+
+
+def check_connections(control: Any, server: str) -> None:
+    if free_connections(control) < MIN_CONNECTIONS:
+        raise Failure(
+            f"{server} has fewer than {MIN_CONNECTIONS + 1} free connections: stop an application,"
+            " or raise max_connections with muster postgres set"
+        )
+
+
 def plan_warnings(control: Any, plan: Plan) -> list[str]:
     """What the operator should know before agreeing to replace a database."""
     if plan.replaced is None:
@@ -101,8 +135,11 @@ def plan_warnings(control: Any, plan: Plan) -> list[str]:
     warnings = []
     if plan.name == plan.owner and (further := catalog.further_names(control, plan.owner)):
         warnings.append(f"the other databases of {plan.owner} are unchanged: {', '.join(further)}")
-    if roles := column(control, GRANTEES, plan.replaced.oid, plan.owner):
-        warnings.append(f"grants within {plan.name} must be made again for {', '.join(roles)}")
+    with session_in(plan.name) as cursor:
+        if names := column(cursor, OWNED_BY_OTHERS, plan.owner):
+            warnings.append(f"{plan.owner} will own what other roles own now: {listed(names)}")
+        if names := column(cursor, NEVER_LOADED):
+            warnings.append(f"these must be created again afterwards: {listed(names)}")
     return warnings
 
 

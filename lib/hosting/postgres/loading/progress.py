@@ -21,15 +21,36 @@ RESERVE_BYTES = 512 << 20
 # How much of the end of a program's stderr is read, and how much of that is shown.
 ERROR_BYTES = 1 << 20
 ERROR_CHARACTERS = 600
+# How many objects a warning names, and how much of each name.
+WARNING_NAMES = 10
+NAME_CHARACTERS = 200
 
 
 class ProgramFailure(Failure):
     """One of PostgreSQL's programs has exited with an error."""
 
+    def __init__(self, output: str) -> None:
+        super().__init__(_first_error(output))
+        # The end of its stderr.
+        self.output = output
+
 
 def emit(**fields: object) -> None:
     """Prints a line for `lib/cli/postgres/load.ts`."""
     print(json.dumps(fields), flush=True)
+
+
+def warn_of(text: str, names: Sequence[str]) -> None:
+    """Prints a warning that lists names, unless there are none."""
+    if names:
+        emit(warning=f"{text}: {listed(names)}")
+
+
+def listed(names: Sequence[str]) -> str:
+    shown = [name[:NAME_CHARACTERS] for name in names[:WARNING_NAMES]]
+    if len(names) > WARNING_NAMES:
+        shown.append(f"and {len(names) - WARNING_NAMES} more")
+    return ", ".join(shown)
 
 
 def free_bytes(copy: str) -> int | None:
@@ -86,8 +107,8 @@ class Progress:
                 process.wait()
             if process.returncode != 0:
                 errors.seek(max(0, errors.seek(0, os.SEEK_END) - ERROR_BYTES))
-                cause = _first_error(errors.read().decode(errors="replace"))
-                raise ProgramFailure(cause or f"{command[0]} ended with {process.returncode}")
+                output = errors.read().decode(errors="replace")
+                raise ProgramFailure(output or f"{command[0]} ended with {process.returncode}")
 
     def _watch_disk(self, copy: str, member: str) -> None:
         while (free := free_bytes(copy)) is None or free >= RESERVE_BYTES:

@@ -102,6 +102,8 @@ def share(name: str) -> None:
         # If this script is killed, the role stays until the next load, but its password expires.
         expiry = column(control, "SELECT to_json(now() + interval '10 minutes')")
         control.execute(f"ALTER ROLE {quote(role.name)} VALID UNTIL %s", expiry)
+        # pg_dump refuses a table whose row security would hide rows from it.
+        control.execute(f"ALTER ROLE {quote(role.name)} BYPASSRLS")
         control.execute(f"GRANT {', '.join(map(quote, groups))} TO {quote(role.name)}")
         emit(**role.login(database.name))
         sys.stdin.read()

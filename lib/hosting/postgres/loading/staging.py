@@ -13,7 +13,7 @@ from typing import Any
 from layout import USER
 from links import catalog
 
-from loading import extensions, temporary
+from loading import extensions, search_path, temporary
 from loading.control import column, quote, session_in
 from loading.plan import Plan
 
@@ -40,21 +40,18 @@ def create(control: Any, plan: Plan, name: str, wanted: Mapping[str, str]) -> in
     with session_in(name, search_path='"$user", public') as cursor:
         cursor.execute(f"ALTER SCHEMA public OWNER TO {quote(name)}")
         extensions.create(cursor, name, wanted)
+    search_path.add_trigger(control, plan, name, wanted.values())
     control.execute(f"ALTER DATABASE {quote(name)} OWNER TO {USER}")
     control.execute(f"GRANT ALL ON DATABASE {quote(name)} TO {quote(name)}")
     return oid
 
 
-def schemas_of(name: str) -> list[str]:
-    with session_in(name) as cursor:
-        return column(cursor, "SELECT nspname FROM pg_namespace")
-
-
 def hand_over(control: Any, name: str, owner: str) -> None:
-    """Gives `owner` all that the temporary role has created, and drops that role."""
+    """Gives `owner` the database and all its contents, and drops the temporary role."""
     temporary.lock_out(control, name)
     with session_in(name) as cursor:
         cursor.execute("SET synchronous_commit = off")
+        search_path.drop_trigger(cursor, name)
         cursor.execute(OWNER_CHANGES, {"role": quote(name)})
         changes = [f"{alter} OWNER TO {quote(owner)}" for (alter,) in cursor]
         for start in range(0, len(changes), BATCH_OBJECTS):
@@ -64,7 +61,8 @@ def hand_over(control: Any, name: str, owner: str) -> None:
         cursor.execute(f"REASSIGN OWNED BY {quote(name)} TO {quote(owner)}")
         cursor.execute(f"DROP OWNED BY {quote(name)}")
     # This commit waits until the standby has the whole load, so that of the exchange is quick.
-    control.execute(f"DROP ROLE {quote(name)}")
+    control.execute(f"ALTER DATABASE {quote(name)} OWNER TO {quote(owner)}")
+    temporary.drop_role(control, name)
 
 
 def _locale_options(control: Any, plan: Plan) -> str:

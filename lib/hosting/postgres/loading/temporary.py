@@ -16,6 +16,7 @@ from typing import Any
 
 from layout import data_major
 from links import catalog
+from psycopg2.errors import DependentObjectsStillExist
 from psycopg2.extensions import encrypt_password
 from sessions import CONNECT_SECONDS, TRANSIENT_ERRORS, settings_for, startup_options
 
@@ -33,24 +34,26 @@ class Role:
 
     def login(self, database: str) -> dict[str, str]:
         """The environment of a program that connects as this role."""
-        settings = {
-            **settings_for(data_major()),
-            **SETTINGS,
-            "search_path": "public",
-            # The commit of the exchange waits for the standby, and so covers all earlier ones.
-            "synchronous_commit": "off",
-        }
-        for name in SUPERUSER_SETTINGS:
-            del settings[name]
         return {
             "PGHOST": os.environ["PGHOST"],
             "PGPORT": os.environ["PGPORT"],
             "PGDATABASE": database,
             "PGUSER": self.name,
             "PGPASSWORD": self.password,
-            "PGOPTIONS": startup_options(settings),
+            "PGOPTIONS": startup_options(session_settings()),
             "PGCONNECT_TIMEOUT": str(CONNECT_SECONDS),
         }
+
+
+def session_settings() -> dict[str, str]:
+    settings = {
+        **settings_for(data_major()),
+        **SETTINGS,
+        "search_path": "public",
+        # The commit of the exchange waits for the standby, and so covers all earlier ones.
+        "synchronous_commit": "off",
+    }
+    return {name: value for name, value in settings.items() if name not in SUPERUSER_SETTINGS}
 
 
 @contextmanager
@@ -60,20 +63,25 @@ def temporary_role(control: Any) -> Iterator[Role]:
     lock_database(control, role.name)
     verifier = encrypt_password(role.password, role.name, control, "scram-sha-256")
     try:
-        # FORCE ROW LEVEL SECURITY applies even to a table's owner, and would fail a dump or load.
         control.execute(
-            f"CREATE ROLE {quote(role.name)} LOGIN BYPASSRLS PASSWORD %s;"
+            f"CREATE ROLE {quote(role.name)} LOGIN PASSWORD %s;"
             f"ALTER ROLE {quote(role.name)} SET temp_file_limit = -1;"
+            # The load recognizes some errors by their English text.
+            f"ALTER ROLE {quote(role.name)} SET lc_messages = 'C';"
             # ANALYZE would log a warning for each system table that it skips.
             f"ALTER ROLE {quote(role.name)} SET log_min_messages = error",
             [verifier],
         )
         yield role
     finally:
-        # The script is about to exit anyway, and a signal would cut the cleanup short.
-        signal.signal(signal.SIGTERM, signal.SIG_IGN)
+        # A signal would cut the cleanup short, so it takes effect afterwards.
+        deferred: list[int] = []
+        handler = signal.signal(signal.SIGTERM, lambda number, _: deferred.append(number))
         with suppress(*TRANSIENT_ERRORS):
             discard(control, role.name)
+        signal.signal(signal.SIGTERM, handler)
+        if deferred:
+            signal.raise_signal(signal.SIGTERM)
 
 
 def discard_abandoned(control: Any) -> None:
@@ -88,8 +96,17 @@ def discard(control: Any, name: str) -> None:
     """Drops the temporary role and database with this name, as far as they exist."""
     lock_out(control, name)
     control.execute(f"DROP DATABASE IF EXISTS {quote(name)} WITH (FORCE)")
-    control.execute(f"DROP ROLE IF EXISTS {quote(name)}")
+    drop_role(control, name)
     catalog.forget_dropped(control)
+
+
+def drop_role(control: Any, name: str) -> None:
+    """Drops a role after `lock_out`, unless another database refers to it.
+
+    Any application can grant it something, and must not block all later loads with that.
+    """
+    with suppress(DependentObjectsStillExist):
+        control.execute(f"DROP ROLE IF EXISTS {quote(name)}")
 
 
 def lock_out(control: Any, name: str) -> None:
@@ -104,6 +121,8 @@ def lock_out(control: Any, name: str) -> None:
 def _end_transactions(control: Any, name: str) -> None:
     statement = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE usename = %s"
     control.execute(statement, [name])
-    for gid in column(control, "SELECT gid FROM pg_prepared_xacts WHERE database = %s", name):
-        with session_in(name) as cursor:
+    statement = "SELECT gid, database FROM pg_prepared_xacts WHERE %s IN (database, owner)"
+    control.execute(statement, [name])
+    for gid, database in control.fetchall():
+        with session_in(database) as cursor:
             cursor.execute("ROLLBACK PREPARED %s", [gid])
