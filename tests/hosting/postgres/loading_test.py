@@ -441,19 +441,19 @@ class Dumps(Case):
         load(self.app, subprocess.check_output(["pg_dump", "--format=custom", self.app]))
         self.assertEqual(sql(self.url, "SELECT v FROM t ORDER BY e <-> '[0,0]'"), [("old",)])
 
-    def test_dblink_reaches_no_more_than_any_role(self) -> None:
+    def test_dblink_works_only_after_the_load(self) -> None:
         sql(f"dbname={self.app}", "CREATE EXTENSION dblink")
         dump = dump_of(f"""CREATE EXTENSION dblink; CREATE TABLE t AS SELECT 'new' AS v;
-            GRANT ALL ON t TO PUBLIC; ALTER TABLE t ENABLE ROW LEVEL SECURITY; {PLACEHOLDER}""")
+            GRANT ALL ON t TO PUBLIC; {PLACEHOLDER}""")
         script = """BEGIN; ALTER ROLE CURRENT_USER PASSWORD 'x'; COMMIT; SELECT public.dblink_exec(
             'host=127.0.0.1 port=15432 password=x dbname={} user=' || user, '{}'); SELECT 1 / 0"""
         self.refuses(forged(dump, script.format(self.app, "DELETE FROM t")), "permission denied")
-        self.refuses(forged(dump, script.format("source", "DELETE FROM t")), "by zero")
+        self.refuses(forged(dump, script.format("source", "DELETE FROM t")), "permission denied")
         self.assertEqual(sql(SOURCE, "TABLE t"), [("new",)])
-        # What the role owns there prevents its drop, but must not prevent later loads.
-        owning = "ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC"
-        self.refuses(forged(dump, script.format("source", owning)), "by zero")
-        load(self.app, self.dump)
+        load(self.app, dump)
+        may_call = "SELECT has_function_privilege('{}(text)', 'EXECUTE')"
+        self.assertEqual(sql(self.url, may_call.format("dblink_connect")), [(True,)])
+        self.assertEqual(sql(self.url, may_call.format("dblink_connect_u")), [(False,)])
         dump_of("SELECT")
         self.clean_up()
 

@@ -38,6 +38,13 @@ WHERE e.extname = 'earthdistance' AND e.extversion = '1.1' AND c.extname = 'cube
     AND refobjid = e.oid AND deptype = 'e' AND classid = 'pg_proc'::regclass
 """
 
+# dblink's functions that any role may call. Those that end in "_u" are for superusers.
+DBLINK_FUNCTIONS = """
+SELECT p.oid::regprocedure::text FROM pg_extension e, pg_depend, pg_proc p
+WHERE extname = 'dblink' AND refobjid = e.oid AND deptype = 'e' AND classid = 'pg_proc'::regclass
+    AND objid = p.oid AND proname !~ '_u$'
+"""
+
 
 def choose(
     control: Any, plan: Plan, wanted: Mapping[str, str], approved: Collection[str]
@@ -70,6 +77,15 @@ def create(cursor: Any, role: str, extensions: Mapping[str, str]) -> None:
         )
     for statement in column(cursor, GRANTS, role) + column(cursor, EARTHDISTANCE_PATHS):
         cursor.execute(statement)
+
+
+def allow_dblink(cursor: Any, is_allowed: bool) -> None:
+    """Grants or revokes the use of dblink, with which a dump could reach another database."""
+    for function in column(cursor, DBLINK_FUNCTIONS):
+        if is_allowed:
+            cursor.execute(f"GRANT EXECUTE ON FUNCTION {function} TO PUBLIC")
+        else:
+            cursor.execute(f"REVOKE EXECUTE ON FUNCTION {function} FROM PUBLIC")
 
 
 def _available(cursor: Any) -> dict[str, bool]:

@@ -40,6 +40,7 @@ def create(control: Any, plan: Plan, name: str, wanted: Mapping[str, str]) -> in
     with session_in(name, search_path='"$user", public') as cursor:
         cursor.execute(f"ALTER SCHEMA public OWNER TO {quote(name)}")
         extensions.create(cursor, name, wanted)
+        extensions.allow_dblink(cursor, False)
     search_path.add_trigger(control, plan, name, wanted.values())
     control.execute(f"ALTER DATABASE {quote(name)} OWNER TO {USER}")
     control.execute(f"GRANT ALL ON DATABASE {quote(name)} TO {quote(name)}")
@@ -52,6 +53,7 @@ def hand_over(control: Any, name: str, owner: str) -> None:
     with session_in(name) as cursor:
         cursor.execute("SET synchronous_commit = off")
         search_path.drop_trigger(cursor, name)
+        extensions.allow_dblink(cursor, True)
         cursor.execute(OWNER_CHANGES, {"role": quote(name)})
         changes = [f"{alter} OWNER TO {quote(owner)}" for (alter,) in cursor]
         for start in range(0, len(changes), BATCH_OBJECTS):
