@@ -134,9 +134,16 @@ export function* archiveMetricsOf(archives: readonly ArchiveState[]): Iterable<M
 }
 
 function archiveView(state: ArchiveState, seesDetails: boolean): ArchiveView {
-  const { app, volume, periods, storedAt, notice } = state;
+  const { app, volume, periods, storedAt, notice, isUnchecked } = state;
   const problem = notice && (seesDetails ? lineOf(notice) : notice.text);
-  return { app, volume, periods, storedAt, ...problem && { problem } };
+  return {
+    app,
+    volume,
+    periods,
+    storedAt,
+    ...problem && { problem },
+    ...isUnchecked && { isUnchecked },
+  };
 }
 
 function lineOf({ text, reason }: Omit<BackupFault, "kind">): string {

@@ -52,6 +52,7 @@ export function* backupSymptoms(reports: Reports): Iterable<Symptom> {
     const symptom: Symptom = {
       ...COMMON_FIELDS,
       ...KINDS[kind],
+      ...kind.startsWith("archive-") && { sources: ["backups", "archives"] },
       message: [...new Set(group.map(({ text }) => text))].join(". "),
       detail: [...reasons].join("; ") || undefined,
       possibleCauses: possibleCausesOfKind(kind, reports),

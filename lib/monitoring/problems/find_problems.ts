@@ -139,6 +139,8 @@ function missingReports(reports: Reports, { counters }: SurveyHistory): Source[]
   for (const source of ["apps", "backups", "channels"] as const) {
     if (reports[source].error !== undefined) missing.add(source);
   }
+  const archives = reports.backups.value?.archives ?? [];
+  if (archives.some(({ isUnchecked }) => isUnchecked)) missing.add("archives");
   if (!members.some(({ id }) => id === view.master)) missing.add("master");
   if (time - reports.masterSince < NEW_MASTER_MS) missing.add("master").add("apps");
   for (const { subject } of downMembers(reports)) missing.add(`member:${subject.name}`);

@@ -39,6 +39,7 @@ export type Source =
   | "master"
   | "apps"
   | "backups"
+  | "archives"
   | "channels"
   | "counters"
   | `member:${string}`;

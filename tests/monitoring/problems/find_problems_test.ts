@@ -151,6 +151,16 @@ Deno.test("an unreachable queue database is a problem, which explains blocked cr
   assertEquals(rootCausesIn(scenario), ["QUEUE_DATABASE_DOWN:cluster"]);
 });
 
+Deno.test("an archive's problem is not over before a new master has checked the archive", () => {
+  const listOf = (archive: object) =>
+    findProblems(reportsOf({ backups: { faults: [], archives: [archive] } }));
+  for (const kind of ["archive-stale", "archive-gap"]) {
+    const problem = findProblems(reportsOf(backupFault(kind))).problems[0]!;
+    assert(!isOver(problem, listOf({ isUnchecked: true })), kind);
+    assert(isOver(problem, listOf({})), kind);
+  }
+});
+
 Deno.test("the reference page documents every problem code", () => {
   const page = Deno.readTextFileSync(
     new URL("../../../docs/reference/problems.md", import.meta.url),

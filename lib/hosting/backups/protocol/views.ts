@@ -130,6 +130,8 @@ export interface ArchiveView {
   readonly storedAt: number | null;
   /** Why `periods` is incomplete or does not reach the present, as a sentence. */
   readonly problem?: string;
+  /** Set until this master has stored it. A fault that the last master reported may still exist. */
+  readonly isUnchecked?: boolean;
 }
 
 /** What a restored cluster has yet to fetch from the repository. */

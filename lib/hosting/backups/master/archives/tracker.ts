@@ -49,7 +49,7 @@ export class ArchiveTracker {
   redundant = 0;
   #periods: Period[] = [];
   #storedAt: number | null = null;
-  /** Those of the current history. */
+  /** The chains of the current history. */
   #chains: Chain[] = [];
   #lacksBase = false;
   #source: Source | undefined;
@@ -57,6 +57,8 @@ export class ArchiveTracker {
   #failures = 0;
   #attemptedAt: Millis = -Infinity;
   #advancedAt: Millis;
+  #hasAdvanced = false;
+  /** When the primary was last told which files it may delete. */
   #releasedAt: Millis = -Infinity;
   #isReleasing = false;
   #baseRequests = 0;
@@ -101,7 +103,9 @@ export class ArchiveTracker {
     this.#outcome = outcome;
     if (outcome.stored && this.#isReleasing) this.#releasedAt = this.#attemptedAt;
     this.#failures = outcome.failure === undefined ? 0 : this.#failures + 1;
-    if (outcome.failure === undefined) this.#advancedAt = now;
+    if (outcome.failure !== undefined) return;
+    this.#advancedAt = now;
+    this.#hasAdvanced = true;
   }
 
   /** Takes the volume's histories from a new listing. */
@@ -138,12 +142,16 @@ export class ArchiveTracker {
     }
     const faults = [this.#staleFault(title, now), this.#gapFault(title, wallTime)]
       .filter((fault) => fault !== undefined);
+    const slowed = `${title} is stored only every ${formatAge(SLOW_ARCHIVE_INTERVAL_MS)}, ` +
+      "until its old snapshots can be deleted";
     const notices = [
       ...faults,
       ...failure ? [{ text: `${title} could not be updated`, reason: failure }] : [],
       ...this.#lacksBase ? [{ text: `${title} is waiting for a backup to start from` }] : [],
+      ...this.#intervalMs() > ARCHIVE_INTERVAL_MS ? [{ text: slowed }] : [],
     ];
-    return { ...known, faults, notice: notices[0], lagMs: now - this.#advancedAt };
+    const lagMs = now - this.#advancedAt;
+    return { ...known, faults, notice: notices[0], lagMs, isUnchecked: !this.#hasAdvanced };
   }
 
   #staleFault(title: string, now: Millis): BackupFault | undefined {
