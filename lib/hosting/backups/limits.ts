@@ -37,6 +37,8 @@ export const STALLED_RESTORE_MS = 86_400_000;
 export const REPOSITORY_LOCK_MS = 35 * 60_000;
 /** Milliseconds between attempts meanwhile, at most. */
 export const LOCK_RETRY_MS = 30_000;
+/** Milliseconds that a deletion waits for a lock: another cluster's archive holds one briefly. */
+export const DELETION_LOCK_MS = 10_000;
 /** Milliseconds for copying a volume's databases: 100 GB take as long on a slow disk. */
 export const COPIES_MS = 3_600_000;
 /** Reads of a volume in one run if Git repacks meanwhile: the later ones are short. */
@@ -88,6 +90,8 @@ export const ARCHIVE_RETRY_MS = 5_000;
 export const ARCHIVE_BATCH_MS = 3_600_000;
 /** Milliseconds that archives are kept, by default: most mistakes are noticed within a week. */
 export const KEEP_ARCHIVE_MS = 7 * 86_400_000;
+/** Milliseconds between two snapshots that count towards that: one is kept about every hour. */
+export const COUNTED_PAUSE_MS = 2 * ARCHIVE_BATCH_MS;
 /** Milliseconds that a snapshot may be late before that is a problem: failovers are shorter. */
 export const STALE_ARCHIVE_MS = 540_000;
 /** Milliseconds that a gap stays a problem after its end: long enough for alerts to be sent. */

@@ -1,5 +1,6 @@
 /** Tests the periods, retention and schedule of archives, without restic. */
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { setImmediate } from "node:timers/promises";
 import { randomBelow, SeededRandom, shuffle } from "../../../lib/base/core/mod.ts";
 import { SLOWING_SNAPSHOTS } from "../../../lib/hosting/backups/limits.ts";
 import { DeletionGate } from "../../../lib/hosting/backups/master/deletion_gate.ts";
@@ -16,6 +17,7 @@ import {
   planArchiveExpiry,
   planExpiry,
   planReplay,
+  retentionStart,
   spanText,
   TAG,
   tagsOf,
@@ -44,11 +46,11 @@ class Repository {
     return parseArchives(this.listed.slice(-1))[0]!;
   }
 
-  base(hour: number): void {
+  base(file: number, hour = file): void {
     const run = ++this.#run;
-    const fields = { ...VOLUME, run, epoch: this.epoch, span: span(hour - 1, hour, hour) };
+    const fields = { ...VOLUME, run, epoch: this.epoch, span: span(file - 1, file, hour) };
     const has = `${VOLUME.part}@${this.#store([TAG, ...tagsOf(fields)])}`;
-    const manifest = { cluster: "own", run, part: "manifest", started: hour * HOUR_MS, has };
+    const manifest = { cluster: "own", run, part: "manifest", started: file * HOUR_MS, has };
     this.#store([TAG, ...tagsOf(manifest)]);
   }
 
@@ -158,6 +160,34 @@ Deno.test("an archive stops growing, and its end outlasts any outage", () => {
   assertEquals(planArchiveExpiry(repository.histories, 9_000 * HOUR_MS, backedUp).bases.size, 0);
 });
 
+Deno.test("a clock that jumps ahead does not expire the archive", () => {
+  const repository = new Repository();
+  const startAt = (hour: number) =>
+    retentionStart(repository.histories, hour * HOUR_MS, 48 * HOUR_MS) / HOUR_MS;
+  for (let hour = 1; hour <= 100; hour++) repository.archive(hour - 1, hour);
+  assertEquals(startAt(100), 52);
+  assertEquals(startAt(200), 152, "an archive that has ended still expires");
+  repository.archive(100, 9_000);
+  assertEquals(startAt(9_000), 54);
+  assertEquals(startAt(101), 53, "the clock has been corrected");
+});
+
+Deno.test("a wrong time from the primary neither expires nor hides other times", () => {
+  for (const wrongHour of [1, 9_000]) {
+    const repository = new Repository();
+    for (let file = 10; file <= 21; file++) {
+      const hour = file === 15 ? wrongHour : file;
+      repository.archive(file - 1, file, hour);
+      if ([10, 15, 18].includes(file)) repository.base(file, hour);
+    }
+    repository.expire(11);
+    const history = repository.histories[0]!;
+    assertEquals(periodsOf(history), [{ from: 10 * HOUR_MS, to: 21 * HOUR_MS }]);
+    assertEquals(planReplay(history, 12 * HOUR_MS)?.base.last, "0010");
+    assertEquals(planReplay(history, 20 * HOUR_MS)?.last, "0020");
+  }
+});
+
 Deno.test("a copy may delete only what it has stored itself, once an hour", () => {
   const repository = new Repository();
   const tracker = new ArchiveTracker(0);
@@ -204,8 +234,17 @@ Deno.test("a gap starts a run, delays are reported, and failing deletions slow i
   for (let count = 0; count < SLOWING_SNAPSHOTS; count++) repository.archive(3, 5);
   store(3, 5);
   assert(!tracker.isDue(SOURCE, 9 * MINUTE_MS) && tracker.isDue(SOURCE, 10 * MINUTE_MS));
+  assertMatch(`${tracker.state("db", "data", 0, 6 * HOUR_MS).notice?.text}`, /only every 10/);
   tracker.end({ off: "by choice" }, 0);
   assertEquals(faults(5, HOUR_MS), []);
+});
+
+Deno.test("a new master reports an archive as unchecked until it has stored it", () => {
+  const tracker = new ArchiveTracker(0);
+  tracker.end({ failure: "away" }, 0);
+  assert(tracker.state("db", "data", 0, 0).isUnchecked);
+  tracker.end({ stored: new Repository().archive(0, 1) }, 0);
+  assert(!tracker.state("db", "data", 0, 0).isUnchecked);
 });
 
 Deno.test("a deletion waits for reads and stores, and archives continue during a read", async () => {
@@ -228,6 +267,25 @@ Deno.test("a deletion waits for reads and stores, and archives continue during a
   await deleted;
   assertEquals(events, ["stored", "deleted"]);
   await gate.beginStore(signal);
+});
+
+Deno.test("other archives are stored while a deletion waits for a long upload", async () => {
+  const gate = new DeletionGate();
+  const { signal } = new AbortController();
+  const events: string[] = [];
+  const upload = await gate.beginStore(signal);
+  const deletion = gate.beginDeletion(signal).finally(() => events.push("deletion"));
+  await setImmediate();
+  const second = gate.beginStore(signal).finally(() => events.push("second"));
+  await setImmediate();
+  assertEquals(events, ["second"]);
+
+  // Stores that keep overlapping must not starve the deletion.
+  upload[Symbol.dispose]();
+  await setImmediate();
+  const third = gate.beginStore(signal).finally(() => events.push("third"));
+  for (const turn of [second, deletion, third]) (await turn)[Symbol.dispose]();
+  assertEquals(events, ["second", "deletion", "third"]);
 });
 
 Deno.test("no output of flush can add a tag, or name a file outside its directory", () => {

@@ -2,7 +2,7 @@
  * Tests what the `muster backups` commands report when restic fails. A real node runs with shell
  * scripts in place of single restic commands.
  */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { existsSync, readdirSync } from "node:fs";
 import { inFolder } from "../../support/in_folder.ts";
 import { BackupSite, NEEDS_RESTIC } from "./backup_site.ts";
@@ -29,6 +29,14 @@ Deno.test(
           "Copy: write tmp-1: no space left on device";
         site.replaceCommands({ snapshots: `echo '${line}' >&2; exec tail -f /dev/null` });
         await site.fails("backups list", /the disk is full/);
+      });
+
+      await t.step("a deletion waits for the brief lock of another cluster's archive", async () => {
+        const forget = `mkdir ${folder}/first || mkdir ${folder}/second || exec restic "$@"
+          echo 'repository is already locked' >&2; exit 1`;
+        site.replaceCommands({ forget });
+        assertNotMatch(await site.ok("backups run"), /not be deleted/);
+        assert(existsSync(`${folder}/second`));
       });
 
       // Repacking writes new files before it deletes old ones, so a repository that refuses

@@ -9,7 +9,7 @@
  */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { DEFAULT_RETENTION } from "../backups_table.ts";
-import { KEEP_ARCHIVE_MS, PRUNE_INTERVAL_MS } from "../limits.ts";
+import { DELETION_LOCK_MS, KEEP_ARCHIVE_MS, PRUNE_INTERVAL_MS } from "../limits.ts";
 import type { BackupRequest, TaskResults } from "../protocol/mod.ts";
 import {
   type ArchiveExpiry,
@@ -22,6 +22,7 @@ import {
   planExpiry,
   reasonOf,
   releasePart,
+  retentionStart,
   type Run,
   runsOf,
   type Snapshot,
@@ -33,9 +34,6 @@ import type { Task } from "./tasks.ts";
 
 /** The contents of a trimmed run's manifest. It is a stub, since only its tags are needed. */
 const TRIMMED_MANIFEST = '{"format":1}';
-
-/** The time to wait for a locked repository. Deletion can be left to the next run. */
-const NO_WAIT_MS = 0;
 
 /** What has expired of this cluster's runs and archives, once the run `latest` has ended. */
 export function expiryOf(
@@ -53,11 +51,12 @@ export function expiryOf(
 function archiveExpiryOf(dependencies: BackupsDependencies, listing: Listing): ArchiveExpiry {
   const { cluster, table } = dependencies;
   const keepMs = table.copy.record.settings?.keepArchiveMs ?? KEEP_ARCHIVE_MS;
-  const since = wallTime(dependencies) - keepMs;
+  const histories = archiveHistories(listing, [cluster]);
+  const since = retentionStart(histories, wallTime(dependencies), keepMs);
   const backedUp = runsOf(listing.snapshots)
     .filter((run) => run.cluster === cluster && run.startedAt >= since)
     .flatMap(({ parts }) => [...parts.keys()]);
-  return planArchiveExpiry(archiveHistories(listing, [cluster]), since, new Set(backedUp));
+  return planArchiveExpiry(histories, since, new Set(backedUp));
 }
 
 /** Deletes the archives' expired snapshots, if runs are too rare to do that, or fail. */
@@ -101,7 +100,7 @@ export async function prune(
       // Repacking writes new files before it deletes the old ones. A retry skips it, because a
       // repository that refuses deletions would grow with every attempt.
       const repacks = !isRetry;
-      await session.whenUnlocked(() => restic.prune({ repacks }), NO_WAIT_MS);
+      await session.whenUnlocked(() => restic.prune({ repacks }), DELETION_LOCK_MS);
       if (repacks) prunedAt = now;
     }
     pruneError = null;
@@ -219,8 +218,11 @@ async function expire(session: Session, { manifests, expired }: Expiry): Promise
   const bytes = new TextEncoder().encode(TRIMMED_MANIFEST);
   task.tell("deleting old backups");
   for (const tags of manifests) {
-    await session.whenUnlocked(() => restic.storeWhole(MANIFEST_FILE, tags, bytes), NO_WAIT_MS);
+    await session.whenUnlocked(
+      () => restic.storeWhole(MANIFEST_FILE, tags, bytes),
+      DELETION_LOCK_MS,
+    );
   }
-  await session.whenUnlocked(() => restic.forget(expired), NO_WAIT_MS);
+  await session.whenUnlocked(() => restic.forget(expired), DELETION_LOCK_MS);
   if (expired.length > 0) await session.dependencies.archives.refresh(restic);
 }

@@ -6,41 +6,47 @@ import { onAbort } from "../../../base/core/mod.ts";
  * could remove their data.
  */
 export class DeletionGate {
-  readonly #open = { holds: 0, stores: 0, deletions: 0 };
+  readonly #holds = new Set<Disposable>();
+  readonly #stores = new Set<Disposable>();
+  readonly #deletions = new Set<Disposable>();
   readonly #waiting = new Set<() => void>();
 
   /** For a long read. A deletion waits for it, and archives are still stored meanwhile. */
   holdDeletions(signal: AbortSignal): Promise<Disposable> {
-    return this.#enter("holds", () => this.#open.deletions === 0, signal);
+    return this.#enter(this.#holds, () => this.#deletions.size === 0, signal);
   }
 
-  /** For storing an archive. Once a deletion waits for that, no further one starts. */
+  /** For storing an archive. */
   beginStore(signal: AbortSignal): Promise<Disposable> {
-    return this.#enter("stores", () => this.#open.deletions === 0, signal);
+    return this.#enter(this.#stores, () => this.#deletions.size === 0, signal);
   }
 
-  /** Waits until no read or store is left, and keeps new ones waiting. */
+  /**
+   * Waits until no read or store is left, and keeps new ones waiting. A store that is already in
+   * flight may be a long upload, so other archives continue until it has ended.
+   */
   async beginDeletion(signal: AbortSignal): Promise<Disposable> {
-    using _pause = await this.#enter("deletions", () => this.#open.holds === 0, signal);
-    return await this.#enter("deletions", () => this.#open.stores === 0, signal);
+    const inFlight = new Set(this.#stores);
+    const mayPause = () => this.#holds.size === 0 && this.#stores.isDisjointFrom(inFlight);
+    using _pause = await this.#enter(this.#deletions, mayPause, signal);
+    return await this.#enter(this.#deletions, () => this.#stores.size === 0, signal);
   }
 
   async #enter(
-    kind: "holds" | "stores" | "deletions",
+    turns: Set<Disposable>,
     mayEnter: () => boolean,
     signal: AbortSignal,
   ): Promise<Disposable> {
     while (!signal.aborted && !mayEnter()) await this.#nextExit(signal);
     signal.throwIfAborted();
-    this.#open[kind]++;
-    let hasLeft = false;
-    return {
+    const turn: Disposable = {
       [Symbol.dispose]: () => {
-        if (!hasLeft) this.#open[kind]--;
-        hasLeft = true;
+        turns.delete(turn);
         for (const wake of this.#waiting) wake();
       },
     };
+    turns.add(turn);
+    return turn;
   }
 
   async #nextExit(signal: AbortSignal): Promise<void> {

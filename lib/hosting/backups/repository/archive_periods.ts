@@ -52,19 +52,39 @@ export function chainsOf({ archives, bases }: ArchiveHistory): Chain[] {
 
 /** The times that a history can restore, oldest first. */
 export function periodsOf(history: ArchiveHistory): Period[] {
-  return chainsOf(history).flatMap(({ bases: [first], time }) =>
-    first === undefined ? [] : { from: first.time, to: time }
-  );
+  return chainsOf(history).flatMap((chain) => {
+    const from = chain.bases[0]?.time;
+    return from === undefined ? [] : { from, to: endOf(chain, from) };
+  });
+}
+
+/** The end of a period. Spans before its last base are ignored, in case their clock was ahead. */
+function endOf(chain: Chain, from: number): number {
+  const base = chain.bases.at(-1) as Base;
+  const end = spansFrom(chain, base).reduce((latest, { time }) => Math.max(latest, time), 0);
+  return end >= Math.max(from, base.time) ? end : chain.time;
+}
+
+/** The spans that reach the end of a base. Only their times can be recovered from it. */
+function spansFrom({ spans }: Chain, base: Base): StoredSpan[] {
+  return spans.filter(({ last }) => last >= base.last);
+}
+
+/** The base with the latest time up to `time`. A wrong clock can put their times out of order. */
+export function baseFor(bases: readonly Base[], time: number): Base | undefined {
+  return bases.filter((base) => base.time <= time).sort((a, b) => a.time - b.time).at(-1);
 }
 
 /** Plans the recovery to `time`. Returns `undefined` if that is in none of the periods. */
 export function planReplay(history: ArchiveHistory, time: number): ReplayPlan | undefined {
   for (const chain of chainsOf(history).reverse()) {
-    const base = chain.bases.findLast((each) => each.time <= time);
-    const [end] = chain.spans.filter((each) => each.time >= time).map(({ last }) => last).sort();
-    if (base === undefined || end === undefined) continue;
+    const base = baseFor(chain.bases, time);
+    if (base === undefined) continue;
+    const lateEnough = spansFrom(chain, base).filter((span) => span.time >= time);
+    const [end] = lateEnough.map(({ last }) => last).sort();
+    if (end === undefined) continue;
     const cover = coverOf(chain, base.after);
-    const count = cover.findIndex(({ last }) => last >= end && last >= base.last) + 1;
+    const count = cover.findIndex(({ last }) => last >= end) + 1;
     const needed = cover.slice(0, count);
     const snapshots = [...new Set(needed.map(({ snapshot }) => snapshot))];
     // `end` itself may be on a branch that a failover has abandoned, which these spans lack.

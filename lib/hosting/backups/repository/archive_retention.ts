@@ -1,6 +1,7 @@
 /** Decides which snapshots of archives are deleted, and which bases must outlast their runs. */
+import { COUNTED_PAUSE_MS } from "../limits.ts";
 import type { ArchiveHistory, Base } from "./archive_catalog.ts";
-import { type Chain, chainsOf, coverOf } from "./archive_periods.ts";
+import { baseFor, type Chain, chainsOf, coverOf } from "./archive_periods.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -10,6 +11,26 @@ export interface ArchiveExpiry {
   readonly expired: readonly string[];
   /** The ids of the volumes' snapshots that must stay. */
   readonly bases: ReadonlySet<string>;
+}
+
+/**
+ * The time from which archives are kept, which is normally `now - keepMs`. Little of a long pause
+ * between two snapshots counts, so neither an outage nor a clock that jumps ahead expires them all.
+ */
+export function retentionStart(
+  histories: readonly ArchiveHistory[],
+  now: number,
+  keepMs: number,
+): number {
+  const newestFirst = histories.flatMap(({ archives }) => archives.map(({ storedAt }) => storedAt))
+    .filter((time) => time <= now).sort((a, b) => b - a);
+  let since = now - keepMs;
+  for (const [index, time] of newestFirst.entries()) {
+    if (time - COUNTED_PAUSE_MS <= since) break;
+    const pauseMs = time - (newestFirst[index + 1] ?? time);
+    since -= Math.max(0, pauseMs - COUNTED_PAUSE_MS);
+  }
+  return since;
 }
 
 /**
@@ -56,7 +77,8 @@ function keptFrom(chain: Chain, since: number, isPinned: boolean): string | unde
  * of runs would leave no base to succeed the first, and the archive would grow for ever.
  */
 function keptBases({ bases }: Chain, since: number): Base[] {
-  const first = Math.max(0, bases.findLastIndex(({ time }) => time <= since));
+  const base = baseFor(bases, since);
+  const first = base === undefined ? 0 : bases.indexOf(base);
   const days = Map.groupBy(bases.slice(first + 1), ({ time }) => Math.floor(time / DAY_MS));
   return [...bases.slice(first, first + 1), ...days.values().flatMap((day) => day.slice(-1))];
 }
