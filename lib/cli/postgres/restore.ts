@@ -3,6 +3,7 @@
  * `lib/hosting/postgres/replay`. That dump is then loaded like any other.
  */
 import { ClusterError } from "../../base/core/mod.ts";
+import { heldError } from "../../cluster/state/mod.ts";
 import { exactTime } from "../../hosting/backups/protocol/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { timeOf } from "../arguments/repository_flags.ts";
@@ -54,7 +55,9 @@ async function restore(args: ParsedArguments, context: CommandContext): Promise<
   // This only rejects an invalid --at before connecting.
   wantedTime(args, context, Infinity);
   await using session = await AppSession.open(args, context);
-  const volume = (await findDatabase(session, app)).volume.name;
+  const { view, volume: { name: volume } } = await findDatabase(session, app);
+  // Until a restored cluster has fetched its settings, its backups would seem to be off.
+  if (view.isHeld) throw heldError("No database can be restored", app);
   const status = await backupStatus(session.client, POSTGRES_COMMAND_MS);
   if (status instanceof ClusterError) throw status;
   const { archive, notes } = archiveIn(status, app);
