@@ -7,7 +7,7 @@ import { POSTGRES_STATUS_MS } from "../limits.ts";
 import { onceReported } from "../programs/database_servers.ts";
 import { jsonLine, paletteFor } from "../terminal/mod.ts";
 import { findDatabase } from "./database.ts";
-import { FLAGS } from "./flags.ts";
+import { contextSuffix, FLAGS } from "./flags.ts";
 import { gatherStatus } from "./status_report.ts";
 import { statusText } from "./status_text.ts";
 
@@ -31,7 +31,7 @@ export const statusCommand: Command = {
     const timeoutMs = timeoutOf(args) ?? POSTGRES_STATUS_MS;
     const databases = await gatherStatus(session.client, found, timeoutMs);
     const paint = paletteFor(output.isTerminal, output.columns);
-    const texts = databases.map((each) => statusText(each, paint));
+    const texts = databases.map((each) => statusText(each, paint, contextSuffix(args)));
     const text = texts.join("\n\n") || "There are no databases: see muster postgres create";
     output.out(args.isOn("json") ? jsonLine({ databases }) : text);
     return databases.every(({ copies }) => primaryOf(copies)?.isReady) ? EXIT.done : EXIT.failed;

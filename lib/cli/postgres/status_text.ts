@@ -16,12 +16,12 @@ import type { ServerStatus } from "./status_report.ts";
 const QUERIES = 5;
 const QUERY_COLUMNS = 100;
 
-/** One server's copies, restorable periods, databases and slowest queries. */
-export function statusText(status: ServerStatus, paint: Paint): string {
+/** One server's copies, periods, databases and queries. `login` ends each suggested `drop`. */
+export function statusText(status: ServerStatus, paint: Paint, login: string): string {
   const { name, port, copies, problems, usage, archive, notes } = status;
   const sections = [
     [`${name}, at port ${port}`, copiesText(copies, paint), ...problems.map(sanitize)],
-    usage === null ? [] : databaseLines(name, usage, paint),
+    usage === null ? [] : databaseLines(name, usage, paint, login),
     usage === null ? [] : queryLines(usage.queries, paint),
     archive === null ? [] : archiveLines(archive),
     notes.map(sanitize),
@@ -29,7 +29,7 @@ export function statusText(status: ServerStatus, paint: Paint): string {
   return sections.map((lines) => lines.join("\n")).filter(Boolean).join("\n\n");
 }
 
-function databaseLines(server: string, usage: ServerUsage, paint: Paint): string[] {
+function databaseLines(server: string, usage: ServerUsage, paint: Paint, login: string): string[] {
   const { databases, connections, maxConnections, notes } = usage;
   const rows = databases.map((each) => [
     each.name,
@@ -42,7 +42,7 @@ function databaseLines(server: string, usage: ServerUsage, paint: Paint): string
   // An operator can rename a database to something that a shell would interpret.
   const drops = databases.filter(({ kind }) => kind === "replaced").map(({ name, bytes }) => {
     const command = `muster postgres drop ${server} ${/^\w[\w-]*$/.test(name) ? name : "NAME"}`;
-    return `To free ${bytes === null ? "its space" : formatBytes(bytes)}: ${command}`;
+    return `To free ${bytes === null ? "its space" : formatBytes(bytes)}: ${command}${login}`;
   });
   return [
     rows.length === 0

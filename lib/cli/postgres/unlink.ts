@@ -8,7 +8,7 @@ import { EXIT } from "../exit_code.ts";
 import { POSTGRES_COMMAND_MS } from "../limits.ts";
 import { jsonLine } from "../terminal/mod.ts";
 import { findDatabase, runAdmin } from "./database.ts";
-import { FLAGS } from "./flags.ts";
+import { contextSuffix, FLAGS } from "./flags.ts";
 import { LinkSecrets, type LinkUrls } from "./link_secrets.ts";
 
 /** The JSON that the database's script prints for `unlink`. */
@@ -17,6 +17,8 @@ interface Unlinked extends Required<LinkUrls> {
   readonly databases: readonly string[];
   /** How many prepared transactions the owner has. */
   readonly prepared: number;
+  /** Those of `others` whose roles reject the passwords that `link` gives them. */
+  readonly changedLogins: readonly string[];
 }
 
 /** `muster postgres unlink`: disables an application's login, and deletes its URLs. */
@@ -29,7 +31,7 @@ export const unlinkCommand: Command = {
     ...FLAGS,
   ],
   details: "Its connections end at once, and the secrets with this link's URLs are deleted. " +
-    "Applications that share its databases keep working. muster postgres link undoes it.",
+    "Applications that share its databases keep working. The original link undoes it.",
   examples: [["muster postgres unlink db shop-staging", "before muster postgres drop"]],
   arguments: [2, 2],
   run: unlink,
@@ -48,19 +50,26 @@ async function unlink(args: ParsedArguments, context: CommandContext): Promise<n
     timeoutMs: timeoutOf(args) ?? POSTGRES_COMMAND_MS,
   });
   const unlinked: Unlinked = JSON.parse(output);
-  const { databases, others, prepared } = unlinked;
+  const { databases, others, prepared, changedLogins } = unlinked;
   session.say(`${app} can no longer log in to ${server}, and its connections have ended`);
   const deleted = await deleteSecrets(session, secrets, unlinked);
 
+  const login = contextSuffix(args);
   if (others.length > 0) {
     session.say(`The data stays in use by ${others.join(", ")}`);
   } else if (databases.length > 0) {
     session.say("Its data is kept. To delete it:");
-    for (const name of databases) session.say(`  muster postgres drop ${server} ${name}`);
+    for (const name of databases) session.say(`  muster postgres drop ${server} ${name}${login}`);
   }
   if (others.length === 0 && prepared > 0) {
     session.warn([
       `${app} has left prepared transactions, which block vacuum: see pg_prepared_xacts`,
+    ]);
+  }
+  for (const other of changedLogins) {
+    session.warn([
+      `The password of ${other} is not the one from its link. If ${app} may know it, ` +
+      `reset it with muster postgres link ${server} ${other}${login}`,
     ]);
   }
   if (args.isOn("json")) {

@@ -15,7 +15,7 @@ async function textOf(usage: Json | ClusterError, backups: Json | ClusterError):
   const client = { call: reply(usage), askMaster: reply(backups) };
   const [status] = await gatherStatus(client, [SERVER as unknown as Database], 1);
   assert(status);
-  return statusText(status, paletteFor(false));
+  return statusText(status, paletteFor(false), " --context test");
 }
 
 Deno.test("a database's status escapes names and queries, and rounds periods inwards", async () => {
@@ -34,8 +34,8 @@ Deno.test("a database's status escapes names and queries, and rounds periods inw
     "old       replaced  -             1.0G            0",
     "$(a)\\x0a  replaced  -                -            0",
     "4 of 92 connections are in use",
-    "To free 1.0G: muster postgres drop db old",
-    "To free its space: muster postgres drop db NAME",
+    "To free 1.0G: muster postgres drop db old --context test",
+    "To free its space: muster postgres drop db NAME --context test",
     "",
     "Slowest queries, by total time:",
     "DATABASE  CALLS   TOTAL    MEAN     MAX  QUERY",

@@ -30,7 +30,7 @@ def use_of(name: str) -> tuple[str, ...]:
 
 class Links(unittest.TestCase):
     def assert_refused(self, url: str, reason: str = "authentication failed") -> None:
-        self.assertRaisesRegex(OperationalError, reason, connect, url)
+        self.assertRaisesRegex(OperationalError, reason, connect, url, {})
 
     # This name sorts first, so the catalog has no tables yet.
     def test_0_6_links_need_no_record(self) -> None:
@@ -40,6 +40,8 @@ class Links(unittest.TestCase):
         self.assert_refused(commands.unlink("old")["url"])
         self.assertEqual(use_of("old"), ("unlinked",))
         sql(plain_server.link("old"), "SELECT")
+        sql(PRIMARY, "CREATE ROLE dropped LOGIN PASSWORD %s", logins.password_of("dropped"))
+        self.assert_refused(commands.unlink("dropped")["url"])
 
     def test_a_worker_shares_all_databases_until_it_is_unlinked(self) -> None:
         shop = link("shop", suffixes=["queue"])
@@ -78,6 +80,29 @@ class Links(unittest.TestCase):
         self.assertEqual(use_of("my-blog"), ("unlinked",))
         link("my-blog")
         self.assertEqual(sql(url, "TABLE posts"), [(1,)])
+
+    def test_an_application_that_has_dropped_its_main_database_can_be_unlinked(self) -> None:
+        cache = link("chat", suffixes=["cache"])["further"]["cache"]
+        link("bot", partner="chat")
+        sql(cache, "DROP DATABASE chat")
+        sql(cache, "ALTER ROLE chat PASSWORD 'another'")
+        self.assertEqual(commands.unlink("chat")["others"], ["bot"])
+        self.assert_refused(f"{cache}&password=another")
+
+    def test_unlink_tells_if_a_worker_has_changed_the_password_of_the_owner(self) -> None:
+        link("forum")
+        sql(link("digest", partner="forum")["url"], "ALTER ROLE CURRENT_USER PASSWORD 'another'")
+        self.assertEqual(commands.unlink("digest")["changedLogins"], ["forum"])
+        commands.link(Link("forum"), resets_password=True)
+        self.assertEqual(commands.unlink("digest")["changedLogins"], [])
+
+    def test_a_former_worker_keeps_no_grant_on_the_database(self) -> None:
+        link("news")
+        url = link("feed", partner="news")["url"]
+        sql(url, "GRANT ALL ON DATABASE news TO feed")
+        commands.unlink("feed")
+        link("feed")
+        self.assert_refused(url, "permission denied")
 
     def test_extensions_ignore_the_settings_of_the_database(self) -> None:
         url = link("maps")["url"]

@@ -102,13 +102,19 @@ def shares(cursor: Any) -> dict[str, str]:
     return dict(_read(cursor, statement))
 
 
-def former_owner(cursor: Any, app: str) -> str | None:
-    """If `unlink` has disabled an application's role, the owner of the databases that it used."""
+def recorded_owner(cursor: Any, app: str) -> str | None:
+    """The owner of the databases of an application's last link, whether or not that has ended."""
+    statement = "SELECT owner FROM muster.links JOIN pg_roles ON rolname = app WHERE app = %s"
+    return next((owner for (owner,) in _read(cursor, statement, app)), None)
+
+
+def was_unlinked(cursor: Any, app: str) -> bool:
+    """Whether `unlink` has disabled an application's role."""
     statement = (
-        "SELECT owner FROM muster.links JOIN pg_roles ON rolname = app"
+        "SELECT app FROM muster.links JOIN pg_roles ON rolname = app"
         " WHERE app = %s AND NOT is_active AND NOT rolcanlogin"
     )
-    return next((owner for (owner,) in _read(cursor, statement, app)), None)
+    return bool(_read(cursor, statement, app))
 
 
 def further_names(cursor: Any, owner: str) -> list[str]:

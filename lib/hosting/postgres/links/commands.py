@@ -45,7 +45,11 @@ def unlink(app: str) -> dict[str, Any]:
         kept = [each.name for each in catalog.databases(cursor) if each.owner == owner]
         cursor.execute("SELECT count(*) FROM pg_prepared_xacts WHERE owner = %s", [owner])
         (prepared,) = cursor.fetchone()
-        return {**_describe(cursor, app, owner), "databases": kept, "prepared": prepared}
+        result = _describe(cursor, app, owner)
+        # The application may have changed the owner's password, and could still log in with it. We
+        # do not reset it, because an operator may have chosen it.
+        changed = [each for each in result["others"] if not logins.may_log_in(cursor, each)]
+        return {**result, "databases": kept, "prepared": prepared, "changedLogins": changed}
 
 
 def run_psql(name: str, *words: str) -> None:
@@ -69,11 +73,11 @@ def _exclusive_session() -> Iterator[Any]:
 
 def _describe(cursor: Any, app: str, owner: str) -> dict[str, Any]:
     """The fields of `LinkUrls` in lib/cli/postgres/link_secrets.ts."""
-    database = catalog.find(cursor, owner)
+    apps = {name for each in catalog.databases(cursor) if each.owner == owner for name in each.apps}
     further = catalog.further_names(cursor, owner)
     return {
         "url": logins.url_of(app, owner),
         "further": {name.removeprefix(f"{owner}_"): logins.url_of(app, name) for name in further},
         "owner": owner,
-        "others": [each for each in database.apps if each != app] if database else [],
+        "others": sorted(apps - {app}),
     }

@@ -51,9 +51,10 @@ def link(cursor: Any, request: Link, resets_password: bool) -> str:
 
 def unlink(cursor: Any, app: str) -> str:
     """Disables an application's login, and ends its sessions. Returns its databases' owner."""
-    owner = catalog.shares(cursor).get(app) or catalog.former_owner(cursor, app)
+    owner = catalog.recorded_owner(cursor, app)
     if owner is None:
-        owner = _main_database(cursor, app).owner
+        # 0.6.0 kept no record, and the application may have dropped its database.
+        owner = app if logins.may_log_in(cursor, app) else _main_database(cursor, app).owner
     # A session can hold a lock on its own role, which would block the change.
     cursor.execute(
         "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = %s", [app]
@@ -65,7 +66,18 @@ def unlink(cursor: Any, app: str) -> str:
             logins.stop_acting_as(cursor, app, owner)
         catalog.record_link(cursor, app, owner, is_active=False)
     logins.end_sessions(cursor, app)
+    if owner != app:
+        _revoke_grants(cursor, app, owner)
     return owner
+
+
+def _revoke_grants(cursor: Any, app: str, owner: str) -> None:
+    """Keeps a former partner out of the owner's databases, even if a later link enables it."""
+    role = quote_ident(app, cursor)
+    for database in catalog.databases(cursor):
+        if database.owner == owner:
+            name = quote_ident(database.name, cursor)
+            cursor.execute(f"REVOKE ALL ON DATABASE {name} FROM {role} CASCADE")
 
 
 def _owner_for(cursor: Any, request: Link) -> str:
@@ -109,8 +121,7 @@ def _check_database(cursor: Any, name: str, owner: str) -> None:
 def _admit(cursor: Any, app: str, owner: str, resets_password: bool) -> None:
     """Lets the application log in, with the rights of `owner`."""
     with cursor.connection:
-        was_unlinked = catalog.former_owner(cursor, app) is not None
-        if resets_password or was_unlinked or not logins.exists(cursor, app):
+        if resets_password or catalog.was_unlinked(cursor, app) or not logins.exists(cursor, app):
             logins.enable(cursor, app)
         # A role with another password may be somebody else's, and must not gain any rights.
         if logins.may_log_in(cursor, app):
