@@ -107,7 +107,10 @@ function replicationOf(
       return { replication: { wanted, copies: stopped, warnings: [], phase: "stranded" }, problem };
     }
     if (hasBegun || copies.length === 0) {
-      const problem = `it has no primary. If the latest copies are lost for good, ${advice}`;
+      const mayRecover = copies.some(({ role }) => role === "standby" || role === "primary");
+      const wait = mayRecover ? " Wait a minute: that is normal during a failover or restart." : "";
+      const problem =
+        `it has no primary.${wait} Only if the latest copies are lost for good, ${advice}`;
       return { replication, problem };
     }
     const problem = "its first copy is not the primary yet";
