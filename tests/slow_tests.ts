@@ -122,6 +122,7 @@ export const SLOW_TESTS: readonly string[] = [
   "hosting/logs/processes_test.ts",
   "hosting/postgres/archive_test.ts",
   "hosting/postgres/loading_test.ts",
+  "cli/postgres/commands_test.ts",
   "cluster/membership/swim/cluster_test.ts",
   "cluster/membership/swim/return_watch_test.ts",
   "monitoring/metrics/node_metrics_test.ts",

@@ -1,10 +1,15 @@
 import type { ProcessSetting } from "../../base/core/mod.ts";
 import type { ProgramPlan, Workers } from "../workers/mod.ts";
 
-/** Whose environment a command gets. */
+/** Whose environment a command gets, and how it holds the volumes. */
 export interface CommandWanted {
   /** A program that is placed on this member; by default the application's own. */
   readonly program?: string | undefined;
+  /**
+   * Set for a short process that no operator has started, such as an archive's flush. A move of the
+   * volume waits for it instead of being refused, and a deletion ignores it.
+   */
+  readonly isUpkeep?: boolean;
 }
 
 /** Where and how a one-off process runs. Its release is kept until it is disposed of. */

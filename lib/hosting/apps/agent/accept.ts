@@ -24,7 +24,7 @@ import { DEFAULT_TCP_HOST } from "../config/mod.ts";
 import { type MemberFiles, openReleaseFiles } from "../files/mod.ts";
 import type { AppDependencies } from "../dependencies.ts";
 import { DEPLOY_CALL_MS } from "../limits.ts";
-import type { LiveCommand } from "../live_command.ts";
+import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import { ACCESS_SERVICE, DEPLOYS_TAG, LEASE_SERVICE, SYNC_SERVICE } from "../sync.ts";
 import { MemberStandbys } from "../standby/member/mod.ts";
 import { UsageMeter } from "../database_usage/mod.ts";
@@ -57,7 +57,7 @@ export interface Accepting {
   /** Its part in standbys. */
   readonly standbys: MemberStandbys;
   /** Prepares a one-off process in an application's release. */
-  command(app: string, signal: AbortSignal): Promise<LiveCommand>;
+  command(app: string, signal: AbortSignal, wanted?: CommandWanted): Promise<LiveCommand>;
   /** Connects its proxy to the other members' proxies. */
   readonly peers: ProxyPeers;
   /** Starts what is on disk, and reports to the master. */
@@ -190,7 +190,7 @@ export async function acceptDeploys(
     processes,
     application: (app) =>
       agent.applications().find(({ application }) => application.name === app)?.application,
-    command: (app, signal) => agent.command(app, {}, signal),
+    command: (app, signal) => agent.command(app, { isUpkeep: true }, signal),
   });
   const volumes = new VolumeService(node, processes, held, (place) => agent.useOf(place));
   await held.disk.cleanUp();
@@ -202,7 +202,7 @@ export async function acceptDeploys(
     volumes,
     held,
     standbys,
-    command: (app, signal) => agent.command(app, {}, signal),
+    command: (app, signal, wanted = {}) => agent.command(app, wanted, signal),
     commands,
     databases,
     logs,

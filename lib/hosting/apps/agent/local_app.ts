@@ -36,7 +36,11 @@ export class LocalApp {
   readonly #plans: AppPlans;
   /** The release of each command that is running. */
   readonly #held = new Set<
-    { readonly release: ReleaseContents; readonly name: string | undefined }
+    {
+      readonly release: ReleaseContents;
+      readonly name: string | undefined;
+      readonly isUpkeep: boolean;
+    }
   >();
   /** The releases whose programs may have processes: two during a switch. */
   #active: readonly ReleaseContents[] = [];
@@ -256,7 +260,10 @@ export class LocalApp {
   /** What may have a volume's files open. */
   useOf(volume: string): VolumeUse {
     const uses = ({ application }: ReleaseContents) => named(application.volumes, volume);
-    return this.held().some(uses) ? "commands" : this.#active.some(uses) ? "programs" : undefined;
+    const holds = [...this.#held].filter(({ release }) => uses(release));
+    if (holds.some(({ isUpkeep }) => !isUpkeep)) return "commands";
+    if (this.#active.some(uses)) return "programs";
+    return holds.length > 0 ? "upkeep tasks" : undefined;
   }
 
   /** Whether all its processes run under a standby's lease, and would after a reboot too. */
@@ -276,7 +283,7 @@ export class LocalApp {
    * @param released called when the release is no longer held.
    */
   async command(
-    { program: name }: CommandWanted,
+    { program: name, isUpkeep = false }: CommandWanted,
     signal: AbortSignal,
     released: () => void,
   ): Promise<LiveCommand> {
@@ -291,7 +298,7 @@ export class LocalApp {
     if (name !== undefined && program === undefined) {
       throw new ClusterError("BAD_REQUEST", `${this.name}/${name} is not placed on ${here}`);
     }
-    const hold = { release, name };
+    const hold = { release, name, isUpkeep };
     let relays: Disposable | undefined;
     const dispose = () => {
       relays?.[Symbol.dispose]();

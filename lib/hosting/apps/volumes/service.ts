@@ -27,8 +27,8 @@ import { replaceCopy } from "./replacement.ts";
 import type { Marker } from "./rules.ts";
 import { diskUsage, receiveArchive, sendArchive, type ToolSetting } from "./tools.ts";
 
-/** What may have a volume's files open on this member. Commands take precedence. */
-export type VolumeUse = "commands" | "programs" | undefined;
+/** What may have a volume's files open on this member, in order of precedence. */
+export type VolumeUse = "commands" | "programs" | "upkeep tasks" | undefined;
 
 type Marked = VolumePlace & { readonly marker: Marker };
 
@@ -249,7 +249,9 @@ export class VolumeService {
     const isSame = found.marker?.id === expected?.id && found.marker?.epoch === expected?.epoch;
     if (!isSame) throw new Error("it has changed meanwhile");
     const use = this.#useOf(place);
-    if (use !== undefined) throw new Error(`${use} of ${place.app} are using it`);
+    if (use === "commands" || use === "programs") {
+      throw new Error(`${use} of ${place.app} are using it`);
+    }
     await disk.delete(place);
     this.#sizes.delete(disk.directoryOf(place));
   }

@@ -66,7 +66,7 @@ export class ArchiveJob {
   async #flush(): Promise<string> {
     const { app, command, kept } = this.#job;
     const { clock, processes } = this.#host;
-    using live = await this.#member.command(app, this.#signal);
+    using live = await this.#member.command(app, this.#signal, { isUpkeep: true });
     const env = { ...live.env, ...kept && { MUSTER_ARCHIVE_KEPT: kept } };
     const start = startIn({ ...live, env }, { command, stopTimeoutMs: 0 });
     const masker = new Masker(Object.values(live.secrets ?? {}));
