@@ -62,6 +62,7 @@ const KINDS: Readonly<Record<string, WordKind>> = {
   "SERVICE": "services",
   "SERVICES_FILE": "files",
   "SETTING": "free",
+  "SOURCE": "apps",
   "STEP": "free",
   "SUBCOMMAND": "free",
   "SUBJECT": "members",

@@ -10,11 +10,11 @@ import { LOAD_FLAGS, prepareLoad, runLoad } from "./load.ts";
 export const copyCommand: Command = {
   name: "postgres copy",
   summary: "replace a database with a copy of another",
-  usage: ["postgres copy DB [OTHER/]SOURCE TARGET [--as NAME] [--yes] [FLAGS]"],
+  usage: ["postgres copy DB SOURCE APP [--as NAME] [--yes] [FLAGS]"],
   flags: LOAD_FLAGS,
-  details: "SOURCE and TARGET are applications or databases in DB. With OTHER/, the source is on " +
-    "that server. Both applications keep running, and then TARGET's connections end once. The " +
-    "replaced database is kept until you drop it.",
+  details: "SOURCE and APP are applications or databases in DB. OTHER/SOURCE is on the server " +
+    "OTHER. Both applications keep running, and then APP's connections end once. The replaced " +
+    "database is kept until you drop it.",
   examples: [
     ["muster postgres copy db shop shop-staging", "refresh staging"],
     ["muster postgres copy db18 db/shop shop", "to a server with a newer version"],

@@ -33,7 +33,7 @@ interface Linked extends LinkUrls {
 export const linkCommand: Command = {
   name: "postgres link",
   summary: "give an application a role, a database and their URL",
-  usage: ["postgres link DB APP [--also NAMES | --with OTHER] [FLAGS]"],
+  usage: ["postgres link DB APP [--also NAMES] [--with OTHER] [FLAGS]"],
   flags: [
     {
       name: "also",

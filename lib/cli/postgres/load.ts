@@ -5,7 +5,7 @@
 import { base64Pieces } from "../../hosting/apps/protocol/mod.ts";
 import { ClusterError, type JsonObject, OUTCOME_UNKNOWN } from "../../base/core/mod.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";
-import { type Flag, hasFlag, type ParsedArguments } from "../arguments/flags.ts";
+import type { Flag, ParsedArguments } from "../arguments/flags.ts";
 import type { AppSession } from "../commands/apps/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
@@ -13,7 +13,7 @@ import { POSTGRES_COMMAND_MS } from "../limits.ts";
 import { formatBytes, jsonLine } from "../terminal/mod.ts";
 import { confirm, YES_FLAG } from "./confirm.ts";
 import { AdminScript, findDatabase, runAdmin } from "./database.ts";
-import { FLAGS } from "./flags.ts";
+import { contextSuffix, FLAGS } from "./flags.ts";
 
 /** The flags of every command that loads a database. */
 export const LOAD_FLAGS: readonly Flag[] = [
@@ -181,7 +181,7 @@ async function follow({ session, context, app }: Load, script: AdminScript): Pro
 }
 
 function report({ session, args, app }: Load, { database, replaced, tables, bytes }: Loaded): void {
-  const login = hasFlag(args, "context") ? ` --context ${args.text("context")}` : "";
+  const login = contextSuffix(args);
   const suggest = (purpose: string, command: string): void =>
     session.say(`To ${purpose}, run muster postgres ${command}${login}`);
   const contents = `${tables} ${tables === 1 ? "table" : "tables"}, ${formatBytes(bytes)}`;

@@ -24,3 +24,4 @@
 export { Backups } from "./backups.ts";
 export { BACKUPS_TABLE } from "./backups_table.ts";
 export type { BackupsParts } from "./dependencies.ts";
+export type { ArchiveState } from "./status.ts";
