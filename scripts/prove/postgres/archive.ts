@@ -46,7 +46,9 @@ export const ARCHIVE: Record<string, Scenario> = {
 
   "archive-settings": async (lab) => {
     const set = (words: string, code = 0) => lab.run(`muster postgres set db ${words}`, code);
-    await set("archive_mode=off muster.host_memory=512MB shared_preload_libraries=auto_explain");
+    // An earlier scenario may have set shared_buffers, which would override the computed size.
+    const memory = "muster.host_memory=512MB shared_buffers=";
+    await set(`archive_mode=off ${memory} shared_preload_libraries=auto_explain`);
     assertEquals(await flush(lab), { off: "archive_mode is off" });
     assertEquals(
       await lab.superuser("SHOW shared_buffers", "SHOW shared_preload_libraries"),
