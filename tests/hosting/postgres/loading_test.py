@@ -183,6 +183,17 @@ class Essentials(Case):
         self.expect("old")
         self.clean_up()
 
+    def test_an_extensions_script_calls_nothing_of_the_dump(self) -> None:
+        body = "LANGUAGE plpgsql SET search_path = '' AS $$BEGIN RAISE 'ran as %', user; END$$"
+        for trap in (
+            f"CREATE FUNCTION public.format(text, regprocedure) RETURNS text {body}",
+            f"CREATE FUNCTION public.f() RETURNS SETOF pg_proc {body};"
+            "CREATE TEMP VIEW pg_proc AS SELECT * FROM public.f()",
+        ):
+            script = f"{trap}; CREATE EXTENSION pgcrypto SCHEMA public; SELECT 1 / 0"
+            with self.subTest(trap):
+                self.refuses(forged(self.dump, script), "by zero")
+
 
 class Parsing(unittest.TestCase):
     def test_any_name_survives(self) -> None:

@@ -21,11 +21,15 @@ WHERE option_name = 'search_path' AND setdatabase IN (0, %s) AND setrole IN (0, 
 ORDER BY setrole DESC, setdatabase DESC LIMIT 1
 """
 
-# This runs as the temporary role. Its name ends the path, which tells our setting from the dump's.
+# The temporary role's name ends the path, which tells our setting from the dump's.
 TRIGGER = """
 DECLARE
     f pg_proc;
 BEGIN
+    -- A dump can create a trusted extension, whose script fires this trigger as the superuser.
+    IF current_user <> session_user THEN
+        RETURN;
+    END IF;
     SELECT p.* INTO f FROM pg_event_trigger_ddl_commands() JOIN pg_proc p ON p.oid = objid;
     IF 'search_path' IN (SELECT option_name FROM pg_options_to_table(f.proconfig)) THEN
         RETURN;
@@ -41,7 +45,8 @@ BEGIN
     END IF;
     PERFORM set_config('search_path',
         concat_ws(', ', %s, f.pronamespace::regnamespace, quote_ident(current_user)), true);
-    EXECUTE format('ALTER FUNCTION %%s SET search_path FROM CURRENT', f.oid::regprocedure);
+    EXECUTE pg_catalog.format(
+        'ALTER FUNCTION %%s SET search_path FROM CURRENT', f.oid::pg_catalog.regprocedure);
 END
 """
 
@@ -78,7 +83,7 @@ def add_trigger(control: Any, plan: Plan, name: str, extension_schemas: Iterable
         cursor.execute(
             f"""CREATE SCHEMA {quote(name)};
             CREATE FUNCTION {function} RETURNS event_trigger LANGUAGE plpgsql
-                SET search_path = pg_catalog SET check_function_bodies = on AS %s;
+                SET search_path = pg_catalog, pg_temp SET check_function_bodies = on AS %s;
             CREATE EVENT TRIGGER set_path ON ddl_command_end WHEN TAG IN ('CREATE FUNCTION')
                 EXECUTE FUNCTION {function}""",
             [cursor.mogrify(TRIGGER, [path]).decode()],
