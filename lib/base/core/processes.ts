@@ -289,6 +289,8 @@ export interface MachineUsage {
   readonly cpu?: HostCpu | undefined;
   /** The host's memory. */
   readonly memory?: HostMemory | undefined;
+  /** Whether the host has installed an update, such as a kernel, that needs a reboot. */
+  readonly needsReboot?: boolean | undefined;
   /** Process groups, each with all its descendants. */
   readonly trees: UsageOfGroups;
 }

@@ -111,9 +111,10 @@ function programsOf(
 }
 
 function* metricsOf(
-  { at, cpu, memory, programs }: Measurement,
+  { at, cpu, memory, needsReboot, programs }: Measurement,
   before: Measurement | undefined,
 ): Iterable<Metric> {
+  if (needsReboot !== undefined) yield ["muster_host_reboot_required", Number(needsReboot)];
   if (memory !== undefined) {
     yield ["muster_host_memory_bytes", memory.bytes];
     yield ["muster_host_memory_available_bytes", memory.availableBytes];

@@ -229,6 +229,15 @@ function* faultsOf(
       next: command("status", "--clusterip", address),
     };
   }
+  // Members without `--deploys` may be programs on a laptop, or share a host with another member.
+  const isServer = view.members.some(({ id, tags }) => id === member.id && DEPLOYS_TAG in tags);
+  if (isServer && gaugeOf(member, "muster_host_reboot_required") === 1) {
+    yield {
+      code: "REBOOT_REQUIRED",
+      message: `${name} needs a reboot to finish an update`,
+      next: command("machine", "reboot", name),
+    };
+  }
   const keepsExiting = recentProxyRestarts(member, earlier) > TOLERATED_PROXY_RESTARTS;
   if (keepsExiting || gaugeOf(member, "muster_http_proxy_up") === 0) {
     yield {

@@ -26,10 +26,13 @@ export { UNSECURED_BACKUPS } from "./backup_rules.ts";
 export { findProblems } from "./find_problems.ts";
 export * from "./problem.ts";
 export {
+  gaugeOf,
   hasLiveApps,
   type MemberReport,
   type Report,
   type Reports,
+  samplesOf,
   type SurveyHistory,
 } from "./reports.ts";
 export * from "./survey.ts";
+export { command, namesText } from "./symptom.ts";

@@ -6,7 +6,9 @@ import { assert, assertEquals } from "@std/assert";
 import { hostCpu, hostMemory } from "../../../lib/base/io/usage/host_usage.ts";
 import { parseKernelFiles } from "../../../lib/base/io/usage/kernel_files.ts";
 import { machineUsage } from "../../../lib/base/io/usage/mod.ts";
+import { bootTime, needsReboot } from "../../../lib/base/io/usage/pending_reboot.ts";
 import { treeUsage } from "../../../lib/base/io/usage/tree_usage.ts";
+import { inFolder } from "../../support/in_folder.ts";
 
 const MACHINE = `/proc/stat:cpu  100 10 20 5000 70 1 2 3 40 0
 /proc/stat:cpu0 1
@@ -90,4 +92,38 @@ setsid python3 -uc 'import sys; held = b"x" * 50_000_000; print(); sys.stdin.rea
   await child.stdin.close();
   await child.status;
   assert(usage && usage.residentBytes > 50e6 && usage.cpuMs >= 180, JSON.stringify(usage));
+});
+
+Deno.test("a host has booted when its init process started, or else its kernel", () => {
+  const kernel = "/proc/stat:btime 1000\n";
+  const init = "/proc/1/stat:1 (a) 2) S 0 1 1 0 -1 4 5 6 7 8 9 1 2 3 20 0 1 0 250 99 98\n";
+  const times = [kernel + init, kernel, init].map((text) => bootTime(parseKernelFiles(text)));
+  assertEquals(times, [1_002_500, 1_000_000, undefined]);
+});
+
+Deno.test("a marker file or a kernel that was installed since the boot needs a reboot", {
+  ignore: Deno.build.os !== "linux",
+}, () =>
+  inFolder(async (folder) => {
+    const root = `${folder}/`;
+    const earlier = Date.now() - 60_000;
+    assertEquals(await needsReboot(root, earlier), false, "without /boot");
+    Deno.mkdirSync(`${root}boot`);
+    Deno.writeTextFileSync(`${root}boot/initrd.img-6.1`, "");
+    Deno.symlinkSync("initrd.img-6.1", `${root}boot/vmlinuz.old`);
+    assertEquals(await needsReboot(root, earlier), false, "without a kernel");
+    Deno.writeTextFileSync(`${root}boot/vmlinuz-6.1`, "");
+    Deno.utimeSync(`${root}boot/vmlinuz-6.1`, 1, 1);
+    assertEquals(await needsReboot(root, earlier), true, "with the old mtime that dpkg sets");
+    assertEquals(await needsReboot(root, Date.now() + 1), false, "after a reboot");
+    assertEquals(await needsReboot(root, undefined), undefined);
+    Deno.mkdirSync(`${root}run`);
+    Deno.writeTextFileSync(`${root}run/reboot-required`, "");
+    assertEquals(await needsReboot(root, undefined), true);
+  }));
+
+Deno.test("without the read permission, the need for a reboot is unknown", {
+  permissions: "none",
+}, async () => {
+  assertEquals(await needsReboot("/", 0), undefined);
 });

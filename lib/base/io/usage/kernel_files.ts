@@ -22,7 +22,7 @@ const SCRIPT = `while IFS=: read -r _ controllers path; do
     for name in $names; do set -- "$@" "/sys/fs/cgroup$top$path/$name"; done
   done
 done </proc/self/cgroup
-grep -sE '^([0-9]|cpu|Mem|RssAnon|usage_usec|(total_)?(in)?active_file|slab_reclaimable)' \\
+grep -sE '^([0-9]|cpu|btime|Mem|RssAnon|usage_usec|(total_)?(in)?active_file|slab_reclaimable)' \\
   /proc/stat /proc/meminfo "$@" || true`;
 
 /**

@@ -130,6 +130,11 @@ export const METRICS: readonly MetricKind[] = [
     help: "Memory that is free or holds caches that can be dropped",
   },
   {
+    name: "muster_host_reboot_required",
+    type: "gauge",
+    help: "Whether an update, such as a new kernel, needs a reboot",
+  },
+  {
     name: "muster_started_after_crash",
     type: "gauge",
     help: "Whether the node's previous run did not close its data directory",
