@@ -12,7 +12,7 @@ import { answer, errorAnswer, jsonAnswer } from "./answers.ts";
 import { callerOf, type ClientPool } from "./client_pool.ts";
 import { addKeyRoutes, type WithCaller } from "./key_routes.ts";
 import { unroutedAnswer } from "./known_routes.ts";
-import { LIVE_LAG_MS } from "./limits.ts";
+import { FEATURES_MS, LIVE_LAG_MS } from "./limits.ts";
 import { MetricsPages } from "./metrics_pages.ts";
 import { pageAnswer, pageFile } from "./page_files.ts";
 import { booleanField, durationIn, fieldsFault, taking } from "./query_fields.ts";
@@ -98,6 +98,10 @@ export class Gateway {
       taking(),
       async () => jsonAnswer((await import("./openapi.ts")).openApiDocument()),
     );
+    app.get("/api/v1/features", taking(), async ({ var: { caller } }) => {
+      const { featuresInUse } = await import("./features.ts");
+      return jsonAnswer({ used: await featuresInUse(callerOf(caller.client, FEATURES_MS)) });
+    });
     addProgramRoutes(app, sources.clock);
     addViewRoutes(app, sources);
     addKeyRoutes(app, sources.clock);

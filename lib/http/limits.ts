@@ -60,3 +60,5 @@ export const CONSOLE_RECONNECT_MS = 2_000;
 export const CONSOLE_MASTER_CHECK_MS = 5_000;
 /** Members that it leaves in a row: the majority may be down, and `ssh` may prompt each time. */
 export const CONSOLE_SWITCHES = 4;
+/** Milliseconds for each report on the features in use: the console's navigation waits for all. */
+export const FEATURES_MS = 2_000;

@@ -39,6 +39,7 @@
  * | NDJSON, server-sent events and keep-alives | `streamed_answer.ts`            |
  * | streaming calls                            | `call_stream.ts`                |
  * | publish and subscribe                      | `topic_routes.ts`               |
+ * | which features the cluster uses            | `features.ts`                   |
  * | the readiness check                        | `readiness.ts`                  |
  * | the metrics cache; service discovery       | `metrics_pages.ts`, `scrape_targets.ts` |
  * | recent events and live streams             | `activity.ts`, `event_log.ts`, `live_feeds.ts` |

@@ -6,11 +6,13 @@ import icon from "./page/icon.svg" with { type: "text" };
 import style from "./page/page.css" with { type: "text" };
 import actions from "./page/actions.js" with { type: "text" };
 import api from "./page/api.js" with { type: "text" };
+import banner from "./page/banner.js" with { type: "text" };
 import chart from "./page/chart.js" with { type: "text" };
 import components from "./page/components.js" with { type: "text" };
 import format from "./page/format.js" with { type: "text" };
 import libraries from "./page/libraries.js" with { type: "text" };
 import live from "./page/live.js" with { type: "text" };
+import navigation from "./page/navigation.js" with { type: "text" };
 import page from "./page/page.js" with { type: "text" };
 import problems from "./page/problems.js" with { type: "text" };
 import queueActions from "./page/queue_actions.js" with { type: "text" };
@@ -18,15 +20,18 @@ import queueRights from "./page/queue_rights.js" with { type: "text" };
 import signIn from "./page/sign_in.js" with { type: "text" };
 import store from "./page/store.js" with { type: "text" };
 import topology from "./page/topology.js" with { type: "text" };
+import alerts from "./page/views/alerts.js" with { type: "text" };
 import appCertificates from "./page/views/app_certificates.js" with { type: "text" };
 import appCron from "./page/views/app_cron.js" with { type: "text" };
 import appLogs from "./page/views/app_logs.js" with { type: "text" };
 import appPlacement from "./page/views/app_placement.js" with { type: "text" };
 import appReleases from "./page/views/app_releases.js" with { type: "text" };
 import appUrls from "./page/views/app_urls.js" with { type: "text" };
+import appVariables from "./page/views/app_variables.js" with { type: "text" };
 import appVolumes from "./page/views/app_volumes.js" with { type: "text" };
 import application from "./page/views/application.js" with { type: "text" };
 import applications from "./page/views/applications.js" with { type: "text" };
+import backups from "./page/views/backups.js" with { type: "text" };
 import databases from "./page/views/databases.js" with { type: "text" };
 import events from "./page/views/events.js" with { type: "text" };
 import job from "./page/views/job.js" with { type: "text" };
@@ -64,10 +69,12 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "libraries.js": libraries.replace(/"npm:(\w+)@[\d.]+([^"]*)"/g, '"./$1$2.js"'),
   "actions.js": actions,
   "api.js": api,
+  "banner.js": banner,
   "chart.js": chart,
   "components.js": components,
   "format.js": format,
   "live.js": live,
+  "navigation.js": navigation,
   "page.js": page,
   "problems.js": problems,
   "queue_actions.js": queueActions,
@@ -75,15 +82,18 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "sign_in.js": signIn,
   "store.js": store,
   "topology.js": topology,
+  "views/alerts.js": alerts,
   "views/app_certificates.js": appCertificates,
   "views/app_cron.js": appCron,
   "views/app_logs.js": appLogs,
   "views/app_placement.js": appPlacement,
   "views/app_releases.js": appReleases,
   "views/app_urls.js": appUrls,
+  "views/app_variables.js": appVariables,
   "views/app_volumes.js": appVolumes,
   "views/application.js": application,
   "views/applications.js": applications,
+  "views/backups.js": backups,
   "views/databases.js": databases,
   "views/events.js": events,
   "views/job.js": job,

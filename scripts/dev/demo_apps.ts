@@ -27,10 +27,13 @@ const cron = (command: string, cron: string): object => ({ command, cron });
 const APPLICATIONS: [message: string, file: object][] = [
   ["Add gift cards", {
     name: "shop",
+    uses: ["db/postgres"],
+    env: { LOG_LEVEL: "info", ASSET_HOST: "https://cdn.example.com/shop/production/assets" },
+    secrets: ["DATABASE_URL"],
     volumes: { cache: { path: "cache", perMember: true } },
     programs: {
       web: web(),
-      mailer: daemon("sleep 9999"),
+      mailer: { ...daemon("sleep 9999"), env: { LOG_LEVEL: "debug" }, secrets: ["SMTP_PASSWORD"] },
       invoices: cron(
         "echo Reading 214 orders; echo 'Error: SMTP refused' >&2; exit 3",
         "0 3 * * *",
@@ -69,24 +72,36 @@ const APPLICATIONS: [message: string, file: object][] = [
 
 const ROUTES = [
   ...["now", "apps", "apps/shop", "apps/shop/logs", "apps/shop/cron", "apps/git/volumes"],
-  ...["apps/blog", "apps/prices", "apps/wiki/releases"],
+  ...["apps/blog", "apps/prices", "apps/wiki/releases", "apps/shop/variables"],
+  ...["apps/git/placement", "databases", "backups", "alerts", "members", "security"],
 ];
 
-/** Two nodes that accept deploys, in a temporary directory. */
+/** Three secured nodes that accept deploys, in a temporary directory. */
 export class DemoApps implements AsyncDisposable {
   /** Where the console is served. */
   url = "";
+  /** The admin's token. */
+  token = "";
   readonly #directory = Deno.makeTempDirSync();
   readonly #nodes: Deno.ChildProcess[] = [];
+  readonly #webhook = Deno.serve(
+    { hostname: "127.0.0.1", port: 0, onListen() {} },
+    () => new Response(),
+  );
   #address = "";
   #visits: ReturnType<typeof setInterval> | undefined;
 
-  /** Resolves once both have joined. */
+  /** Resolves once all have joined. */
   static async start(): Promise<DemoApps> {
     const demo = new DemoApps();
     const own = ["--makeMasterOnError", "--http", "0", "--tag", "cluster=production"];
-    await demo.#startNode("ada", "--clusterip", "127.0.0.1:1", ...own);
-    await demo.#startNode("grace", "--clusterip", demo.#address, "--tag", "disk=ssd");
+    await demo.#startNode("ada", "--secure", "--clusterip", "127.0.0.1:1", ...own);
+    demo.token = Deno.readTextFileSync(`${demo.#directory}/ada/admin.token`).trim();
+    for (const [name, disk] of Object.entries({ grace: "ssd", alan: "hdd" })) {
+      const token = await demo.#run(["token", "create", "--voter"]);
+      const joining = ["--clusterip", demo.#address, "--token", token];
+      await demo.#startNode(name, ...joining, "--tag", `disk=${disk}`);
+    }
     return demo;
   }
 
@@ -94,13 +109,23 @@ export class DemoApps implements AsyncDisposable {
   async deploy(): Promise<string[]> {
     const directory = `${this.#directory}/app`;
     Deno.mkdirSync(directory);
-    const run = (...args: string[]) => muster([...args, "--clusterip", this.#address]).output();
+    await this.#run(["alerts", "add", "team"], `http://127.0.0.1:${this.#webhook.addr.port}/`);
+    await this.#run(["postgres", "create", "db"]);
+    await this.#run(["postgres", "link", "db", "shop"]);
+    for (const name of ["SMTP_PASSWORD", "STRIPE_KEY"]) {
+      await this.#run(["secret", "set", "shop", name], crypto.randomUUID());
+    }
     for (const [message, file] of APPLICATIONS) {
       Deno.writeTextFileSync(`${directory}/services.json`, JSON.stringify(file));
-      await run("deploy", directory, "--message", message);
+      await this.#run(["deploy", directory, "--message", message]);
     }
-    await run("schedule", "run", "shop/invoices");
-    const { programs } = await (await fetch(`${this.url}api/v1/programs`)).json();
+    await this.#run(["schedule", "run", "shop/invoices"]);
+    await this.#run(["alerts", "silence", "2h", "wiki"]);
+    Deno.mkdirSync(`${this.#directory}/backups`);
+    await this.#run(["backups", "setup", `${this.#directory}/backups`]);
+    await this.#run(["backups", "run"]);
+    const headers = { Authorization: `Bearer ${this.token}` };
+    const { programs } = await (await fetch(`${this.url}api/v1/programs`, { headers })).json();
     this.#visits = setInterval(() => {
       for (const { app, http } of programs) {
         if (!http || app === "blog" || Math.random() < 0.3) continue;
@@ -116,12 +141,22 @@ export class DemoApps implements AsyncDisposable {
     clearInterval(this.#visits);
     for (const node of this.#nodes) node.kill();
     await Promise.all(this.#nodes.map(({ status }) => status));
+    await this.#webhook.shutdown();
     Deno.removeSync(this.#directory, { recursive: true });
+  }
+
+  /** Runs a command as the admin, and returns its output. Some are meant to fail. */
+  async #run(args: readonly string[], input = ""): Promise<string> {
+    const child = muster([...args, "--clusterip", this.#address, "--token", this.token]).spawn();
+    await new Blob([input]).stream().pipeTo(child.stdin);
+    return new TextDecoder().decode((await child.output()).stdout).trim();
   }
 
   async #startNode(name: string, ...flags: string[]): Promise<void> {
     const data = `${this.#directory}/${name}`;
-    const node = muster(["--name", name, "--myport", "0", "--deploys", "--data", data, ...flags])
+    // The nodes share a host, so each needs its own address for the database's private port.
+    const deploys = ["--deploys", "--tcp-host", `127.0.0.${this.#nodes.length + 1}`];
+    const node = muster(["--name", name, "--myport", "0", "--data", data, ...deploys, ...flags])
       .spawn();
     this.#nodes.push(node);
     let printed = "";
@@ -141,6 +176,8 @@ export class DemoApps implements AsyncDisposable {
 function muster(args: readonly string[]): Deno.Command {
   return new Deno.Command(Deno.execPath(), {
     args: ["run", "-A", MAIN, ...args],
+    env: { RESTIC_PASSWORD: "only for the screenshots" },
+    stdin: "piped",
     stdout: "piped",
     stderr: "inherit",
   });

@@ -4,6 +4,8 @@
  *
  *     deno run -A scripts/dev/screenshots.ts PATH_TO_CHROMIUM [SECONDS_OF_TRAFFIC] [apps|services]
  *
+ * The applications need PostgreSQL, Patroni and restic, and a user other than root.
+ *
  * @module
  */
 import { chromium } from "playwright-core";
@@ -91,15 +93,26 @@ async function populate(ada: Node, grace: Node): Promise<string[]> {
       "locks",
       "events",
       "security",
+      "backups",
+      "alerts",
     ],
   ];
 }
 
 /** Saves views of the console at `url`. The files' names start with `prefix`. */
-async function capture(url: string, routes: readonly string[], prefix = ""): Promise<void> {
+async function capture(
+  { url, token }: { url: string; token?: string },
+  routes: readonly string[],
+  prefix = "",
+): Promise<void> {
   await using browser = await chromium.launch({ executablePath: executablePath as string });
   const page = await browser.newPage();
   page.on("pageerror", console.error);
+  if (token !== undefined) {
+    await page.goto(url);
+    await page.getByLabel(/This cluster is secured/).fill(token);
+    await page.keyboard.press("Enter");
+  }
   for (const route of routes) {
     await page.goto(`${url}#${route}`);
     await page.waitForTimeout(1_000);
@@ -119,10 +132,10 @@ const traffic = () => new Promise((resolve) => setTimeout(resolve, Number(second
 
 if (only !== "services") {
   await using cluster = await DemoApps.start();
-  await capture(cluster.url, ["now", "apps"], "empty-");
+  await capture(cluster, ["now", "apps", "databases", "backups", "alerts"], "empty-");
   const routes = await cluster.deploy();
   await traffic();
-  await capture(cluster.url, routes, "deployed-");
+  await capture(cluster, routes, "deployed-");
 }
 if (only === "apps") Deno.exit();
 
@@ -143,7 +156,7 @@ const grace = await join({ port: 0, name: "grace", clusterip: [ada.address] });
 await join({ port: 0, name: "edsger", clusterip: [ada.address] });
 const routes = await populate(ada, grace);
 await traffic();
-await capture(url, routes);
+await capture({ url }, routes);
 // A web server does not exit when its input closes.
 await grace.call("muster.serving", { op: "stop", program: "shop" }, { node: grace.id });
 Deno.exit();

@@ -31,6 +31,7 @@ const WIKI = {
 export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promise<void>> = {
   async "open its URL, see the error, and search the logs"(page, { deploy }) {
     await deploy(WIKI);
+    await follow(page, "Overview");
     await follow(page, "wiki");
     await shows(page, "URLs", "http://*.wiki.example:");
     // The wildcard is no link, or this would match two.
@@ -145,6 +146,8 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
       await page.getByText("the operate right").waitFor();
       assertEquals(await page.locator(".view :is(button, pre, .log, .notice)").count(), 0, name);
     }
+    await page.goto(`${url}#apps/wiki/variables`);
+    await page.getByText("need the right deploy:wiki").waitFor();
     assertEquals(refused, []);
   },
 

@@ -30,7 +30,7 @@ export async function showsDatabases(page: Page, access: Access): Promise<void> 
   const [{ address }] = JSON.parse((await muster("members", "--json")).out).members;
   await follow(page, "Databases");
   await page.getByText("muster postgres create db").waitFor();
-  await deployServer(access, address);
+  await deployServer(access);
   await shows(page, "Databases on db", "muster postgres drop db shop_replaced_20260131_090000");
   await shows(page, "Restorable periods", "Backups are off");
   await shows(page, "Slowest queries", "Needs admin");
@@ -56,10 +56,8 @@ export async function showsDatabases(page: Page, access: Access): Promise<void> 
   assertEquals(await page.evaluate("document.documentElement.scrollWidth"), 390);
 }
 
-async function deployServer({ admin, deploy }: Access, address: string): Promise<void> {
-  const set = ["secret", "set", "db", LINK_KEY, "--clusterip", address, "--token", admin];
-  const { code, err } = await run(set, { input: "the-link-key" });
-  assertEquals(code, 0, err);
+async function deployServer({ withSecret, deploy }: Access): Promise<void> {
+  await withSecret("the-link-key", "secret", "set", "db", LINK_KEY);
   const postgres = {
     command: "exec /usr/bin/python3 -m http.server --bind 127.0.0.1 $PORT 2>/dev/null",
     tcp: { port: freeRange(1), primary: "http://127.0.0.1:$PORT/" },

@@ -9,8 +9,12 @@ const MARKUP = "<img/src=x>";
 
 export const click = (page: Page, name: string): Promise<void> =>
   page.getByRole("button", { name, exact: true }).click();
-export const follow = (page: Page, name: string): Promise<void> =>
-  page.getByRole("link", { name }).first().click();
+
+/** Follows a link, which may be folded away under "More". */
+export async function follow(page: Page, name: string): Promise<void> {
+  await page.evaluate(`document.querySelector('nav [aria-expanded="false"]')?.click()`);
+  await page.getByRole("link", { name }).first().click();
+}
 
 export async function shows(page: Page, card: string, text: string): Promise<void> {
   await page.getByRole("region", { name: card, exact: true }).filter({ hasText: text }).waitFor();

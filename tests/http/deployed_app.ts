@@ -14,6 +14,8 @@ export interface Access {
   readonly data: string;
   /** Runs a command as an admin. */
   muster(...args: string[]): ReturnType<typeof run>;
+  /** Likewise, with a secret as its input and as restic's password. It must succeed. */
+  withSecret(secret: string, ...args: string[]): Promise<void>;
   /** Deploys an application that has only a `services.json`, and expects that exit code. */
   deploy(file: object, message?: string, status?: number): Promise<void>;
 }
@@ -35,6 +37,11 @@ export function withReleases(test: (access: Access) => Promise<void>): Promise<v
       const flags = ["--clusterip", address, "--token", admin];
       const muster = (...args: string[]) =>
         run([...args, ...flags], { environment: { USER: "grace" } });
+      const withSecret = async (input: string, ...args: string[]) => {
+        const environment = { RESTIC_PASSWORD: input };
+        const { code, err } = await run([...args, ...flags], { input, environment });
+        assertEquals(code, 0, err);
+      };
       const deploy = async (file: object, message = "Again", status = 0) => {
         Deno.writeTextFileSync(`${folder}/shop/services.json`, JSON.stringify(file));
         const { code, err } = await muster("deploy", `${folder}/shop`, "--force", "-m", message);
@@ -47,7 +54,7 @@ export function withReleases(test: (access: Access) => Promise<void>): Promise<v
       await deploy(shop, MARKUP);
       await deploy({ ...shop, install: `echo '${MARKUP}'; exit 7` }, "Third", 1);
       const reader = (await muster("token", "create", "--role", "read-only")).out;
-      await test({ url, admin, reader, data: `${folder}/ada`, muster, deploy });
+      await test({ url, admin, reader, data: `${folder}/ada`, muster, withSecret, deploy });
     } finally {
       node.signal();
       await node.done;

@@ -12,7 +12,8 @@ import { inFolder } from "../support/in_folder.ts";
 import { KillablePorts } from "../support/killable_ports.ts";
 import { APP_SCENARIOS } from "./console_app_scenarios.ts";
 import { showsDatabases } from "./console_database_scenario.ts";
-import { proxyTo, SCENARIOS } from "./console_scenarios.ts";
+import { OPERATION_SCENARIOS } from "./console_operation_scenarios.ts";
+import { follow, proxyTo, SCENARIOS } from "./console_scenarios.ts";
 import { MARKUP, withReleases } from "./deployed_app.ts";
 
 /** Milliseconds that anything on the page may take: the machine may be busy. */
@@ -130,7 +131,7 @@ async function seesDeath(browser: Browser): Promise<void> {
     ["Security", "This cluster is open"],
   ];
   for (const [name, text] of views) {
-    await page.getByRole("link", { name }).click();
+    await follow(page, name);
     await page.locator("main", { hasText: text }).waitFor();
   }
 
@@ -396,7 +397,7 @@ function rollsBack(t: Deno.TestContext, browser: Browser): Promise<void> {
     assertEquals(JSON.parse((await muster("status", "--json")).out).problems, []);
 
     await page.setViewportSize({ width: 1_200, height: 800 });
-    for (const [name, scenario] of Object.entries(APP_SCENARIOS)) {
+    for (const [name, scenario] of Object.entries({ ...OPERATION_SCENARIOS, ...APP_SCENARIOS })) {
       await t.step(name, () => scenario(page, access));
     }
     await t.step("only an admin reads a database's queries", () => showsDatabases(page, access));

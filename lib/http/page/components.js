@@ -60,6 +60,12 @@ const TONES = Object.entries({
   good: ["signalled"],
   doubtful: ["timed out", "buffered", "unfinished", "caught"],
   bad: ["rejected", "crashed", "lost"],
+})).concat(Object.entries({
+  // Backups, alerts and secrets.
+  good: ["complete", "ok"],
+  doubtful: ["partial", "not sent", "not rolled out"],
+  bad: ["firing", "exposed"],
+  accent: ["rolling out"],
 }));
 
 /** @param {string} state */
@@ -78,6 +84,11 @@ export function badge(state) {
  */
 export function link(route, text) {
   return h("a", { href: `#${route}` }, text);
+}
+
+/** @param {string} d An SVG path. */
+export function icon(d) {
+  return h("svg", { viewBox: "0 0 18 18", "aria-hidden": true }, h("path", { d }));
 }
 
 /** @param {{ id: string, name: string }} member */

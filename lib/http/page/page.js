@@ -1,13 +1,17 @@
 // The console's frame and routing. Routes are URL fragments, which need no help from a proxy.
 import { Confirmation, Toast } from "./actions.js";
 import { IS_LOCAL, TOKEN_KEY, tokens } from "./api.js";
-import { box, link, view } from "./components.js";
+import { Banner } from "./banner.js";
+import { box, icon, link, view } from "./components.js";
 import { h, render, useErrorBoundary } from "./libraries.js";
 import { LiveConnection } from "./live.js";
+import { Navigation, revealSection, SECTIONS } from "./navigation.js";
 import { redeem, takeCode } from "./sign_in.js";
 import { members, store, update } from "./store.js";
+import { Alerts } from "./views/alerts.js";
 import { Application } from "./views/application.js";
 import { Applications } from "./views/applications.js";
+import { Backups } from "./views/backups.js";
 import { Databases } from "./views/databases.js";
 import { Activity } from "./views/events.js";
 import { Job } from "./views/job.js";
@@ -27,22 +31,6 @@ import { Topics } from "./views/topics.js";
 import { Transaction } from "./views/transaction.js";
 import { Transactions } from "./views/transactions.js";
 
-/** @type {[route: string, label: string, icon: string][]} */
-const SECTIONS = [
-  ["now", "Overview", "M2 9h3l2.5-6 3 12L13 9h3"],
-  ["members", "Members", "M2 3h14v5H2zM2 10h14v5H2zM5 5.5h1M5 12.5h1"],
-  ["apps", "Applications", "M3 3h5v5H3zM10 3h5v5h-5zM3 10h5v5H3zM10 10h5v5h-5z"],
-  ["databases", "Databases", "M3 4a6 2 0 1012 0A6 2 0 103 4v10a6 2 0 0012 0V4M3 9a6 2 0 0012 0"],
-  ["services", "Services", "M9 2l6 3.5v7L9 16l-6-3.5v-7zM3 5.5L9 9l6-3.5M9 9v7"],
-  ["queues", "Queues", "M3 9h12v6H3zM4 6h10M6 3h6"],
-  ["schedules", "Schedules", "M9 2a7 7 0 100 14A7 7 0 009 2M9 5v4l3 2"],
-  ["transactions", "Transactions", "M3 6h12l-3-3M15 12H3l3 3"],
-  ["topics", "Topics", "M3 3a12 12 0 0112 12M3 8a7 7 0 017 7M3 13a2 2 0 012 2"],
-  ["state", "Keys", "M6 9a3 3 0 100 6 3 3 0 000-6M8 10l6-7 2 2M11.5 6l2 2"],
-  ["locks", "Locks", "M4 8h10v7H4zM6 8V5a3 3 0 016 0v3"],
-  ["events", "Activity", "M3 4h1M7 4h8M3 9h1M7 9h8M3 14h1M7 14h8"],
-  ["security", "Security", "M9 2l6 2v5q0 5-6 7-6-2-6-7V4z"],
-];
 const THEME_ICON = "M15 11A6.5 6.5 0 117 3a6.5 6.5 0 008 8";
 const VERDICTS = {
   good: "Cluster healthy",
@@ -64,6 +52,10 @@ function Route({ route: [section, name, tab, id] }) {
       return name ? h(Application, { name, tab, filter: id }) : h(Applications, null);
     case "databases":
       return h(Databases, { name });
+    case "backups":
+      return h(Backups, null);
+    case "alerts":
+      return h(Alerts, null);
     case "services":
       return name ? h(Service, { name }) : h(Services, null);
     case "queues":
@@ -86,11 +78,6 @@ function Route({ route: [section, name, tab, id] }) {
     default:
       return view({ title: "Page not found" }, link("now", "Go to the overview"));
   }
-}
-
-/** @param {string} d */
-function icon(d) {
-  return h("svg", { viewBox: "0 0 18 18", "aria-hidden": true }, h("path", { d }));
 }
 
 function clusterName() {
@@ -135,34 +122,16 @@ function Header() {
 /** @param {{ route: string[] }} props */
 function Console({ route }) {
   const { health, outage, session, pending } = store;
-  const links = SECTIONS.map(([section, label, shape]) =>
-    h(
-      "a",
-      { href: `#${section}`, "aria-current": section === route[0] && "page" },
-      icon(shape),
-      label,
-    )
-  );
-  const about = session &&
-    h(
-      "small",
-      { class: "wide" },
-      `v${session.version} ${IS_LOCAL ? "via" : "on"} ${session.node.name}`,
-    );
   return box(
     outage ? "frame stale" : "frame",
     h(Header, null),
-    h("nav", { "aria-label": "Sections" }, links, about),
+    h(Navigation, { current: route[0] }),
     h(
       "main",
       { tabIndex: -1 },
       h("p", { id: "loss", class: "notice bad", role: "alert" }, outage),
       health && (route[0] === "now" || health.level !== "good") &&
-        h(
-          "h2",
-          { id: "health", class: `notice ${health.level}`, "data-level": health.level },
-          health.sentence,
-        ),
+        h(Banner, { health }),
       session && h(Route, { key: viewOf(route), route }),
     ),
     pending && h(Confirmation, { action: pending }),
@@ -188,14 +157,6 @@ function focusMain() {
   document.querySelector("main")?.focus({ preventScroll: true });
 }
 
-/** On a phone the navigation scrolls sideways. */
-function revealSection() {
-  const current = document.querySelector("nav [aria-current=page]");
-  if (current instanceof HTMLElement) {
-    current.parentElement?.scrollTo(current.offsetLeft - innerWidth / 3, 0);
-  }
-}
-
 function draw() {
   const { login, outage, health } = store;
   const route = routeOf(location.href);
@@ -215,7 +176,6 @@ addEventListener("hashchange", ({ oldURL, newURL }) => {
   update({ pending: null });
   if (viewOf(routeOf(oldURL)) === viewOf(routeOf(newURL))) return;
   focusMain();
-  revealSection();
   scrollTo(0, 0);
 });
 addEventListener("resize", revealSection);
@@ -225,6 +185,5 @@ prefersDark.addEventListener("change", draw);
 const code = takeCode();
 document.body.replaceChildren();
 draw();
-revealSection();
 if (code) await redeem(code);
 void new LiveConnection().run();

@@ -5,6 +5,7 @@ import { h } from "./libraries.js";
 import { members } from "./store.js";
 
 /** @import { Query } from "./api.js" */
+/** @import { Content } from "./libraries.js" */
 /** @import { Problem, ProblemList } from "../../monitoring/problems/mod.ts" */
 
 const SEVERITY_TONES = { critical: "bad", warning: "doubtful", advice: "neutral" };
@@ -42,8 +43,9 @@ export function problemsOf(app, problems = []) {
  * One list item for each root cause, with the problems that it causes.
  *
  * @param {readonly Problem[]} problems
+ * @param {(root: Problem) => Content} [labelOf] Shown before the command.
  */
-export function problemList(problems) {
+export function problemList(problems, labelOf) {
   return problems.filter(({ cause }) => !cause).map((root) => {
     const effects = problems.filter(({ cause }) => cause === root.id);
     return box(
@@ -54,6 +56,7 @@ export function problemList(problems) {
         effects.length > 0 && h("ul", null, effects.map((each) => h("li", null, textOf(each)))),
         box(
           "next",
+          labelOf?.(root),
           !root.message.includes(root.next) && h("code", null, root.next),
           root.severity !== "advice" && root.since !== null && when(root.since),
           root.planned && h("span", null, `planned: ${root.planned.kind}`),
@@ -82,6 +85,10 @@ function routeOf({ code, subject: { kind, name, app } }) {
       return url`services/${name}`;
     case "queue":
       return url`queues/${name}` + (code === "DEAD_JOBS" ? "/dead" : "");
+    case "backups":
+      return "backups";
+    case "channel":
+      return "alerts";
     case "schedule":
       return "schedules";
     case "transactions":

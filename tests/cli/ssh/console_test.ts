@@ -116,6 +116,7 @@ Deno.test(
       });
 
       await t.step("every page loads, with logs and charts", async () => {
+        await page.getByRole("button", { name: "More" }).click();
         for (const section of await page.locator("nav a").all()) {
           await section.click();
           await page.locator("main .card").first().waitFor();

@@ -45,7 +45,7 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
     ...["move", "adopt", "delete"]
       .map((verb) => ({ op: `${verb}-volume`, app: "a", volume: "v", node: "n" })),
     ...["drain", "drain-status"].map((op) => ({ op, node: "a" })),
-    ...["show", "rollback", "maintenance", "undeploy"].map((op) => ({ op, app: "a" })),
+    ...["show", "variables", "rollback", "maintenance", "undeploy"].map((op) => ({ op, app: "a" })),
   ],
   "muster.images": ["pull", "resolve", "architecture"]
     .map((op) => ({ op, member: "n", plan: { application: {} } })),

@@ -55,6 +55,7 @@ async function loseMembers(folder: string, etcd?: EtcdServer): Promise<void> {
   site.nodes.get("alan")?.signal("SIGKILL");
   await until("the member is reported", () => alertsWith("team", "MEMBER_DOWN").length > 0);
   await site.until("status", /late.*429/);
+  await site.until("alerts --json", /"firing":.*"id":"MEMBER_DOWN:alan"/);
   hook.faults.clear();
   await site.ok("transfer ada");
   await until("the next master delivers", () => alertsWith("late", "MEMBER_DOWN").length > 0);

@@ -24,6 +24,7 @@ import {
 } from "../../../base/core/shapes/mod.ts";
 import type { DrainView } from "./drain_views.ts";
 import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS } from "./limits.ts";
+import type { VariablesView } from "./variable_views.ts";
 import type { AppList, AppView, DeployPlan, ResumeView, RolloutView } from "./views.ts";
 import type { VolumeList } from "./volume_views.ts";
 import type { ReleaseImage } from "./images.ts";
@@ -147,6 +148,14 @@ export const APP_OPERATIONS = {
     reply: reply<AppView>("the application"),
     rights: ["see"],
     http: "GET /apps/:app",
+  }),
+  variables: operation({
+    description: "Lists the `env` of the live release, and the names of its programs' secrets.",
+    request: object({ app }),
+    reply: reply<VariablesView>("`{release, env, programs}`"),
+    // People put passwords in `env`, so reading it takes the same right as `muster exec`.
+    rights: [forApp],
+    http: "GET /apps/:app/variables",
   }),
   list: operation({
     description: "Describes all applications.",

@@ -1,5 +1,5 @@
 // An application's volumes, the members that hold them, and their backups.
-import { useQuery } from "../api.js";
+import { useIsSecured, useQuery } from "../api.js";
 import { badge, box, card, facts, memberLink, table, when } from "../components.js";
 import { bytes, cli, duration, latency, timestamp } from "../format.js";
 import { h } from "../libraries.js";
@@ -18,10 +18,9 @@ const KINDS = {
 
 /** @param {{ volumes: readonly VolumeView[], problems: readonly Problem[] }} props */
 export function Volumes({ volumes, problems }) {
-  /** @type {Query<{ security?: object }>} */
-  const node = useQuery("status");
+  const isSecured = useIsSecured();
   /** @type {Query<BackupStatus>} */
-  const { data: status } = useQuery(!!node.data?.security && "call/muster.backups", {
+  const { data: status } = useQuery(isSecured === true && "call/muster.backups", {
     op: "status",
   });
   const backupOf = (/** @type {VolumeView} */ { app, name }) =>
@@ -59,7 +58,7 @@ function standbyCard(app, { member, state, ageMs, pausedMs, problem, failover })
 }
 
 /** @param {VolumeBackup} backup */
-function backupAge({ backedUpAt, leftOut }) {
+export function backupAge({ backedUpAt, leftOut }) {
   if (leftOut) return `Left out (${leftOut})`;
   return backedUpAt === null ? "None" : when(backedUpAt);
 }

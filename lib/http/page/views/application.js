@@ -9,6 +9,7 @@ import { AppLogs, ErrorLines } from "./app_logs.js";
 import { placementCard, privatePortsCard, risksCard } from "./app_placement.js";
 import { releaseCards } from "./app_releases.js";
 import { urlsCard } from "./app_urls.js";
+import { Variables } from "./app_variables.js";
 import { Volumes } from "./app_volumes.js";
 import { problemBadge } from "./applications.js";
 import { overridesOf, programBadge, readyOf } from "./services.js";
@@ -49,6 +50,7 @@ export function Application({ name, tab, filter }) {
         logs: h(AppLogs, { app, query: filter ?? "" }),
         cron: app.cron?.map((cron) => h(CronProgram, { key: cron.program, app: name, cron })),
         volumes: app.volumes && h(Volumes, { volumes: app.volumes, problems }),
+        variables: h(Variables, { app: name }),
         releases: releaseCards(app),
       };
       const names = Object.keys(tabs).filter((each) => tabs[each]);

@@ -67,13 +67,13 @@ function Server({ server }) {
         ? loaded(usage, (data) => databaseList(name, data))
         : box("empty", "They cannot be listed while there is no primary"),
     ),
+    card("Copies", link(url`apps/${name}/logs`, "Logs"), copiesTable(copies)),
     card(
       "Restorable periods",
       cli("postgres", "restore", name, "APP", { at: "TIME" }),
       loaded(backups, (status) => periodList(name, status)),
     ),
     usage.data && card("Slowest queries", null, queryTable(usage.data)),
-    card("Copies", link(url`apps/${name}/logs`, "Logs"), copiesTable(copies)),
   ];
 }
 
@@ -106,7 +106,7 @@ function databaseList(server, { databases, connections, maxConnections, notes })
  * @param {string} server
  * @param {BackupStatus} status
  */
-function periodList(server, { settings, archives }) {
+export function periodList(server, { settings, archives }) {
   if (settings === null) return box("empty", hint("Backups are off.", cli("backups", "setup")));
   const { periods = [], problem } = archives?.find(({ app }) => app === server) ?? {};
   return [

@@ -70,12 +70,22 @@ export interface ChannelView {
   readonly isExposed: boolean;
 }
 
+/** A problem that has alerted, and whose resolution has not been sent. */
+export interface FiringAlert {
+  /** The problem's id. */
+  readonly id: string;
+  /** What the alert said. */
+  readonly message: string;
+}
+
 /** The reply to `list`. */
 export interface AlertsView {
   /** The channels, by name. */
   readonly channels: readonly ChannelView[];
   /** The silences that have not ended. */
   readonly silences: readonly Silence[];
+  /** The open alerts. Absent before 0.7.0. */
+  readonly firing?: readonly FiringAlert[];
   /** Whether the cluster was restored and awaits `muster resume`. It sends nothing until then. */
   readonly isHeld: boolean;
 }
@@ -98,7 +108,7 @@ export const ALERT_OPERATIONS = {
   list: operation({
     description: "Lists the channels, without their URLs, and the silences.",
     request: object({}),
-    reply: reply<AlertsView>("`{channels, silences, isHeld}`"),
+    reply: reply<AlertsView>("`{channels, silences, firing, isHeld}`"),
     rights: ["see"],
   }),
   add: operation({

@@ -60,7 +60,10 @@ export class Requests {
       const kind = channel?.kind ?? null;
       return { name, kind, deliveredAt, failingSince, error, waiting: waiting.length, isExposed };
     });
-    return { channels, silences: this.#silences(), isHeld: this.#dependencies.hold.isHeld };
+    const { table, hold } = this.#dependencies;
+    const tracked = table.copy.record.ledger?.tracked ?? [];
+    const firing = tracked.flatMap(({ id, sent }) => sent ? { id, message: sent.message } : []);
+    return { channels, silences: this.#silences(), firing, isHeld: hold.isHeld };
   }
 
   async #add(request: AlertRequest<"add">): Promise<object> {

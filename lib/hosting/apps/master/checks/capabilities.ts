@@ -42,7 +42,14 @@ const VERSIONS: Record<FieldVersion, { capability: Capability; gate: TableKind }
 const STRICT: readonly Capability[] = ["apps-0.5", "apps-0.6", "apps-0.7"];
 
 /** The operations that store nothing. */
-const READS: readonly AppRequest["op"][] = ["list", "show", "follow", "volumes", "drain-status"];
+const READS: readonly AppRequest["op"][] = [
+  "list",
+  "show",
+  "variables",
+  "follow",
+  "volumes",
+  "drain-status",
+];
 
 /** What any master must support for an application, each with the field that needs it. */
 export function capabilitiesFor(application: Application): [Capability, string][] {

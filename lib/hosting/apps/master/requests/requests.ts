@@ -33,7 +33,14 @@ import { countsTowardLimit, isDeployed, type Proposal, ReleaseChecks } from "./r
 import { Resumption } from "./resume.ts";
 import { lostSecretNotes } from "../secret_versions.ts";
 import { checkIdle, newRecord, rollbackTarget, type Start, started } from "../starts.ts";
-import { appView, heldView, listedView, planView, rolloutView } from "../status/mod.ts";
+import {
+  appView,
+  heldView,
+  listedView,
+  planView,
+  rolloutView,
+  variablesView,
+} from "../status/mod.ts";
 import { VolumeRequests, VolumeRestores } from "../volumes/mod.ts";
 import { checkRequestedImage, imagePlan } from "./release_image.ts";
 
@@ -156,6 +163,8 @@ export class OperatorRequest {
         const runs = await this.#driver.cron.read(record, this.#operator.seesOutput);
         return view(record, await volumes.views([record]), runs);
       }
+      case "variables":
+        return variablesView(find(apps, request.app));
       case "list": {
         const records = [...apps.values()].filter(isDeployed).sort(compareWithSiblings);
         const all = await volumes.views(records);

@@ -8,10 +8,12 @@
  * | what a deploy says about the loss of a host    | `host_loss.ts`  |
  * | what needs attention                           | `problems.ts`   |
  * | likely mistakes in a valid file                | `warnings.ts`   |
+ * | a release's variables and secrets' names       | `variables.ts`  |
  * | what operators see                             | `views.ts`      |
  *
  * @module
  */
 export { Assessment, criticalVoters } from "./assessment.ts";
 export type { ClusterTraits } from "./host_loss.ts";
+export { variablesView } from "./variables.ts";
 export { appView, heldView, listedView, membersBehind, planView, rolloutView } from "./views.ts";

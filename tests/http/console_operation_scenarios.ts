@@ -1,0 +1,71 @@
+// The pages for variables, backups and alerts. page_test.ts runs these in order, as an admin.
+import { assert, assertEquals } from "@std/assert";
+import type { Page } from "playwright-core";
+import { createCheapRepository } from "../support/cheap_repository.ts";
+import { isInstalled } from "../support/is_installed.ts";
+import { follow, shows } from "./console_scenarios.ts";
+import { type Access, MARKUP } from "./deployed_app.ts";
+
+const SECRET = "never-on-the-page";
+
+export const OPERATION_SCENARIOS: Record<string, (page: Page, access: Access) => Promise<void>> = {
+  async "the banner is not green while a host's loss stops an application"(page, { url }) {
+    const warns = (hasText: string) =>
+      page.locator('#health[data-level="doubtful"]', { hasText }).waitFor();
+    await page.goto(`${url}#now`);
+    await warns("shop stops if ada fails");
+    await page.route("**/v1/apps", (route) => route.abort());
+    await page.reload();
+    await warns("not known");
+    await page.unrouteAll();
+  },
+
+  async "see variables, and the names of secrets"(page, { url, reader, deploy, withSecret }) {
+    await withSecret(SECRET, "secret", "set", "mailer", "SMTP_PASSWORD");
+    const cron = { command: "true", cron: "0 0 29 2 *" };
+    const programs = { send: cron, preview: { ...cron, env: { SMTP_PASSWORD: "none" } } };
+    await deploy({ name: "mailer", env: { FOOTER: MARKUP }, secrets: "*", programs });
+    await page.goto(`${url}#apps/mailer/variables`);
+    await shows(page, "Variables", MARKUP);
+    await shows(page, "Variables", "in preview");
+    await page.getByRole("row", { name: /^SMTP_PASSWORD live 1 [^,]* send$/ }).waitFor();
+    assert(!(await page.content()).includes(SECRET));
+    const headers = { authorization: `Bearer ${reader}` };
+    const refused = await fetch(`${url}api/v1/apps/mailer/variables`, { headers });
+    assertEquals(refused.status, 403, await refused.text());
+  },
+
+  async "sections are folded until they are used, and cron is no use of queues"(page, { muster }) {
+    await muster("kv", "put", "color", "blue");
+    await page.reload();
+    await page.getByRole("link", { name: "Keys" }).waitFor();
+    assertEquals(
+      (await page.locator("nav :is(a, button)").allInnerTexts()).join(" "),
+      "Overview Members Applications Backups Alerts Keys Activity Security More",
+    );
+  },
+
+  async "see channels without their URLs, and silences"(page, { muster, withSecret }) {
+    const options = { hostname: "127.0.0.1", port: 0, onListen() {} };
+    await using hook = Deno.serve(options, () => new Response());
+    await follow(page, "Alerts");
+    await shows(page, "Channels", "muster alerts add");
+    await withSecret(`http://127.0.0.1:${hook.addr.port}/${SECRET}`, "alerts", "add", "team");
+    await muster("alerts", "silence", "1h", "ada");
+    await shows(page, "Channels", "webhook");
+    await shows(page, "Silences", "muster alerts silence 0 ada");
+    assert(!(await page.content()).includes(SECRET));
+    await muster("alerts", "remove", "team");
+  },
+
+  async "see the backups in the repository"(page, { data, muster, withSecret }) {
+    await follow(page, "Backups");
+    await page.getByText("muster backups setup").waitFor();
+    if (!isInstalled("restic")) return;
+    createCheapRepository(`${data}-backups`, SECRET);
+    await withSecret(SECRET, "backups", "setup", `${data}-backups`);
+    await shows(page, "Status", "Every 1h");
+    await shows(page, "Stored backups", "complete");
+    await muster("backups", "off");
+  },
+};
