@@ -8,6 +8,8 @@
  * Before that, applications outlive their hosts: see `real_apps/host_loss.ts`. `--hosts` runs only
  * that part, and `--short` only its drain and its kill.
  *
+ * Then Celery, Sidekiq and BullMQ finish a job during a deploy. `--workers` runs only that part.
+ *
  * The last part visits Next.js and Socket.IO in Chromium: see `real_apps/public_sites.ts`.
  * `--browser` runs only that part. `--control` runs it without the features that it proves, and
  * exits with 1 unless its checks then fail.
@@ -15,7 +17,7 @@
  * Throughout, failing TLS handshakes arrive at each host's cluster port, and at its proxy port and
  * port 443 while those are open. No proxy may restart or log an exception.
  *
- *     deno run -A scripts/prove/real_apps.ts [--hosts | --short | --browser | --control]
+ *     deno run -A scripts/prove/real_apps.ts [--hosts | --short | --workers | --browser | --control]
  *
  * It needs root on Debian 12, current package lists, micromamba, and Node.js 20.9 or later with
  * npm. It installs Debian's packages on this machine and leaves them there. The applications and
@@ -28,12 +30,14 @@ import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/
 import { HostNodes, untilHealthy } from "./support/host_nodes.ts";
 import { IsolatedHost } from "./support/isolated_host.ts";
 import { isInLab, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
+import { proveBackgroundWorkers } from "./real_apps/background_workers.ts";
 import { django } from "./real_apps/django.ts";
 import { gitea } from "./real_apps/gitea.ts";
 import { proveHostLoss } from "./real_apps/host_loss.ts";
 import {
   installBrowserPackages,
   installPackages,
+  installWorkerPackages,
   PACKAGES_PATH,
   TOOLCHAIN,
 } from "./real_apps/packages.ts";
@@ -45,11 +49,13 @@ import { Site } from "./real_apps/site.ts";
 const [mode] = Deno.args;
 const losesHosts = [undefined, "--hosts", "--short"].includes(mode);
 const usesBrowser = [undefined, "--browser", "--control"].includes(mode);
-assert(losesHosts || usesBrowser, `Unknown option ${mode}`);
+const runsWorkers = [undefined, "--workers"].includes(mode);
+assert(losesHosts || runsWorkers || usesBrowser, `Unknown option ${mode}`);
 if (!isInLab()) {
   // The nodes cannot download it.
   await import("npm:acme-client@5.4.0");
   if (losesHosts) await installPackages();
+  if (runsWorkers) await installWorkerPackages();
   if (usesBrowser) await installBrowserPackages();
 }
 const lab = await NetworkLab.enter();
@@ -73,6 +79,7 @@ const sites = [
 
 await nodes.scenario(cluster);
 if (losesHosts) await proveHostLoss(lab, nodes, laptop, [ada, grace, alan], mode === "--short");
+if (runsWorkers) await proveBackgroundWorkers(nodes, laptop);
 if (mode === undefined) {
   for (const step of [firstDeploy, deploy, rollback, secret, reboot, move, reboot, maintain]) {
     await nodes.scenario(step);

@@ -25,6 +25,7 @@ const DEBIAN_PACKAGES = [
 const NPM_PROJECTS = {
   site: { "next": "16.5.3", "react": "19.3.1", "react-dom": "19.3.1" },
   chat: { "socket.io": "4.8.4" },
+  jobs: { "bullmq": "6.9.0", "ioredis": "6.2.0" },
 };
 
 /** Has npm's `cache`, and a directory with each project's `package.json` and lock file. */
@@ -62,10 +63,29 @@ export async function installDumpPackages(): Promise<void> {
   await installConda("postgresql=13", OLD_POSTGRES, "postgres");
 }
 
-/** Installs Chromium, and fills the cache from which the hosts run `npm ci`. No package is run. */
+/** Installs Chromium, Next.js and Socket.IO. */
 export async function installBrowserPackages(): Promise<void> {
   await installDebian(["bubblewrap", "chromium-headless-shell"]);
-  for (const [name, dependencies] of Object.entries(NPM_PROJECTS)) {
+  await fillNpmCache(["site", "chat"]);
+}
+
+/** Installs Redis, Celery, Rails with Sidekiq, and BullMQ. */
+export async function installWorkerPackages(): Promise<void> {
+  await installDebian([
+    ...DEBIAN_PACKAGES,
+    "python3-celery",
+    "python3-redis",
+    "redis-server",
+    "rsync",
+    "ruby-sidekiq",
+  ]);
+  await fillNpmCache(["jobs"]);
+}
+
+/** Fills the cache from which the hosts run `npm ci`. No package is run. */
+async function fillNpmCache(projects: readonly (keyof typeof NPM_PROJECTS)[]): Promise<void> {
+  for (const name of projects) {
+    const dependencies = NPM_PROJECTS[name];
     Deno.mkdirSync(`${NPM}/${name}`, { recursive: true });
     Deno.writeTextFileSync(`${NPM}/${name}/package.json`, JSON.stringify({ name, dependencies }));
     await run(

@@ -12,9 +12,9 @@ const FLAGS = { daemon: "--daemon", web: "--web", plain: "--plain", timeout: "--
 /** For a worker that never sent `ready`. Most such programs do not speak the protocol at all. */
 export function silentStart({ startTimeoutMs, isFromFlags }: SupervisionOptions): string {
   const { daemon, web, plain, timeout } = isFromFlags ? FLAGS : FIELDS;
-  return `it did not send "ready" within ${startTimeoutMs} ms: a database or other daemon needs ` +
-    `${daemon}, a web server ${web}, and a filter ${plain}; a worker may need to flush its ` +
-    `output, or a longer ${timeout}`;
+  return `it did not send "ready" within ${startTimeoutMs} ms: a background worker or other ` +
+    `daemon needs ${daemon}, a web server ${web}, and a filter ${plain}; a program that uses ` +
+    `Muster's protocol may need to flush its output, or a longer ${timeout}`;
 }
 
 /** For a web worker whose health check never passed. */
