@@ -7,7 +7,7 @@ import { tagged } from "./volume_world.ts";
 const VOLUMES = { volumes: { files: { path: "storage" } } };
 const ON_ONE = { on: { disk: "1" } };
 
-Deno.test("a program that may run twice by mistake is deployed with a warning", async (t) => {
+Deno.test("a probable mistake is deployed with a warning", async (t) => {
   using world = await DeployWorld.of([tagged(1), tagged(2)]);
   async function warnings(app: JsonObject, more: JsonObject = {}): Promise<string> {
     const file = { programs: { app }, ...more };
@@ -23,6 +23,13 @@ Deno.test("a program that may run twice by mistake is deployed with a warning", 
     assertMatch(await warnings({ ...beat, ...ON_ONE, workers: 3 }), /3 copies .*"workers": 1/);
     assertEquals(await warnings({ ...beat, ...ON_ONE }), "");
     assertEquals(await warnings({ command: "php artisan schedule:run", cron: "* * * * *" }), "");
+  });
+
+  await t.step("Celery's pool of processes, unless it has a stop signal", async () => {
+    const worker = { command: ".venv/bin/celery -A shop worker", protocol: "none" };
+    assertStringIncludes(await warnings(worker), '"stopSignal": "SIGINT"');
+    assertEquals(await warnings({ ...worker, stopSignal: "SIGINT" }), "");
+    assertEquals(await warnings({ ...worker, command: "celery worker --pool=threads" }), "");
   });
 
   await t.step("a program with a volume, unless it stops first or shares it anyway", async () => {

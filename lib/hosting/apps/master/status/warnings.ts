@@ -25,6 +25,7 @@ export function warningsOf(
       volumeWarning(application, program),
       schedulerWarning(application, program, hosts),
       replicaWarning(program, placement),
+      celeryWarning(program),
     ]
       .flatMap((warning) => warning ? `${application.name}/${program.plan.name} ${warning}` : [])
   ).concat(
@@ -64,6 +65,15 @@ function schedulerWarning(
   const fixes = [...workers > 1 ? ['set "workers": 1'] : [], ...members > 1 ? [advice] : []];
   return `runs a scheduler, and each of its ${members * workers} copies starts every periodic ` +
     `task: ${fixes.join("; ")}`;
+}
+
+/** A stop signal goes to the whole process group, and Celery's pool processes exit on SIGTERM. */
+function celeryWarning({ plan: { command, stopSignal } }: AppProgram): string | undefined {
+  const words = command.join(" ").split(/[\s/=]+/);
+  const isWorker = words.includes("celery") && words.includes("worker") && !words.includes("beat");
+  const isOneProcess = words.some((word) => /^(?:-P)?(?:solo|threads|gevent|eventlet)$/.test(word));
+  if (!isWorker || isOneProcess || stopSignal !== undefined) return undefined;
+  return 'loses its running Celery tasks whenever it is stopped: set "stopSignal": "SIGINT"';
 }
 
 /**
