@@ -79,6 +79,10 @@ export const OVERRIDES_MS = 5_000;
 export const APP_PROBLEMS_MS = 2_000;
 /** Problems that `status` prints under one heading or cause: about a screen. */
 export const SHOWN_PROBLEMS = 20;
+/** Lines that the overview of `status` aims for: a standard terminal, less one for the prompt. */
+export const OVERVIEW_LINES = 23;
+/** Rows of each of its tables that make way only for problems: a usual cluster has three hosts. */
+export const UNFOLDED_ROWS = 3;
 /** Milliseconds that the master may hold a poll for a task about backups: twice what it does. */
 export const TASK_POLL_MS = 1_000;
 /** Bytes of a repository's address and credentials as JSON: each at its longest. */

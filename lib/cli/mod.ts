@@ -29,6 +29,7 @@
  * | signals                                          | `process/`                 |
  * | help, error reports and tables                   | `output/`                  |
  * | terminal I/O and text formatting                 | `terminal/`                |
+ * | the overview of `muster status`                  | `status/`                  |
  * | the `top` screen                                 | `top/`                     |
  * | shell completion                                 | `completion/`              |
  *

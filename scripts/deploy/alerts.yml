@@ -113,7 +113,7 @@ groups:
           severity: info
         annotations:
           summary: "All or part of {{ $labels.app }} would stop if {{ $labels.name }} failed"
-          description: "`muster status` names the programs. Silence this where it is intended"
+          description: "`muster status --verbose` names the programs. Silence this where it is intended"
       - alert: MusterMemberDrained
         expr: "max by (job, name) (max_over_time(muster_member_drained[1m]))"
         for: 1h
@@ -201,7 +201,7 @@ groups:
           severity: critical
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          description: "Automatic renewal is failing. `muster status` on that node shows why"
+          description: "Automatic renewal is failing. `muster status --verbose` on that node shows why"
       - alert: MusterTransactionInDoubt
         expr: "muster_transaction_oldest_age_seconds{state!=\"active\"} > 60"
         for: 1m

@@ -36,26 +36,31 @@ import { problemLines } from "../output/problem_lines.ts";
 import { deployStatus, replicationLines, standbyLines } from "../programs/deploy_status.ts";
 import { backupLines } from "../programs/backup_status.ts";
 import { riskLines } from "../programs/why_program.ts";
+import { overviewLines } from "../status/mod.ts";
 
-/** `muster status`: the contacted node's status. */
+/** `muster status`: an overview of the cluster, or the contacted node's counters. */
 export const statusCommand: Command = {
   name: "status",
-  summary: "show a node's status and counters",
-  usage: ["status [--cluster]"],
+  summary: "show whether everything is all right",
+  usage: ["status [--verbose] [--cluster]"],
   flags: [
+    { name: "verbose", summary: "show the node's counters instead of the overview" },
     { name: "cluster", summary: "query every member and print one row each" },
     ...CLIENT_FLAGS,
   ],
   details:
-    "Shows the contacted node's own view. health is 0 when the node responds on time, and grows " +
-    "with its delays. On the master, lag is the number of log entries that each replica is " +
-    "behind. notes warn of problems such as a lost or fragile quorum. isolating lists the " +
-    "members with --isolate. What would stop if a member failed, the age of backups, and the " +
-    "cluster's problems with their causes follow on standard error. The exit code is 0 " +
-    "whenever the node answers; use muster health for health checks. --cluster queries every " +
-    "member that is not dead, and exits with 1 if any does not answer within --timeout.",
+    "On a terminal, shows problems first, then hosts, applications, databases, backups and " +
+    "alerts. With --verbose, or in a pipe, it shows the contacted node's own view instead. " +
+    "There, health is 0 when the node responds on time, and grows with its delays. On the " +
+    "master, lag is the number of log entries that each replica is behind. notes warn of " +
+    "problems such as a lost or fragile quorum. isolating lists the members with --isolate. " +
+    "What would stop if a member failed, the age of backups, and the cluster's problems with " +
+    "their causes follow on standard error. The exit code is 0 whenever the node answers; use " +
+    "muster health for health checks. --cluster queries every member that is not dead, and " +
+    "exits with 1 if any does not answer within --timeout.",
   examples: [
-    ["muster status", "the node on port 8001"],
+    ["muster status", "problems, hosts, applications and backups"],
+    ["muster status --verbose", "the counters of the node on port 8001"],
     ["muster status --cluster", "version, term, lag and uptime of each member"],
     ["muster status --clusterip 127.0.0.1:8002 --json", "another node, as JSON"],
   ],
@@ -72,6 +77,8 @@ export const statusCommand: Command = {
     const shown = { id, ...reports.status, ...isolating && { isolating } };
     if (args.isOn("json")) {
       output.out(jsonLine({ ...shown, ...deploys, attention: findProblems(reports) }));
+    } else if (output.isTerminal && !args.isOn("verbose")) {
+      output.out(overviewLines(reports, paletteFor(true, output.columns)).join("\n"));
     } else {
       // Show member IDs as names, except in the node's own `id` field.
       const nameOf = (text: string, key: string) => key === "id" ? text : names.get(text) ?? text;

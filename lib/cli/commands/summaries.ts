@@ -9,7 +9,7 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   deploy: "upload an application and roll it out to the members",
   backups: "back up everything on a schedule (to one file: see backup)",
   alerts: "send problems to a chat, ntfy, mail or a webhook",
-  status: "show a node's status and counters",
+  status: "show whether everything is all right",
   logs: "show or search the logs of an application or program",
   console: "open the web console in a browser",
   releases: "list deployed applications, or an application's releases",

@@ -15,8 +15,8 @@ export function problemLines(problems: readonly Problem[], now: number): string[
     const age = since === null ? [] : [`for ${formatAge(Math.max(0, now - since))}`];
     const remarks = [...age, ...planned ? [`planned: ${planned.kind}`] : []].join(", ");
     return [
-      textOf(root) + (remarks && ` (${remarks})`),
-      ...indented(byCause.get(id) ?? [], (effect) => [`- ${textOf(effect)}`]),
+      problemText(root) + (remarks && ` (${remarks})`),
+      ...indented(byCause.get(id) ?? [], (effect) => [`- ${problemText(effect)}`]),
       ...message.includes(next) || root.code === "APP_NOTE" ? [] : [`  Next: ${next}`],
     ];
   };
@@ -28,7 +28,8 @@ export function problemLines(problems: readonly Problem[], now: number): string[
   ].map((line) => sanitize(line));
 }
 
-function textOf({ message, detail }: Problem): string {
+/** A problem's message with its detail, not sanitized. */
+export function problemText({ message, detail }: Problem): string {
   return detail === undefined ? message : `${message}: ${detail}`;
 }
 

@@ -115,6 +115,7 @@ export function noteSymptoms(reports: Reports, found: readonly Symptom[]): Sympt
   }));
 }
 
-function notesOf({ status: { notes } }: Reports): string[] {
+/** The free-text warnings in the contacted member's status. */
+export function notesOf({ status: { notes } }: Reports): string[] {
   return Array.isArray(notes) ? notes.map(String) : [];
 }

@@ -23,6 +23,7 @@
  * @module
  */
 export { UNSECURED_BACKUPS } from "./backup_rules.ts";
+export { notesOf } from "./cluster_rules.ts";
 export { findProblems } from "./find_problems.ts";
 export * from "./problem.ts";
 export {

@@ -153,7 +153,7 @@ export const ALERT_RULES: readonly AlertRule[] = [
     lasts: "1h",
     severity: "info",
     summary: "All or part of {{ $labels.app }} would stop if {{ $labels.name }} failed",
-    advice: "`muster status` names the programs. Silence this where it is intended",
+    advice: "`muster status --verbose` names the programs. Silence this where it is intended",
   },
   {
     name: "MusterMemberDrained",
@@ -246,7 +246,7 @@ export const ALERT_RULES: readonly AlertRule[] = [
     lasts: "1h",
     severity: "critical",
     summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}",
-    advice: "Automatic renewal is failing. `muster status` on that node shows why",
+    advice: "Automatic renewal is failing. `muster status --verbose` on that node shows why",
   },
   {
     name: "MusterTransactionInDoubt",

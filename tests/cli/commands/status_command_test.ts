@@ -93,6 +93,19 @@ Deno.test("status reports backups beside its table, and claims none only if it k
   assertEquals([await said(undefined, null), await said(older, null)], ["", ""]);
 });
 
+Deno.test("status shows the overview on a terminal, and counters with --verbose or in a pipe", async () => {
+  const terminal = { isTerminal: true, columns: 200 };
+  const shown = await runWith(["status"], answers(), terminal);
+  assertEquals([shown.code, shown.err, shown.out.includes("appliedIndex")], [0, "", false]);
+  assertMatch(shown.out, /There are 3 problems.*eve is down.*HOST/s);
+  const verbose = await runWith(["status", "--verbose"], answers(), terminal);
+  const piped = await runWith(["status"], answers());
+  for (const { out, err } of [verbose, piped]) {
+    assertMatch(out, /appliedIndex=50/);
+    assertMatch(err, /^Needs attention:/);
+  }
+});
+
 const ROW: CountedStatus = {
   ...{ id: "1", name: "ada", address: "10.0.0.1:8001", state: "alive", role: "master" },
   ...{ version: "1.0", term: 3, appliedIndex: 50, lag: 0, health: 0, uptimeMs: 61_000 },

@@ -1,0 +1,138 @@
+/** Tests the overview of `muster status` on fabricated reports. */
+import { assert, assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import { readMemberMetrics } from "../../../lib/base/wire/mod.ts";
+import { OVERVIEW_LINES } from "../../../lib/cli/limits.ts";
+import { overviewLines } from "../../../lib/cli/status/mod.ts";
+import { DEPLOYS_TAG } from "../../../lib/hosting/apps/protocol/mod.ts";
+import type { Reports } from "../../../lib/monitoring/problems/mod.ts";
+
+const NOW = 1e12;
+const GIB = 2 ** 30;
+const HOSTS = ["ada", "bob", "eve"];
+
+function app(name: string, fields: object = {}): object {
+  const placement = [{ program: "web", mode: "replicas", wanted: 3, missing: 0 }];
+  return { name, live: 4, releases: [], members: [], risks: [], placement, ...fields };
+}
+
+const COPIES = HOSTS.map((name) => ({
+  member: { name },
+  role: name === "bob" ? "primary" : "standby",
+  isReady: true,
+  canTakeOver: name !== "bob",
+  lagBytes: 0,
+}));
+const DATABASE = app("db", {
+  releases: [{ number: 4, message: "muster postgres" }],
+  privatePorts: [{ program: "db/postgres", port: 5432 }],
+  volumes: [{ name: "data", copies: [], replication: { wanted: 3, copies: COPIES, warnings: [] } }],
+});
+const ON_ONE_HOST = [{ program: "web", mode: "volume", wanted: 1, missing: 0 }];
+const WIKI = app("wiki", {
+  placement: ON_ONE_HOST,
+  volumes: [{ copies: [], standby: { member: { name: "eve" }, state: "ready" } }],
+});
+const BLOG = app("blog", {
+  placement: ON_ONE_HOST,
+  risks: [{ member: { name: "ada" }, effect: "stops" }],
+});
+
+/** How a cluster differs from a healthy one. */
+interface Scenario {
+  readonly hosts?: string[];
+  readonly dead?: string;
+  /** The hosts that need a reboot; `null` if they are too old to say. */
+  readonly updated?: string[] | null;
+  readonly apps?: object[];
+  readonly reports?: Partial<Record<keyof Reports, unknown>>;
+  readonly columns?: number;
+}
+
+function overview(scenario: Scenario): string[] {
+  const { hosts = HOSTS, dead, updated = [], apps = [app("shop")], columns = 80 } = scenario;
+  const tags = { [DEPLOYS_TAG]: "true" };
+  const listed = hosts.map((name) => (
+    { id: name, name, tags, state: name === dead ? "dead" : "alive" }
+  ));
+  const members = hosts.filter((name) => name !== dead).map((name) => {
+    const metrics = [
+      ["muster_build_info", 1, { version: "0.7.0" }],
+      ["muster_disk_size_bytes", 80 * GIB],
+      ["muster_disk_free_bytes", 60 * GIB],
+      ["muster_host_memory_bytes", 4 * GIB],
+      ["muster_host_memory_available_bytes", 2 * GIB],
+      ...updated ? [["muster_host_reboot_required", Number(updated.includes(name))]] : [],
+    ];
+    const samples = Map.groupBy(readMemberMetrics({ metrics }).samples, ({ name }) => name);
+    return { id: name, name, samples };
+  });
+  const backups = { now: NOW, settings: {}, completeAt: NOW - 720_000, volumes: [], faults: [] };
+  const reports = {
+    time: NOW,
+    view: { master: hosts[0], members: listed },
+    stateSince: new Map(),
+    masterSince: 0,
+    status: { security: {} },
+    members,
+    silent: new Map(),
+    apps: { value: { apps } },
+    backups: { value: backups },
+    channels: { value: { channels: [{ name: "team" }] } },
+    ...scenario.reports,
+  } as unknown as Reports;
+  return overviewLines(reports, Object.assign((_: unknown, text: string) => text, { columns }));
+}
+
+const TYPICAL: Scenario = { apps: [BLOG, DATABASE, app("shop"), WIKI], updated: ["bob", "eve"] };
+
+Deno.test("a typical cluster's overview is the one in the manual, and fits any width", () => {
+  const page = Deno.readTextFileSync(new URL("../../../docs/reference/status.md", import.meta.url));
+  assertEquals(overview(TYPICAL).join("\n"), /```text\n(.*?)\n```/s.exec(page)?.[1]);
+  for (const columns of [40, 60]) {
+    const lines = overview({ ...TYPICAL, dead: "eve", columns });
+    assertEquals(lines.filter(({ length }) => length > columns), []);
+  }
+});
+
+Deno.test("everything is all right only if all was checked, and nothing is unusual", () => {
+  const forbidden = { error: "forbidden" };
+  const stopped = app("shop", { placement: [{ wanted: 0, missing: 0 }] });
+  const noted = app("shop", { problems: [{ kind: "note", message: "Set KEY" }] });
+  const cases: (Scenario & { shows: RegExp })[] = [
+    { updated: HOSTS, shows: /^Everything is all right\n.*: muster machine reboot$/s },
+    { updated: null, shows: /^bob .* kernel not checked$/m },
+    { reports: { status: {}, backups: {}, channels: {} }, shows: /^Everything.*Backups +off/s },
+    { reports: { apps: forbidden }, shows: /^There is 1 problem.*Cannot check applications/s },
+    { reports: { backups: forbidden }, shows: /^There is 1 problem.*Backups +unknown/s },
+    { reports: { channels: forbidden }, shows: /^No problems found, but.*Alerts +unknown/s },
+    { reports: { masterSince: NOW }, shows: /^No problems so far.*shop +unchecked/s },
+    { reports: { status: { notes: ["No space"] } }, shows: /^There is 1 warning.*No space/s },
+    { apps: [noted], shows: /^No problems, but there is advice.*shop: Set KEY$/s },
+    { apps: [stopped], shows: /^No problems, but shop is stopped/ },
+  ];
+  for (const { shows, ...scenario } of cases) assertMatch(overview(scenario).join("\n"), shows);
+});
+
+Deno.test("a large cluster's overview fits a screen, and starts with the rows that are bad", () => {
+  const names = (prefix: string) => Array.from({ length: 50 }, (_, index) => prefix + index);
+  const broken = app("zoo", { placement: [{ program: "web", wanted: 1, missing: 1 }] });
+  const apps = [...names("app").map((name) => app(name)), broken];
+  const lines = overview({ hosts: names("host"), dead: "host49", apps });
+  const text = lines.join("\n");
+  assert(lines.length <= OVERVIEW_LINES, text);
+  assertMatch(text, /^Critical: there is 1 problem\n\nNeeds attention:\n {2}host49 is down/);
+  assertMatch(text, /^HOST.*\nhost49 +down.*\n(.+\n)*\d+ more hosts, all ok: muster members$/m);
+  assertMatch(text, /^APPLICATION.*\nzoo +failing +0 of 1/m);
+});
+
+Deno.test("names and notes in the overview cannot control the terminal or a shell", () => {
+  const name = "a\x1b[2J;b";
+  const text = overview({
+    hosts: [name, "bob"],
+    updated: [name],
+    apps: [{ ...BLOG, name, problems: [{ kind: "note", message: name }] }],
+    reports: { channels: { value: { channels: [{ name }] } } },
+  }).join("\n");
+  assert(!text.includes("\x1b"), text);
+  assertStringIncludes(text, "muster machine reboot 'a");
+});
