@@ -24,6 +24,7 @@
  * | `muster init`                                    | `init/`                    |
  * | `muster machine`: servers over SSH               | `machine/`                 |
  * | `muster postgres`                                | `postgres/`                |
+ * | `muster undeploy`                                | `undeploy/`                |
  * | reaching machines and clusters through SSH       | `ssh/`                     |
  * | the package for servers                          | `package/`                 |
  * | signals                                          | `process/`                 |

@@ -18,6 +18,11 @@ import { CLIENT_HOST, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts"
 import { TestCa } from "./support/test_ca.ts";
 
 const NAME = "shop.example.com";
+const SERVER = [
+  Deno.execPath(),
+  "eval",
+  'Deno.serve({ hostname: "127.0.0.1", port: +Deno.env.get("PORT") }, () => new Response("hello"))',
+];
 const [ADA, GRACE, ALAN] = MEMBER_HOSTS;
 const [mode = "faults", ...given] = Deno.args;
 const MUSTER = given.length > 0 ? given : [Deno.execPath(), "run", "-A", "--cached-only", MAIN];
@@ -156,9 +161,7 @@ function setup(query = ""): Promise<string> {
 }
 
 async function deploy(flags = "", more: object = {}, on: object = {}): Promise<string> {
-  const server =
-    'Deno.serve({ hostname: "127.0.0.1", port: +Deno.env.get("PORT") }, () => new Response("hello"))';
-  const web = { command: [Deno.execPath(), "eval", server], minHealthyMs: 0, on };
+  const web = { command: SERVER, minHealthyMs: 0, on };
   const all = { web: { port: 443, tls: "auto" }, ...more };
   const programs = Object.fromEntries(
     Object.entries(all).map(([name, http]) => [name, { ...web, http: { hosts: [NAME], ...http } }]),
@@ -272,6 +275,24 @@ async function proveMembers(): Promise<void> {
   await restart(ADA);
   passed("a member that only forwards answers the CA and serves, also after a restart");
   await proveRenaming();
+  await provePurge();
+}
+
+/** A purge after an undeploy still finds the certificates, and keeps one that is shared. */
+async function provePurge(): Promise<void> {
+  await muster("undeploy shop");
+  const http = { port: 443, tls: "auto", hosts: [NAME] };
+  const programs = { web: { command: SERVER, minHealthyMs: 0, http } };
+  const file = JSON.stringify({ name: "blog", programs });
+  await Deno.writeTextFile(`${folder}/shop/services.json`, file);
+  await muster("deploy shop");
+  assertMatch(
+    await muster("undeploy shop --purge --yes"),
+    /shop.example.com: it is used by blog.*Deleted the certificate new.example.com\nshop: purged/s,
+  );
+  assertMatch(await muster("undeploy blog --purge --yes"), /Deleted the certificate shop/);
+  assertEquals(JSON.parse(await muster("certs --json")).certificates, []);
+  passed("a purge deletes a certificate with its last application");
 }
 
 /** Moves the site to a new domain, whose DNS record is wrong at first. */

@@ -24,6 +24,7 @@ import { FAULTS, withoutSynchronousMode } from "./postgres/faults.ts";
 import { HEALTH, upgrade } from "./postgres/health.ts";
 import { LOADING } from "./postgres/loading.ts";
 import { OPERATIONS } from "./postgres/operations.ts";
+import { purge } from "./postgres/purge.ts";
 
 const CONTROL = "without-synchronous-mode";
 const SCENARIOS: Record<string, Scenario> = {
@@ -31,6 +32,7 @@ const SCENARIOS: Record<string, Scenario> = {
   ...HEALTH,
   ...ARCHIVE,
   ...LOADING,
+  purge,
   ...OPERATIONS,
   ...FAULTS,
 };
@@ -73,7 +75,7 @@ console.log("Passed");
 
 /** All scenarios but `upgrade`, unless `--faults` or `--operations` selects one group. */
 function defaultNames(): string[] {
-  const operations = Object.keys({ ...HEALTH, ...ARCHIVE, ...LOADING, ...OPERATIONS });
+  const operations = Object.keys({ ...HEALTH, ...ARCHIVE, ...LOADING, purge, ...OPERATIONS });
   const faults = [...Object.keys(FAULTS), CONTROL];
   if (flags["faults"] && !flags["operations"]) return faults;
   if (flags["operations"] && !flags["faults"]) return operations;

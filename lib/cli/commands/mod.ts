@@ -36,7 +36,7 @@ const TOPICS: Catalog["topics"] = {
     tunnel: async () => (await import("./apps/mod.ts")).tunnelCommand,
     volume: async () => (await import("./apps/mod.ts")).volumeCommand,
     maintenance: async () => (await import("./apps/mod.ts")).maintenanceCommand,
-    undeploy: async () => (await import("./apps/mod.ts")).undeployCommand,
+    undeploy: async () => (await import("../undeploy/mod.ts")).undeployCommand,
   },
   "Supervised programs": {
     ps: async () => (await import("./ps_command.ts")).psCommand,

@@ -22,3 +22,6 @@
  * @module
  */
 export { postgresCommand } from "./command.ts";
+export { confirm, YES_FLAG } from "./confirm.ts";
+export { findDatabase, runAdmin } from "./database.ts";
+export { contextSuffix } from "./flags.ts";

@@ -107,3 +107,5 @@ export const INSPECTED_IMAGES = 8;
 export const SEED_ROOM_MS = 50;
 /** The node's port in an image that wants its usual one: unassigned, and not an ephemeral port. */
 export const SPARE_NODE_PORT = 61_801;
+/** Host names, and ports, that an undeploy remembers: as many as a cluster has certificates. */
+export const FORMER_ADDRESSES = 100;

@@ -237,6 +237,14 @@ export interface Replacement {
 /** An application's volumes, by name. */
 export type VolumeRecords = Readonly<Record<string, VolumeRecord>>;
 
+/** Where an application is reached. */
+export interface Addresses {
+  /** Its host names with `"tls": "auto"`. */
+  readonly hosts: readonly string[];
+  /** Its private ports. */
+  readonly ports: readonly number[];
+}
+
 /** All that the cluster stores about an application. */
 export interface AppRecord {
   /** The application's name. */
@@ -267,6 +275,8 @@ export interface AppRecord {
   readonly standby?: StandbyRecord | null;
   /** The digest of the image that was live at the last undeploy, and so has written `volumes`. */
   readonly undeployedDigest?: string | null;
+  /** The addresses that it had at its last undeploy, for a later purge. */
+  readonly formerAddresses?: Addresses;
   /** By number, for the live release and that of a rollout, unless tags alone decide. */
   readonly placements?: Readonly<Record<number, Placement>>;
 }

@@ -164,6 +164,16 @@ export class Certificates implements Part, AppCertificates {
     return this.#orders.views().filter(({ apps }) => apps.includes(app));
   }
 
+  /** See {@linkcode AppCertificates.has}. */
+  has(host: string): boolean {
+    return this.#store.copy.rows.get(host)?.certificate !== undefined;
+  }
+
+  /** See {@linkcode AppCertificates.delete}. */
+  async delete(hosts: readonly string[]): Promise<void> {
+    if (hosts.length > 0) await this.#store.change(() => ({ drop: hosts }));
+  }
+
   /** Only the master reports certificates, which belong to no one member. */
   *metrics(): Iterable<Metric> {
     if (!this.#below.consensus.isLeading) return;

@@ -49,6 +49,10 @@ export interface AppCertificates {
   awaitedHosts(): string[];
   /** On the master: the names of an application. */
   viewsOf(app: string): CertificateView[];
+  /** On the master: whether a certificate is stored for a name. */
+  has(host: string): boolean;
+  /** On the master: deletes these names' certificates and keys, without revoking them. */
+  delete(hosts: readonly string[]): Promise<void>;
 }
 
 /** How to reach a CA. */

@@ -62,6 +62,10 @@ export interface AppSecrets {
   needingIsolation(app: string, versions: SecretVersions): string | undefined;
   /** On the master: warnings about the latest versions of these secrets of `basicAuth`. */
   loginWarnings(app: string, names: readonly string[]): string[];
+  /** On the master: the secrets of all applications whose latest or live values match. */
+  matching(pattern: RegExp): Promise<{ app: string; name: string }[]>;
+  /** On the master: deletes those secrets of an undeployed application that have these versions. */
+  purge(app: string, secrets: readonly { name: string; version: number }[]): Promise<void>;
   /** On the master: brings the local copy up to date. */
   refresh(): Promise<void>;
   /**

@@ -172,6 +172,16 @@ export class Secrets implements Part, AppSecrets, SealedData {
       );
   }
 
+  /** See {@linkcode AppSecrets.matching}. */
+  matching(pattern: RegExp): Promise<{ app: string; name: string }[]> {
+    return this.#writer.matching(pattern);
+  }
+
+  /** See {@linkcode AppSecrets.purge}. */
+  purge(app: string, secrets: readonly { name: string; version: number }[]): Promise<void> {
+    return this.#writer.purge(app, secrets);
+  }
+
   /** See {@linkcode AppSecrets.refresh}. */
   async refresh(): Promise<void> {
     await this.#table.read();

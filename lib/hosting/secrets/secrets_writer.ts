@@ -101,6 +101,28 @@ export class SecretsWriter {
     });
   }
 
+  /** Deletes all versions of these secrets, except of those that have been set again since. */
+  purge(app: string, secrets: readonly Pick<SecretRow, "name" | "version">[]): Promise<void> {
+    return this.#inTurn(async () => {
+      const table = (await this.#table.read()).clone();
+      const ids = new Set(secrets.map((secret) => idOf({ app, ...secret })));
+      const names = table.latest(app).filter((row) => ids.has(idOf(row))).map(({ name }) => name);
+      const drop = [...table.rows.values()]
+        .filter((row) => row.app === app && names.includes(row.name)).map(idOf);
+      if (drop.length > 0) await this.#write(table, undefined, { put: [], drop });
+    });
+  }
+
+  /** The applications' secrets with a value that matches, and that is the latest or in use. */
+  async matching(pattern: RegExp): Promise<Pick<SecretRow, "app" | "name">[]> {
+    const table = await this.#readWithKey();
+    const latest = new Set(table.latest());
+    return [...table.rows.values()]
+      .filter((row) => isApp(row.app) && (latest.has(row) || this.#isInUse(row)))
+      .filter((row) => pattern.test(this.#open(table, row) ?? ""))
+      .map(({ app, name }) => ({ app, name }));
+  }
+
   /** All versions with their values. One that is corrupt has none. */
   async export(): Promise<(Omit<ExportedSecret, "value"> & { value: string | undefined })[]> {
     const table = await this.#readWithKey();

@@ -46,6 +46,9 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
       .map((verb) => ({ op: `${verb}-volume`, app: "a", volume: "v", node: "n" })),
     ...["drain", "drain-status"].map((op) => ({ op, node: "a" })),
     ...["show", "variables", "rollback", "maintenance", "undeploy"].map((op) => ({ op, app: "a" })),
+    { op: "leftovers", app: "a" },
+    { op: "link-users", app: "a", port: 1, password: "0".repeat(64), databases: [] },
+    { op: "purge", app: "a", after: 0, volumes: [], secrets: [], hosts: [] },
   ],
   "muster.images": ["pull", "resolve", "architecture"]
     .map((op) => ({ op, member: "n", plan: { application: {} } })),

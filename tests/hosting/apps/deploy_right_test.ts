@@ -26,6 +26,9 @@ const OPERATIONS: Record<AppOp, "shop" | "shop,blog" | ""> = {
   ...{ plan: "shop", deploy: "shop", rollback: "shop", cancel: "shop", maintenance: "shop" },
   ...{ follow: "shop,blog", show: "shop,blog", list: "shop,blog", volumes: "shop,blog" },
   ...{ undeploy: "", approve: "", "move-volume": "", "adopt-volume": "", "delete-volume": "" },
+  leftovers: "",
+  "link-users": "",
+  purge: "",
 };
 
 function allows(needs: readonly Need[], rules: readonly string[] = ["deploy:shop"]): boolean {

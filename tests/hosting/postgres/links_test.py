@@ -7,7 +7,7 @@ from typing import Any
 
 import plain_server
 from layout import Failure
-from links import catalog, commands, logins
+from links import catalog, commands, leftovers, logins
 from links.linking import Link
 from plain_server import admin, sql
 from psycopg2 import OperationalError
@@ -62,6 +62,29 @@ class Links(unittest.TestCase):
         self.assertEqual(sql(link("worker")["url"], "SELECT current_user"), [("worker",)])
         self.assert_refused(worker["url"], "permission denied")
         self.assert_refused(worker["further"]["queue"], "permission denied")
+
+    def test_leftovers_name_every_other_role_that_can_use_the_databases(self) -> None:
+        def report(app: str) -> Any:
+            return leftovers.describe(connect(), app)
+
+        def managed(app: str) -> dict[str, bool]:
+            return {each["name"]: each["isManaged"] for each in report(app)["databases"]}
+
+        url = link("forum", suffixes=["cache"])["url"]
+        link("forum_staging")
+        sql(PRIMARY, "CREATE DATABASE forum_manual OWNER forum")
+        expected = {"forum": True, "forum_cache": True, "forum_manual": False}
+        self.assertEqual((managed("forum"), report("forum")["roles"]), (expected, []))
+
+        link("digest", partner="forum")
+        sql(PRIMARY, "CREATE ROLE readers; CREATE ROLE analyst LOGIN IN ROLE readers")
+        sql(url, "CREATE TABLE posts (); GRANT SELECT ON posts TO readers")
+        self.assertEqual(report("forum")["roles"], ["analyst", "digest"])
+        self.assertEqual((managed("digest"), report("digest")["partner"]), ({}, "forum"))
+
+        sql(PRIMARY, "CREATE DATABASE analyst OWNER analyst")
+        self.assertEqual(managed("analyst"), {"analyst": False})
+        self.assertFalse(report("analyst")["isLinked"])
 
     def test_unlinking_the_owner_keeps_its_data_and_its_partners(self) -> None:
         url = link("my-blog")["url"]

@@ -60,8 +60,9 @@ export class AppClient implements AsyncDisposable {
    * Like `ask`, for an operation that older versions lack. If a member is too old for it, the error
    * advises an upgrade.
    */
-  async askNew<Request extends AppRequest<"drain" | "maintenance">>(
+  async askNew<Request extends AppRequest<"drain" | "leftovers" | "maintenance">>(
     request: Request,
+    command: string = request.op,
   ): Promise<AppReply<Request["op"]>> {
     // The master's error names the members that are too old. It is saved because the client then
     // fails over, perhaps to an old member, whose error says less.
@@ -74,7 +75,7 @@ export class AppClient implements AsyncDisposable {
       const { code, message } = ClusterError.from(cause);
       // Older versions have no error code for an unknown operation, so the message must be matched.
       if (code !== "BAD_REQUEST" || !message.startsWith('"op"')) throw cause;
-      const reason = `A member runs a version without muster ${request.op}: upgrade the cluster ` +
+      const reason = `A member runs a version without muster ${command}: upgrade the cluster ` +
         "first; muster status --cluster shows the versions";
       throw refusal ?? new ClusterError("NOT_READY", reason, { cause });
     }

@@ -162,9 +162,9 @@ export class AppSession extends AppClient {
 
   /**
    * Runs what changes an application, and returns the exit code. However that ends, the last line
-   * says which release is live.
+   * says which release is live, unless `lastLine` supplies another.
    */
-  async report(app: string, change: () => Promise<void>): Promise<number> {
+  async report(app: string, change: () => Promise<void>, lastLine?: () => string): Promise<number> {
     const { output } = this.#context;
     const isJson = this.#args.isOn("json");
     let code: number = EXIT.done;
@@ -195,7 +195,7 @@ export class AppSession extends AppClient {
     const rollout = typeof this.#rollout === "object" ? this.#rollout : null;
     const live = rollout === null ? await this.#liveRelease(app) : rollout.live;
     if (isJson) output.out(jsonLine({ app, live, rollout, ...this.facts }));
-    else this.say(liveLine(app, live, this.#rollout, this.#args.isOn("dry-run")));
+    else this.say(lastLine?.() ?? liveLine(app, live, this.#rollout, this.#args.isOn("dry-run")));
     return code;
   }
 

@@ -2,12 +2,13 @@ import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../../arguments/flag_valu
 import type { Flag } from "../../arguments/flags.ts";
 import type { Command } from "../../command.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
-import { jsonLine, paletteFor, sanitize } from "../../terminal/mod.ts";
+import { jsonLine, paletteFor } from "../../terminal/mod.ts";
 import { keptOverrides } from "../../programs/overrides.ts";
 import { AppSession } from "./app_session.ts";
 import { appsTable, releasesText } from "./app_text.ts";
 
-const ROLLOUT_FLAGS: readonly Flag[] = [
+/** The flags of every command that follows a rollout. */
+export const ROLLOUT_FLAGS: readonly Flag[] = [
   CLUSTER_FLAG,
   JSON_FLAG,
   { ...TIMEOUT_FLAG, summary: "stop waiting after this long; the rollout goes on (no limit)" },
@@ -136,42 +137,5 @@ export const rollbackCommand: Command = {
     if (args.isOn("cancel")) return await session.report(app, () => session.cancel(app));
     const release = number === undefined ? {} : { release: Number(number) };
     return await session.report(app, () => session.rollOut({ op: "rollback", app, ...release }));
-  },
-};
-
-/** `muster undeploy`: removes an application. */
-export const undeployCommand: Command = {
-  name: "undeploy",
-  summary: "stop an application and delete its releases",
-  usage: ["undeploy APP [--node NODE]"],
-  flags: [
-    {
-      name: "node",
-      value: "NODE",
-      isRepeatable: true,
-      summary: "only withdraw the approval of this --join machine",
-    },
-    ...ROLLOUT_FLAGS,
-  ],
-  details: "Stops the application's programs on every member, and deletes its releases and " +
-    "schedules. Its queues, their jobs and its volumes stay.",
-  examples: [
-    ["muster undeploy shop", "from the whole cluster"],
-    ["muster undeploy shop --node gpu1", "from a machine that was added with deploy --approve"],
-  ],
-  arguments: [1, 1],
-  async run(args, context) {
-    const app = args.positionals[0] as string;
-    const nodes = args.texts("node");
-    await using session = await AppSession.open(args, context);
-    if (nodes.length === 0) {
-      return await session.report(app, () => session.rollOut({ op: "undeploy", app }));
-    }
-    const after = await session.ask({ op: "approve", app, nodes, revoke: true });
-    const names = nodes.join(", ");
-    context.output.out(
-      args.isOn("json") ? jsonLine(after) : sanitize(`${app} is no longer approved for ${names}`),
-    );
-    return EXIT.done;
   },
 };

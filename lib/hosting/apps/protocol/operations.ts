@@ -23,7 +23,8 @@ import {
   tagged,
 } from "../../../base/core/shapes/mod.ts";
 import type { DrainView } from "./drain_views.ts";
-import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS } from "./limits.ts";
+import type { Leftovers, LinkUsers } from "./leftovers.ts";
+import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS, PURGED_NAMES } from "./limits.ts";
 import type { VariablesView } from "./variable_views.ts";
 import type { AppList, AppView, DeployPlan, ResumeView, RolloutView } from "./views.ts";
 import type { VolumeList } from "./volume_views.ts";
@@ -62,6 +63,7 @@ const nodes = array(node, APP_MEMBERS);
 const author = { user: line(128), requestId: matching("an id", /^[\w-]{1,64}$/) };
 const theRollout = reply<RolloutView>("the rollout");
 const theDrain = reply<DrainView>("`{id, name, isDrained, moving, stuck}`");
+const theLeftovers = reply<Leftovers>("what is left");
 const theVolumes = reply<VolumeList>("`{volumes, silent}`");
 
 const forApp: RightsRule<{ app: string }> = {
@@ -120,8 +122,39 @@ export const APP_OPERATIONS = {
   }),
   undeploy: operation({
     description: "Stops an application, and deletes its releases and schedules.",
-    request: object({ app }, author),
+    request: object({ app }, { after: integer(0), ...author }),
     reply: theRollout,
+    rights: ["admin"],
+    audited: true,
+  }),
+  leftovers: operation({
+    description: "Lists the volumes, secrets and certificates that outlast an undeploy.",
+    request: object({ app }),
+    reply: theLeftovers,
+    rights: ["admin"],
+  }),
+  "link-users": operation({
+    description: "Finds other applications that have this one's PostgreSQL login or databases.",
+    request: object({
+      app,
+      port: integer(1),
+      // A search for shorter strings would reveal secrets, one character at a time.
+      password: matching("a link's password", /^[0-9a-f]{64}$/),
+      databases: array(line(63), PURGED_NAMES),
+    }),
+    reply: reply<LinkUsers>("`{login, databases}`"),
+    rights: ["admin"],
+  }),
+  purge: operation({
+    description: "Deletes these leftovers, unless shared, or a rollout started since `after`.",
+    request: object({
+      app,
+      after: integer(0),
+      volumes: array(volume, PURGED_NAMES),
+      secrets: array(object({ name: line(256), version: integer(1) }), PURGED_NAMES),
+      hosts: array(line(256), PURGED_NAMES),
+    }),
+    reply: theLeftovers,
     rights: ["admin"],
     audited: true,
   }),

@@ -73,7 +73,8 @@ export interface ListRequest {
  * directory, and `send` and `receive` are the two streams of a move. In a `Replacement`, `release`
  * waits for the programs to stop, and `replace` answers whether the copy is now in place.
  * `renew` is `create` for one of several `copies`, and sets an earlier directory aside.
- * `setup` is answered with a `SetupState`.
+ * `setup` is answered with a `SetupState`, and `has-rounds` with whether a standby's files are
+ * left.
  */
 export type VolumeRequest =
   | ListRequest
@@ -83,6 +84,7 @@ export type VolumeRequest =
   }
   | VolumePlace & { readonly op: "replace"; readonly marker: Marker; readonly copy: string }
   | VolumePlace & { readonly op: "setup" }
+  | { readonly op: "has-rounds"; readonly app: string }
   | VolumePlace & { readonly op: "delete-previous"; readonly id?: string | undefined }
   | VolumePlace & { readonly op: "delete"; readonly marker?: Marker | undefined };
 
@@ -109,6 +111,7 @@ const request = tagged("op", {
   release: object({ ...place, marker }),
   replace: object({ ...place, marker, copy: id }),
   setup: object(place),
+  "has-rounds": object({ app: name }),
   "delete-previous": object(place, { id }),
   delete: object(place, { marker }),
 });

@@ -109,6 +109,8 @@ export class VolumeService {
         return await this.#create(request);
       case "setup":
         return await setupStateOf(disk, request);
+      case "has-rounds":
+        return (await disk.appsWithRounds()).includes(request.app);
       case "renew":
         return await changes.run(() => this.#renew(request));
       case "adopt":

@@ -1,4 +1,4 @@
-"""The server side of `muster postgres link`, `unlink` and `shell`. The first two print JSON."""
+"""The server side of `muster postgres link`, `unlink` and `shell`, and of `muster undeploy`."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from layout import Failure
 from psycopg2 import OperationalError
 from sessions import cause_of, connect
 
-from links import catalog, linking, logins
+from links import catalog, leftovers, linking, logins
 
 
 def main(command: str, name: str, *words: str) -> None:
@@ -21,6 +21,8 @@ def main(command: str, name: str, *words: str) -> None:
         print(json.dumps(link(linking.Link(name, **options), resets_password=command == "relink")))
     elif command == "unlink":
         print(json.dumps(unlink(name)))
+    elif command == "leftovers":
+        print(json.dumps(leftovers.describe(connect(), name)))
     elif command == "psql":
         run_psql(name, *words)
     else:

@@ -7,6 +7,7 @@
  * | the commands, and their output             | `commands.py`   |
  * | the checks and steps of a link and unlink  | `linking.py`    |
  * | what each database is for, and who uses it | `catalog.py`    |
+ * | what outlasts an application's undeploy    | `leftovers.py`  |
  * | roles, passwords and sessions              | `logins.py`     |
  * | extensions that need a superuser           | `extensions.py` |
  *
@@ -16,6 +17,7 @@ import init from "./__init__.py" with { type: "text" };
 import catalog from "./catalog.py" with { type: "text" };
 import commands from "./commands.py" with { type: "text" };
 import extensions from "./extensions.py" with { type: "text" };
+import leftovers from "./leftovers.py" with { type: "text" };
 import linking from "./linking.py" with { type: "text" };
 import logins from "./logins.py" with { type: "text" };
 
@@ -25,6 +27,7 @@ export const MODULES: Readonly<Record<string, string>> = {
   catalog,
   commands,
   extensions,
+  leftovers,
   linking,
   logins,
 };

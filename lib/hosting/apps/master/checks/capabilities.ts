@@ -49,6 +49,8 @@ const READS: readonly AppRequest["op"][] = [
   "follow",
   "volumes",
   "drain-status",
+  "leftovers",
+  "link-users",
 ];
 
 /** What any master must support for an application, each with the field that needs it. */

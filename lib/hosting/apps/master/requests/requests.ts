@@ -30,6 +30,8 @@ import { allExist, redirections } from "../declarations.ts";
 import { serveDrain } from "./drains.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { countsTowardLimit, isDeployed, type Proposal, ReleaseChecks } from "./release_checks.ts";
+import { checkLatestRollout, PurgeRequests } from "./purge.ts";
+import { withFormerAddresses } from "./references.ts";
 import { Resumption } from "./resume.ts";
 import { lostSecretNotes } from "../secret_versions.ts";
 import { checkIdle, newRecord, rollbackTarget, type Start, started } from "../starts.ts";
@@ -143,12 +145,19 @@ export class OperatorRequest {
         if (repeated !== undefined) return repeated;
         const record = find(apps, request.app);
         checkIdle(record);
+        if (request.after !== undefined) checkLatestRollout(record, request.after);
         const start = { ...this.#origin(request), kind: "undeploy", to: null } as const;
         return await this.#start(record, (current) => {
           checkPorts(record.name, undefined, current);
-          return started(record, start, roster.hosts());
+          return started(withFormerAddresses(record), start, roster.hosts());
         });
       }
+      case "leftovers":
+        return await this.#purges(request.app).leftovers(apps);
+      case "link-users":
+        return await this.#purges(request.app).linkUsers(request, apps);
+      case "purge":
+        return await this.#purges(request.app).purge(request);
       case "approve": {
         const record = find(apps, request.app);
         const { nodes, revoke = false } = request;
@@ -216,6 +225,10 @@ export class OperatorRequest {
         await volumes.delete(request);
         return volumes.confirmDeleted(request, await volumesOf(request.app));
     }
+  }
+
+  #purges(app: string): PurgeRequests {
+    return new PurgeRequests(this.#dependencies, this.#driver, app);
   }
 
   #volumes(apps: Records): VolumeRequests {

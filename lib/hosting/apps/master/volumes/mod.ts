@@ -10,5 +10,5 @@
  *
  * @module
  */
-export { VolumeRequests } from "./volume_requests.ts";
+export { checkQuiet, VolumeRequests } from "./volume_requests.ts";
 export { type RestoreTarget, VolumeRestores } from "./volume_restores.ts";

@@ -1,0 +1,35 @@
+import { NAMED_USERS } from "./limits.ts";
+
+/** One thing that outlasts an undeploy. */
+export interface Item {
+  readonly kind: "database" | "login" | "volume" | "secret" | "certificate" | "environment";
+  readonly name: string;
+  /** The server of a database or login. */
+  readonly server?: string;
+  /** Tells it from a later one of that name: a database's OID, or a secret's version. */
+  readonly id?: number;
+  /** The size of a database. */
+  readonly bytes?: number;
+  /** Where a volume's files are. */
+  readonly note?: string;
+  /** Why a purge keeps it. */
+  readonly reason?: string | undefined;
+}
+
+/** Whether a purge deletes an item. */
+export function isDeletable({ reason }: Item): boolean {
+  return reason === undefined;
+}
+
+/** Names an item, as in `database shop in db`. */
+export function titleOf({ kind, name, server }: Item): string {
+  return `${kind} ${name}${server === undefined ? "" : ` in ${server}`}`;
+}
+
+/** The reason to keep something that has these users; `undefined` if there are none. */
+export function usedBy(users: readonly string[]): string | undefined {
+  const unique = [...new Set(users)];
+  if (unique.length === 0) return undefined;
+  const more = unique.length > NAMED_USERS ? ` and ${unique.length - NAMED_USERS} more` : "";
+  return `it is used by ${unique.slice(0, NAMED_USERS).join(", ")}${more}`;
+}

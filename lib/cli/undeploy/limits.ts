@@ -1,0 +1,10 @@
+/** Milliseconds for a database server to list an application's databases, even when it is busy. */
+export const LINK_REPORT_MS = 30_000;
+/** Milliseconds for the connections of stopped programs to end, which is normally immediate. */
+export const DISCONNECT_MS = 5_000;
+/** Milliseconds between checks of that. Each starts a script on the server. */
+export const DISCONNECT_CHECK_MS = 1_000;
+/** Milliseconds for the master's part of a purge, in which each volume may wait for a member. */
+export const PURGE_MS = 120_000;
+/** Users of a shared database or server that are named, so that the reason stays readable. */
+export const NAMED_USERS = 3;

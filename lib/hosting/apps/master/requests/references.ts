@@ -1,0 +1,110 @@
+/**
+ * Finds what other applications use of one that is to be purged. `uses` is optional, and URLs get
+ * copied by hand, so this also searches their secrets and their `services.json` files.
+ */
+import type { AppSecrets } from "../../../secrets/mod.ts";
+import { autoHosts } from "../../certificate_users.ts";
+import { type Application, privatePortsOf } from "../../config/mod.ts";
+import { FORMER_ADDRESSES } from "../../limits.ts";
+import type { AppRequest, LinkUsers } from "../../protocol/mod.ts";
+import { type Addresses, type AppRecord, type Release, rolloutOf } from "../../records.ts";
+import { declaredByOthers } from "../checks/mod.ts";
+
+/** The ways to write the host of a private port. */
+const LOOPBACK = String.raw`(localhost|127\.[\d.]+|\[::1\]|MUSTER_TCP_HOST\}?)`;
+
+/** The addresses of an application's releases, and those from before its last undeploy. */
+export function addressesOf(record: AppRecord): Addresses {
+  const applications = usableReleases(record).map(({ application }) => application);
+  const hosts = applications.flatMap(({ programs }) => Object.values(programs).flatMap(autoHosts));
+  return {
+    hosts: [...new Set([...hosts, ...record.formerAddresses?.hosts ?? []])],
+    ports: [...new Set([...applications.flatMap(portsOf), ...record.formerAddresses?.ports ?? []])],
+  };
+}
+
+/** Notes an application's addresses in its record, before an undeploy deletes its releases. */
+export function withFormerAddresses(record: AppRecord): AppRecord {
+  const { hosts, ports } = addressesOf(record);
+  if (hosts.length + ports.length === 0) return record;
+  const formerAddresses = {
+    hosts: hosts.slice(0, FORMER_ADDRESSES),
+    ports: ports.slice(0, FORMER_ADDRESSES),
+  };
+  return { ...record, formerAddresses };
+}
+
+/** The references of all other applications, deployed or not, to one application. */
+export class References {
+  readonly #record: AppRecord;
+  readonly #others: readonly AppRecord[];
+  readonly #secrets: AppSecrets | undefined;
+
+  constructor(record: AppRecord, all: Iterable<AppRecord>, secrets: AppSecrets | undefined) {
+    this.#record = record;
+    this.#others = [...all].filter(({ name }) => name !== record.name);
+    this.#secrets = secrets;
+  }
+
+  /** The other applications that share the certificate of a host name. */
+  toHost(host: string): string[] {
+    return this.#others.filter((other) => addressesOf(other).hosts.includes(host))
+      .map(({ name }) => name);
+  }
+
+  /** What reaches the application's data through a private port, or by a volume's path. */
+  async toData(): Promise<string[]> {
+    const app = this.#record.name;
+    const reassigned = declaredByOthers(app, this.#others).flatMap(portsOf);
+    const ports = addressesOf(this.#record).ports.filter((port) => !reassigned.includes(port));
+    const found = [
+      ...this.#releasesWhere(({ uses = [] }) => uses.some((used) => used.startsWith(`${app}/`))),
+      ...await this.#search([
+        `/volumes/${app}/[\\w-]+/data\\b`,
+        ...ports.map((port) => `${LOOPBACK}:${port}\\b|port=${port}\\b|(^|")${port}($|")`),
+      ]),
+    ];
+    return [...new Set(found)];
+  }
+
+  /** What uses the application's login or databases on the PostgreSQL server at `port`. */
+  async toLink({ port, password, databases }: AppRequest<"link-users">): Promise<LinkUsers> {
+    const server = `${LOOPBACK}:${port}/`;
+    return {
+      login: await this.#search([password, `//${this.#record.name}:[^@/]*@${server}`]),
+      databases: await this.#search(
+        databases.map((name) => `${server}${RegExp.escape(encodeURIComponent(name))}(?![\\w-])`),
+      ),
+    };
+  }
+
+  /** The secrets and releases that match any of these regular expressions. */
+  async #search(patterns: readonly string[]): Promise<string[]> {
+    if (patterns.length === 0) return [];
+    const pattern = new RegExp(patterns.join("|"));
+    const secrets = (await this.#secrets?.matching(pattern) ?? [])
+      .filter(({ app }) => app !== this.#record.name)
+      .map(({ app, name }) => `the secret ${name} of ${app}`);
+    const releases = this.#releasesWhere((file) => pattern.test(JSON.stringify(file)));
+    return [...new Set(secrets), ...releases];
+  }
+
+  /** The newest matching release of each other application. */
+  #releasesWhere(matches: (application: Application) => boolean): string[] {
+    return this.#others.flatMap((other) => {
+      const release = usableReleases(other).find(({ application }) => matches(application));
+      return release === undefined ? [] : `release ${release.number} of ${other.name}`;
+    });
+  }
+}
+
+/** The releases that are live, are being rolled out, or can be rolled back to. */
+function usableReleases(record: AppRecord): Release[] {
+  const { pending, to } = rolloutOf(record) ?? {};
+  const kept = record.releases.filter(({ wasLive, number }) => wasLive || number === to?.release);
+  return pending === undefined ? kept : [pending, ...kept];
+}
+
+function portsOf(application: Application): number[] {
+  return privatePortsOf(application).map(({ port }) => port);
+}
