@@ -6,6 +6,7 @@
  * | ------------------------------------------ | ---------------------------------------- |
  * | a copy's program                           | `serve.py`, `patroni_main.py`            |
  * | its status endpoint, which the node polls  | `monitor.py`, `health.py`                |
+ * | letting its clients finish before it stops | `clients.py`                             |
  * | creating, cloning and backing up its files | `files.py`                               |
  * | the settings that it starts with           | `configuration.py`                       |
  * | the defaults that each copy adds to them   | `setting_defaults.py`, `memory.py`       |
@@ -31,6 +32,7 @@ import { MODULES as loading } from "./loading/mod.ts";
 import { MODULES as replay } from "./replay/mod.ts";
 import { MODULES as usage } from "./usage/mod.ts";
 import admin from "./admin.py" with { type: "text" };
+import clients from "./clients.py" with { type: "text" };
 import configuration from "./configuration.py" with { type: "text" };
 import files from "./files.py" with { type: "text" };
 import health from "./health.py" with { type: "text" };
@@ -76,6 +78,7 @@ export const PORT_SPAN = 34;
 
 const SCRIPTS = {
   admin,
+  clients,
   configuration,
   files,
   health,

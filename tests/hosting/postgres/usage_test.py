@@ -1,13 +1,16 @@
-"""`admin.py usage`, against a real server."""
+"""`admin.py usage` and `clients.py`, against a real server."""
 
 from __future__ import annotations
 
 import json
+import threading
+import time
 import unittest
 from contextlib import closing
 from typing import Any
 from unittest.mock import patch
 
+import clients
 import plain_server
 from links import catalog
 from plain_server import sql
@@ -33,6 +36,25 @@ def report() -> Any:
     cursor = connect(settings={**commands.SETTINGS, "statement_timeout": "0"})
     with closing(cursor.connection):
         return json.loads(json.dumps(commands.report(cursor)))
+
+
+class ClientsTest(unittest.TestCase):
+    @patch.object(clients, "FINISH_SECONDS", 300)
+    @patch.object(clients, "POOLED_SECONDS", 0)
+    @patch.dict("os.environ", PORT=plain_server.PORT)
+    def test_a_stop_ends_idle_sessions_and_waits_for_transactions(self) -> None:
+        idle = connect(urls["shop"], settings={})
+        busy = connect(urls["shop"], settings={})
+        busy.execute("BEGIN")
+        stop = threading.Thread(target=clients.let_finish)
+        stop.start()
+        pid = idle.connection.get_backend_pid()
+        while stop.is_alive() and sql(PRIMARY, "SELECT 1 FROM pg_stat_get_activity(%s)", pid):
+            time.sleep(0.05)
+        self.assertTrue(stop.is_alive())
+        busy.execute("SELECT 1")
+        busy.connection.close()
+        stop.join()
 
 
 class UsageTest(unittest.TestCase):
