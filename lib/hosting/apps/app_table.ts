@@ -24,8 +24,14 @@ export const APP_FIELDS_0_7_GATE: TableKind = /* @__PURE__ */ featureGate("appfi
 /** A change of the release table. */
 export type AppCommand = WriteCommand | DrainCommand;
 
+/** A member that is drained. */
+export interface Drain extends NamedMember {
+  /** Set if it keeps the sites that it cannot forward. Members before 0.7.0 ignore that. */
+  readonly keepSites?: true;
+}
+
 /** Drains a member, or ends that. `APP_FIELDS_GATE` must have been passed. */
-export interface DrainCommand extends NamedMember {
+export interface DrainCommand extends Drain {
   /** The command's type. */
   readonly type: "apps-drain";
   /** Whether the member is drained from now on. */
@@ -76,13 +82,13 @@ export class AppTable implements ReplicatedTable {
   /** The records by name. */
   readonly apps: Map<string, AppRecord> = new Map();
   /** The members that are drained, by id. */
-  readonly drains: Map<NodeId, NamedMember> = new Map();
+  readonly drains: Map<NodeId, Drain> = new Map();
 
   /** Applies a command. */
   apply(command: AppCommand): object | CommandError {
     if (command.type === "apps-drain") {
-      const { id, name, isDrained } = command;
-      if (isDrained) this.drains.set(id, { id, name });
+      const { id, name, isDrained, keepSites } = command;
+      if (isDrained) this.drains.set(id, { id, name, ...keepSites && { keepSites } });
       else this.drains.delete(id);
       return { type: "done", changed: true };
     }

@@ -46,6 +46,7 @@ export {
   APP_TABLE,
   type AppCommand,
   type AppTable,
+  type Drain,
   type DrainCommand,
   type WriteCommand,
 } from "./app_table.ts";

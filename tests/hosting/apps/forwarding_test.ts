@@ -142,6 +142,14 @@ test("a drained member serves until load balancers have noticed", () =>
       return performance.now() - upAt;
     })();
 
+    const keeping = JSON.stringify({ op: "drain", node: "n1", keepSites: true });
+    const hasEnded = async () => {
+      const { moving, stuck } = JSON.parse(await muster("call", "n1", "muster.apps", keeping));
+      return moving.length + stuck.length === 0;
+    };
+    await secondsUntil("a drain that keeps the site has ended", hasEnded, 30);
+    assert(await passes("GET /"));
+
     const drain = JSON.stringify({ op: "drain", node: "n1" });
     const isStopping = async () =>
       (await muster("call", "n1", "muster.apps", drain)).includes("stopping");

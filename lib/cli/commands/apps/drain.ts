@@ -42,7 +42,9 @@ export const drainCommand: Command = {
     await using session = await AppSession.open(args, context);
     const view = args.isOn("undo")
       ? await session.askNew({ op: "drain", node, undo: true })
-      : await drainMember(session, context, node, (line) => session.say(line), timeoutOf(args));
+      : await drainMember(session, context, node, (line) => session.say(line), {
+        limitMs: timeoutOf(args),
+      });
     const { name, isDrained, stuck } = view;
     if (args.isOn("json")) context.output.out(jsonLine(view));
     const except = stuck.length === 0 ? "" : ", except for what cannot move";
@@ -55,17 +57,25 @@ export const drainCommand: Command = {
   },
 };
 
+/** How to drain a member. */
+export interface DrainOptions {
+  /** How long to wait. The drain goes on afterwards. */
+  readonly limitMs?: Millis | undefined;
+  /** Whether the member keeps the sites that it cannot forward, if the master supports that. */
+  readonly keepSites?: boolean;
+}
+
 /** Drains a member, and prints its progress until nothing more can move. */
 export async function drainMember(
   session: AppClient,
   context: CommandContext,
   node: string,
   print: (line: string) => void,
-  limitMs: Millis = Infinity,
+  { limitMs = Infinity, keepSites = false }: DrainOptions = {},
 ): Promise<DrainView> {
   const { clock } = context.ports();
   const endAt = clock.now() + limitMs;
-  let view = await session.askNew({ op: "drain", node, undo: false });
+  let view = await startDrain(session, node, keepSites);
   const { id, name } = view;
   const said = new Map<string, string>();
   while (view.moving.length > 0) {
@@ -86,4 +96,18 @@ export async function drainMember(
     print(legibleLine(`${program} cannot move: ${reason}`));
   }
   return view;
+}
+
+async function startDrain(
+  session: AppClient,
+  node: string,
+  keepSites: boolean,
+): Promise<DrainView> {
+  try {
+    return await session.askNew({ op: "drain", node, undo: false, ...keepSites && { keepSites } });
+  } catch (error) {
+    // A member before 0.7.0 rejects the field.
+    if (!keepSites || ClusterError.from(error).code !== "BAD_REQUEST") throw error;
+    return await startDrain(session, node, false);
+  }
 }

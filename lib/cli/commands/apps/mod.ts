@@ -38,7 +38,7 @@ export * from "./commands.ts";
 export { copiesText } from "./app_text.ts";
 export { awaitCopies } from "./copies.ts";
 export type { ReleaseSource } from "./deploy.ts";
-export { drainCommand, drainMember } from "./drain.ts";
+export { drainCommand, drainMember, type DrainOptions } from "./drain.ts";
 export { execCommand } from "./exec_command.ts";
 export { maintenanceCommand } from "./maintenance.ts";
 export { resumeCommand } from "./resume.ts";

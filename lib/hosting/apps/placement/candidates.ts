@@ -61,6 +61,8 @@ export interface PlacementInput {
   readonly holders?: readonly NodeId[];
   /** The members that are drained. */
   readonly drained: readonly NodeId[];
+  /** Those of them that keep the sites that they cannot forward, as before a reboot. */
+  readonly keepingSites?: readonly NodeId[];
   /** The release's committed placement. */
   readonly previous: Placement | undefined;
   /** Whether a rollout is in progress. A copy that is ready may then still be taken back. */
@@ -99,6 +101,24 @@ export function availableFor(input: PlacementInput, program: Placeable): Candida
     member.presence === "up" && member.hasRelease && !input.drained.includes(member.id) &&
     exclusionOf(input, program, member) === undefined
   );
+}
+
+/**
+ * Whether a program stays on a drained member, so that a site which the member cannot forward keeps
+ * its port open. The programs that run beside the site on every member stay with it.
+ */
+export function staysForSite(
+  input: PlacementInput,
+  program: Placeable,
+  member: Candidate,
+): boolean {
+  if (!input.keepingSites?.includes(member.id) || input.holders?.length) return false;
+  const unmovable = input.programs.filter((each) =>
+    each.replicas === undefined && !each.cron && each.plan.group === undefined &&
+    isEligible(each, member.tags)
+  );
+  return unmovable.includes(program) &&
+    unmovable.some(({ plan: { http } }) => http && !(http.forward && member.isTrusted));
 }
 
 /** What a member that is up reports about a program. */

@@ -5,6 +5,7 @@ import {
   exclusionOf,
   type PlacementInput,
   standsIn,
+  staysForSite,
 } from "./candidates.ts";
 import {
   entryOf,
@@ -91,6 +92,7 @@ function drainedFrom(input: PlacementInput, id: NodeId): Set<Placeable> {
 function mayLeave(input: PlacementInput, program: Placeable, member: Candidate): boolean {
   const { members, previous, live, isRolling } = input;
   if (program.cron) return true;
+  if (staysForSite(input, program, member)) return false;
   const { drained = [] } = entryOf(previous ?? live?.placement, program);
   if (drained.includes(member.id)) {
     // It does not return because others are down, but it does if it would be placed nowhere.

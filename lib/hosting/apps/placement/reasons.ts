@@ -5,6 +5,7 @@ import {
   type Exclusion,
   exclusionOf,
   type PlacementInput,
+  staysForSite,
 } from "./candidates.ts";
 import { needs } from "./place.ts";
 import { entryOf, hasCopies, isPlaced, type Placeable, unitOf } from "./placement.ts";
@@ -71,8 +72,10 @@ export function explain(input: PlacementInput, program: Placeable): MemberReason
 
 function reasonFor(input: PlacementInput, program: Placeable, member: Candidate): Reason {
   if (input.drained.includes(member.id) && !hasCopies(input.programs)) {
+    const tied = tiedTo(input, program, member);
+    if (tied.some((each) => staysForSite(input, each, member))) return "matches";
     const hasTakers = (each: Placeable) => availableFor(input, each).length >= (each.replicas ?? 1);
-    return tiedTo(input, program, member).every(hasTakers) ? "moving" : "stuck";
+    return tied.every(hasTakers) ? "moving" : "stuck";
   }
   if (input.holders?.includes(member.id)) return "holder";
   if (program.plan.group !== undefined) return "contender";

@@ -205,8 +205,9 @@ export const APP_OPERATIONS = {
     audited: true,
   }),
   drain: operation({
-    description: "Starts to move programs off a member, or with `undo` lets it run them again.",
-    request: object({ node }, { undo: boolean }),
+    description: "Starts to move programs off a member, or with `undo` lets it run them again. " +
+      "With `keepSites`, it keeps the sites that it cannot forward.",
+    request: object({ node }, { undo: boolean, keepSites: boolean }),
     reply: theDrain,
     rights: ["admin"],
     audited: true,

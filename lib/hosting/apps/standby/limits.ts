@@ -12,6 +12,8 @@ export const LEASE_CALL_MS = 4_500;
 export const HOLDER_SILENT_MS = 5_000;
 /** Milliseconds until an absent standby is replaced: a slow reboot should not cost a full copy. */
 export const STANDBY_REPLACE_MS = 300_000;
+/** Milliseconds instead after a drain and a clean stop: as long as `machine reboot` waits. */
+export const DRAINED_STANDBY_REPLACE_MS = 900_000;
 /** Milliseconds for a standby to describe its round: a restarted holder waits this long for it. */
 export const DESCRIBE_MS = 3_000;
 /** Milliseconds between the starts of two rounds, which a failover typically loses at most. */

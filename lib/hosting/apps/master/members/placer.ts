@@ -139,6 +139,9 @@ export class Placer {
       },
       holders: holdersOf(record, application).map(({ id }) => id),
       drained: [...table.copy.drains.keys()],
+      keepingSites: [...table.copy.drains.values()].flatMap((each) =>
+        each.keepSites ? each.id : []
+      ),
       previous,
       isRolling: rolloutOf(record) !== undefined,
     };

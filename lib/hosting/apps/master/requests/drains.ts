@@ -1,6 +1,6 @@
 /** `muster drain`: the master records it, and placement does the rest. */
 import { capabilitiesIn, ClusterError, isLive, type NodeId } from "../../../../base/core/mod.ts";
-import { APP_FIELDS_GATE } from "../../app_table.ts";
+import { APP_FIELDS_GATE, type Drain } from "../../app_table.ts";
 import { primaryOf } from "../../copies/mod.ts";
 import {
   availableFor,
@@ -28,13 +28,18 @@ export async function serveDrain(
 ): Promise<DrainView> {
   const { table, state: { log } } = dependencies;
   const member = findMember(dependencies, request.node, request.op === "drain" && request.undo);
-  if (request.op === "drain" && !request.undo !== table.copy.drains.has(member.id)) {
+  if (request.op === "drain" && isChange(request, table.copy.drains.get(member.id))) {
     if (!request.undo) {
       checkDrain(dependencies, driver);
       log?.checkKnown(APP_FIELDS_GATE);
       await log?.enable(APP_FIELDS_GATE);
     }
-    await driver.propose({ type: "apps-drain", ...member, isDrained: !request.undo });
+    const drain: Drain = {
+      id: member.id,
+      name: member.name,
+      ...request.keepSites && { keepSites: true },
+    };
+    await driver.propose({ type: "apps-drain", ...drain, isDrained: !request.undo });
   }
   if (request.op === "drain" && !request.undo) await retryHandovers(driver, member.id);
   const apps = await driver.read();
@@ -45,6 +50,12 @@ export async function serveDrain(
   const listed = (state: Left["state"]) =>
     left.filter((each) => each.state === state).map(({ program, reason }) => ({ program, reason }));
   return { ...member, isDrained, moving: listed("moving"), stuck: listed("stuck") };
+}
+
+/** A full drain replaces one that keeps sites, but not the other way around. */
+function isChange({ undo, keepSites }: AppRequest<"drain">, current: Drain | undefined): boolean {
+  if (undo) return current !== undefined;
+  return current === undefined || (current.keepSites === true && !keepSites);
 }
 
 /** A drain still names a member that the cluster has forgotten, or whose name has passed on. */
@@ -125,6 +136,8 @@ function leftOn(
   const outdated = outdatedOn(name, reportsOf(member));
   const progressOf = (program: Placeable): Progress | undefined => {
     const { reason } = explain(input, program).find((each) => each.id === id) ?? {};
+    // On a drained member, only a program that stays for a site has this reason.
+    if (reason === "matches") return undefined;
     if (reason === "tags" && reportOf(member, program) === undefined) return undefined;
     if (isUnknown) return ["moving", "waiting for the members to report"];
     const hasNoTaker = reason === "stuck" ||

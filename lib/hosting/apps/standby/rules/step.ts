@@ -6,7 +6,12 @@ import {
   rolloutOf,
   type StandbyRecord,
 } from "../../records.ts";
-import { HOLDER_LEASE_MS, LEASE_EXPIRY_MS, STANDBY_REPLACE_MS } from "../limits.ts";
+import {
+  DRAINED_STANDBY_REPLACE_MS,
+  HOLDER_LEASE_MS,
+  LEASE_EXPIRY_MS,
+  STANDBY_REPLACE_MS,
+} from "../limits.ts";
 import { currentStandby, liveMarkers, liveOptions, withMember, withStandby } from "./changes.ts";
 import { stepHandover } from "./handover.ts";
 import { isHolderWorking, type StandbyObserved } from "./observed.ts";
@@ -112,7 +117,9 @@ function chooseMember(
   if (standby.handover || standby.takeover || !isHolderWorking(standby, observed)) return record;
   const current = standby.member && observed.host(standby.member.id);
   const isUseless = current?.unfit !== undefined || current?.silentMs === Infinity;
-  if (current !== undefined && !isUseless && current.silentMs < STANDBY_REPLACE_MS) return record;
+  const isPlanned = current?.isDrained && current.hasLeft;
+  const waitMs = isPlanned ? DRAINED_STANDBY_REPLACE_MS : STANDBY_REPLACE_MS;
+  if (current !== undefined && !isUseless && current.silentMs < waitMs) return record;
   const [next] = observed.candidates();
   if (next === undefined && !isUseless) return record;
   return withStandby(record, withMember(standby, next));
