@@ -79,6 +79,7 @@ export const SLOW_TESTS: readonly string[] = [
   "cli/full_disk_test.ts",
   "cli/kv_majority_test.ts",
   "cli/lock_signals_test.ts",
+  "cli/machine/reboot_test.ts",
   "cli/machine/steps_test.ts",
   "cli/non_voter_test.ts",
   "cli/permission_test.ts",

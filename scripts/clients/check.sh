@@ -14,7 +14,7 @@ PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
 workers=../prove/support/queue_workers
 sites=../prove/support/web_sites
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/real_apps ../prove/streams/stream_source.py ../../tests/xatmi ../../tests/messaging/contracts ../../tests/testing ../templates ../../lib/hosting/postgres ../../tests/hosting/postgres ../prove/postgres ../prove/standby)
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/real_apps ../prove/streams/stream_source.py ../../tests/xatmi ../../tests/messaging/contracts ../../tests/testing ../templates ../../lib/hosting/postgres ../../tests/hosting/postgres ../prove/machines ../prove/postgres ../prove/standby)
 failed=0
 
 run() {

@@ -2,7 +2,7 @@
 export const SUMMARIES: Readonly<Record<string, string>> = {
   init: "create a small project, or convert a configuration",
   dev: "run an application locally, and reload it when its files change",
-  machine: "set up, add, upgrade or remove servers over SSH",
+  machine: "set up, add, upgrade, reboot or remove servers over SSH",
   certs: "list automatic HTTPS certificates, or set up their CA",
   postgres: "run PostgreSQL with replication and failover",
   secret: "set, import, list or delete an application's secrets",

@@ -1,9 +1,11 @@
 import {
+  type AppList,
+  type DrainedProgram,
   IMAGE_CHECK_SERVICE,
   type VolumeList,
   type VolumeView,
 } from "../../hosting/apps/protocol/mod.ts";
-import { BACKUPS_SERVICE } from "../../hosting/backups/protocol/mod.ts";
+import { BACKUPS_SERVICE, type BackupStatus } from "../../hosting/backups/protocol/mod.ts";
 import { Client, FailoverClient, type SavedCluster } from "../../messaging/client/mod.ts";
 import {
   type ClusterPrograms,
@@ -12,7 +14,6 @@ import {
 } from "../../messaging/client/surveys/mod.ts";
 import {
   ClusterError,
-  isJsonObject,
   type JsonObject,
   type Millis,
   parseTypedAddress,
@@ -32,7 +33,7 @@ import {
   trustedPins,
 } from "../access/tokens.ts";
 import { type ClusterTarget, withConnection } from "../access/with_client.ts";
-import { AppClient, drainMember } from "../commands/apps/mod.ts";
+import { AppClient, drainMember, type DrainOptions } from "../commands/apps/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { JOIN_LIFE_MS } from "../limits.ts";
 import { throughSsh } from "../ssh/mod.ts";
@@ -114,14 +115,17 @@ export class Cluster {
 
   /** The address of the backup repository, if there is one. */
   async repository(): Promise<string | undefined> {
+    return (await this.backupStatus())?.settings?.repository;
+  }
+
+  /** The status of backups, unless the cluster's version has none. */
+  async backupStatus(): Promise<BackupStatus | undefined> {
     const { ports, addresses } = this.#target();
     await using client = await FailoverClient.connect(ports, addresses);
     try {
       const patience = { timeoutMs: MACHINE_REQUEST_MS };
       const status = await client.askMaster(BACKUPS_SERVICE, { op: "status" }, patience);
-      const settings = isJsonObject(status) ? status["settings"] : undefined;
-      const repository = isJsonObject(settings) ? settings["repository"] : undefined;
-      return typeof repository === "string" ? repository : undefined;
+      return status as unknown as BackupStatus;
     } catch (error) {
       if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
       return undefined;
@@ -151,12 +155,36 @@ export class Cluster {
   }
 
   /** Drains a member with progress, and returns whether everything has moved. */
-  async drain({ id, name }: MemberView): Promise<boolean> {
+  async drain(member: MemberView): Promise<boolean> {
+    return (await this.moveOff(member)).length === 0;
+  }
+
+  /** Drains a member with progress, and returns the programs that cannot move. */
+  async moveOff(
+    { id, name }: MemberView,
+    options: DrainOptions = {},
+  ): Promise<readonly DrainedProgram[]> {
     await using apps = await AppClient.connect({ ...this.#target(), timeoutMs: undefined });
     const print = (line: string) => this.session.say(`${name}: ${line}`);
     print("draining");
-    const { stuck } = await drainMember(apps, this.#context, id, print);
-    return stuck.length === 0;
+    const { stuck } = await drainMember(apps, this.#context, id, print, options);
+    return stuck;
+  }
+
+  /** Ends a member's drain. */
+  async undrain(node: string): Promise<void> {
+    await this.#patiently(async () => {
+      await using apps = await AppClient.connect(this.#target());
+      await apps.ask({ op: "drain", node, undo: true });
+    });
+  }
+
+  /** The applications, and the members that are drained. */
+  apps(): Promise<AppList> {
+    return this.#patiently(async () => {
+      await using apps = await AppClient.connect(this.#target());
+      return await apps.ask({ op: "list" });
+    });
   }
 
   /** Removes a member permanently. The reply says what became of the tokens on its host. */
@@ -228,8 +256,9 @@ export class Cluster {
   async awaitHealth(
     { name, address }: Pick<MemberView, "name" | "address">,
     check: Pick<HealthCheck, "mayFail" | "needsFailover"> = {},
+    timeoutMs: Millis = this.session.startMs,
   ): Promise<string[]> {
-    const target = { ...this.#target([address]), timeoutMs: this.session.startMs };
+    const target = { ...this.#target([address]), timeoutMs };
     const { reasons, warnings = [] } = await checkHealth(target, { ...check, isWaiting: true });
     if (reasons.length > 0) throw failure(`${name} is not healthy: ${reasons.join("; ")}`);
     return warnings;

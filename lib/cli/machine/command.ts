@@ -9,6 +9,7 @@ import { checkDestination } from "../ssh/mod.ts";
 import { checkSelector } from "./addresses.ts";
 import { isPackageName, isPlainTag } from "./host.ts";
 import { NAMED_HOSTS } from "./limits.ts";
+import { reboot } from "./reboot.ts";
 import { remove } from "./remove.ts";
 import { Session } from "./session.ts";
 import { add, init } from "./set_up.ts";
@@ -107,6 +108,31 @@ const UPGRADE: Omit<Command, "run"> = {
   arguments: [0, NAMED_HOSTS],
 };
 
+const REBOOT: Omit<Command, "run"> = {
+  name: "machine reboot",
+  summary: "drain and reboot the hosts, one at a time",
+  usage: ["machine reboot [NODE…] [FLAGS]"],
+  flags: [
+    {
+      name: "force",
+      summary: "go on although the cluster is not healthy, or a program fails to move",
+    },
+    {
+      ...TIMEOUT_FLAG,
+      summary: "how long a host may take to drain, to boot, and to catch up (15m)",
+    },
+    CONTEXT_FLAG,
+  ],
+  details: "NODE is a member's name, or its [USER@]HOST. Databases' primaries and volumes with a " +
+    "standby move first. The command warns of programs that cannot move, which are down " +
+    "meanwhile. It stops at a host that does not come back healthy.",
+  examples: [
+    ["muster machine reboot", "all members, the master last"],
+    ["muster machine reboot ada", "a host that muster status names after a kernel update"],
+  ],
+  arguments: [0, Infinity],
+};
+
 const REMOVE: Omit<Command, "run"> = {
   name: "machine remove",
   summary: "drain a member, remove it, and disable its unit",
@@ -121,8 +147,8 @@ const REMOVE: Omit<Command, "run"> = {
 /** `muster machine …`: manages servers over SSH. */
 export const machineCommand: Command = {
   name: "machine",
-  summary: "set up, add, upgrade or remove servers over SSH",
-  usage: ["machine init|add|upgrade|remove [ARGUMENTS] [FLAGS]"],
+  summary: "set up, add, upgrade, reboot or remove servers over SSH",
+  usage: ["machine init|add|upgrade|reboot|remove [ARGUMENTS] [FLAGS]"],
   flags: [],
   details: "Uses your ssh configuration and host keys, as root or with sudo. Hosts need Linux " +
     "with systemd and glibc. All hosts are checked before any is changed, and an interrupted " +
@@ -136,6 +162,7 @@ export const machineCommand: Command = {
     init: () => Promise.resolve(inSession(INIT, init)),
     add: () => Promise.resolve(inSession(ADD, add)),
     upgrade: () => Promise.resolve(inSession(UPGRADE, upgrade)),
+    reboot: () => Promise.resolve(inSession(REBOOT, reboot)),
     remove: () => Promise.resolve(inSession(REMOVE, remove)),
   },
   run: () => Promise.resolve(EXIT.usage),
@@ -148,7 +175,7 @@ function inSession(
   return {
     ...command,
     async run(args, context) {
-      if (command !== REMOVE) checkArguments(args);
+      if (command !== REMOVE && command !== REBOOT) checkArguments(args);
       await using session = new Session(args, context);
       await work(session);
       return EXIT.done;

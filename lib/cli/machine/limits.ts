@@ -12,6 +12,10 @@ export const RESTORE_SECONDS = 540;
 export const MACHINE_TRANSFER_MS = 3_600_000;
 /** Milliseconds for a node to start, and again to become healthy, unless `--timeout` is given. */
 export const MACHINE_START_MS = 120_000;
+/** Milliseconds for a drain, a boot or the catching up after it: firmware can take ten minutes. */
+export const MACHINE_BOOT_MS = 900_000;
+/** Milliseconds between logins to a booting host: `ufw limit` blocks the sixth within 30 s. */
+export const MACHINE_BOOT_POLL_MS = 7_000;
 /** Milliseconds for one request to the cluster, which may first open an SSH connection. */
 export const MACHINE_REQUEST_MS = 30_000;
 /** Milliseconds between attempts to reach a cluster: about one election. */

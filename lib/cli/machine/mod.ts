@@ -1,5 +1,5 @@
 /**
- * `muster machine`: sets up, upgrades and removes servers over SSH.
+ * `muster machine`: sets up, upgrades, reboots and removes servers over SSH.
  *
  *     inspect all hosts ──► checks and plan (pure) ──► steps on the hosts, requests to the cluster
  *
@@ -15,7 +15,9 @@
  * | `init` and `add`                              | `set_up.ts`                         |
  * | `init --from`                                 | `recovery.ts`, `recovery_plan.ts`   |
  * | `upgrade`, and `remove`                       | `upgrade.ts`, `remove.ts`           |
- * | what those two mean for standbys              | `standbys.ts`                       |
+ * | `reboot`                                      | `reboot.ts`, `reboot_plan.ts`       |
+ * | the order of restarts, and when one is safe   | `restarts.ts`                       |
+ * | what these mean for standbys                  | `standbys.ts`                       |
  * | everything that runs on a host                | `steps.sh`                          |
  * | running a step, and progress                  | `session.ts`, `step_protocol.ts`    |
  * | what is known of a host                       | `host.ts`                           |

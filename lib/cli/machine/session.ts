@@ -118,6 +118,15 @@ export class Session implements AsyncDisposable {
     return found;
   }
 
+  /** Inspects a host again, without a line of progress: a boot makes it forget this run. */
+  async reinspect(destination: string): Promise<Host> {
+    const { clock } = this.context.ports();
+    await this.ssh.connect(destination);
+    const from = clock.wallTime();
+    const report = await this.step({ destination }, "inspect");
+    return readHost(destination, report, from, clock.wallTime());
+  }
+
   /** Inspects hosts that must all answer. */
   async inspectAll(destinations: readonly string[]): Promise<Host[]> {
     const found = await inParallel(destinations, (destination) => this.inspect(destination));
@@ -130,13 +139,9 @@ export class Session implements AsyncDisposable {
     await this.#printed;
   }
 
-  async #inspect(destination: string): Promise<Host> {
-    const { clock } = this.context.ports();
+  #inspect(destination: string): Promise<Host> {
     this.say("checking", { destination });
-    await this.ssh.connect(destination);
-    const from = clock.wallTime();
-    const report = await this.step({ destination }, "inspect");
-    return readHost(destination, report, from, clock.wallTime());
+    return this.reinspect(destination);
   }
 }
 

@@ -1,7 +1,8 @@
 /** What the restart or the removal of a member means for applications with a standby. */
-import { isLive, sleep } from "../../base/core/mod.ts";
+import { isLive, type Millis, sleep } from "../../base/core/mod.ts";
 import type { MemberView } from "../../base/wire/mod.ts";
 import type { VolumeView } from "../../hosting/apps/protocol/mod.ts";
+import { failure } from "./checks.ts";
 import type { Cluster } from "./cluster.ts";
 import { MACHINE_RETRY_MS } from "./limits.ts";
 
@@ -22,6 +23,29 @@ export async function awaitStandbys(cluster: Cluster, member: Member): Promise<v
   }
   for (const app of new Set(unready.map(({ app }) => app))) {
     session.warn(`the standby of ${app} is not ready to take over: see muster volume list`);
+  }
+}
+
+/**
+ * Waits until the standbys that involve a member are ready, or throws. A drain would otherwise copy
+ * whole volumes to a third member, or fail. A standby that no member can take does not count.
+ */
+export async function requireStandbys(
+  cluster: Cluster,
+  member: Member,
+  timeoutMs: Millis,
+): Promise<void> {
+  const { clock } = cluster.session.context.ports();
+  const giveUpAt = clock.now() + timeoutMs;
+  while (true) {
+    const { apps } = await cluster.apps();
+    const unready = unreadyStandbys(member, apps.flatMap(({ volumes = [] }) => volumes))
+      .find(({ standby }) => standby?.state !== "unplaced");
+    if (unready === undefined) return;
+    if (clock.now() >= giveUpAt) {
+      throw failure(`The standby of ${unready.app} is not ready: see muster volume list`);
+    }
+    await sleep(clock, MACHINE_RETRY_MS);
   }
 }
 

@@ -309,7 +309,7 @@ step_configure() {
   [ -z "$(recorded cluster)" ] || fail "its node has just entered a cluster: repeat the command"
   quietly timeout 60 "$BUILDS/$1/bin/muster" --version || fail "build $1 does not run here"
   rm -rf "$FOUNDING" "$UNDO" "$COMMAND" "$ETC/removed" "$ETC/machines.json" "$ETC/packages" \
-    "$ETC/restored" "$(data_directory)/${STAGED:?}"
+    "$ETC/restored" "$ETC/rebooting" "$(data_directory)/${STAGED:?}"
   add_user
   link_build "$1"
   write 644 "$UNITS/muster.service" <"$BUILDS/$1/systemd/muster.service"
@@ -591,6 +591,26 @@ prune() {
   done
   rm -rf "$BUILDS/.deleted"
 }
+
+# Any user can see the file of this run, by which the command finds out whether it runs here.
+step_reboot_state() {
+  rm -f "$STATE".*
+  : >"$STATE.$run.$(cat "$STATE/id")"
+  say_file mark "$ETC/rebooting"
+}
+
+# mark_reboot LINE... records a reboot until `unmark_reboot`, and makes the node start after it.
+step_mark_reboot() {
+  if [ "$(unit UnitFileState)" != enabled ]; then
+    quietly systemctl enable muster
+    say enabled
+  fi
+  printf '%s\n' "$@" | write 644 "$ETC/rebooting"
+}
+
+step_reboot() { quietly systemctl reboot || fail "systemctl reboot failed"; }
+
+step_unmark_reboot() { rm -f "$ETC/rebooting"; }
 
 step_disable() {
   recorded node | write 644 "$ETC/removed"

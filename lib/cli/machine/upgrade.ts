@@ -1,5 +1,4 @@
 import { ClusterError, messageOf, sleep } from "../../base/core/mod.ts";
-import type { MemberView } from "../../base/wire/mod.ts";
 import { grantMissingTokens, revokeOrphanedTokens } from "./admin_tokens.ts";
 import {
   about,
@@ -15,6 +14,7 @@ import { hasBuild, type Host } from "./host.ts";
 import { type Inventory, saveInventory, takeInventory } from "./inventory.ts";
 import { MACHINE_SETTLE_MS } from "./limits.ts";
 import { currentLogin, destinationsOf, openHosts, openLogin } from "./logins.ts";
+import { awaitSpare, memberOf, sortForRestart } from "./restarts.ts";
 import { inParallel, isHost, type Session } from "./session.ts";
 import { installSoftware, packageList, planSoftware, type Software } from "./software.ts";
 import { awaitStandbys } from "./standbys.ts";
@@ -60,26 +60,6 @@ export async function upgrade(session: Session): Promise<void> {
   await grantMissingTokens(cluster, inventory);
   await revokeOrphanedTokens(cluster);
   session.say(`${hosts.length} of ${cluster.members.length} members are upgraded`);
-}
-
-/** Puts the master last, and the members with a primary copy before it. */
-async function sortForRestart(cluster: Cluster, software: Software[]): Promise<void> {
-  const primaries = await primariesOf(cluster);
-  const rank = ({ host }: Software): number => {
-    if (host.node === cluster.view.master) return 2;
-    return primaries.includes(host.node) ? 1 : 0;
-  };
-  software.sort((a, b) => rank(a) - rank(b));
-}
-
-/**
- * The members with a primary copy. Restarting them late only avoids extra switchovers, so an error
- * here is ignored.
- */
-async function primariesOf(cluster: Cluster): Promise<string[]> {
-  if (cluster.session.args.isOn("force")) return [];
-  const { programs } = await cluster.programs().catch(() => ({ programs: [] }));
-  return programs.flatMap(({ copy, member }) => copy?.isPrimary ? member.id : []);
 }
 
 /** Opens the cluster, after repairing hosts that were cut off in a switch: it may need them. */
@@ -194,15 +174,4 @@ async function verify(cluster: Cluster, host: Host, build: string): Promise<void
   }
   await session.step(host, "commit");
   session.sayHealthy(host, warnings);
-}
-
-async function awaitSpare(cluster: Cluster, host: Host): Promise<void> {
-  const mayFail = cluster.mostVoters >= 3 ? 1 : 0;
-  await cluster.awaitHealth(memberOf(cluster, host), { mayFail, needsFailover: true });
-}
-
-function memberOf({ members }: Cluster, { node, destination }: Host): MemberView {
-  const member = members.find(({ id }) => id === node);
-  if (member === undefined) throw failure(`${destination} is no longer a member`);
-  return member;
 }

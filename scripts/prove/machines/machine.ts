@@ -75,9 +75,15 @@ export class Machine {
   /** Lets systemd shut it down, and boots it again. */
   async reboot(): Promise<void> {
     await this.attempt("systemctl reboot");
-    await this.#running?.status;
+    await this.halted();
     await this.boot();
     await this.reachable();
+  }
+
+  /** Waits until its process 1 has ended, which is all that a reboot does in a pid namespace. */
+  async halted(): Promise<void> {
+    await this.#running?.status;
+    this.#running = undefined;
   }
 
   /** Ends all of its processes at once. */

@@ -128,6 +128,7 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     short: ["--short"],
   },
   "standby-machines": { script: "standby_machines.ts", needs: SERVERS, short: ["--short"] },
+  reboot: { script: "reboot.ts", needs: SERVERS, short: ["--slow-boot-seconds 5"] },
   cron: {
     script: "cron.ts",
     needs: [...LAB, "postgresql"],

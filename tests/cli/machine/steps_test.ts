@@ -33,6 +33,17 @@ test("a truncated script or upload, or a superseded run, changes nothing", async
   assertEquals(namesIn(`${host.root}/usr/lib/muster`), []);
 });
 
+test("a reboot's mark outlasts the boot, which changes the host's ID and owner", async (host) => {
+  const { id } = await host.inspect();
+  assertEquals((await host.step("mark_reboot", [id, "true"]))("enabled"), [""]);
+  for (const name of ["id", "run"]) Deno.removeSync(`${host.root}/run/muster-machine/${name}`);
+  assertMatch(String((await host.step("unmark_reboot"))("error")), /restarted/);
+  const booted = await host.inspect();
+  assert(booted.id !== id);
+  assertEquals((await host.step("reboot_state"))("mark"), [id, "true"]);
+  assertEquals(host.read(`/run/muster-machine.first.${booted.id}`), "");
+});
+
 test("the quota of pipes is raised only from the kernel's default", async (host) => {
   host.write("/run/sysctl", "0");
   assertEquals((await host.step("pipes"))("ended"), [""]);

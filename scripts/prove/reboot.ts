@@ -1,0 +1,161 @@
+/**
+ * Proves `muster machine reboot` on three Debian 13 servers with systemd, reached only through SSH.
+ * Clients send requests straight to each server, and write to replicated PostgreSQL and to a volume
+ * with a standby. Backups and alerts are on. No request may fail, no write may be lost, and no
+ * alert may be sent. A server may only refuse connections, once it has been told to reboot.
+ *
+ *     deno run -A scripts/prove/reboot.ts [--verbose] [--slow-boot-seconds 330]
+ *
+ * The volume's first holder is the one that boots slowly. Finally, a server does not boot at all.
+ * It needs root and `debootstrap`. A reboot ends only the pid namespace of a server.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { setTimeout as delay } from "node:timers/promises";
+import type { VolumeView } from "../../lib/hosting/apps/protocol/mod.ts";
+import { Webhook } from "../../tests/monitoring/alerts/webhook.ts";
+import { buildBundle } from "./machines/images.ts";
+import { enterLab, Lab } from "./machines/lab.ts";
+import type { Machine } from "./machines/machine.ts";
+import { deployNotes, NoteClients } from "./machines/notes.ts";
+import { startTimesOf } from "./machines/observe.ts";
+import { packageFor } from "./machines/packages.ts";
+import { until } from "./machines/shell.ts";
+import { CLIENT_HOST, isInLab } from "./support/network_lab.ts";
+import { flagNumber } from "./support/table.ts";
+
+/** Longer than the time from the start of a problem to its alert. */
+const ALERT_MS = 90_000;
+const BOOT_MS = 5_000;
+const SLOW_BOOT_MS = flagNumber("slow-boot-seconds", 330) * 1_000;
+/** The command's output, on the laptop. */
+const PROGRESS = "/tmp/progress";
+
+// The build cannot download its tools from inside the lab's isolated network.
+if (!isInLab()) await buildBundle();
+await using lab = new Lab(await enterLab(), "reboot", 1);
+const [[nas, ...servers], laptop] = await Promise.all([
+  lab.boot("nas", "ada", "grace", "alan"),
+  lab.laptop(),
+]);
+await using webhook = new Webhook(CLIENT_HOST);
+
+try {
+  await setUp();
+  await updateKernels();
+  await rebootAll();
+  await refuseOwnHost();
+  await loseOne();
+} catch (error) {
+  const diagnosis = `set +e; cat ${PROGRESS}; muster status; muster logs db -n 400`;
+  console.error((await laptop.attempt(diagnosis)).text);
+  await lab.printJournals();
+  throw error;
+}
+console.log("Passed");
+
+async function setUp(): Promise<void> {
+  await laptop.skipNpx();
+  const software = `--install postgresql,patroni,python3-etcd ${await packageFor(laptop)}`;
+  await laptop.run(`touch ${PROGRESS}; muster machine init ada grace alan ${software}`);
+  await laptop.run("muster postgres create db");
+  await deployNotes(laptop);
+  await laptop.run(`export RESTIC_PASSWORD=${crypto.randomUUID()}
+    muster backups setup sftp:guest@${nas.address}:backups --sftp-key ~/.ssh/id_ed25519`);
+  await laptop.backUp();
+  await laptop.run(`echo ${webhook.url("team")} | muster alerts add team`);
+  lab.passed("three applications run, with backups and alerts");
+}
+
+async function updateKernels(): Promise<void> {
+  assertNotMatch(await status(), /REBOOT_REQUIRED/);
+  for (const server of servers) await server.run("touch /boot/vmlinuz-9.9");
+  for (const { name } of servers) {
+    await until(async () => assert((await status()).includes(`REBOOT_REQUIRED:${name}`)));
+  }
+  lab.passed("the status names the hosts that need a reboot");
+}
+
+async function rebootAll(): Promise<void> {
+  const before = await volumeMembers();
+  await servers[0].run("systemctl disable muster");
+  await using clients = new NoteClients(servers, isRebooting);
+  await Promise.all([
+    laptop.run(`muster machine reboot > ${PROGRESS} 2>&1; cat ${PROGRESS}`),
+    ...servers.map((server) =>
+      powerCycle(server, clients, server.name === before[0] ? SLOW_BOOT_MS : BOOT_MS)
+    ),
+  ]);
+  await delay(ALERT_MS);
+  await clients[Symbol.asyncDispose]();
+  assertEquals({ failures: clients.failures, alerts: webhook.messages("team") }, {
+    failures: [],
+    alerts: [],
+  });
+  const seconds = (clients.slowestMs / 1_000).toFixed(1);
+  lab.passed(
+    `no alert, and none of ${clients.served} requests failed; the slowest took ${seconds} s`,
+  );
+  assertNotMatch(await status(), /REBOOT_REQUIRED|MEMBER_DRAINED/);
+  assertEquals((await volumeMembers()).sort(), before.sort());
+  assertNotMatch(await laptop.run("muster logs db -n 5000"), /cloned again/);
+  lab.passed("no host is drained or needs a reboot, and no data was copied in full");
+}
+
+/** Boots a server after it has shut itself down. In between, its address is silent. */
+async function powerCycle(server: Machine, clients: NoteClients, offMs: number): Promise<void> {
+  await server.halted();
+  assertEquals(servers.filter(isRebooting).map(({ name }) => name), [server.name]);
+  lab.passed(`${server.name} has shut down`);
+  clients.off.add(server);
+  const heal = lab.network.cut(server.address);
+  await delay(offMs);
+  heal();
+  clients.off.delete(server);
+  await server.boot();
+}
+
+async function refuseOwnHost(): Promise<void> {
+  const [ada] = servers;
+  ada.write("/srv/key", await laptop.run("cat ~/.ssh/id_ed25519") + "\n", 0o600);
+  const hosts = servers.map(({ name, address }) => `${address} ${name}`).join("\n");
+  await ada.run(`mkdir -p ~/.ssh; mv /srv/key ~/.ssh/id_ed25519; echo '${hosts}' >> /etc/hosts
+    echo '${await laptop.run("cat ~/.ssh/known_hosts")}' > ~/.ssh/known_hosts
+    muster login root@ada`);
+  const { text } = await ada.attempt("muster machine reboot");
+  assertMatch(text, /checks failed:\s+\S*ada: this command runs there/);
+  lab.passed("the command refuses to reboot the host that it runs on");
+}
+
+async function loseOne(): Promise<void> {
+  const before = await startTimesOf(servers);
+  const halted = Promise.race(servers.map((server) => server.halted().then(() => server)));
+  await laptop.refused("muster machine reboot --timeout 90s", /did not come back/);
+  const lost = await halted;
+  await laptop.refused("muster machine reboot", new RegExp(`wait until ${lost.name} is up`));
+  await lost.boot();
+  await laptop.run("muster health --wait --copies --may-fail 1 --timeout 2m");
+  const after = await startTimesOf(servers);
+  assertEquals(servers.filter((_, at) => before[at] !== after[at]).map(({ name }) => name), [
+    lost.name,
+  ]);
+  assertNotMatch(await status(), /MEMBER_DRAINED/);
+  lab.passed("a host that does not come back stops the command, and needs none when it does");
+}
+
+function isRebooting({ name }: Machine): boolean {
+  const lines = Deno.readTextFileSync(laptop.machine.root + PROGRESS).split("\n");
+  return lines.includes(`${name}: rebooting`) && !lines.includes(`${name}: ready`);
+}
+
+function status(): Promise<string> {
+  return laptop.run("muster status --json");
+}
+
+/** The names of the volume's holder and standby. */
+async function volumeMembers(): Promise<(string | undefined)[]> {
+  const list = await laptop.run("muster volume list files --json");
+  const [{ copies, standby }]: [VolumeView] = JSON.parse(list).volumes;
+  return [copies.find(({ state }) => state === "current")?.member.name, standby?.member?.name];
+}
