@@ -19,6 +19,7 @@
  * | supervising and operating child programs         | `programs/`                |
  * | the isolated node for development and tests      | `sandbox/`                 |
  * | `muster dev`: watching files, and reloading      | `dev/`                     |
+ * | `muster disk` and `muster prune`                 | `disk/`                    |
  * | `muster backups` and `restore --from`            | `backups/`                 |
  * | `muster console`                                 | `console/`                 |
  * | `muster init`                                    | `init/`                    |

@@ -65,7 +65,7 @@ groups:
           severity: warning
         annotations:
           summary: "The disk of {{ $labels.instance }} is running out of space or inodes"
-          description: "`muster volume list` shows what volumes use"
+          description: "`muster disk` shows what uses it"
       - alert: MusterReleaseBehind
         expr: "muster_app_behind == 1"
         for: 15m

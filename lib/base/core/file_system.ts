@@ -18,6 +18,18 @@ export interface FileInfo {
   readonly changedAt: number;
 }
 
+/** The capacity of a file system. */
+export interface DiskSpace {
+  /** Its size; 0 for some virtual ones. */
+  readonly bytes: number;
+  /** What users other than root may still write. */
+  readonly freeBytes: number;
+  /** How many files it can hold; 0 without a fixed limit. */
+  readonly inodes: number;
+  /** How many more. */
+  readonly freeInodes: number;
+}
+
 /** Trees of files. Errors are the operating system's: see `diskMessageOf`. */
 export interface FileSystem {
   /** The absolute path of a directory that exists; `NOT_PERMITTED` names a missing permission. */
@@ -61,6 +73,8 @@ export interface FileSystem {
   remove(path: string): Promise<void>;
   /** Makes a directory's creations, renames and deletions durable, or else a deferred file. */
   syncDirectory(path: string): Promise<void>;
+  /** The size and free space of a directory's disk, if they can be measured. */
+  space?(directory: string): DiskSpace | undefined;
   /** The free bytes beyond those reserved for a node's database, if they can be measured. */
   room(directory: string): number | undefined;
   /** The free inodes beyond those left for the node and volumes, if the disk has a limit. */

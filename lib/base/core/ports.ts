@@ -1,7 +1,7 @@
 import type { Address, NameResolver } from "./address.ts";
 import type { BlobStore } from "./blobs.ts";
 import type { ClusterError } from "./errors.ts";
-import type { FileSystem } from "./file_system.ts";
+import type { DiskSpace, FileSystem } from "./file_system.ts";
 import type { IdSource, NodeId } from "./ids.ts";
 import type { Json } from "./json.ts";
 import type { Standing } from "./link_security.ts";
@@ -240,18 +240,6 @@ export interface FolderWait {
   readonly waits?: (message: string) => void;
   /** Cancels the wait. */
   readonly signal?: AbortSignal;
-}
-
-/** The capacity of a file system. */
-export interface DiskSpace {
-  /** Its size; 0 for some virtual ones. */
-  readonly bytes: number;
-  /** What users other than root may still write. */
-  readonly freeBytes: number;
-  /** How many files it can hold; 0 without a fixed limit. */
-  readonly inodes: number;
-  /** How many more. */
-  readonly freeInodes: number;
 }
 
 /**

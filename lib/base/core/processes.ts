@@ -126,14 +126,6 @@ export interface ImageRoot {
   readonly tools?: readonly ("cp" | "head" | "realpath")[];
 }
 
-/** The disk usage of writable layers. */
-export interface LayerUsage {
-  /** The space. */
-  readonly bytes: number;
-  /** The number of files. */
-  readonly inodes: number;
-}
-
 /** A loopback address of the host that a sandbox's own network leads to. */
 export interface ForwardedPort extends Address {
   /** Its port in the sandbox, if that differs. */
@@ -342,10 +334,8 @@ export interface Processes {
    * @throws {ClusterError} `NOT_SUPPORTED`, with the cause and the fix.
    */
   enableImages?(field: "image" | "runtime"): Promise<void>;
-  /**
-   * The layers' last measured usage, by `ImageRoot.owner`. Empty unless the disk is nearly full.
-   */
-  layerUsage?(): ReadonlyMap<string, LayerUsage>;
+  /** The `ImageRoot.owner` of each writable layer on disk, by its directory. */
+  writableLayers?(): ReadonlyMap<string, string>;
   /** The owners of the layers that a full disk has put into memory, once it has room again. */
   leftInMemory?(): ReadonlySet<string>;
   /** Why a running process cannot be reached at the `listen` port of its network, if it cannot. */

@@ -35,6 +35,8 @@ const TOPICS: Catalog["topics"] = {
     exec: async () => (await import("./apps/mod.ts")).execCommand,
     tunnel: async () => (await import("./apps/mod.ts")).tunnelCommand,
     volume: async () => (await import("./apps/mod.ts")).volumeCommand,
+    disk: async () => (await import("../disk/mod.ts")).diskCommand,
+    prune: async () => (await import("../disk/mod.ts")).pruneCommand,
     maintenance: async () => (await import("./apps/mod.ts")).maintenanceCommand,
     undeploy: async () => (await import("../undeploy/mod.ts")).undeployCommand,
   },

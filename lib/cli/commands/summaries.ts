@@ -17,6 +17,8 @@ export const SUMMARIES: Readonly<Record<string, string>> = {
   exec: "run a command in an application's live release",
   tunnel: "bring a program's private port to this machine",
   volume: "list, move, restore, adopt or delete applications' volumes",
+  disk: "show what uses each host's disk, and how to free it",
+  prune: "delete an application's old releases, logs or caches",
   maintenance: "show a maintenance page for an application, and pause its cron",
   undeploy: "stop an application and delete its releases",
   ps: "list supervised programs and their workers",

@@ -94,5 +94,5 @@ function shortageOf(space: DiskSpace, wasLow: boolean): string | undefined {
 
 function shortageText(name: string, shortage: string): string {
   return `The disk of ${name} is running out of ${shortage === "inodes" ? "inodes" : "space"}: ` +
-    "delete files or enlarge it; muster volume list shows what volumes use";
+    "delete files or enlarge it; muster disk shows what uses it";
 }

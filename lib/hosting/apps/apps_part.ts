@@ -30,14 +30,17 @@ import {
   type AppView,
   checkVotersIsolate,
   DATABASE_USAGE_SERVICE,
+  DISK_SERVICE,
   EXEC_SERVICE,
   IMAGE_CHECK_SERVICE,
   IMAGES_SERVICE,
   needsOfAppRequest,
+  needsOfDiskRequest,
   needsOfImageRequest,
   needsOfUsageRequest,
   notIsolated,
   parseAppRequest,
+  parseDiskRequest,
   parseUsageRequest,
   PORT_CHECK_SERVICE,
   type VolumeList,
@@ -123,6 +126,13 @@ export class Apps implements Part {
       token: "direct-or-relayed",
       serve: async (body) =>
         await this.#accepted().databases.serve(parseUsageRequest(body)) as unknown as Json,
+    },
+    [DISK_SERVICE]: {
+      from: "anyone",
+      needs: needsOfDiskRequest,
+      token: "direct-or-relayed",
+      serve: async (body) =>
+        await this.#accepted().disk.serve(parseDiskRequest(body)) as unknown as Json,
     },
     [EXEC_SERVICE]: {
       from: "anyone",
@@ -335,7 +345,8 @@ export class Apps implements Part {
     if (!isUsed) return undefined;
     const gateway = this.#accepting && import("./patroni_store/gateway/mod.ts");
     const rounds = this.#accepting?.isolates && this.#accepting.standbys.loadRounds();
-    return Promise.all([import("./master/mod.ts"), import("./exec/mod.ts"), gateway, rounds]);
+    const disk = this.#accepting?.disk.preload();
+    return Promise.all([import("./master/mod.ts"), import("./exec/mod.ts"), gateway, rounds, disk]);
   }
 
   /** Ends the master's work. */

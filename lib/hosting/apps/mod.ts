@@ -23,6 +23,7 @@
  * | the environment of a one-off process        | `live_command.ts`                 |
  * | `muster exec`                               | `exec/`                           |
  * | a database server's sizes and slow queries  | `database_usage/`                 |
+ * | what uses a member's disk                   | `disk_usage/`                     |
  * | programs with `cron`                        | `cron/`                           |
  * | whose proxies a member's proxy trusts       | `peers/`                          |
  * | Patroni's store, for programs with `etcd`   | `patroni_store/`                  |

@@ -39,11 +39,6 @@ export const PLANNED_WORK_MS = 3_600_000;
 export const SHORTAGE_PERCENT = 10;
 /** Percent that must be free to end a shortage, so that it does not flap. */
 export const SHORTAGE_END_PERCENT = 12;
-/**
- * Percent of a disk that a container's writable layer must use to be blamed for low disk space:
- * freeing that much would end most shortages.
- */
-export const LARGE_LAYER_PERCENT = 5;
 /** Bytes free below which a disk explains other failures: a database's log segment may not fit. */
 export const FULL_DISK_BYTES = 16_777_216;
 /** Milliseconds of event loop lag that are a problem: as in the Prometheus rules. */

@@ -1,12 +1,11 @@
 /** Finds members that are down, short of disk or memory, overloaded or otherwise unhealthy. */
-import { DEPLOYS_TAG } from "../../hosting/apps/protocol/mod.ts";
+import { DEPLOYS_TAG, diskUseTitle } from "../../hosting/apps/protocol/mod.ts";
 import { BLOCKED_TAG, formatAge } from "../../base/core/mod.ts";
 import type { MemberView } from "../../base/wire/mod.ts";
 import {
   CERTIFICATE_WARNING_MS,
   COUNTER_SAMPLE_MS,
   COUNTER_SAMPLES,
-  LARGE_LAYER_PERCENT,
   SHORTAGE_END_PERCENT,
   SHORTAGE_PERCENT,
   SLOW_LOOP_MS,
@@ -135,16 +134,12 @@ function* shortagesOf(member: MemberReport, { since }: SurveyHistory): Iterable<
     { what: "inodes", free: percent("muster_disk_free_inodes", "muster_disk_inodes") },
   ].find(({ free }) => free < enough("DISK_LOW"));
   if (disk !== undefined) {
-    const layer = largeLayerOf(member, disk.what);
-    const culprit = layer === undefined
-      ? ""
-      : `; ${layer.program} has written ${layer.percent}% of it outside its volumes`;
+    const largest = largestUsesOf(member, disk.what);
+    const uses = largest.length === 0 ? "" : `; largest: ${largest.join(", ")}`;
     yield {
       code: "DISK_LOW",
-      message: `The disk of ${name} is running out of ${disk.what}: ${disk.free}% free${culprit}`,
-      next: layer?.isSupervised
-        ? command("restart", layer.program, "--node", name)
-        : command("volume", "list"),
+      message: `The disk of ${name} is running out of ${disk.what}: ${disk.free}% free${uses}`,
+      next: command("disk", "--node", name),
     };
   } else yield* inMemoryLayerFaults(member);
   const memory = percent("muster_host_memory_available_bytes", "muster_host_memory_bytes");
@@ -157,22 +152,17 @@ function* shortagesOf(member: MemberReport, { since }: SurveyHistory): Iterable<
   }
 }
 
-/**
- * The program whose containers' writable layers use the most `space` or `inodes` on a member, if
- * that is at least `LARGE_LAYER_PERCENT` of the disk.
- */
-function largeLayerOf(
-  member: MemberReport,
-  what: string,
-): { program: string; percent: number; isSupervised: boolean } | undefined {
+/** What uses the most `space` or `inodes` on a member, each like `shop/uploads volume (40%)`. */
+function largestUsesOf(member: MemberReport, what: string): string[] {
   const isSpace = what === "space";
   const total = gaugeOf(member, isSpace ? "muster_disk_size_bytes" : "muster_disk_inodes");
-  const metric = isSpace ? "muster_program_layer_bytes" : "muster_program_layer_inodes";
-  const [largest] = samplesOf(member, metric).toSorted((a, b) => Number(b.value) - Number(a.value));
-  const program = largest?.labels["program"];
-  const percent = Math.floor(100 * Number(largest?.value) / total);
-  if (program === undefined || percent < LARGE_LAYER_PERCENT) return undefined;
-  return { program, percent, isSupervised: isSupervised(member, program) };
+  const uses = samplesOf(member, isSpace ? "muster_disk_used_bytes" : "muster_disk_used_inodes");
+  return uses.flatMap(({ labels: { kind = "", app = "", name }, value }) => {
+    const percent = Math.round(100 * Number(value) / total);
+    // Applications that share an image are all in the label.
+    const owner = app.includes(",") ? "shared" : app + (name ? `/${name}` : "");
+    return percent > 0 ? `${owner} ${diskUseTitle(kind)} (${percent}%)`.trimStart() : [];
+  });
 }
 
 /**

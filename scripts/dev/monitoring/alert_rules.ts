@@ -103,7 +103,7 @@ export const ALERT_RULES: readonly AlertRule[] = [
     lasts: "1m",
     severity: "warning",
     summary: "The disk of {{ $labels.instance }} is running out of space or inodes",
-    advice: "`muster volume list` shows what volumes use",
+    advice: "`muster disk` shows what uses it",
   },
   {
     name: "MusterReleaseBehind",

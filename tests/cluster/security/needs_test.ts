@@ -49,10 +49,15 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
     { op: "leftovers", app: "a" },
     { op: "link-users", app: "a", port: 1, password: "0".repeat(64), databases: [] },
     { op: "purge", app: "a", after: 0, volumes: [], secrets: [], hosts: [] },
+    { op: "prune", app: "a" },
   ],
   "muster.images": ["pull", "resolve", "architecture"]
     .map((op) => ({ op, member: "n", plan: { application: {} } })),
   "muster.database-usage": [{ app: "a" }, { app: "a", text: true }],
+  "muster.disk": [
+    { op: "usage" },
+    ...["logs", "home"].map((what) => ({ op: `delete-${what}`, app: "a" })),
+  ],
   "muster.logs": [{ app: "a", after: 0 }],
   "muster.tx": [{ op: "begin" }, { op: "list" }],
   "muster.kv": [

@@ -22,7 +22,7 @@ const WITH_SECRETS = { secrets: "*" };
 
 /** The applications for which `deploy:shop` allows each operation. */
 const OPERATIONS: Record<AppOp, "shop" | "shop,blog" | ""> = {
-  ...{ resume: "", drain: "", "drain-status": "shop,blog", variables: "shop" },
+  ...{ prune: "", resume: "", drain: "", "drain-status": "shop,blog", variables: "shop" },
   ...{ plan: "shop", deploy: "shop", rollback: "shop", cancel: "shop", maintenance: "shop" },
   ...{ follow: "shop,blog", show: "shop,blog", list: "shop,blog", volumes: "shop,blog" },
   ...{ undeploy: "", approve: "", "move-volume": "", "adopt-volume": "", "delete-volume": "" },

@@ -53,6 +53,8 @@ Deno.test(
       await fill();
       await checkService(KEYS);
       await host.shown("status", /(The disk of ada is running out of space)/);
+      await host.shown("status --json", /(largest: hog\/files volume \(\d+%\))/);
+      await host.shown("disk", /(\d{3} inodes +volume files +! muster exec hog .* rm files\/FILE)/);
       assert(host.node.events.some(({ event }) => event["code"] === "NO_SPACE"));
       await host.shown(`call ${METRICS_SERVICE}`, /(muster_disk_free_inodes\D+\d\b)/);
 
@@ -68,10 +70,13 @@ Deno.test(
       await secondsUntil("the reserve is whole", async () => await reserved() === whole, 40);
       await host.shown("status", /^(?!.*running out)()/s);
 
+      await host.shell("shop", "mkdir -p ~/a/b; head -c 2M /dev/zero >~/a/b/c; chmod 0 ~/a/b");
       await host.muster("start hog/hog");
       await fill();
+      await host.muster(await host.shown("disk shop", /2.0M .*home directory +! muster (.*)/));
+      assertEquals(await host.shell("shop", "ls -A ~"), "");
       await host.muster("undeploy hog");
-      await host.muster("volume delete hog/files");
+      await host.muster(await host.shown("disk hog", /! muster (volume delete hog\/files) /));
       await host.shown("status", /^(?!.*running out)()/s);
       await checkService(10);
     }),

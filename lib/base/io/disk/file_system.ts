@@ -1,5 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { ClusterError, diskMessageOf, type FileInfo, type FileSystem } from "../../core/mod.ts";
+import { diskSpace } from "../measure_disk.ts";
 import { checkFilePermission } from "../read_file.ts";
 import { withReserve } from "./ballast.ts";
 import { forIsolation } from "./confined_files.ts";
@@ -66,6 +67,7 @@ export const SYSTEM_FILES: FileSystem = {
     using directory = await Deno.open(path);
     await directory.sync();
   },
+  space: diskSpace,
   room: diskRoom,
   inodeRoom,
   withReserve(data) {

@@ -2,7 +2,6 @@ import {
   ClusterError,
   FRAME_BYTES,
   type IsolationOptions,
-  type LayerUsage,
   Masker,
   type OwnNetwork,
   type Processes,
@@ -87,9 +86,9 @@ export class SystemProcesses implements Processes {
     await sandbox.images.enable(field);
   }
 
-  /** See `Processes.layerUsage`. */
-  layerUsage(): ReadonlyMap<string, LayerUsage> {
-    return this.#spawner.sandbox?.images.layers.usage() ?? new Map();
+  /** See `Processes.writableLayers`. */
+  writableLayers(): ReadonlyMap<string, string> {
+    return this.#spawner.sandbox?.images.layers.owners() ?? new Map();
   }
 
   /** See `Processes.leftInMemory`. */

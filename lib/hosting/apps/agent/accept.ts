@@ -28,6 +28,7 @@ import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import { ACCESS_SERVICE, DEPLOYS_TAG, LEASE_SERVICE, SYNC_SERVICE } from "../sync.ts";
 import { MemberStandbys } from "../standby/member/mod.ts";
 import { UsageMeter } from "../database_usage/mod.ts";
+import { MemberDisk } from "../disk_usage/mod.ts";
 import { Commands } from "../exec/mod.ts";
 import { ProxyPeers, type ProxyPortOptions } from "../peers/mod.ts";
 import { MemberVolumes, VolumeDisk, VolumeService } from "../volumes/mod.ts";
@@ -48,6 +49,8 @@ export interface Accepting {
   readonly commands: Commands;
   /** Measures its database servers. */
   readonly databases: UsageMeter;
+  /** Measures what uses its disk. */
+  readonly disk: MemberDisk;
   /** Runs its programs with `cron`. */
   readonly cron: CronRunner;
   /** Serves the master's requests about its volumes. */
@@ -129,6 +132,7 @@ export async function acceptDeploys(
   const peers = new ProxyPeers(node, below, proxyPort);
   const imageDependencies = { files, processes, isolates: isolation !== undefined, secrets };
   const pulls = new PullService(imageDependencies);
+  const images = new UnpackedLayers(imageDependencies);
   let gateway: Promise<EtcdGateway> | undefined;
   const relayedMaster = relayedCalls(below, master);
   const standbys = new MemberStandbys({
@@ -148,7 +152,7 @@ export async function acceptDeploys(
       node,
       tags,
       store: files,
-      images: new UnpackedLayers(imageDependencies),
+      images,
       volumes: held,
       standbys,
       processes,
@@ -192,6 +196,14 @@ export async function acceptDeploys(
       agent.applications().find(({ application }) => application.name === app)?.application,
     command: (app, signal) => agent.command(app, { isUpkeep: true }, signal),
   });
+  const disk = new MemberDisk({
+    clock: node.ports.clock,
+    processes,
+    files,
+    images,
+    logs,
+    releases: () => agent.releases(),
+  });
   const volumes = new VolumeService(node, processes, held, (place) => agent.useOf(place));
   await held.disk.cleanUp();
   await standbys.load();
@@ -205,6 +217,7 @@ export async function acceptDeploys(
     command: (app, signal, wanted = {}) => agent.command(app, wanted, signal),
     commands,
     databases,
+    disk,
     logs,
     cron,
     peers,
@@ -221,6 +234,7 @@ export async function acceptDeploys(
       await Promise.all([
         commands.stop(),
         databases.stop(),
+        disk.stop(),
         standbys.stop().then(() => volumes.stop()),
         agent.stop(),
         peers.stop(),
@@ -240,7 +254,7 @@ export async function acceptDeploys(
       ];
       return { ...own, awaited };
     },
-    metrics: () => agent.metrics(),
+    metrics: () => [...agent.metrics(), ...disk.metrics()],
   };
 }
 

@@ -8,6 +8,7 @@ import {
   sleep,
 } from "../../../base/core/mod.ts";
 import type { CronDependencies } from "../cron/mod.ts";
+import type { KeptRelease } from "../disk_usage/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
 import type { Assignment } from "../rollout/mod.ts";
 import { ISOLATES_TAG, type PeerDirectory, type SyncReply, type SyncRequest } from "../sync.ts";
@@ -162,6 +163,15 @@ export class Agent {
     });
   }
 
+  /** The releases whose files this member keeps. One may be listed more than once. */
+  releases(): KeptRelease[] {
+    return [...this.#apps.values()].flatMap(({ reconciler }) => {
+      const kept = reconciler.kept();
+      const current = reconciler.local.state.running?.release.number ?? kept[0]?.release;
+      return kept.map((each) => ({ ...each, isOld: each.release !== current }));
+    });
+  }
+
   /** Whether this member is drained, as it last heard. */
   get isDrained(): boolean {
     return this.#apps.values().some(({ reconciler }) => reconciler.local.state.isDrained);
@@ -186,10 +196,6 @@ export class Agent {
       const { release, isCurrent } = reconciler.report();
       yield ["muster_app_release", release ?? 0, { app }];
       yield ["muster_app_behind", Number(!isCurrent || reconciler.local.isBlocked), { app }];
-    }
-    for (const [program, { bytes, inodes }] of this.#dependencies.processes.layerUsage?.() ?? []) {
-      yield ["muster_program_layer_bytes", bytes, { program }];
-      yield ["muster_program_layer_inodes", inodes, { program }];
     }
     for (const program of this.#dependencies.processes.leftInMemory?.() ?? []) {
       yield ["muster_program_layer_in_memory", 1, { program }];

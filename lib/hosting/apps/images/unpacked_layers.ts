@@ -84,7 +84,7 @@ export class UnpackedLayers {
   }
 
   /** The layers of an image, which exist after `unpack`. */
-  layersOf(image: ReleaseImage): ImageLayers {
+  layersOf(image: Pick<ReleaseImage, "layers">): ImageLayers {
     // Only a layer's last occurrence matters, since it overwrites all that an earlier one added.
     const names = image.layers.map(nameOf).filter((name, at, all) => all.lastIndexOf(name) === at);
     return { directory: this.#directory, names };

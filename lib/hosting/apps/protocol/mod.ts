@@ -10,12 +10,14 @@
  * `exec.ts` has the stream that runs a command, `tunnel.ts` its use for a TCP connection, and
  * `isolation.ts` the errors for a lack of `--isolate`.
  * `image_start.ts` says what an image starts. `image_requests.ts` has the stream that
- * pulls an image, and `images.ts` its record. `database_usage.ts` describes a PostgreSQL server.
+ * pulls an image, and `images.ts` its record. `database_usage.ts` describes a PostgreSQL server,
+ * and `disk_usage.ts` a member's disk.
  *
  * @module
  */
 export type * from "./cron_views.ts";
 export * from "./database_usage.ts";
+export * from "./disk_usage.ts";
 export type * from "./drain_views.ts";
 export * from "./exec.ts";
 export * from "./image_requests.ts";

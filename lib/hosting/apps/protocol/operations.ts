@@ -158,6 +158,13 @@ export const APP_OPERATIONS = {
     rights: ["admin"],
     audited: true,
   }),
+  prune: operation({
+    description: "Deletes the releases that are not live, except the newest `keep` that have been.",
+    request: object({ app }, { keep: integer(0) }),
+    reply: reply<AppView>("the application"),
+    rights: ["admin"],
+    audited: true,
+  }),
   approve: operation({
     description: "Lets members that may not vote run an application, or with `revoke` no longer.",
     request: object({ app, nodes }, { revoke: boolean }),

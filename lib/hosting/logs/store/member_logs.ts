@@ -171,6 +171,16 @@ export class MemberLogs {
     });
   }
 
+  /** Deletes an application's log files, and returns whether it had any. Unwritten lines stay. */
+  delete(app: string): Promise<boolean> {
+    return this.#changes.run(async () => {
+      const stored = this.#apps.get(app)?.stored;
+      if (!stored?.files.length) return false;
+      await stored.trim(Infinity);
+      return true;
+    });
+  }
+
   /** Writes what is left, unless the disk takes too long. */
   async stop(): Promise<void> {
     this.#unsubscribe();

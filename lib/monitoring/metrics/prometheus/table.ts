@@ -336,16 +336,16 @@ export const METRICS: readonly MetricKind[] = [
     labels: ["program"],
   },
   {
-    name: "muster_program_layer_bytes",
+    name: "muster_disk_used_bytes",
     type: "gauge",
-    help: "Disk space of a program's writable layers, while under 15% of the disk is free",
-    labels: ["program"],
+    help: "Space of the disk's three largest uses, while under 15% of it is free",
+    labels: ["kind", "app", "name"],
   },
   {
-    name: "muster_program_layer_inodes",
+    name: "muster_disk_used_inodes",
     type: "gauge",
-    help: "Inodes of a program's writable layers, while under 15% of the disk is free",
-    labels: ["program"],
+    help: "Inodes of the disk's three largest uses, while under 15% of them are free",
+    labels: ["kind", "app", "name"],
   },
   {
     name: "muster_program_layer_in_memory",

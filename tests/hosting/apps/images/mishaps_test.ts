@@ -121,11 +121,28 @@ Deno.test("common failures of images are explained, and an operator can fix them
       const get = async (name: string) =>
         await (await fetch(`http://127.0.0.1:${http.port}/cgi-bin/${name}`)).text();
       await get("fill");
-      await host.shown("status --json", /(hog\/main has written \d+% of it)/);
+      await host.shown("status --json", /(largest: hog\/main writable layer \(\d+%\))/);
+      assertMatch(
+        await host.muster("disk"),
+        /writable layer +! muster restart hog\/main --node ada/,
+      );
       assertEquals(await host.shell("db", "echo ok >/tmp/file; cat /tmp/file"), "ok\n");
       await host.muster("restart db/main --node ada");
       await host.muster("restart hog/main --node ada");
       assertMatch(await get("size"), /overlay +128 /);
       await host.shown("status --json", /(db\/main started while the disk)/);
+    });
+
+    await t.step("disk counts a shared image once, and prune frees an old one", async () => {
+      const extra = layer([{ path: "extra", contents: "x".repeat(4_194_304) }]);
+      const larger = ociArchive({ layers: [busyboxLayer(), layer(FILES), extra] });
+      Deno.writeFileSync(`${host.folder}/hog/larger.tar`, larger);
+      const program = { command: "httpd -f -p 80", http };
+      await deploy("hog", program, { image: { archive: "larger.tar" } });
+      await deploy("hog", program);
+      await host.shown("disk hog", /(\dM +old images +muster prune hog)/);
+      assertMatch(await host.muster("disk hog"), /shared, counted once\n.* image /);
+      await host.muster("prune hog");
+      await host.shown("disk", /^(?!.*(?:old images|temporary files|outside Muster))()/s);
     });
   }));

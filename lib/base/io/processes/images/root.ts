@@ -14,7 +14,7 @@ import { TOOLS } from "./host_tools.ts";
  * A prefix that runs a command as root of a user namespace, which bypasses permission checks on the
  * node user's files.
  */
-export const AS_OWNER = "unshare --user --map-root-user";
+const AS_OWNER = "unshare --user --map-root-user";
 /** A command that removes the paths that follow it, whatever their permissions. */
 export const REMOVE = `${AS_OWNER} rm -rf --`;
 

@@ -1,24 +1,17 @@
 /**
  * A process in a container image writes to a temporary overlay layer of its own. This file decides
- * where those layers are stored, and measures them when the disk runs low.
+ * where those layers are stored, and knows whose they are.
  */
-import { type LayerUsage, type Millis, sleep } from "../../../core/mod.ts";
+import { sleep } from "../../../core/mod.ts";
 import { SystemClock } from "../../clock_and_entropy.ts";
 import { diskSpace } from "../../measure_disk.ts";
 import { hostShell } from "./host_tools.ts";
-import { AS_OWNER, REMOVE } from "./root.ts";
+import { REMOVE } from "./root.ts";
 
 /** Free bytes and inodes below which the disk counts as full: a sandbox takes about 30 files. */
 const FULL = { bytes: 1_048_576, inodes: 64 } as const;
 /** MiB of a layer in memory: enough for sockets and small temporary files. */
 const MEMORY_MIB = 64;
-/**
- * Layers are measured once less than this share of the disk is free. That is before the node warns
- * of a low disk (`LOW_DISK_PERCENT`).
- */
-const MEASURED_BELOW = 0.15;
-/** The pause between measurements: `factor` times the last one's duration, and at least `ms`. */
-const MEASURE_PAUSE = { ms: 5_000, factor: 10 } as const;
 /** Milliseconds to wait for a layer's removal from a full disk, and between polls. */
 const REMOVAL = { ms: 10_000, pollMs: 50 } as const;
 
@@ -39,7 +32,7 @@ export interface WritableLayer {
 }
 
 /**
- * Places and measures the writable layers. On a full disk they go into memory, because the checks,
+ * Places the writable layers. On a full disk they go into memory, because the checks,
  * commands and restarts that deal with a full disk each need one.
  */
 export class WritableLayers {
@@ -47,8 +40,6 @@ export class WritableLayers {
   /** The parent of all scratch directories on disk. */
   readonly #roots: string;
   readonly #layers = new Set<WritableLayer>();
-  readonly #measured = new WeakMap<WritableLayer, LayerUsage>();
-  #measureAt: Millis = 0;
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -96,35 +87,10 @@ export class WritableLayers {
     return new Set(owners.length > 0 && this.#isDiskFull() ? [] : owners);
   }
 
-  /**
-   * The last measured usage by owner; empty unless the disk is low. Starts the next measurement in
-   * the background if that is due.
-   */
-  usage(): Map<string, LayerUsage> {
-    const totals = new Map<string, LayerUsage>();
-    if (this.#layers.size === 0 || !this.#isDiskLow()) return totals;
-    if (performance.now() >= this.#measureAt) void this.#measure();
-    for (const layer of this.#layers) {
-      const used = this.#measured.get(layer);
-      if (used === undefined || layer.owner === undefined) continue;
-      const { bytes = 0, inodes = 0 } = totals.get(layer.owner) ?? {};
-      totals.set(layer.owner, { bytes: bytes + used.bytes, inodes: inodes + used.inodes });
-    }
-    return totals;
-  }
-
-  async #measure(): Promise<void> {
-    const startedAt = performance.now();
-    this.#measureAt = Infinity;
-    const script =
-      `for unit in -B1 --inodes; do nice ${AS_OWNER} du -s $unit "$1" | cut -f 1; done`;
-    for (const layer of [...this.#layers].filter(({ isInMemory }) => !isInMemory)) {
-      const printed = await hostShell(script, [layer.scratch]).catch(() => "");
-      const [bytes = 0, inodes = 0] = printed.match(/^\d+$/gm)?.map(Number) ?? [];
-      this.#measured.set(layer, { bytes, inodes });
-    }
-    const now = performance.now();
-    this.#measureAt = now + Math.max(MEASURE_PAUSE.ms, MEASURE_PAUSE.factor * (now - startedAt));
+  /** The owners of the layers on disk, by directory. */
+  owners(): Map<string, string> {
+    const onDisk = [...this.#layers].filter(({ isInMemory }) => !isInMemory);
+    return new Map(onDisk.flatMap(({ scratch, owner }) => owner ? [[scratch, owner]] : []));
   }
 
   #isDiskFull(): boolean {
@@ -133,12 +99,5 @@ export class WritableLayers {
     // A file system without a limit reports a total of 0.
     return space.freeBytes < Math.min(FULL.bytes, space.bytes) ||
       space.freeInodes < Math.min(FULL.inodes, space.inodes);
-  }
-
-  #isDiskLow(): boolean {
-    const space = diskSpace(this.#directory);
-    if (space === undefined) return false;
-    return space.freeBytes < MEASURED_BELOW * space.bytes ||
-      space.freeInodes < MEASURED_BELOW * space.inodes;
   }
 }

@@ -34,4 +34,4 @@ export {
   siblingsView,
 } from "./siblings.ts";
 export { checkSiteRaces } from "./site_races.ts";
-export { makeRoom, type Room, withFittingOutput } from "./space.ts";
+export { makeRoom, type Room, withFittingOutput, withoutOldReleases } from "./space.ts";

@@ -49,6 +49,15 @@ export function makeRoom(apps: Records, application: Application, image?: Releas
   return { trimmed, deleted };
 }
 
+/** Drops the releases that nothing runs, except the newest `keep` that a rollback can return to. */
+export function withoutOldReleases(record: AppRecord, keep = 0): AppRecord {
+  const spare = spareOf(record);
+  const kept = record.releases
+    .filter(({ wasLive, number }) => wasLive && number !== record.live?.release).slice(0, keep);
+  const releases = record.releases.filter((each) => kept.includes(each) || !spare.includes(each));
+  return { ...record, releases };
+}
+
 /** Leaves out a rollout's new output if the table is full: a refused write would stall it. */
 export function withFittingOutput(before: AppRecord, after: AppRecord, apps: Records): AppRecord {
   const [[known], [latest, ...earlier]] = [before.rollouts, after.rollouts];

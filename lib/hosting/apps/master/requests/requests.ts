@@ -25,6 +25,7 @@ import {
   compareWithSiblings,
   MemberVersions,
   type Room,
+  withoutOldReleases,
 } from "../checks/mod.ts";
 import { allExist, redirections } from "../declarations.ts";
 import { serveDrain } from "./drains.ts";
@@ -158,6 +159,13 @@ export class OperatorRequest {
         return await this.#purges(request.app).linkUsers(request, apps);
       case "purge":
         return await this.#purges(request.app).purge(request);
+      case "prune": {
+        const record = find(apps, request.app);
+        checkIdle(record);
+        const next = withoutOldReleases(record, request.keep);
+        await this.#driver.write(record, next);
+        return view(next);
+      }
       case "approve": {
         const record = find(apps, request.app);
         const { nodes, revoke = false } = request;

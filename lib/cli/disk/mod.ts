@@ -1,0 +1,17 @@
+/**
+ * The commands that show what uses the members' disks, and free space.
+ *
+ * | owns                                  | file         |
+ * |---------------------------------------|--------------|
+ * | `muster disk`                         | `command.ts` |
+ * | its table                             | `text.ts`    |
+ * | the command that frees each row       | `remedy.ts`  |
+ * | `muster prune`                        | `prune.ts`   |
+ * | sending a request to each member      | `members.ts` |
+ * | bounds                                | `limits.ts`  |
+ *
+ * @module
+ */
+export { diskCommand } from "./command.ts";
+export { askDisks, type DiskAnswers } from "./members.ts";
+export { pruneCommand } from "./prune.ts";
