@@ -65,6 +65,8 @@ export interface FileSystem {
   createDirectory(path: string, mode: number): Promise<void>;
   /** Creates a symbolic link. */
   createLink(path: string, target: string): Promise<void>;
+  /** Gives the file `existing` another name. Not every file system can. */
+  createHardLink?(path: string, existing: string): Promise<void>;
   /** Sets permission bits. */
   setMode(path: string, mode: number): Promise<void>;
   /** Renames atomically, replacing a file. */

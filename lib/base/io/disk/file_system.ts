@@ -58,6 +58,7 @@ export const SYSTEM_FILES: FileSystem = {
     }
     await Deno.symlink(target, path);
   },
+  createHardLink: (path, existing) => Deno.link(existing, path),
   setMode,
   rename: (from, to) => Deno.rename(from, to),
   remove: removeTree,

@@ -253,7 +253,13 @@ async function upload(
       line.update(bytes, bytes + leftBytes);
     };
     try {
-      const body = { op: "upload", app: plan.app, files: packed.files };
+      const siblings = plan.image?.siblings;
+      const body = {
+        op: "upload",
+        app: plan.app,
+        files: packed.files,
+        ...siblings && { siblings },
+      };
       await using stream = openFiles(session, member, body);
       const transfer = new Transfer({ send: stream.send, incoming: stream }, clock, member.name);
       await transfer.supply(packed.read, progress);

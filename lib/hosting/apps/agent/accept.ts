@@ -7,6 +7,7 @@ import {
   type IsolationOptions,
   type Json,
   type Metric,
+  needToDeploy,
   type NodeId,
   parseAddress,
 } from "../../../base/core/mod.ts";
@@ -16,7 +17,7 @@ import type { HostNode } from "../../../base/part/mod.ts";
 import type { MemberCalls } from "../../../base/rpc/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
 import { LeaderCalls } from "../../../cluster/state/mod.ts";
-import { isOfVoter } from "../../../base/transport/mod.ts";
+import { type Connections, isOfVoter } from "../../../base/transport/mod.ts";
 import { CronRunner } from "../cron/mod.ts";
 import type { EtcdGateway } from "../patroni_store/gateway/mod.ts";
 import { STORE_SERVICE } from "../patroni_store/mod.ts";
@@ -118,6 +119,12 @@ export async function acceptDeploys(
     members: rpc.client,
     mayRead: async (member, app) =>
       await master.call(ACCESS_SERVICE, { member, app }, DEPLOY_CALL_MS, undefined, true) === true,
+    mayDeploy: ({ rights, principal = "" }, app) => {
+      const need = needToDeploy({ app });
+      // A call that another member has passed on has a principal, but no rights.
+      return rights?.allows(need) ?? rpc.registry.allows(principal, need);
+    },
+    isTrusted: (member) => !membership.isSecured || hasVoterCertificate(below.connections, member),
     nameOf: (member) => consensus.nameOf(member),
   });
   if (isolation !== undefined) {
@@ -306,11 +313,7 @@ export function trustedCalls(
   let hasWarned = false;
   const check = (master: NodeId): void => {
     if (membership.isSecured) {
-      const isProven = master === id ||
-        [...connections.open].some(({ link, peer }) =>
-          peer.node === master && peer.role !== "client" && isOfVoter(link)
-        );
-      if (isProven) return;
+      if (master === id || hasVoterCertificate(connections, master)) return;
       throw new ClusterError("FORBIDDEN", "The master has no voter's certificate");
     }
     const remote = membership.members()
@@ -330,4 +333,11 @@ export function trustedCalls(
       return reply;
     },
   };
+}
+
+/** Whether a member has shown a voter's certificate on a connection that is still open. */
+function hasVoterCertificate(connections: Connections, member: NodeId): boolean {
+  return [...connections.open].some(({ link, peer }) =>
+    peer.node === member && peer.role !== "client" && isOfVoter(link)
+  );
 }

@@ -11,7 +11,7 @@ import {
   UNCLAIMED_UPLOADS,
 } from "./limits.ts";
 import { encodeManifest, withLayers } from "./manifest.ts";
-import { LostObject, type ObjectSource, ObjectStore, replaceFile } from "./object_store.ts";
+import { LostObject, ObjectStore, replaceFile } from "./object_store.ts";
 import type { ReleaseFiles, StoredRelease } from "./release_store.ts";
 import { checkSiteFiles, staticDirectories, staticIndexOf } from "./site_files.ts";
 import { WorkingCopy } from "./working_copy.ts";
@@ -99,21 +99,17 @@ export class AppDirectory {
     }
   }
 
-  /** Receives what is missing of some files: see `ObjectStore.complete`. */
-  async receive(
-    release: ReleaseFiles,
-    open: () => ObjectSource,
-    progress?: (bytes: number, totalBytes: number) => void,
-  ): Promise<void> {
+  /** Runs a transfer into `store`, and keeps the objects of the manifest `id` from collection. */
+  async receive(id: string, transfer: (store: ObjectStore) => Promise<void>): Promise<void> {
     this.#transfers++;
     try {
-      await this.#changes.run(() => this.#reserve(release.id));
+      await this.#changes.run(() => this.#reserve(id));
       // A corrupt page of the manifest is noticed and deleted by the attempt that reads it.
-      await this.store.complete(release, open, progress).catch((error) => {
+      await transfer(this.store).catch((error) => {
         if (!(error instanceof LostObject)) throw error;
-        return this.store.complete(release, open, progress);
+        return transfer(this.store);
       });
-      await this.#changes.run(() => this.#reserve(release.id));
+      await this.#changes.run(() => this.#reserve(id));
     } finally {
       this.#transfers--;
     }

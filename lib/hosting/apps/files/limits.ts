@@ -40,6 +40,8 @@ export const FILE_OVERHEAD_BYTES = 4_096;
 export const ROOM_CHECK_BYTES = 1_048_576;
 /** Milliseconds of silence after which a transfer fails: a busy disk can stall for several. */
 export const TRANSFER_SILENCE_MS = 20_000;
+/** Milliseconds between the empty requests of a busy receiver: well within that silence. */
+export const KEEPALIVE_MS = 4_000;
 /** Uploads that a member receives at once: each holds a list of files in memory. */
 export const UPLOADS = 4;
 /** Milliseconds for which files without a release are kept: a failed deploy can then resume. */

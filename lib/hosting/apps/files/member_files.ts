@@ -17,9 +17,9 @@ import { ChunkWriter, openStream, type Stream } from "../../../base/streams/mod.
 import { AppDirectory, claimDirectory } from "./app_directory.ts";
 import { type Application, isAppName } from "../config/mod.ts";
 import type { Disk } from "./file_writer.ts";
-import { COLLECT_MS, SAVED_STATE_BYTES, UPLOADS } from "./limits.ts";
+import { COLLECT_MS, SAVED_STATE_BYTES, TRANSFER_SILENCE_MS, UPLOADS } from "./limits.ts";
 import { encodeManifest, isReleaseFiles, type Layer, layerName, withLayers } from "./manifest.ts";
-import { type ObjectSource, replaceFile } from "./object_store.ts";
+import { type ObjectSource, type ObjectStore, replaceFile } from "./object_store.ts";
 import { stableOutputs, withOutputs } from "./outputs.ts";
 import {
   type FetchOptions,
@@ -28,8 +28,9 @@ import {
   type ReleaseStore,
   type StoredRelease,
 } from "./release_store.ts";
+import { type MayReuse, SharedLayers } from "./shared_layers.ts";
 import { readPages } from "./site_files.ts";
-import { concatenated, PeerFault, Transfer, verified } from "./transfer.ts";
+import { concatenated, PeerFault, Transfer, verified, withKeepalive } from "./transfer.ts";
 
 /** What {@linkcode MemberFiles} needs from its node. */
 export interface FilesDependencies {
@@ -41,6 +42,10 @@ export interface FilesDependencies {
   readonly members: MemberCalls;
   /** Whether a member may have an application's files. */
   mayRead(member: NodeId, app: string): boolean | Promise<boolean>;
+  /** Whether the client that makes a call may deploy an application. */
+  mayDeploy(call: ServedCall, app: string): boolean;
+  /** Whether a connected member is believed about the files that it has. */
+  isTrusted(member: NodeId): boolean;
   /** A member's name, for error messages. Default: its id. */
   nameOf?(member: NodeId): string;
 }
@@ -75,6 +80,7 @@ export class MemberFiles implements ReleaseStore {
   readonly #dependencies: FilesDependencies;
   readonly #disk: Disk;
   readonly #root: string;
+  readonly #shared: SharedLayers;
   readonly #apps = new Map<string, AppDirectory>();
   readonly #stopping = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
@@ -112,6 +118,8 @@ export class MemberFiles implements ReleaseStore {
         );
       },
     };
+    const storeOf = (app: string) => this.#directoryOf(app).store;
+    this.#shared = new SharedLayers(this.#disk, root, storeOf, this.#stopping.signal);
   }
 
   /** See {@linkcode ReleaseStore.holds}. */
@@ -134,8 +142,10 @@ export class MemberFiles implements ReleaseStore {
         const channel = { send: stream.send, incoming: stream };
         return transfer ??= new Transfer(channel, this.#disk.clock, nameOf(source));
       };
+      let isConfirmed: Promise<boolean> | undefined;
+      const mayReuse = () => isConfirmed ??= this.#confirmHeld(source, app, files, signal);
       try {
-        await this.#receive(app, files, open, options.progress);
+        await this.#receive(app, files, open, { mayReuse, progress: options.progress });
         stream?.end();
         return;
       } catch (error) {
@@ -148,6 +158,27 @@ export class MemberFiles implements ReleaseStore {
     const { corruption } = (this.#apps.get(app) as AppDirectory).store;
     const message = `${node.self.name} cannot get the files: ${reason}`;
     throw new ClusterError("UNREACHABLE", corruption ? `${message}. ${corruption}` : message);
+  }
+
+  /**
+   * Asks a member whether it has all of these files, and so would send their layers. The manifest
+   * alone proves nothing, because an unfinished upload can leave one that names any layer.
+   */
+  async #confirmHeld(
+    source: NodeId,
+    app: string,
+    files: ReleaseFiles,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { members, isTrusted } = this.#dependencies;
+    const body = { op: "read", app, holds: { ...files } };
+    await using stream = openStream(
+      { signal, timeoutMs: TRANSFER_SILENCE_MS },
+      (options) => members.call(source, { service: `${FILES_SERVICE}-read`, body, ...options }),
+    );
+    // Version 0.6.0 ignores `holds`, and returns `null` once the input ends.
+    stream.end();
+    return await stream.result.catch(() => false) === true && isTrusted(source);
   }
 
   /** See {@linkcode ReleaseStore.materialize}. */
@@ -196,6 +227,17 @@ export class MemberFiles implements ReleaseStore {
       for await (const _ of store.read(layer, layerName(layer))) signal.throwIfAborted();
     });
     return `${this.#root}/${app}/objects/${layer[0]}`;
+  }
+
+  /** Stores those layers of an upcoming release that `siblings` have, without copying them. */
+  reuseLayers(app: string, layers: readonly Layer[], siblings: readonly string[]): Promise<void> {
+    const { files, objects } = withLayers(encodeManifest([]), layers);
+    const index = objects.get(files.id) as Uint8Array;
+    return this.#transfer(app, files, async (store) => {
+      // Garbage collection keeps only the layers that a stored index lists.
+      await replaceFile(this.#disk, store.pathOf([files.id, index.length]), [index]);
+      await this.#shared.reuse(app, layers, (owner) => siblings.includes(owner));
+    });
   }
 
   /** Stores layers for an upcoming release. `directory` has the missing ones, named by hash. */
@@ -301,7 +343,8 @@ export class MemberFiles implements ReleaseStore {
 
   /** Serves `muster.files`. The caller has checked that a client may deploy the application. */
   async serve(body: Json, call: ServedCall): Promise<Json> {
-    const { op, app, files } = isJsonObject(body) ? body : {} as Record<string, unknown>;
+    const request: Record<string, unknown> = isJsonObject(body) ? body : {};
+    const { op, app, files, holds, siblings } = request;
     const { pipe } = call;
     if (pipe === undefined || !isAppName(app)) {
       throw new ClusterError("BAD_REQUEST", `${FILES_SERVICE} is a stream, and needs an "app"`);
@@ -311,11 +354,18 @@ export class MemberFiles implements ReleaseStore {
     const transfer = new Transfer(channel, this.#disk.clock, "the sender");
     if (op === "read") {
       await this.#checkReader(app, call);
+      if (isReleaseFiles(holds)) return await this.holds(app, holds);
       await this.#use(app, ({ store }) => transfer.supply((wanted) => store.read(wanted)));
     } else if (!isReleaseFiles(files) || (op !== "upload" && op !== "list")) {
       throw new ClusterError("BAD_REQUEST", 'Expected the "op" upload or list, with "files"');
-    } else if (op === "upload") await this.#upload(app, files, transfer);
-    else {
+    } else if (op === "upload") {
+      // A client that may deploy an application can read its layers anyway. It still has to name
+      // the siblings, or an admin's deploy of a stranger's image could take any private layer.
+      const mayReuse = (owner: string) =>
+        Array.isArray(siblings) && siblings.includes(owner) &&
+        this.#dependencies.mayDeploy(call, owner);
+      await this.#upload(app, files, transfer, mayReuse);
+    } else {
       await this.#use(app, async ({ store }) => {
         for (const page of await store.pagesOf(files.id)) {
           await writer.write(await store.entriesOf(page));
@@ -333,27 +383,50 @@ export class MemberFiles implements ReleaseStore {
     throw new ClusterError("FORBIDDEN", `The caller may not have the files of ${app}: ${advice}`);
   }
 
-  async #upload(app: string, files: ReleaseFiles, transfer: Transfer): Promise<void> {
+  async #upload(
+    app: string,
+    files: ReleaseFiles,
+    transfer: Transfer,
+    mayReuse: MayReuse,
+  ): Promise<void> {
     if (this.#uploads >= UPLOADS) {
       throw new ClusterError("OVERLOADED", `${this.#disk.member} is receiving ${UPLOADS} uploads`);
     }
     this.#uploads++;
     try {
-      await this.#receive(app, files, () => transfer);
+      await this.#receive(app, files, () => transfer, { mayReuse });
       await this.#use(app, (directory) => directory.takeOverLayers(files.id));
     } finally {
       this.#uploads--;
     }
   }
 
-  async #receive(
+  /** Receives what is missing of some files, and shares their layers with other applications. */
+  #receive(
     app: string,
     files: ReleaseFiles,
     open: () => ObjectSource,
-    progress?: FetchOptions["progress"],
+    { mayReuse, progress }: { mayReuse?: MayReuse; progress?: FetchOptions["progress"] } = {},
+  ): Promise<void> {
+    const { clock } = this.#disk;
+    return this.#transfer(app, files, async (store) => {
+      const { layers } = await store.receiveIndex(files.id, open);
+      if (mayReuse) {
+        await withKeepalive(clock, open, () => this.#shared.reuse(app, layers, mayReuse));
+      }
+      await store.complete(files, open, progress);
+      await withKeepalive(clock, open, () => this.#shared.deduplicate(app, layers));
+    });
+  }
+
+  /** Runs a transfer, and has what it stores deleted unless a release comes to need it. */
+  async #transfer(
+    app: string,
+    files: ReleaseFiles,
+    transfer: (store: ObjectStore) => Promise<void>,
   ): Promise<void> {
     try {
-      await this.#use(app, (directory) => directory.receive(files, open, progress));
+      await this.#use(app, (directory) => directory.receive(files.id, transfer));
     } catch (error) {
       // After a broken connection, what has arrived is of use. Otherwise the space is.
       if (!(error instanceof PeerFault)) {
@@ -395,9 +468,14 @@ export class MemberFiles implements ReleaseStore {
 
   async #use<T>(app: string, operation: (directory: AppDirectory) => Promise<T>): Promise<T> {
     if (!isAppName(app)) throw new ClusterError("BAD_REQUEST", "Invalid application name");
+    const directory = this.#directoryOf(app);
+    return await this.#run(`store the files of ${app}`, () => operation(directory));
+  }
+
+  #directoryOf(app: string): AppDirectory {
     const directory = this.#apps.get(app) ?? new AppDirectory(this.#disk, `${this.#root}/${app}`);
     this.#apps.set(app, directory);
-    return await this.#run(`store the files of ${app}`, () => operation(directory));
+    return directory;
   }
 
   /** Runs an operation that `stop` waits for. `what` explains an error of the disk. */

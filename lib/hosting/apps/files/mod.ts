@@ -22,6 +22,7 @@
  * | a member's store and its service                   | `member_files.ts`  |
  * | one application's directories, and their deletion  | `app_directory.ts` |
  * | verified, durable objects                          | `object_store.ts`  |
+ * | one copy of a layer for all applications           | `shared_layers.ts` |
  * | filling a release directory                        | `working_copy.ts`  |
  * | writing many files durably                         | `file_writer.ts`   |
  * | sharing the event loop and the disk                | `pacing.ts`        |

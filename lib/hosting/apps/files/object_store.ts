@@ -77,10 +77,15 @@ export class ObjectStore {
     return this.#disk.files.info(`${this.#complete}/${id}`) !== undefined;
   }
 
+  /** Where an object is stored, if it is. */
+  pathOf([hash]: Wanted): string {
+    return `${this.#objects}/${hash}`;
+  }
+
   /** An object's bytes. It throws `LostObject` before it ends if they are wrong. */
   async *read(wanted: Wanted, name = "a file"): AsyncGenerator<Uint8Array> {
     const { files, member } = this.#disk;
-    const path = `${this.#objects}/${wanted[0]}`;
+    const path = this.pathOf(wanted);
     const size = files.info(path)?.size;
     const lost = (state: string) =>
       new LostObject("STORE_FAILED", `The copy of ${name} on ${member} ${state}`, {
@@ -158,13 +163,8 @@ export class ObjectStore {
   ): Promise<void> {
     const { files } = this.#disk;
     const losses = this.#losses;
-    const part = (hash: string, limit: number): Missing[] =>
-      this.#sizeOf(hash) === undefined
-        ? [{ wanted: [hash, limit], name: "The manifest", isExact: false }]
-        : [];
-    await this.#receive(part(release.id, INDEX_BYTES), open);
-    const { pages, layers } = await this.indexOf(release.id);
-    await this.#receive([...new Set(pages)].flatMap((page) => part(page, PAGE_BYTES)), open);
+    const { pages, layers } = await this.receiveIndex(release.id, open);
+    await this.#receiveManifestParts(pages, PAGE_BYTES, open);
     const missing = await this.#missingOf(release, pages);
     for (const layer of this.missingLayers(layers)) {
       missing.push({ wanted: layer, name: layerName(layer), isExact: true });
@@ -176,6 +176,18 @@ export class ObjectStore {
     await files.syncDirectory(this.#complete);
     this.#measured = new Set(pages);
     this.corruption = undefined;
+  }
+
+  /** Returns a manifest's index, after receiving it if it is missing. */
+  async receiveIndex(id: string, open: () => ObjectSource): Promise<ManifestIndex> {
+    await this.#receiveManifestParts([id], INDEX_BYTES, open);
+    return await this.indexOf(id);
+  }
+
+  #receiveManifestParts(hashes: string[], limit: number, open: () => ObjectSource): Promise<void> {
+    const missing = [...new Set(hashes)].filter((hash) => this.#sizeOf(hash) === undefined)
+      .map((hash): Missing => ({ wanted: [hash, limit], name: "The manifest", isExact: false }));
+    return this.#receive(missing, open);
   }
 
   async #missingOf(release: ReleaseFiles, pages: readonly string[]): Promise<Missing[]> {
@@ -230,7 +242,7 @@ export class ObjectStore {
       const batch = missing.slice(at, at + WANTED_OBJECTS);
       await transfer.ask(batch.map(({ wanted }) => wanted), total - done);
       for (const each of batch) {
-        const name = `${this.#objects}/${each.wanted[0]}`;
+        const name = this.pathOf(each.wanted);
         // Objects share the stream, so each must have been read before the next is begun.
         const { promise, resolve, reject: onFailure } = Promise.withResolvers<void>();
         const path = this.#disk.temporary();

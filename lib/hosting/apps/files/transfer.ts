@@ -11,6 +11,7 @@ import { CHUNK_BYTES } from "../../../base/streams/mod.ts";
 import {
   CHUNK_FILE_BYTES,
   IMAGE_BYTES,
+  KEEPALIVE_MS,
   PARALLEL_FILES,
   TRANSFER_SILENCE_MS,
   WANTED_OBJECTS,
@@ -159,6 +160,21 @@ export class Transfer {
   #malformed(): PeerFault {
     return new PeerFault("BAD_MESSAGE", `${this.peer} sent an incomplete or malformed transfer`);
   }
+}
+
+/** Runs a receiver's local work, and meanwhile sends empty requests so that the sender waits. */
+export async function withKeepalive(
+  clock: Clock,
+  open: () => Pick<Transfer, "ask">,
+  work: () => Promise<void>,
+): Promise<void> {
+  const ping = () => {
+    timer = clock.setTimer(KEEPALIVE_MS, ping);
+    // If the stream has broken, the next real request fails too.
+    Promise.try(() => open().ask([], 0)).catch(() => {});
+  };
+  let timer = clock.setTimer(KEEPALIVE_MS, ping);
+  await work().finally(() => timer.cancel());
 }
 
 /** Each object's contents in turn, while the next few are already being read from the disk. */

@@ -15,6 +15,8 @@ export interface PullSetting {
   readonly files: MemberFiles;
   readonly processes: Processes;
   readonly app: string;
+  /** The applications whose layers are reused instead of downloaded. */
+  readonly siblings: readonly string[];
   readonly reference: ImageReference;
   readonly login: RegistryLogin | undefined;
   /** Whether to describe the image, and download no layer. */
@@ -59,9 +61,11 @@ class Pull {
   }
 
   async run(): Promise<PullResult> {
-    const { files, app, isDryRun } = this.#setting;
+    const { files, app, siblings, isDryRun } = this.#setting;
     const { image, manifest } = await this.#withWatchdog(0, this.#resolve());
-    const missing = isDryRun ? [] : await files.missingLayers(app, image.layers);
+    if (isDryRun) return { image, pulledBytes: 0 };
+    if (siblings.length > 0) await files.reuseLayers(app, image.layers, siblings);
+    const missing = await files.missingLayers(app, image.layers);
     if (missing.length > 0) await this.#download(manifest, image.layers, missing);
     return { image, pulledBytes: layerBytes(missing) };
   }

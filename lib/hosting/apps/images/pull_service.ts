@@ -37,6 +37,8 @@ export interface PullOrder {
   readonly loginVersion: number | undefined;
   /** Whether to describe the image without downloading its layers. */
   readonly isDryRun: boolean;
+  /** The siblings that the operator may deploy too, whose layers need no download. */
+  readonly siblings?: readonly string[];
   /** Set to keep the live release's image, even if the tag now names another. */
   readonly kept?: {
     readonly image: ReleaseImage;
@@ -115,7 +117,7 @@ export class PullService {
     progress: PullSetting["progress"],
   ): Promise<PullResult> {
     const { files, processes } = this.#dependencies;
-    const { app, kept, isDryRun } = order;
+    const { app, kept, isDryRun, siblings = [] } = order;
     // The live release's image comes from other members if possible, or else from the registry.
     if (kept?.isDoubtful === false) {
       const isHere = isDryRun ||
@@ -135,6 +137,7 @@ export class PullService {
       files,
       processes,
       app,
+      siblings,
       reference,
       login,
       isDryRun,

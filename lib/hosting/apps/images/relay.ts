@@ -3,7 +3,13 @@
  * decides whether to keep the live release's image even if its tag has moved, and passes the work
  * to a member.
  */
-import { ClusterError, type Json, lacksAdmin, type NodeId } from "../../../base/core/mod.ts";
+import {
+  ClusterError,
+  type Json,
+  lacksAdmin,
+  needToDeploy,
+  type NodeId,
+} from "../../../base/core/mod.ts";
 import type { MemberCalls, ServedCall } from "../../../base/rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
 import { imageSourceName, imageSourceOf, parseReference, readApplication } from "../config/mod.ts";
@@ -50,7 +56,7 @@ export async function relayImageRequest(
   if (typeof source !== "string") {
     throw new ClusterError("BAD_REQUEST", `${plan.app} has no image from a registry`);
   }
-  const { live: image, loginVersion, undeployedDigest } = plan.image ?? {};
+  const { live: image, loginVersion, undeployedDigest, siblings = [] } = plan.image ?? {};
   // A tag may name a newer image by now, which could migrate a volume's data on its first start. An
   // application with volumes therefore keeps its image until `--pull` sets `refresh`.
   const hasDigest = parseReference(source).digest !== undefined;
@@ -65,11 +71,14 @@ export async function relayImageRequest(
   // `needsIsolation` means that a non-admin deployed the live release, and could have recorded any
   // layers under its digest. An admin's deploy asks the registry again instead of trusting them.
   const isDoubtful = plan.live?.needsIsolation === true && !lacksAdmin(rights);
+  // A registry's manifest can name any digest, so it proves no right to a sibling's layer.
+  const deployable = siblings.filter((app) => rights?.allows(needToDeploy({ app })) ?? true);
   return await send({
     app: plan.app,
     reference: source,
     loginVersion,
     isDryRun: op === "resolve",
+    ...deployable.length > 0 && { siblings: deployable },
     ...keepsLiveImage && plan.live &&
       { kept: { image, files: plan.live.files, holders, isDoubtful } },
   });

@@ -282,6 +282,8 @@ export interface DeployPlan {
     readonly loginVersion?: number;
     /** If its volumes have outlasted an undeploy, the digest of the image that wrote them. */
     readonly undeployedDigest?: string;
+    /** The application's siblings, such as `shop` for `shop-staging`, which may have its layers. */
+    readonly siblings?: readonly string[];
   };
   /**
    * Whether every member that is up runs the live release, with this application file and the

@@ -1,6 +1,7 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import {
   COLLECT_MS,
+  KEEPALIVE_MS,
   SLOW_FLUSH_MS,
   SPARE_AFTER_MS,
   TRANSFER_SILENCE_MS,
@@ -38,6 +39,10 @@ import type { ReleaseImage } from "../../../../lib/hosting/apps/protocol/mod.ts"
 const WEB = { command: "true" };
 const application = readApplication({ name: "shop", programs: { web: WEB } });
 
+/** A layer that is larger than any manifest here. */
+const BASE = "base".repeat(1_000);
+const STAGING = { app: "shop-staging", siblings: ["shop"] };
+
 /** A real flush waits for whatever other tests are writing. */
 const UNFLUSHED: FileSystem = { ...SYSTEM_FILES, flush: () => Promise.resolve() };
 
@@ -67,6 +72,8 @@ class Lab implements AsyncDisposable {
   readonly members = new Map<string, MemberFiles>();
   /** Members that accept a call and never answer. */
   readonly silent = new Set<string>();
+  /** Applications that the client may not deploy. */
+  readonly forbidden = new Set<string>();
 
   write(path: string, contents: string | Uint8Array, mode = 0o644): void {
     const full = `${this.top}/app/${path}`;
@@ -80,6 +87,15 @@ class Lab implements AsyncDisposable {
     return pack({ ...usual, ...options });
   }
 
+  /** Packs the directory together with an image that has these layers. */
+  async packImage(...contents: string[]): Promise<Packed> {
+    const layers = new Map(contents.map((text) => [hashOf(encode(text)), encode(text)]));
+    const plain = await this.pack();
+    const manifest = withLayers(plain, [...layers].map(([hash, { length }]) => [hash, length]));
+    const read: Packed["read"] = ([hash]) => [manifest.objects.get(hash) ?? layers.get(hash)!];
+    return { ...plain, ...manifest, read };
+  }
+
   /** Starts or restarts a member. */
   async start(name: string, files: FileSystem = UNFLUSHED, data = `${this.top}/${name}`) {
     await this.members.get(name)?.stop();
@@ -91,6 +107,8 @@ class Lab implements AsyncDisposable {
           this.serve(to, name, body, pipe),
       },
       mayRead: (member: string, app: string) => member !== "guest" || app === "blog",
+      mayDeploy: (_call: ServedCall, app: string) => !this.forbidden.has(app),
+      isTrusted: (member: string) => member !== "guest",
     };
     const member = new MemberFiles(dependencies as unknown as FilesDependencies, files, data);
     this.members.set(name, member);
@@ -106,8 +124,12 @@ class Lab implements AsyncDisposable {
   }
 
   /** Returns the bytes sent. */
-  async upload(to: string, { files, read }: Pick<Packed, "files" | "read">): Promise<number> {
-    const body = { op: "upload", app: "shop", files } as unknown as Json;
+  async upload(
+    to: string,
+    { files, read }: Pick<Packed, "files" | "read">,
+    fields: object = {},
+  ): Promise<number> {
+    const body = { op: "upload", app: "shop", files, ...fields } as unknown as Json;
     await using stream = openStream({}, ({ pipe }) => this.serve(to, undefined, body, pipe));
     let sent = 0;
     const channel = { send: stream.send, incoming: stream as AsyncIterable<Json> };
@@ -116,8 +138,13 @@ class Lab implements AsyncDisposable {
     return sent;
   }
 
-  objectPath(member: string, contents: string): string {
-    return `${this.top}/${member}/apps/shop/objects/${hashOf(encode(contents))}`;
+  objectPath(member: string, contents: string, app = "shop"): string {
+    return `${this.top}/${member}/apps/${app}/objects/${hashOf(encode(contents))}`;
+  }
+
+  /** The number of names that an object of `shop` has. */
+  links(member: string, contents: string): number | null {
+    return Deno.statSync(this.objectPath(member, contents)).nlink;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -570,14 +597,9 @@ Deno.test("layers are fetched, restored and deleted with their releases", async 
   const ada = await lab.start("ada");
   const bob = await lab.start("bob");
   const upload = async (...texts: string[]): Promise<Packed> => {
-    const layers = new Map(texts.map((text) => [hashOf(encode(text)), encode(text)]));
-    const plain = await lab.pack();
-    const manifest = withLayers(plain, [...layers].map(([hash, { length }]) => [hash, length]));
-    await lab.upload("ada", {
-      ...manifest,
-      read: ([hash]) => [manifest.objects.get(hash) ?? layers.get(hash)!],
-    });
-    return { ...plain, ...manifest };
+    const packed = await lab.packImage(...texts);
+    await lab.upload("ada", packed);
+    return packed;
   };
   const first = release(1, await upload("base", "one"));
   const second = release(2, await upload("base", "second"));
@@ -614,4 +636,103 @@ Deno.test("a release cannot use a layer by knowing its digest", async () => {
     ClusterError,
     "not among its files",
   );
+});
+
+Deno.test("a sibling's layer is neither sent nor stored again, and outlasts the sibling", async () => {
+  await using lab = new Lab();
+  const { signal } = new AbortController();
+  let room = Infinity;
+  await lab.start("ada", { ...UNFLUSHED, room: () => room });
+  const bob = await lab.start("bob");
+  const large = BASE.repeat(20);
+  const production = await lab.packImage(large, "one");
+  const staging = await lab.packImage(large, "two");
+  await lab.upload("ada", production);
+  await bob.fetch("shop", production.files, from("ada"));
+  room = large.length / 2;
+  assert(await lab.upload("ada", staging, STAGING) < 1_000);
+  let fetched = 0;
+  const progress = (bytes: number) => fetched = bytes;
+  await bob.fetch(STAGING.app, staging.files, { ...from("ada"), progress });
+  assertEquals([fetched, lab.links("ada", large), lab.links("bob", large)], ["two".length, 2, 2]);
+
+  const restored = await lab.start("cy");
+  await restored.import("shop", production.files, `${lab.top}/ada/apps/shop/objects`);
+  await restored.import(STAGING.app, staging.files, `${lab.top}/ada/apps/shop-staging/objects`);
+  assertEquals(lab.links("cy", large), 2);
+
+  // A pull reuses layers long before its release exists.
+  const layers = await bob.layersOf("shop", production.files);
+  await bob.reuseLayers("shop-demo", layers, [STAGING.app]);
+  await bob.keepOnly([]);
+  assertEquals(await bob.missingLayers("shop-demo", layers), layers.slice(1));
+
+  lab.clock.skewMs = 2 * UNCLAIMED_MS;
+  await bob.keepOnly([{ ...release(1, staging), app: STAGING.app }]);
+  await bob.verify(STAGING.app, staging.files, signal);
+  assertEquals(Deno.statSync(lab.objectPath("bob", large, STAGING.app)).nlink, 1);
+});
+
+Deno.test("without a right to another application's layer, it must be sent first", async () => {
+  await using lab = new Lab();
+  const bob = await lab.start("bob");
+  const image = await lab.packImage(BASE);
+  await lab.start("ada");
+  await lab.start("guest");
+  await lab.upload("ada", image);
+  await lab.upload("bob", image);
+  assert(await lab.upload("ada", image, { app: "blog" }) > BASE.length);
+
+  lab.forbidden.add("shop");
+  const read: Packed["read"] = ([hash]) => [image.objects.get(hash) ?? encode("unknown")];
+  await assertRejects(() => lab.upload("ada", { ...image, read }, STAGING), Error, "checksum");
+  // That upload has left its manifest behind.
+  await assertRejects(() => bob.fetch(STAGING.app, image.files, from("ada")), Error, "is missing");
+  assert(await lab.upload("ada", image, STAGING) >= BASE.length);
+  assertEquals(lab.links("ada", BASE), 3);
+
+  await lab.upload("guest", image, STAGING);
+  let fetched = 0;
+  const progress = (bytes: number) => fetched = bytes;
+  await bob.fetch(STAGING.app, image.files, { ...from("guest"), progress });
+  assertEquals([fetched, lab.links("bob", BASE)], [BASE.length, 2]);
+});
+
+Deno.test("a layer that cannot be linked, or is corrupt, is sent again", async () => {
+  await using lab = new Lab();
+  const { signal } = new AbortController();
+  await lab.start("ada", {
+    ...UNFLUSHED,
+    createHardLink: () => Promise.reject(new Error("EPERM")),
+  });
+  const image = await lab.packImage(BASE);
+  await lab.upload("ada", image);
+  assert(await lab.upload("ada", image, STAGING) > BASE.length);
+  assertEquals(lab.links("ada", BASE), 1);
+
+  // The next deploy merges separate copies, such as those that version 0.6.0 stored.
+  const ada = await lab.start("ada");
+  assertEquals([await lab.upload("ada", image), lab.links("ada", BASE)], [0, 2]);
+
+  Deno.writeTextFileSync(lab.objectPath("ada", BASE), BASE.toUpperCase());
+  await assertRejects(() => ada.verify(STAGING.app, image.files, signal), Error, "was corrupted");
+  assertEquals(await lab.upload("ada", image, STAGING), BASE.length);
+  assertEquals(lab.links("ada", BASE), 2);
+  await ada.verify("shop", image.files, signal);
+});
+
+Deno.test("a sender does not time out while the member verifies a large layer", async () => {
+  await using lab = new Lab();
+  const silences = () => [...lab.clock.held].filter(([, ms]) => ms === TRANSFER_SILENCE_MS);
+  const createHardLink = async (path: string, existing: string) => {
+    await eventually("the sender's wait", () => silences().length === 1);
+    const [timeout] = silences()[0]!;
+    lab.clock.fire(KEEPALIVE_MS);
+    await eventually("the end of that wait", () => !lab.clock.held.has(timeout));
+    await Deno.link(existing, path);
+  };
+  await lab.start("ada", { ...UNFLUSHED, createHardLink });
+  const image = await lab.packImage(BASE);
+  await lab.upload("ada", image);
+  assert(await lab.upload("ada", image, STAGING) < BASE.length);
 });

@@ -30,6 +30,7 @@ const WEB = {
   http: { port: 3000 },
   minHealthyMs: 0,
 };
+const STAGING = { environments: { staging: { programs: { web: { http: { port: 3001 } } } } } };
 /** Imitates the skopeo of Ubuntu 22.04, which lacks `--preserve-digests`. */
 const OLD_SKOPEO = `#!/bin/sh
   case "$*" in *--help) exit 0;; *--preserve-digests*) exit 1;; esac
@@ -249,6 +250,22 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     await shop.deploy(tagged("4"), "--dry-run");
     assert(proxy.requests.some(({ url }) => url?.includes("/manifests/sha256:")));
   });
+
+  await t.step("an environment reuses layers, if its token may deploy their owner", async () => {
+    await host.muster(
+      "secret set shop-staging MUSTER_REGISTRY_LOGIN",
+      `${LOGIN.user}:${LOGIN.password}@${proxy.address}`,
+    );
+    const staging = new Shop(host);
+    staging.fields = STAGING;
+    assertNotMatch(await staging.deploy(tagged("4"), "--environment", "staging"), /Pulled/);
+    await host.muster("role staging deploy:shop-staging");
+    staging.token = /muster-1-\S+/.exec(await host.muster("token create --role staging"))![0];
+    assertMatch(await staging.deploy(tagged("1"), "--environment", "staging"), /Pulled/);
+    const hash = layerDigest(site("one"), 1).replace("sha256:", "");
+    assertEquals(Deno.statSync(`${host.folder}/data/apps/shop/objects/${hash}`).nlink, 2);
+    await host.muster("undeploy shop-staging");
+  });
 }
 
 async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
@@ -332,6 +349,16 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     const { upload } = JSON.parse(await shop.deploy({ archive: "shop.tgz" }, "--json"));
     assert(upload.bytes < 20_000, `${upload.bytes} bytes`);
     assertEquals(await page(), "saved");
+  });
+
+  await t.step("an environment's layers are neither uploaded nor stored again", async () => {
+    const staging = new Shop(host);
+    staging.fields = STAGING;
+    const out = await staging.deploy({ archive: "shop.tgz" }, "--environment", "staging", "--json");
+    assert(JSON.parse(out).upload.bytes < 5_000, out);
+    const links = await shop.sh("find */apps/shop-staging/objects -size +500k -printf %n");
+    assertEquals(links.trim(), "22");
+    await host.muster("undeploy shop-staging");
   });
 
   await t.step("an undeploy deletes the layers, but remembers the image's digest", async () => {

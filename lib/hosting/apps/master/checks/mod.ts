@@ -31,6 +31,7 @@ export {
   checkSameEnvironment,
   checkSiblings,
   compareWithSiblings,
+  siblingsOf,
   siblingsView,
 } from "./siblings.ts";
 export { checkSiteRaces } from "./site_races.ts";

@@ -67,10 +67,15 @@ export function siblingsView(
   const own = applicationIn(record);
   if (own === undefined) return {};
   const environment = environmentIn(own);
-  const siblings = all.flatMap((each) => applicationIn(each) ?? [])
+  const siblings = siblingsOf(own, all);
+  return { ...environment && { environment }, ...siblings.length > 0 && { siblings } };
+}
+
+/** The sorted names of an application's siblings. It need not have been deployed yet. */
+export function siblingsOf(own: Application, all: Iterable<AppRecord>): string[] {
+  return [...all].flatMap((each) => applicationIn(each) ?? [])
     .filter((other) => other.name !== own.name && baseNameOf(other) === baseNameOf(own))
     .map(({ name }) => name).sort();
-  return { ...environment && { environment }, ...siblings.length > 0 && { siblings } };
 }
 
 /** Orders applications by name, except that each is followed by its environments. */

@@ -27,6 +27,7 @@ import {
 import { areLayers } from "../../files/mod.ts";
 import { type AppRequest, type DeployPlan, IMAGE_RECORD_BYTES } from "../../protocol/mod.ts";
 import { type AppRecord, hasVolumes, releaseOf } from "../../records.ts";
+import { siblingsOf } from "../checks/mod.ts";
 
 const isCString = (value: unknown) => typeof value === "string" && !value.includes("\0");
 const cString = expect("a string without NUL", isCString);
@@ -81,14 +82,15 @@ export function checkRequestedImage(
 }
 
 /**
- * The part of a deploy's plan that a pull needs: the image in use, and the version of the secret
- * with the registry's login. No release records a version of that secret, so changing it restarts
- * nothing.
+ * The part of a deploy's plan that a pull needs: the image in use, the siblings, and the version of
+ * the secret with the registry's login. No release records a version of that secret, so changing it
+ * restarts nothing.
  */
 export async function imagePlan(
   secrets: AppSecrets | undefined,
   record: AppRecord,
   application: Application,
+  all: Iterable<AppRecord>,
 ): Promise<Pick<DeployPlan, "image">> {
   if (imageSourceOf(application) === undefined) return {};
   await secrets?.refresh();
@@ -98,11 +100,13 @@ export async function imagePlan(
   const hasEarlierData = record.live === null &&
     hasVolumes(record) && application.volumes !== undefined;
   const { undeployedDigest } = record;
+  const siblings = siblingsOf(application, all);
   return {
     image: {
       ...live && { live },
       ...loginVersion !== undefined && { loginVersion },
       ...hasEarlierData && undeployedDigest && { undeployedDigest },
+      ...siblings.length > 0 && { siblings },
     },
   };
 }

@@ -281,7 +281,7 @@ export class OperatorRequest {
       ...plan,
       hostLoss,
       ...volumeOn && { volumeOn },
-      ...await imagePlan(this.#dependencies.secrets, record, application),
+      ...await imagePlan(this.#dependencies.secrets, record, application, apps.values()),
       isCurrent,
       notes,
       warnings: [...lost, ...logins ?? [], ...plan.warnings ?? []],
