@@ -524,7 +524,7 @@ Deno.test("a program can neither deploy nor read files", async () => {
     await world.add(2 + at, "--voter", [...ACCEPTS, "--services", "/local.json"]);
   }
   const refusals = () => world.answers.filter((each) => /only by members|admin token/.test(each));
-  await world.until(() => refusals().length === 2, () => world.answers.join("\n"));
+  await world.until(() => refusals().length === 3, () => world.answers.join("\n"));
 });
 
 Deno.test("only members that should run an application may have its files", async () => {
