@@ -32,6 +32,12 @@ const SOFTWARE_FLAGS: readonly Flag[] = [
     summary: "system packages for these hosts and all later ones",
   },
   {
+    name: "enable",
+    value: "SERVER[,…]",
+    isRepeatable: true,
+    summary: "run a package's own server, such as redis-server (new ones are disabled)",
+  },
+  {
     name: "package",
     value: "FILE",
     isRepeatable: true,
@@ -190,6 +196,8 @@ function checkArguments(args: ParsedArguments): void {
   args.texts("address").forEach(checkSelector);
   const name = [...args.texts("install"), ...args.texts("forget")].find((n) => !isPackageName(n));
   if (name !== undefined) throw new UsageError(`"${name}" is not the name of a system package`);
+  const server = args.texts("enable").find((each) => !isPackageName(each));
+  if (server !== undefined) throw new UsageError(`"${server}" is not the name of a server`);
   const tag = args.rawTexts("tag").find((text) => !isPlainTag(text));
   if (tag !== undefined) {
     throw new UsageError(`Invalid --tag "${tag}": use letters, digits and _ . , : / @ + = -`);

@@ -65,6 +65,10 @@ export interface Host {
   readonly restored: { readonly flags: string; readonly plan: string } | undefined;
   /** Its copy of the cluster's list of system packages. */
   readonly packages: readonly string[];
+  /** Which of the `SERVERS` of `steps.sh` are enabled. */
+  readonly servers: readonly string[];
+  /** Whether an installation of system packages was interrupted. */
+  readonly isInstalling: boolean;
   /** Its copy of the members' destinations. */
   readonly machines: Destinations;
 }
@@ -106,6 +110,8 @@ export function readHost(destination: string, report: Report, from: Millis, to: 
     founder: text("founder"),
     restored: restored === text("cluster") ? { flags, plan: plan.join("") } : undefined,
     packages: report("package").filter(isPackageName),
+    servers: report("server"),
+    isInstalling: has("installing"),
     machines: recordedDestinations(report("machines").join("")),
   };
 }

@@ -146,7 +146,8 @@ export class Recovery {
     const hosts = software.map(({ host }) => host);
     const tools = kind === "sftp" ? ["restic", "openssh-client"] : ["restic"];
     const missing = await missingPackages(session, hosts, tools);
-    await inParallel([...missing], ([host, names]) => installPackages(session, host, names));
+    const lacking = [...missing].filter(([, names]) => names.length > 0);
+    await inParallel(lacking, ([host, names]) => installPackages(session, host, names));
     if (kind === "mount") {
       await inParallel(
         hosts,

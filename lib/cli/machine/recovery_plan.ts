@@ -3,12 +3,15 @@ import type { RestorePlan } from "../../hosting/backups/protocol/mod.ts";
 import { checkTags, messageOf } from "../../base/core/mod.ts";
 import { about, failure } from "./checks.ts";
 import { type Host, isPackageName, isPlainTag } from "./host.ts";
+import { serversOnAll } from "./software.ts";
 
 /** What new hosts take over from the members in a backup. */
 export interface Inheritance {
   /** `KEY=VALUE` pairs, by the new member's name. */
   readonly tags: ReadonlyMap<string, readonly string[]>;
   readonly packages: readonly string[];
+  /** The packages' own servers that stay enabled. */
+  readonly servers: readonly string[];
   readonly warnings: readonly string[];
 }
 
@@ -79,6 +82,7 @@ export function planInheritance(
   return {
     tags: new Map([...tags].map(([name, own]) => [name, [...own].map((tag) => tag.join("="))])),
     packages: [...new Set(packages)].filter(isPackageName),
+    servers: serversOnAll(members.filter(({ mayVote }) => mayVote)),
     warnings,
   };
 }

@@ -4,7 +4,7 @@ import { type Address, ClusterError, formatAddress, parseAddress } from "../../b
 import { readContexts } from "../access/contexts.ts";
 import { grantAdminToken, grantMissingTokens, revokeFirstTokens } from "./admin_tokens.ts";
 import { about, entryProblems, refuse, versionProblems } from "./checks.ts";
-import type { Cluster } from "./cluster.ts";
+import { type Cluster, votes } from "./cluster.ts";
 import type { Host } from "./host.ts";
 import { saveInventory, takeInventory, warnOfMissing } from "./inventory.ts";
 import { currentLogin, openHosts, openLogin, saveLogin } from "./logins.ts";
@@ -18,6 +18,7 @@ import {
   missingPackages,
   packageList,
   planSoftware,
+  serversOnAll,
   type Software,
 } from "./software.ts";
 
@@ -38,11 +39,16 @@ export async function init(session: Session): Promise<void> {
   refuse(await portProblems(session, machines));
   const stored = hosts.filter((host) => host.founder === mark).flatMap((host) => host.packages);
   let software = await planSoftware(session, hosts, withBubblewrap(packageList(session, stored)));
-  const { tags, packages: inherited = [] } = await recovery?.plan(machines, software) ?? {};
+  const { tags, packages: inherited = [], servers = [] } =
+    await recovery?.plan(machines, software) ?? {};
   if (inherited.length > 0) {
     const all = withBubblewrap(packageList(session, [...stored, ...inherited]));
     const missing = await missingPackages(session, hosts, all);
-    software = software.map((each) => ({ ...each, missing: missing.get(each.host) ?? [] }));
+    software = software.map((each) => ({
+      ...each,
+      servers,
+      missing: missing.get(each.host) ?? [],
+    }));
   }
 
   const seeds = (own: Machine) =>
@@ -111,7 +117,10 @@ export async function add(session: Session): Promise<void> {
   refuse(software.flatMap(({ muster }) => versionProblems(muster.version, versions)));
 
   const seeds = cluster.addresses.map(parseAddress);
-  await prepare(session, machines, software, "", () => seeds);
+  const voters = members.map(({ host }) => host)
+    .filter(({ node }) => cluster.members.some((member) => member.id === node && votes(member)));
+  const servers = serversOnAll(voters);
+  await prepare(session, machines, software.map((each) => ({ ...each, servers })), "", () => seeds);
   await allowRepository(cluster, hosts);
   for (const machine of machines) {
     if (machine.host.cluster !== "") await session.start(machine.host, "resume");

@@ -23,6 +23,8 @@ export interface Software {
   readonly muster: ServerPackage;
   /** The system packages that it lacks. */
   readonly missing: readonly string[];
+  /** The packages' own servers that stay enabled, because the cluster's other hosts run them. */
+  readonly servers?: readonly string[];
   /** Set once this run has unpacked the build. */
   isUploaded?: true;
 }
@@ -80,27 +82,48 @@ export async function installSoftware(
   software: Software,
   needsBuild = true,
 ): Promise<void> {
-  await installPackages(session, software.host, software.missing);
-  await installOptionalTools(session, software.host);
-  await raisePipeQuota(session, software.host);
+  const { host, missing, servers = [] } = software;
+  const enabled = session.args.texts("enable");
+  if (missing.length > 0 || host.isInstalling) {
+    await installPackages(session, host, missing, servers);
+  }
+  if (enabled.length > 0) {
+    session.say(`enabling ${enabled.join(", ")}`, host);
+    await session.step(host, "enable", enabled);
+  }
+  await installOptionalTools(session, host);
+  await raisePipeQuota(session, host);
   if (needsBuild) await uploadBuild(session, software);
 }
 
-/** Installs system packages, and warns of the services that they start. */
+/** Installs system packages, and disables the servers that they add, except the `inherited` ones. */
 export async function installPackages(
   session: Session,
   host: Host,
   names: readonly string[],
+  inherited: readonly string[] = [],
 ): Promise<void> {
-  if (names.length === 0) return;
-  session.say(`installing ${names.join(", ")}`, host);
-  const report = await session.step(host, "install", names);
-  const services = report("service").join(" ");
-  if (services === "") return;
-  session.warn(
-    `${host.destination}: the packages run services of their own, outside Muster: unless you ` +
-      `need them, run systemctl disable --now ${services} there`,
-  );
+  session.say(names[0] ? `installing ${names.join(", ")}` : "finishing an installation", host);
+  const kept = [...inherited, ...session.args.texts("enable")];
+  const report = await session.step(host, "install", [kept.join(" "), ...names]);
+  const disabled = [...new Set(report("disabled"))].join(", ");
+  if (disabled !== "") {
+    session.say(
+      `disabled the packages' own servers, which Muster does not use: ${disabled}. If you need ` +
+        "one, run muster machine upgrade --enable SERVER",
+      host,
+    );
+  }
+  const services = report("service").join(", ");
+  if (services !== "") session.say(`these new services run outside Muster: ${services}`, host);
+}
+
+/** The servers that all of these hosts run. Applications may expect them on a new host too. */
+export function serversOnAll(
+  hosts: readonly { readonly servers?: readonly string[] }[],
+): string[] {
+  const [first = [], ...others] = hosts.flatMap(({ servers }) => servers ? [servers] : []);
+  return first.filter((name) => others.every((servers) => servers.includes(name)));
 }
 
 /** Unpacks the build beside any that is running, unless the host has it. */

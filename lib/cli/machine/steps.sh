@@ -24,6 +24,14 @@ REPLACED="$LINK $UNITS/muster.service $UNITS/muster.service.d/isolate.conf $COMM
 STAGED=.restoring
 SCRATCH=/var/cache/muster-restore
 APT_LOCK_SECONDS=300
+# Servers that are installed for their programs, but whose packages also start an instance. An open
+# port would not tell them apart: rpcbind, systemd-resolved and monitoring agents have one too.
+SERVERS='apache2|apache-htcacheclean|caddy|haproxy|lighttpd|nginx|varnish|php[0-9.]*-fpm|uwsgi
+jetty[0-9]*|tomcat[0-9]*|postgresql|patroni|pgbouncer|pgpool2|mariadb|mysql|mongodb?|etcd|influxdb
+(redis|redict|valkey)-(server|sentinel)|memcached|beanstalkd|mosquitto|nats-server|rabbitmq-server
+epmd|rsync'
+# Exists until an installation has disabled its servers. It has the "new" packages and "old" units.
+INSTALLING=$ETC/installing
 # The SHA-256 of the unit files of 0.4.0, which had no package to compare with.
 UNEDITED="9d60d915b2dee9fc791986f662251f0406e2ec3c3e97f8de707da12650558f3c
 afe77f1e5bb7d8323a7ddfd590aab9cf1d9756cc9b4601ed26281683dd404301"
@@ -176,6 +184,8 @@ inspect_node() {
   say_file restored "$ETC/restored"
   say_file removed "$ETC/removed"
   say_file package "$ETC/packages"
+  enabled_servers | say_lines server
+  [ ! -e "$INSTALLING" ] || say installing
   say_file machines "$ETC/machines.json"
 }
 
@@ -227,10 +237,10 @@ is_installed() {
 
 step_missing() { for name; do is_installed "$name" >/dev/null 2>&1 || say missing "$name"; done; }
 
-enabled_services() {
-  systemctl list-unit-files --no-legend --type=service --state=enabled | cut -d ' ' -f 1
-}
-
+unit_files() { systemctl list-unit-files --no-legend "$@" | cut -d ' ' -f 1; }
+enabled_services() { unit_files --type=service --state=enabled; }
+enabled_servers() { enabled_services | sed 's/\.service$//' | grep -Ex "$SERVERS" || true; }
+is_server() { echo "$1" | grep -Eqx "$SERVERS"; }
 new_services() { enabled_services | grep -Fvxf "$STATE/services"; }
 
 # Runs apt-get, and retries while it is locked, as by cloud-init or apt's timers after a boot. apt's
@@ -246,22 +256,74 @@ apt_get() {
   done
 }
 
+# Without Pattern-Only, apt takes an unknown name with "." or "+" for a regular expression.
+apt_install() {
+  apt_get -y -o APT::Cmd::Pattern-Only=true -o DPkg::Options::=--force-confold --no-remove \
+    --no-install-recommends install "$@"
+}
+
+# Notes what apt is about to add, dependencies included. cloud-init may be adding other packages.
+note_new_packages() {
+  apt_install --simulate -- "$@" || return 1
+  # An upgrade has its old version in square brackets after the name.
+  added=$(sed -n 's/^Inst \([^ ]*\) (.*/new \1/p' "$STATE/output")
+  noted=$(cat "$INSTALLING" 2>/dev/null || unit_files --type=service,socket | sed 's/^/old /')
+  printf '%s\n' "$noted" "$added" | sort -u | write 644 "$INSTALLING"
+}
+
+new_units() {
+  [ -e "$INSTALLING" ] || return 0
+  sed -n 's/^new //p' "$INSTALLING" | xargs -r dpkg-query -L -- 2>/dev/null |
+    sed -En 's,^(/usr)?/lib/systemd/system/([^/]*\.(service|socket))$,\2,p' | sort -ru |
+    while read -r file; do grep -Fqx "old $file" "$INSTALLING" || echo "$file"; done
+}
+
+# disable_new_servers KEPT. Sockets come first, because they would start their services again.
+disable_new_servers() {
+  for file in $(new_units); do
+    name=${file%.*}
+    case " $1 " in *" $name "*) continue ;; esac
+    is_server "$name" || continue
+    # An alias, such as mysql for mariadb, goes with its unit.
+    state=$(systemctl is-enabled "$file" 2>/dev/null || true)
+    [ "$state" != alias ] || continue
+    quietly systemctl disable "$file" || fail "cannot disable $file"
+    # PostgreSQL runs as an instance of a template, which its main unit starts at boot.
+    quietly systemctl stop "$file" "$name@*.service" || fail "cannot stop $file"
+    systemctl reset-failed "$file" "$name@*.service" 2>/dev/null || true
+    [ "$state" != enabled ] || say disabled "$name"
+  done
+}
+
+# install KEPT [PACKAGE...] also finishes an interrupted one. KEPT has the servers that may run.
 step_install() {
+  kept=$1 code=0
+  shift
   enabled_services >"$STATE/services"
+  # A day after an interruption, somebody may have begun to use the servers.
+  [ ! -e "$INSTALLING" ] || find "$INSTALLING" -mtime +0 -delete
   # Ubuntu's needrestart would otherwise restart the node on all hosts at once.
   export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
-  # Either may fail for reasons that do not concern these packages.
+  # This and the update may fail for reasons that do not concern these packages.
   quietly dpkg --force-confold --configure -a || true
-  apt_get update || true
-  # Without Pattern-Only, apt takes an unknown name with "." or "+" for a regular expression.
-  apt_get -y -o APT::Cmd::Pattern-Only=true \
-    -o DPkg::Options::=--force-confold --no-remove --no-install-recommends install -- "$@" ||
-    fail "apt-get cannot install $*"
-  # Some distributions enable rsync's daemon, which standbys do not use.
-  if new_services | grep -Fqx rsync.service; then
-    quietly systemctl disable --now rsync.service || true
+  if [ $# -gt 0 ]; then
+    apt_get update || true
+    note_new_packages "$@" && apt_install -- "$@" || code=$?
   fi
+  disable_new_servers "$kept"
+  sync -f /etc || true
+  # A package that is only unpacked starts its server in the next attempt.
+  if [ "$code" = 0 ] || [ -z "$(dpkg --audit)" ]; then rm -f "$INSTALLING"; fi
+  [ "$code" = 0 ] || fail "apt-get cannot install $*"
   new_services | say_lines service
+}
+
+# enable SERVER...
+step_enable() {
+  for name; do
+    is_server "$name" || fail "$name is not a server that Muster disables: omit it from --enable"
+    quietly systemctl enable --now "$name.service" || fail "cannot enable $name.service"
+  done
 }
 
 # pasta, which gives a container its network, reserves 30 MB of pipe buffers per process. Once a
@@ -309,7 +371,7 @@ step_configure() {
   [ -z "$(recorded cluster)" ] || fail "its node has just entered a cluster: repeat the command"
   quietly timeout 60 "$BUILDS/$1/bin/muster" --version || fail "build $1 does not run here"
   rm -rf "$FOUNDING" "$UNDO" "$COMMAND" "$ETC/removed" "$ETC/machines.json" "$ETC/packages" \
-    "$ETC/restored" "$ETC/rebooting" "$(data_directory)/${STAGED:?}"
+    "$ETC/servers" "$ETC/restored" "$ETC/rebooting" "$(data_directory)/${STAGED:?}"
   add_user
   link_build "$1"
   write 644 "$UNITS/muster.service" <"$BUILDS/$1/systemd/muster.service"
@@ -467,11 +529,13 @@ step_record() {
   printf '%s\n' "$1" | write 644 "$ETC/machines.json"
   shift
   printf '%s\n' "$@" | write 644 "$ETC/packages"
-  # Backups include the list. If the directory was private, each other file becomes so instead.
+  enabled_servers | write 644 "$ETC/servers"
+  # Backups include both lists. If the directory was private, each other file becomes so instead.
   ! as_node test -r "$ETC/packages" 2>/dev/null || return 0
   for class in g o; do
     [ -z "$(find "$ETC/" -maxdepth 0 -perm "-$class=x")" ] || continue
-    find "$ETC/" -mindepth 1 -maxdepth 1 ! -type l ! -name packages -exec chmod "$class=" {} +
+    find "$ETC/" -mindepth 1 -maxdepth 1 ! -type l ! -name packages ! -name servers \
+      -exec chmod "$class=" {} +
     chmod "$class+x" "$ETC"
   done
 }

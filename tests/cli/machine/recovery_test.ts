@@ -152,6 +152,17 @@ test("a restore that is killed anywhere continues, and never ends empty", async 
   }
 });
 
+Deno.test("hosts inherit the servers that all voters have reported", () => {
+  const members = [
+    { mayVote: true, servers: ["nginx", "redis-server"] },
+    { mayVote: true, servers: ["redis-server"] },
+    { mayVote: true },
+    { mayVote: false, servers: [] },
+  ].map((each) => ({ name: "db", tags: {}, packages: [], ...each }));
+  const { servers } = planInheritance({ ...PLAN, members }, ["db"], new Map(), {});
+  assertEquals(servers, ["redis-server"]);
+});
+
 Deno.test("hosts inherit the tags and packages that are safe, with a warning for other tags", () => {
   const members: RestorePlan["members"] = [
     { name: "old", tags: { zone: "b", disk: "ssd" }, mayVote: true, packages: ["git", "sudo-"] },

@@ -182,29 +182,58 @@ test("root follows no link and waits for no pipe in the data directory", async (
   assertEquals([(await host.inspect()).node, (await host.step("token"))("token")], ["", []]);
 });
 
-test("installing names the services that packages have enabled", async (host) => {
-  host.write("/run/services", "ssh.service enabled\n");
-  host.write(
-    "/usr/local/sbin/apt-get",
-    '#!/bin/sh\ncase "$*" in *install*) echo nginx.service enabled >>/run/services ;; esac\n',
-  );
-  assertEquals((await host.step("install", ["nginx"]))("service"), ["nginx.service"]);
+/**
+ * Adds an apt whose packages each enable the unit of their name, in /run/units. Meanwhile somebody
+ * else installs haproxy. /run/after runs at the end of an installation.
+ */
+function addApt(host: FakeHost): void {
+  const programs = {
+    "apt-get": `words=$*; case $words in *update*) exit ;; esac
+      for name in \${words#* -- }; do case $words in
+        *--simulate*) echo "Inst $name (1.0)"; echo "Inst haproxy [1.0] (1.1)" ;;
+        *) echo enabled | tee /run/units/$name.service >/run/units/haproxy.service ;;
+      esac; done
+      case $words in *--simulate*) ;; *) . /run/after ;; esac`,
+    "dpkg-query": 'shift 2; printf "/usr/lib/systemd/system/%s.service\\n" "$@"',
+    systemctl: `cd /run/units; case "$*" in
+      *--state=enabled) grep -l enabled * ;;
+      list-unit-files*) ls ;;
+      is-enabled*) cat $2 ;;
+      disable*) echo disabled >$2 ;;
+      enable*) echo enabled >$3 ;;
+    esac`,
+  };
+  for (const [name, script] of Object.entries(programs)) {
+    host.write(`/usr/local/sbin/${name}`, `#!/bin/sh\n${script}`);
+  }
+  host.write("/run/units/nginx.service", "enabled");
+  host.write("/run/after", "");
+}
+
+test("installing disables only the servers that it has added, unless they are kept", async (host) => {
+  addApt(host);
+  const packages = ["postgresql", "rsync", "nginx", "redis-server", "fail2ban"];
+  const report = await host.step("install", ["redis-server", ...packages]);
+  assertEquals(report("disabled"), ["rsync", "postgresql"]);
+  assert(report("service").includes("fail2ban.service"));
+  await host.step("enable", ["rsync"]);
+  assertMatch(String((await host.step("enable", ["ssh"]))("error")), /not a server/);
+  await host.step("install", ["", "hello"]);
+  await host.step("record", ["{}"]);
+  assertEquals(host.read("/etc/muster/servers"), "haproxy\nnginx\nredis-server\nrsync");
 });
 
-test("installing disables rsync's daemon, unless it was enabled before", async (host) => {
-  host.write("/run/services", "ssh.service enabled\n");
-  host.write("/usr/local/sbin/apt-get", "#!/bin/sh\necho rsync.service enabled >>/run/services\n");
-  host.write(
-    "/usr/local/sbin/systemctl",
-    `#!/bin/sh
-    if [ "$1 $2" = "disable --now" ]; then sed -i "/$3/d" /run/services; fi
-    cat /run/services`,
-  );
-  assertEquals((await host.step("install", ["rsync"]))("service"), []);
-  assertEquals(host.read("/run/services"), "ssh.service enabled");
-  host.write("/run/services", "rsync.service enabled\n");
-  await host.step("install", ["hello"]);
-  assertMatch(host.read("/run/services"), /rsync/);
+test("a failed or killed installation leaves no server enabled in the end", async (host) => {
+  addApt(host);
+  host.write("/run/after", "exit 100");
+  const failed = await host.step("install", ["", "mariadb"]);
+  assertEquals([failed("disabled"), failed("ended")], [["mariadb"], []]);
+  host.write("/run/after", 'kill -9 "$STEP_PID"');
+  await host.step("install", ["", "postgresql"]);
+  assert((await host.inspect()).isInstalling);
+  await host.step("install", [""]);
+  const { servers, isInstalling } = await host.inspect();
+  assertEquals([servers, isInstalling], [["haproxy", "nginx"], false]);
 });
 
 test("a private /etc/muster lets the node read the packages, and nothing else", async (host) => {
@@ -251,11 +280,11 @@ test("installing waits for each of apt's locks", async (host) => {
   host.write(
     "/usr/local/sbin/apt-get",
     `#!/bin/sh
-    case "$*" in *update*) action=update ;; *) action=install ;; esac
+    case "$*" in *--simulate*) exit ;; *update*) action=update ;; *) action=install ;; esac
     if mkdir /run/$action; then echo "E: Could not get lock /var/lib/apt/lists/lock"; exit 100; fi
     echo $action >>/run/done`,
   );
-  assertEquals((await host.step("install", ["hello"]))("ended"), [""]);
+  assertEquals((await host.step("install", ["", "hello"]))("ended"), [""]);
   assertEquals(host.read("/run/done"), "update\ninstall");
 });
 

@@ -153,6 +153,7 @@ export class RunContents {
           tags: Object.fromEntries(own),
           mayVote: dependencies.keys.mayVote(id),
           packages,
+          ...described && described.servers && { servers: described.servers },
         };
       }),
     );

@@ -86,6 +86,8 @@ export type Job<Op extends keyof Jobs = keyof Jobs> = {
 export interface Description {
   /** The system packages of `muster machine --install`. */
   readonly packages: string[];
+  /** The packages' own servers that are enabled. Absent if unknown, as before 0.7.0. */
+  readonly servers?: string[];
   /** The version of this protocol: 2 with `earlier` and `isConcurrent`, which 0.5.0 ignores. */
   readonly revision?: number;
   /** Set if its restic is too old. */

@@ -20,6 +20,8 @@ import { VolumeJobs } from "./volume_jobs.ts";
 
 /** Where `muster machine` lists the packages of `--install`. */
 const PACKAGES_FILE = "/etc/muster/packages";
+/** Where it lists the packages' own servers that are enabled. */
+const SERVERS_FILE = "/etc/muster/servers";
 
 /** The jobs that run beside a task's. They cancel no others, and no others cancel them. */
 const INDEPENDENT_JOBS: readonly Job["op"][] = ["unlock", "save-archive", "replay"];
@@ -119,9 +121,11 @@ export class MemberJobs {
   async #describe(restic: Restic): Promise<Description> {
     const versionProblem = await restic.versionProblem();
     const listed = await readSmallFile(this.#host.files, PACKAGES_FILE).catch(() => "");
+    const servers = await readSmallFile(this.#host.files, SERVERS_FILE).catch(() => undefined);
     return {
       revision: 2,
       packages: listed.match(/\S+/g) ?? [],
+      ...servers !== undefined && { servers: servers.match(/\S+/g) ?? [] },
       ...versionProblem && { versionProblem },
     };
   }

@@ -236,6 +236,8 @@ export interface BackedUpMember {
   readonly mayVote: boolean;
   /** The system packages of `muster machine --install`. */
   readonly packages: readonly string[];
+  /** The packages' own servers that are enabled. Absent if unknown, as before 0.7.0. */
+  readonly servers?: readonly string[];
 }
 
 /** What `muster restore --from --json` prints, also with `--dry-run`. */
