@@ -23,6 +23,7 @@ import { enterLab, Lab } from "./machines/lab.ts";
 import { proveRelease } from "./machines/last_release.ts";
 import { proveLateDatabase } from "./machines/late_database.ts";
 import { proveLifeCycle } from "./machines/life_cycle.ts";
+import { proveLostHost } from "./machines/lost_host.ts";
 import { proveOldRelease } from "./machines/old_release.ts";
 import { proveOtherSystems } from "./machines/other_systems.ts";
 import { provePowerLoss } from "./machines/power_loss.ts";
@@ -40,6 +41,7 @@ const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
   "environments": proveEnvironments,
   "last-release": (lab) => proveRelease(lab, "released"),
   "earlier-release": (lab) => proveRelease(lab, "0.5.0"),
+  "lost-host": proveLostHost,
   "recovery": proveRecovery,
   "upgrade-and-recover": proveUpgradeAndRecover,
   "broken-build": proveBrokenBuild,

@@ -62,7 +62,7 @@ async function setUpServers(): Promise<void> {
   await laptop.skipNpx();
   await machine(`init ada grace alan --install ${MEDIAWIKI_PACKAGES} ${await packageFor(laptop)}`);
   for (const server of servers) {
-    await server.run("systemctl disable --now apache2 redis-server; rsync --version");
+    await server.run("rsync --version");
     const daemon = await server.attempt("systemctl is-enabled rsync || systemctl is-active rsync");
     assertEquals(daemon.stdout, "disabled\ninactive");
   }

@@ -22,6 +22,7 @@ import {
 import { type MembersView, type MemberView, readMembersView } from "../../base/wire/mod.ts";
 import { withToken } from "../access/with_token.ts";
 import { voterAddresses } from "../access/voter_addresses.ts";
+import { type Flag, type ParsedArguments, parseFlags } from "../arguments/flags.ts";
 import { checkHealth, type HealthCheck } from "../access/node_health.ts";
 import { removeMember } from "../access/remove_member.ts";
 import {
@@ -188,8 +189,8 @@ export class Cluster {
   }
 
   /** Removes a member permanently. The reply says what became of the tokens on its host. */
-  remove(node: string): Promise<JsonObject> {
-    return this.#patiently(() => removeMember(this.#target(), node));
+  remove(node: string, force = false): Promise<JsonObject> {
+    return this.#patiently(() => removeMember(this.#target(), node, force));
   }
 
   /** The volumes of all applications, with the copies that members report. */
@@ -246,6 +247,16 @@ export class Cluster {
   /** The pins of the CAs that the cluster trusts now. */
   trustedPins(): Promise<string[]> {
     return this.#patiently(() => trustedPins(this.#target()));
+  }
+
+  /** The arguments and context with which another command, which has these flags, runs here. */
+  invocation(
+    flags: readonly Flag[],
+    words: readonly string[] = [],
+  ): [ParsedArguments, CommandContext] {
+    const alive = this.members.filter(({ state }) => state === "alive");
+    const addresses = alive.map(({ address }) => address).join();
+    return [parseFlags([...words, "--clusterip", addresses], flags), this.#context];
   }
 
   /**

@@ -143,9 +143,14 @@ const REMOVE: Omit<Command, "run"> = {
   name: "machine remove",
   summary: "drain a member, remove it, and disable its unit",
   usage: ["machine remove NODE [FLAGS]"],
-  flags: [{ name: "force", summary: "do not drain it first" }, CONTEXT_FLAG],
-  details: "NODE is a member's name, id or address, or its [USER@]HOST. A member that holds a " +
-    "volume without a standby is refused. The host keeps its data directory.",
+  flags: [{ name: "force", summary: "do not drain it first" }, {
+    name: "yes",
+    summary: "if it is down, recover or give up its volumes without asking",
+  }, CONTEXT_FLAG],
+  details: "NODE is a member's name, id or address, or its [USER@]HOST. A running member that " +
+    "holds a volume without a standby is refused. For one that is down, it shows which standby, " +
+    "backup or copy replaces each volume and what is lost, asks, and recovers them. The host " +
+    "keeps its data directory.",
   examples: [["muster machine remove alan", ""]],
   arguments: [1, 1],
 };

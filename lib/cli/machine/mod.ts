@@ -18,6 +18,8 @@
  * | `reboot`                                      | `reboot.ts`, `reboot_plan.ts`       |
  * | the order of restarts, and when one is safe   | `restarts.ts`                       |
  * | what these mean for standbys                  | `standbys.ts`                       |
+ * | what replaces a dead member's volumes         | `lost_volumes.ts`                   |
+ * | asking about that, and doing it               | `volume_rescue.ts`                  |
  * | everything that runs on a host                | `steps.sh`                          |
  * | running a step, and progress                  | `session.ts`, `step_protocol.ts`    |
  * | what is known of a host                       | `host.ts`                           |

@@ -13,8 +13,10 @@ import { type Host, hostPart } from "./host.ts";
 import { type Inventory, saveInventory, takeInventory } from "./inventory.ts";
 import { MACHINE_DRAINED_MS } from "./limits.ts";
 import { currentLogin, openLogin } from "./logins.ts";
+import { isLostWith } from "./lost_volumes.ts";
 import { isHost, type Session } from "./session.ts";
 import { failoverProblem, standbyWarnings } from "./standbys.ts";
+import { VolumeRescue } from "./volume_rescue.ts";
 
 /** The machine to remove. */
 interface Target {
@@ -26,35 +28,24 @@ interface Target {
   readonly host: Host | undefined;
 }
 
-/** `machine remove`: drains and removes a member, and disables its unit. */
+/** `machine remove`: drains a member or recovers its volumes, removes it, and disables its unit. */
 export async function remove(session: Session): Promise<void> {
   const cluster = await openLogin(session, await currentLogin(session));
   const inventory = await takeInventory(cluster, []);
   const target = await findTarget(cluster, session.args.positionals[0] ?? "");
   const { node, name, member, host } = target;
   const others = inventory.hosts.filter((each) => each.node !== node);
-  let keptTokens: string[] = [];
-  if (member !== undefined && !member.removed) {
-    const willDrain = isLive(member.state) && !session.args.isOn("force");
-    let volumes = await cluster.volumes();
-    refuse([
-      ...memberProblems(cluster, member, host === undefined ? inventory : undefined),
-      ...volumeProblems(member, volumes, { willDrain }),
-    ]);
-    for (const warning of copyWarnings(member, volumes)) session.warn(warning);
-    await grantMissingTokens(cluster, { ...inventory, hosts: others });
-    if (willDrain) {
-      await drain(cluster, member);
-      // The drain should have handed volumes to their standbys, but a failover can bring them back.
-      volumes = await cluster.volumes();
-      const problems = volumeProblems(member, volumes);
-      if (problems.length > 0) throw failure(`${name} is drained, but still a member`, problems);
-    }
-    for (const warning of standbyWarnings(member, volumes.volumes)) session.warn(warning);
-    const removal = await cluster.remove(node);
-    for (const line of hostTokenLines(removal)) session.print("err", line);
-    keptTokens = readTokens(removal["keptTokens"]).map(({ id }) => id);
-  }
+  const isMember = member !== undefined && !member.removed;
+  if (isMember) await checkRemoval(cluster, member, host === undefined ? inventory : undefined);
+  const rescue = isMember && isLive(member.state) ? undefined : await VolumeRescue.offer(
+    cluster,
+    { id: node, name, ...!isMember && { removed: true } },
+    host,
+  );
+  if ((member ?? host ?? rescue) === undefined) throw failure("Nothing was changed");
+  if (isMember) await grantMissingTokens(cluster, { ...inventory, hosts: others });
+  await rescue?.beforeRemoval();
+  const keptTokens = isMember ? await endMembership(cluster, member, rescue !== undefined) : [];
   await cluster.refresh();
   await revokeAdminToken(cluster, node);
   await warnOfAdminToken(cluster, host, keptTokens);
@@ -62,14 +53,65 @@ export async function remove(session: Session): Promise<void> {
     await session.step(host, "disable");
     session.say(`the unit is disabled; any data stays in ${host.data}`, host);
   } else session.warn(`if ${name} returns with its old data, disable its muster.service`);
+  const unfinished = await rescue?.afterRemoval() ?? [];
   forgetDestinations(cluster, target);
   await saveInventory(cluster, others, inventory.packages);
   session.say(`${name} is removed`);
   session.say("Remove its address from your DNS records, load balancers and firewall rules");
-  if (member?.role === "observer") return;
-  session.say(
-    "It held the CA key: run muster ca --rotate, with --stolen if it may be compromised",
-  );
+  if (member?.role !== "observer") {
+    session.say(
+      "It held the CA key: run muster ca --rotate, with --stolen if it may be compromised",
+    );
+  }
+  if (unfinished.length > 0) throw failure("The recovery is incomplete:", unfinished);
+}
+
+/** Throws if a member must stay. `VolumeRescue` decides about the volumes that are lost with it. */
+async function checkRemoval(
+  cluster: Cluster,
+  member: MemberView,
+  unreached: Inventory | undefined,
+): Promise<void> {
+  const list = await cluster.volumes();
+  const volumes = list.volumes.filter((each) => isLive(member.state) || !isLostWith(member, each));
+  refuse([
+    ...memberProblems(cluster, member, unreached),
+    ...volumeProblems(member, { volumes }, { willDrain: willDrain(cluster.session, member) }),
+  ]);
+  for (const warning of copyWarnings(member, list)) cluster.session.warn(warning);
+}
+
+/**
+ * Drains and removes a member, and returns the IDs of its host's tokens that stay valid.
+ *
+ * @param acceptsLoss whether the operator has given up the volumes that only this member has.
+ */
+async function endMembership(
+  cluster: Cluster,
+  member: MemberView,
+  acceptsLoss: boolean,
+): Promise<string[]> {
+  const { session } = cluster;
+  const isDrained = willDrain(session, member);
+  if (isDrained) await drain(cluster, member);
+  // The drain should have handed volumes to their standbys, but a failover can bring them back.
+  const { volumes } = await cluster.volumes();
+  const givenUp = volumes.filter((each) => acceptsLoss && isLostWith(member, each));
+  const needed = volumes.filter((each) => !givenUp.includes(each));
+  const problems = volumeProblems(member, { volumes: needed });
+  if (problems.length > 0) {
+    throw failure(`${member.name} is ${isDrained ? "drained, but " : ""}still a member`, problems);
+  }
+  for (const warning of standbyWarnings(member, volumes)) session.warn(warning);
+  // The master protects the last of a volume's `copies` too.
+  const force = givenUp.some(({ replication }) => replication !== undefined);
+  const removal = await cluster.remove(member.id, force);
+  for (const line of hostTokenLines(removal)) session.print("err", line);
+  return readTokens(removal["keptTokens"]).map(({ id }) => id);
+}
+
+function willDrain({ args }: Session, { state }: MemberView): boolean {
+  return isLive(state) && !args.isOn("force");
 }
 
 /** Drops a removed machine's SSH destinations, unless another member now has its address. */
@@ -105,8 +147,9 @@ export function volumeProblems(
     if (willDrain && volume.standby?.member) return [];
     const obstacle = lossObstacle(volume.replication?.copies ?? [], id);
     if (obstacle !== undefined) {
-      return `${name} has a copy of ${title}, and ${obstacle}: see muster volume list, or give ` +
-        `that copy up with muster remove ${name} --force`;
+      const problem = `${name} has a copy of ${title}, and ${obstacle}: see muster volume list, ` +
+        `or give that copy up with muster remove ${name} --force`;
+      return volume.problem ? [problem, `${title}: ${volume.problem}`] : problem;
     }
     const state = volume.copies.find(({ member }) => member.id === id)?.state;
     const isOnlyCopy = volume.kind === "single" || volume.replication?.copies.length === 1;
@@ -157,10 +200,18 @@ async function findTarget(cluster: Cluster, text: string): Promise<Target> {
   const isWiped = isHost(found) && found.cluster === "" && found.command !== "" &&
     named !== undefined && named.state !== "alive" && named.address in destinations;
   const host = isWiped || (isOurs && found.node === (named?.id ?? found.node)) ? found : undefined;
-  const node = named?.id ?? host?.node;
+  const node = named?.id ?? host?.node ?? await forgottenHolder(cluster, text);
   if (node === undefined) throw failure(`"${text}" is neither a member nor a member's host`);
   const member = view.members.find(({ id }) => id === node);
   return { node, name: member?.name ?? text, member, host };
+}
+
+/** The cluster forgets a member that has been dead for a day, but its volumes still name it. */
+async function forgottenHolder(cluster: Cluster, text: string): Promise<string | undefined> {
+  const { volumes } = await cluster.volumes();
+  return volumes.flatMap(({ copies }) => copies)
+    .find(({ member, state }) => state === "away" && [member.id, member.name].includes(text))
+    ?.member.id;
 }
 
 /** `unreached` is given if the member's host did not answer. */

@@ -59,6 +59,11 @@ export class Session implements AsyncDisposable {
     });
   }
 
+  /** Resolves once all lines so far are written, so that other code can print. */
+  flush(): Promise<void> {
+    return this.#printed;
+  }
+
   /** Prints a line of progress. */
   say(text: string, host?: Pick<Host, "destination">): void {
     const line = host === undefined ? text : `${host.destination}: ${text}`;

@@ -96,7 +96,9 @@ export async function installSoftware(
   if (needsBuild) await uploadBuild(session, software);
 }
 
-/** Installs system packages, and disables the servers that they add, except the `inherited` ones. */
+/**
+ * Installs system packages, and disables the servers that they add, except the `inherited` ones.
+ */
 export async function installPackages(
   session: Session,
   host: Host,

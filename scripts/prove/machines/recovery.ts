@@ -8,6 +8,7 @@ import { sh } from "./shell.ts";
 import { writeWiki } from "./wiki.ts";
 
 const SFTP = "sftp:guest@nas:backups --sftp-key ~/.ssh/id_ed25519";
+const WITH_REDIS = "--install redis-server --enable redis-server";
 const MOUNT = "/mnt/nas/backups";
 
 /** Two commands bring back a destroyed cluster, from SFTP and then from a mount. */
@@ -17,7 +18,7 @@ export async function proveRecovery(lab: Lab): Promise<void> {
   const muster = `RESTIC_PASSWORD=${crypto.randomUUID()} muster`;
   let [ada, laptop] = await Promise.all([newServer("ada"), newLaptop()]);
   assertMatch(
-    await laptop.run(`muster machine init ada ${await packageFor(laptop)}`),
+    await laptop.run(`muster machine init ada ${WITH_REDIS} ${await packageFor(laptop)}`),
     /installing restic/,
   );
   await writeWiki(laptop.machine);
@@ -56,6 +57,7 @@ export async function proveRecovery(lab: Lab): Promise<void> {
     [ada, laptop] = await Promise.all([newServer("ada"), newLaptop()]);
     await laptop.run(`${muster} machine init ada --from ${repository} ${await packageFor(laptop)}`);
     await laptop.run("muster resume");
+    await ada.run("systemctl is-enabled redis-server");
   }
 
   function newServer(name: string): Promise<Machine> {

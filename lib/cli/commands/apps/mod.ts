@@ -37,6 +37,7 @@ export { AppSession } from "./app_session.ts";
 export * from "./commands.ts";
 export { copiesText } from "./app_text.ts";
 export { awaitCopies } from "./copies.ts";
+export { sayLatest } from "./database_notes.ts";
 export type { ReleaseSource } from "./deploy.ts";
 export { drainCommand, drainMember, type DrainOptions } from "./drain.ts";
 export { execCommand } from "./exec_command.ts";
