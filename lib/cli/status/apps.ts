@@ -6,20 +6,21 @@ import { formatBytes } from "../terminal/mod.ts";
 import { type Listing, NOTHING, OK, type Row, type State, stateWith } from "./listing.ts";
 
 /** The applications, other than the servers of `muster postgres`. */
-export function appListing({ apps }: Reports, found: ProblemList): Listing {
+export function appListing(reports: Reports, found: ProblemList): Listing {
+  const { apps } = reports;
   const rows = (apps.value?.apps ?? []).filter((app) => !databaseIn(app)).map((app): Row => ({
     name: app.name,
     state: stateOf(app, found),
     cells: [runningText(app), String(app.live ?? NOTHING)],
-    notes: [...riskNotes(app), ...standbyNotes(app)],
+    notes: [...riskNotes(app, reports), ...standbyNotes(app)],
   }));
   const headings = ["RUNNING", "RELEASE"];
   return { noun: "application", headings, rows, command: "muster releases" };
 }
 
 /** The servers of `muster postgres`. */
-export function databaseListing({ apps }: Reports, found: ProblemList): Listing {
-  const databases = (apps.value?.apps ?? []).flatMap((app) => databaseIn(app) ?? []);
+export function databaseListing(reports: Reports, found: ProblemList): Listing {
+  const databases = (reports.apps.value?.apps ?? []).flatMap((app) => databaseIn(app) ?? []);
   const rows = databases.map(({ view, replication: { copies, wanted } }): Row => {
     const lags = copies.flatMap(({ lagBytes }) => lagBytes ?? []);
     return {
@@ -30,7 +31,7 @@ export function databaseListing({ apps }: Reports, found: ProblemList): Listing 
         `${copies.filter(({ isReady }) => isReady).length} of ${wanted}`,
         lags.length > 0 ? formatBytes(Math.max(...lags)) : NOTHING,
       ],
-      notes: riskNotes(view),
+      notes: riskNotes(view, reports),
     };
   });
   const headings = ["PRIMARY", "COPIES", "LAG"];
@@ -38,8 +39,12 @@ export function databaseListing({ apps }: Reports, found: ProblemList): Listing 
 }
 
 /** The hosts whose failure would stop all or part of an application until they return. */
-export function essentialHosts({ risks = [] }: AppView): string[] {
-  return risks.filter(({ effect }) => effect === "stops").map(({ member }) => member.name);
+export function essentialHosts({ risks = [] }: AppView, { view }: Reports): string[] {
+  // During a failover, the risks still name the host that has failed.
+  const down = view.members.filter(({ state }) => state === "dead" || state === "left")
+    .map(({ id }) => id);
+  return risks.filter(({ effect, member }) => effect === "stops" && !down.includes(member.id))
+    .map(({ member }) => member.name).sort();
 }
 
 function stateOf(app: AppView, { problems, missing }: ProblemList): State {
@@ -70,9 +75,9 @@ function runningText({ placement = [] }: AppView): string {
   return wanted === 0 ? NOTHING : `${wanted - missing} of ${wanted}`;
 }
 
-function riskNotes(app: AppView): string[] {
+function riskNotes(app: AppView, reports: Reports): string[] {
   if (app.live !== null && app.risks === undefined) return ["host loss not checked"];
-  const hosts = essentialHosts(app);
+  const hosts = essentialHosts(app, reports);
   if (hosts.length === 0) return [];
   return [`stops if ${hosts.length > 1 ? "one of " : ""}${namesText(hosts)} fails`];
 }

@@ -24,7 +24,8 @@ export function needsAttention({ cause, severity }: Problem): boolean {
  */
 export function attentionLines(reports: Reports, found: ProblemList, paint: Paint): string[] {
   const problems = found.problems
-    .filter((each) => each.code !== "NODE_NOTE" && (each.cause || needsAttention(each)));
+    .filter((each) => each.code !== "NODE_NOTE" && (each.cause || needsAttention(each)))
+    .map(forTerminal);
   const events = found.events.toSorted((a, b) => b.at - a.at).slice(0, SHOWN_PROBLEMS)
     .map(({ message, at }) => `${message} (${formatAge(found.time - at)} ago)`);
   return [
@@ -65,6 +66,12 @@ export function adviceLines(
   const more = pieces.length - shown.length;
   if (more > 0) shown.push([`and ${more} more: muster status --verbose`]);
   return section("Advice:", shown.flat()).flatMap((line) => fitted(line, paint));
+}
+
+/** On a terminal, `muster status` shows why a certificate was not renewed only with `--verbose`. */
+function forTerminal(problem: Problem): Problem {
+  if (problem.code !== "MEMBER_CERTIFICATE_EXPIRING") return problem;
+  return { ...problem, next: `${problem.next} --verbose` };
 }
 
 function section(title: string, entries: readonly string[]): string[] {

@@ -47,7 +47,7 @@ function uncheckedText(
   { missing }: ProblemList,
 ): string | undefined {
   if (missing.includes("master")) {
-    return "No problems so far, but the master is new: ask again in a few seconds";
+    return "No problems so far, but the master or this member is new: ask again shortly";
   }
   if (status["security"] && channels.value === undefined) {
     return "No problems found, but alerts could not be checked";
@@ -58,12 +58,13 @@ function uncheckedText(
 
 /** What is no fault, but would surprise somebody who was told that everything is all right. */
 function caveatText(
-  { apps }: Reports,
+  reports: Reports,
   { problems }: ProblemList,
   rows: readonly Row[],
 ): string | undefined {
   const unusual = rows.filter(isAbnormal).map(({ name, state }) => `${name} is ${state.text}`);
-  const fragile = (apps.value?.apps ?? []).filter((app) => essentialHosts(app).length > 0)
+  const fragile = (reports.apps.value?.apps ?? [])
+    .filter((app) => essentialHosts(app, reports).length > 0)
     .map(({ name }) => name);
   // Notes have no severity. One may say that a secret is missing, or that a restore is incomplete.
   const hasNotes = problems.some(({ code }) => code === "APP_NOTE" || code === "BACKUP_NOTE");

@@ -116,8 +116,8 @@ export class Alerts implements Part {
   }
 
   /**
-   * Builds the `ChannelsReport`: each channel's status, and when each open problem began. A member
-   * that does not replicate the state asks the master for it.
+   * Builds the `ChannelsReport`: each channel's status, the silences, and when each open problem
+   * began. A member that does not replicate the state asks the master for it.
    */
   async #report(signal: AbortSignal): Promise<Json> {
     const { consensus, state, secrets, table } = this.#dependencies;
@@ -130,7 +130,7 @@ export class Alerts implements Part {
         true,
       );
     }
-    const { recipients, ledger } = table.copy.record;
+    const { recipients, ledger, silences } = table.copy.record;
     const channels = secrets.own(ALERTS_OWNER).map(({ name, isExposed = false }) => {
       const { failingSince, error } = recipients.find((each) => each.name === name) ?? {};
       const { kind } = JSON.parse(secrets.ownValue(ALERTS_OWNER, name) ?? "{}");
@@ -143,7 +143,11 @@ export class Alerts implements Part {
       };
     });
     const open = ledger?.tracked.filter(({ goneSince }) => goneSince === null) ?? [];
-    return { channels, since: Object.fromEntries(open.map(({ id, since }) => [id, since])) };
+    return {
+      channels,
+      since: Object.fromEntries(open.map(({ id, since }) => [id, since])),
+      silences: silences.map(({ subject, until }) => ({ subject, until })),
+    };
   }
 
   #load(): Promise<Sender> {

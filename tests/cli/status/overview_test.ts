@@ -77,7 +77,7 @@ function overview(scenario: Scenario): string[] {
     silent: new Map(),
     apps: { value: { apps } },
     backups: { value: backups },
-    channels: { value: { channels: [{ name: "team" }] } },
+    channels: { value: { channels: [{ name: "team" }], silences: [] } },
     ...scenario.reports,
   } as unknown as Reports;
   return overviewLines(reports, Object.assign((_: unknown, text: string) => text, { columns }));
@@ -111,6 +111,31 @@ Deno.test("everything is all right only if all was checked, and nothing is unusu
     { apps: [stopped], shows: /^No problems, but shop is stopped/ },
   ];
   for (const { shows, ...scenario } of cases) assertMatch(overview(scenario).join("\n"), shows);
+});
+
+Deno.test("the overview shows silences until they end", () => {
+  const shown = (silences?: object[]) =>
+    overview({ reports: { channels: { value: { channels: [{ name: "team" }], silences } } } })
+      .join("\n");
+  const until = NOW + 600_000;
+  assertMatch(shown([{ subject: null, until }]), /^Alerts +silenced +for another 10m/m);
+  assertMatch(shown([{ subject: "ada", until }]), /^Alerts +on +to team; silenced for ada$/m);
+  assertMatch(shown([{ subject: null, until: NOW }]), /^Alerts +on +to team$/m);
+  assertMatch(shown(undefined), /silences not checked$/m);
+});
+
+Deno.test("the overview does not warn that a host may fail when it is down already", () => {
+  const risks = ["eve", "ada", "bob"].map((name) => (
+    { member: { id: name, name }, effect: "stops" }
+  ));
+  const text = overview({ dead: "ada", apps: [app("shop", { risks })] }).join("\n");
+  assertStringIncludes(text, "stops if one of bob, eve fails");
+});
+
+Deno.test("an expiring certificate leads to the counters, not to another overview", () => {
+  const samples = new Map([["muster_certificate_expiry_timestamp_seconds", [{ value: 1 }]]]);
+  const text = overview({ reports: { members: [{ id: "ada", name: "ada", samples }] } }).join("\n");
+  assertStringIncludes(text, "Next: muster status --clusterip ada --verbose");
 });
 
 Deno.test("a large cluster's overview fits a screen, and starts with the rows that are bad", () => {

@@ -158,6 +158,7 @@ async function manageChannels(folder: string): Promise<void> {
   assertEquals(await site.ok("alerts test team"), "team: accepted");
   assertEquals(hook.requests("other").length, 1);
   assertMatch(await site.ok("alerts"), /ada is silenced/);
+  assertMatch(await site.ok("call muster.alerts-report"), /"subject":\s*"ada"/);
   assertEquals(await site.ok("alerts silence 0 ada"), "Nothing is silenced");
   await site.ok("alerts remove team");
   await assertRefused(site, "alerts test team", /no channel team/);
