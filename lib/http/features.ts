@@ -23,7 +23,6 @@ export async function featuresInUse(access: SurveyAccess): Promise<string[]> {
   const { members } = readMembersView(await access.ask({ type: "members" }));
   const hasDeploys = members.some(({ tags }) => DEPLOYS_TAG in tags);
   const found = await Promise.allSettled([
-    hasDeploys ? ["apps"] : [],
     hasDeploys ? fromApps(access) : [],
     members.some(({ services }) => services.length > 0) ? ["services"] : [],
     fromMetrics(access, members.filter(({ state }) => state === "alive")),
@@ -38,7 +37,8 @@ export async function featuresInUse(access: SurveyAccess): Promise<string[]> {
 async function fromApps(access: SurveyAccess): Promise<string[]> {
   const { apps } = await call<AppList>(access, APPS_SERVICE, { op: "list" });
   const messages = apps.flatMap(({ releases }) => releases.map(({ message }) => message));
-  return messages.some(isPostgresRelease) ? ["databases"] : [];
+  if (messages.some(isPostgresRelease)) return ["apps", "databases"];
+  return apps.length > 0 ? ["apps"] : [];
 }
 
 async function fromMetrics(access: SurveyAccess, alive: readonly MemberView[]): Promise<string[]> {

@@ -114,9 +114,9 @@ async function capture(
     await page.keyboard.press("Enter");
   }
   for (const route of routes) {
-    await page.goto(`${url}#${route}`);
+    await page.goto(`${url}?range=15m#${route}`);
     await page.waitForTimeout(1_000);
-    await page.locator(".frame main > .view:not(:has(.loading))").waitFor();
+    await page.locator(".frame main:not(:has(.loading, #health.neutral)) > .view").waitFor();
     for (const [name, colorScheme, width] of VARIANTS) {
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize({ width, height: 770 });

@@ -1,7 +1,7 @@
 // The sentence about the cluster's health, and what the loss of a host would do to applications.
 import { useQuery } from "./api.js";
 import { h } from "./libraries.js";
-import { members } from "./store.js";
+import { acceptsDeploys } from "./store.js";
 
 /** @import { Query } from "./api.js" */
 /** @import { AppList, AppView } from "../../hosting/apps/protocol/mod.ts" */
@@ -14,7 +14,7 @@ const APPS_MS = 5_000;
 
 /** @param {{ health: ClusterHealth }} props It is only about the members and their quorum. */
 export function Banner({ health }) {
-  const asks = health.level !== "bad" && members().some(({ tags }) => "muster.deploys" in tags);
+  const asks = health.level !== "bad" && acceptsDeploys();
   const pace = { pauseMs: () => APPS_MS, version: `${health.alive} ${health.mayFail}` };
   /** @type {Query<AppList>} */
   const query = useQuery(asks && "apps", undefined, undefined, pace);

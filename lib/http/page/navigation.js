@@ -2,7 +2,7 @@
 import { IS_LOCAL, useQuery } from "./api.js";
 import { icon } from "./components.js";
 import { h, useLayoutEffect, useState } from "./libraries.js";
-import { store } from "./store.js";
+import { acceptsDeploys, store } from "./store.js";
 
 /** @import { Query } from "./api.js" */
 
@@ -25,13 +25,8 @@ export const SECTIONS = [
   ["security", "Security", "M9 2l6 2v5q0 5-6 7-6-2-6-7V4z"],
 ];
 const ALWAYS_SHOWN = ["now", "members", "events", "security"];
-/**
- * The sections of a feature, unless it has one of its own name. Applications need backups and
- * alerts, so those are shown before they are set up.
- *
- * @type {Record<string, string[]>}
- */
-const SECTIONS_OF = { apps: ["apps", "backups", "alerts"], keys: ["state"] };
+/** Applications need backups and alerts, so those are shown before they are set up. */
+const SHOWN_WITH_DEPLOYS = ["apps", "backups", "alerts"];
 const MORE_ICON = "M4 7l5 5 5-5";
 const LESS_ICON = "M4 11l5-5 5 5";
 /** Each look asks every member. */
@@ -44,9 +39,8 @@ export function Navigation({ current }) {
   const { data } = useQuery(!!session && "features", undefined, undefined, FEATURES_PACE);
   // The set only grows, so that links do not move when a lock is released or a member is silent.
   const [used] = useState(() => new Set(ALWAYS_SHOWN));
-  for (const route of data?.used.flatMap((each) => SECTIONS_OF[each] ?? each) ?? []) {
-    used.add(route);
-  }
+  for (const route of acceptsDeploys() ? SHOWN_WITH_DEPLOYS : []) used.add(route);
+  for (const feature of data?.used ?? []) used.add(feature === "keys" ? "state" : feature);
   const [isOpen, setOpen] = useState(false);
   useLayoutEffect(revealSection, [current, used.size]);
 

@@ -33,7 +33,7 @@ import { Transactions } from "./views/transactions.js";
 
 const THEME_ICON = "M15 11A6.5 6.5 0 117 3a6.5 6.5 0 008 8";
 const VERDICTS = {
-  good: "Cluster healthy",
+  good: "Members healthy",
   doubtful: "Cluster degraded",
   bad: "Cluster unavailable",
 };

@@ -67,3 +67,8 @@ export function members() {
     numbers: member.state === "dead" ? null : numbers.get(member.id),
   }));
 }
+
+/** Whether any member accepts deploys. */
+export function acceptsDeploys() {
+  return members().some(({ tags }) => "muster.deploys" in tags);
+}

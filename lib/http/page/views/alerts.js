@@ -53,8 +53,10 @@ function currentList({ problems, missing }, alerts) {
     ),
   ];
   if (items.length > 0) return items;
-  return missing.length > 0
-    ? box("notice doubtful", `Some reports are missing: ${missing.join(", ")}`)
+  // A console that has just been opened has no earlier counters, but the master has its own.
+  const unknown = missing.filter((source) => source !== "counters");
+  return unknown.length > 0
+    ? box("notice doubtful", `Some reports are missing: ${unknown.join(", ")}`)
     : box("empty", "Nothing is firing");
 }
 

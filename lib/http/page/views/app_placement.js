@@ -28,7 +28,7 @@ export function placementCard(app, { program, summary, missing, on, members = []
 /** @param {readonly AppView[]} apps With one member, everything depends on it: there is no card. */
 export function risksCard(apps) {
   const rows = apps.flatMap(({ name, risks = [] }) => risks.map((risk) => ({ name, ...risk })))
-    .sort((a, b) => a.member.name.localeCompare(b.member.name) || b.effect.localeCompare(a.effect));
+    .sort((a, b) => b.effect.localeCompare(a.effect) || a.member.name.localeCompare(b.member.name));
   return rows.length > 0 && members().length > 1 && card(
     "If a member fails",
     cli("status"),

@@ -94,12 +94,15 @@ function volumeCard({ app, name, kind, path, copies, ...volume }, backup) {
 /** @param {readonly CopyView[]} copies Those of a volume that its program replicates. */
 export function copiesTable(copies) {
   return table(copies, [
-    ["Copy", ({ number }) => number, "number"],
+    ["Copy", ({ number }) => number, "number wide"],
     ["Member", ({ member }) => memberLink(member)],
     ["Role", ({ role }) => badge(role)],
     ["Ready", ({ isReady }) => isReady ? "Yes" : "No"],
-    ["Can take over", ({ canTakeOver }) => canTakeOver ? "Yes" : "No"],
-    ["Lag", ({ lagBytes }) => bytes(lagBytes ?? null), "number"],
+    [
+      "Can take over",
+      ({ role, canTakeOver }) => role === "primary" ? null : canTakeOver ? "Yes" : "No",
+    ],
+    ["Lag", ({ lagBytes }) => bytes(lagBytes ?? null), "number wide"],
     ["Note", ({ note }) => note, "fill wide"],
   ], "No copy is left");
 }

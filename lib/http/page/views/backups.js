@@ -84,7 +84,7 @@ function statusCard({ completeAt, last, progress }, { repository, everyMs, keep 
       "Schedule": `Every ${duration(everyMs)}`,
       "Kept": `${keep.hourly} hourly, ${keep.daily} daily, ${keep.weekly} weekly`,
       "Repository": repository && h("code", null, repository),
-    }),
+    }, "facts flowing"),
     elsewhere?.map(({ part, reason }) => box("pager", `Left out ${part}: ${reason}`)),
   );
 }
