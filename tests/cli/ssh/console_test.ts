@@ -121,6 +121,7 @@ Deno.test(
           await section.click();
           await page.locator("main .card").first().waitFor();
         }
+        await page.goto(`${base}#security`);
         await shows("muster login by root");
         await page.goto(`${base}#apps/app/logs`);
         await shows("before");

@@ -4,6 +4,7 @@ import { badge, box, card, hint, loaded, table, view, when } from "../components
 import { cli, number, timestamp } from "../format.js";
 import { h } from "../libraries.js";
 import { problemList, useProblems } from "../problems.js";
+import { store } from "../store.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { AlertsView, ChannelView } from "../../../monitoring/alerts/protocol/mod.ts" */
@@ -14,8 +15,12 @@ export function Alerts() {
   const isSecured = useIsSecured();
   /** @type {Query<AlertsView>} */
   const query = useQuery(isSecured === true && "call/muster.alerts", { op: "list" });
-  const alerts = query.error ? undefined : query.data;
+  const hasMaster = store.health?.master !== null;
+  const alerts = hasMaster && !query.error ? query.data : undefined;
   const problems = useProblems();
+  const channels = hasMaster
+    ? loaded(query, channelTable)
+    : box("empty", "They cannot be listed while there is no master");
   const unsecured = hint(
     "Alerts need a secured cluster, such as one from:",
     cli("machine", "init", "USER@HOST"),
@@ -28,7 +33,7 @@ export function Alerts() {
     card(
       "Channels",
       cli("alerts", "test"),
-      isSecured === false ? box("empty", unsecured) : loaded(query, channelTable),
+      isSecured === false ? box("empty", unsecured) : channels,
     ),
     alerts && silencesCard(alerts),
   );

@@ -3,7 +3,7 @@ import { url, useIsSecured, useQuery } from "../api.js";
 import { badge, box, card, facts, hint, link, loaded, table, view, when } from "../components.js";
 import { bytes, cli, duration, percent, plainText, timestamp } from "../format.js";
 import { h, useState } from "../libraries.js";
-import { may } from "../store.js";
+import { may, store } from "../store.js";
 import { backupAge } from "./app_volumes.js";
 import { periodList } from "./databases.js";
 
@@ -30,10 +30,12 @@ export function Backups() {
     "Scheduled backups need a secured cluster. To save this one's state to a file:",
     cli("backup", "FILE"),
   );
-  return view(
-    { title: "Backups" },
-    isSecured === false ? box("card empty", unsecured) : loaded(status, cardsOf),
-  );
+  const page = { title: "Backups" };
+  if (isSecured === false) return view(page, box("card empty", unsecured));
+  if (store.health?.master === null) {
+    return view(page, box("card empty", "Backups cannot be shown while there is no master"));
+  }
+  return view(page, loaded(status, cardsOf));
 }
 
 /** @param {BackupStatus} status */
