@@ -17,7 +17,7 @@ import { PYTHON } from "../../hosting/postgres/mod.ts";
 
 export { type Database, databaseIn };
 
-/** Fetches the database named `app`. Throws if that application is not a database. */
+/** @internal Fetches the database named `app`. Throws if that application is not a database. */
 export async function findDatabase(session: AppSession, app: string): Promise<Database> {
   const show = async () => [await session.ask({ op: "show", app })];
   const [database] = await onceReported(session.clock, show);
@@ -88,7 +88,10 @@ export class AdminScript implements AsyncDisposable {
   }
 }
 
-/** Runs `admin.py` without input, and returns stdout. `timeoutMs` limits how long it is silent. */
+/**
+ * @internal Runs `admin.py` without input, and returns stdout. `timeoutMs` limits how long it is
+ * silent.
+ */
 export async function runAdmin(
   session: AppSession,
   request: AdminRequest & { readonly timeoutMs: Millis | undefined },
