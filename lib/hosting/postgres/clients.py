@@ -8,8 +8,9 @@ from __future__ import annotations
 import threading
 import time
 from contextlib import closing, suppress
+from urllib.parse import quote
 
-from layout import local_url
+from layout import PASSWORD_FILE, USER, local_url
 from sessions import TRANSIENT_ERRORS, connect
 
 # The longest wait. It counts against the time for which the proxies hold new connections.
@@ -18,8 +19,9 @@ FINISH_SECONDS = 4
 POOLED_SECONDS = 1
 # After this long, a session is ended between any two transactions: a busy pool never rests.
 PATIENT_SECONDS = 2
-# The shortest wait, because a client that is still logging in is not in pg_stat_activity.
-LOGIN_SECONDS = 0.5
+# The shortest wait. Clients arrive until the node's next poll of monitor.py, and are not in
+# pg_stat_activity until they have logged in.
+LOGIN_SECONDS = 1
 POLL_SECONDS = 0.05
 
 # Returns a row for each session of an application, and ends those that have been idle for a time.
@@ -41,8 +43,12 @@ def let_finish() -> None:
 def _end_sessions() -> None:
     started_at = time.monotonic()
     with suppress(*TRANSIENT_ERRORS):
-        cursor = connect(local_url())
+        # Patroni's environment has none of libpq's variables.
+        cursor = connect(f"{local_url()}?user={USER}&passfile={quote(str(PASSWORD_FILE))}")
         with closing(cursor.connection):
+            cursor.execute("SELECT pg_is_in_recovery()")
+            if cursor.fetchone()[0]:
+                return
             while (seconds := time.monotonic() - started_at) < FINISH_SECONDS:
                 cursor.execute(END_IDLE_QUERY, [POOLED_SECONDS if seconds < PATIENT_SECONDS else 0])
                 if cursor.rowcount == 0 and seconds >= LOGIN_SECONDS:

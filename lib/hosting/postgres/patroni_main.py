@@ -1,10 +1,13 @@
-"""Runs Patroni with two patches, for which it has no options.
+"""Runs Patroni with three patches, for which it has no options.
 
 It connects with the settings in sessions.py. Its sessions would otherwise inherit the server's.
 With a serializable default isolation, it could not query a standby, and would never promote one.
 
 It also gives the server the settings in setting_defaults.py. Those in Patroni's own configuration
 file would override the operator's.
+
+Finally, it waits for clients before it shuts down. serve.py cannot do that, because the node sends
+the stop signal to both programs at once.
 """
 
 from __future__ import annotations
@@ -18,6 +21,7 @@ from sessions import settings_for, startup_options
 def main() -> None:
     # These imports are local because Patroni loads this module again in the subprocess that starts
     # PostgreSQL, which does not need them.
+    import clients
     import patroni.__main__
     import patroni.psycopg
     from patroni.postgresql.config import ConfigHandler
@@ -36,6 +40,15 @@ def main() -> None:
         parameters = with_defaults(config["parameters"])
         return original_parameters(handler, {**config, "parameters": parameters})
 
+    original_shutdown = patroni.__main__.Patroni.shutdown
+
+    def shutdown(daemon: Any) -> None:
+        try:
+            clients.let_finish()
+        finally:
+            original_shutdown(daemon)
+
+    patroni.__main__.Patroni.shutdown = shutdown
     patroni.psycopg.connect = connect
     ConfigHandler.get_server_parameters = server_parameters
     patroni.__main__.main()

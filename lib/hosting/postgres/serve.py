@@ -20,7 +20,6 @@ from collections.abc import Callable, Iterable
 from contextlib import ExitStack, closing, suppress
 from typing import Any, TypeVar
 
-import clients
 import files
 import psutil
 import slots
@@ -224,10 +223,7 @@ def forward(lines: Iterable[bytes]) -> None:
 
 def stop(monitor: Monitor) -> None:
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
-    is_primary = monitor.state.get("role") == "primary"
     monitor.activity = "it is stopping"
-    if is_primary:
-        clients.let_finish()
     sys.exit()
 
 
