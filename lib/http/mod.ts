@@ -47,6 +47,7 @@
  * | searching stored logs                      | `log_routes.ts`                 |
  * | the log of operator actions                | `action_log.ts`                 |
  * | the last 15 minutes of metrics             | `history.ts`, `usage_series.ts` |
+ * | the routes of the charts and their marks   | `history_routes.ts`             |
  * | the console                                | `page/`, `page_files.ts`, `page_assets.ts` |
  * | limits                                     | `limits.ts`                     |
  *

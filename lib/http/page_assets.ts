@@ -8,15 +8,18 @@ import actions from "./page/actions.js" with { type: "text" };
 import api from "./page/api.js" with { type: "text" };
 import banner from "./page/banner.js" with { type: "text" };
 import chart from "./page/chart.js" with { type: "text" };
+import chartMarks from "./page/chart_marks.js" with { type: "text" };
 import components from "./page/components.js" with { type: "text" };
 import format from "./page/format.js" with { type: "text" };
 import libraries from "./page/libraries.js" with { type: "text" };
 import live from "./page/live.js" with { type: "text" };
 import navigation from "./page/navigation.js" with { type: "text" };
 import page from "./page/page.js" with { type: "text" };
+import marks from "./page/marks.js" with { type: "text" };
 import problems from "./page/problems.js" with { type: "text" };
 import queueActions from "./page/queue_actions.js" with { type: "text" };
 import queueRights from "./page/queue_rights.js" with { type: "text" };
+import range from "./page/range.js" with { type: "text" };
 import signIn from "./page/sign_in.js" with { type: "text" };
 import store from "./page/store.js" with { type: "text" };
 import topology from "./page/topology.js" with { type: "text" };
@@ -71,6 +74,9 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "api.js": api,
   "banner.js": banner,
   "chart.js": chart,
+  "chart_marks.js": chartMarks,
+  "marks.js": marks,
+  "range.js": range,
   "components.js": components,
   "format.js": format,
   "live.js": live,

@@ -16,12 +16,12 @@ import { ProblemSurvey } from "../monitoring/problems/mod.ts";
 import { answer, jsonAnswer } from "./answers.ts";
 import type { EventLog } from "./event_log.ts";
 import type { History } from "./history.ts";
+import { addHistoryRoutes } from "./history_routes.ts";
 import type { WithCaller } from "./key_routes.ts";
 import { HISTORY_MS } from "./limits.ts";
 import type { LiveFeeds } from "./live_feeds.ts";
 import { booleanField, taking } from "./query_fields.ts";
 import { restOf } from "./request_body.ts";
-import { USAGE_KINDS } from "./usage_series.ts";
 
 /** The views' local data sources. */
 export interface ViewSources {
@@ -102,27 +102,7 @@ export function addViewRoutes(
     return jsonAnswer({ holders, silent });
   });
 
-  app.get("/api/v1/history", taking("queue", "app"), async ({ req, var: { caller } }) => {
-    // The node took the samples with its own rights, so check that the caller has `see`.
-    await caller.client.call({ service: "info", body: null });
-    const { queue, app: name } = req.query();
-    if (queue !== undefined && name !== undefined) {
-      throw new ClusterError("BAD_REQUEST", "Give ?queue= or ?app=, not both");
-    }
-    const points = name === undefined ? history.points(queue) : history.pointsOfApp(name);
-    return jsonAnswer({ points });
-  });
-
-  app.get("/api/v1/usage", taking(...USAGE_KINDS), async ({ req, var: { caller } }) => {
-    // As above, this checks that the caller has `see`.
-    await caller.client.call({ service: "info", body: null });
-    const [kind, ...others] = USAGE_KINDS.filter((each) => req.query(each) !== undefined);
-    if (kind === undefined || others.length > 0) {
-      throw new ClusterError("BAD_REQUEST", "Give one of ?member=, ?app= and ?program=");
-    }
-    history.sampleUsageFor(HISTORY_MS);
-    return jsonAnswer({ points: history.pointsOfUsage(`${kind} ${req.query(kind)}`) });
-  });
+  addHistoryRoutes(app, history, now);
 
   app.get("/api/v1/events", taking("since"), async ({ req, var: { caller } }) => {
     // The event log is local, so check that the caller has `see`.

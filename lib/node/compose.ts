@@ -18,6 +18,7 @@ import {
 import { Bootstrap, OtherClusters, Reception } from "../cluster/bootstrap/mod.ts";
 import { type Leadership, VoterNames } from "../cluster/consensus/mod.ts";
 import { MembershipService } from "../cluster/membership/mod.ts";
+import { HistoryPart } from "../monitoring/history/mod.ts";
 import { MetricsService } from "../monitoring/metrics/mod.ts";
 import type { AccessPolicy, HostNode, Part } from "../base/part/mod.ts";
 import {
@@ -147,6 +148,10 @@ export interface OwnParts {
   readonly transactions: Transactions;
   /** Deployed applications. */
   readonly apps: Apps;
+  /** Counts the calls served. */
+  readonly stats: ServiceStats;
+  /** Records a week of figures for the console's charts. */
+  readonly history: HistoryPart;
   /** Builds member listings. */
   readonly members: MembersReport;
   /** Reports on the master and the voters. */
@@ -223,6 +228,8 @@ export function compose(
   const added = [...secured.parts, ...optional];
   const { registry } = parts.rpc;
   const all: Part[] = [
+    // First, so that it stops last: it waits for the disk.
+    parts.history,
     parts.acceptor,
     parts.rpc,
     parts.connections,
@@ -237,7 +244,7 @@ export function compose(
     parts.policies,
     parts.routes,
     queries(node.ports.clock, parts.membership, parts.rpc),
-    new ServiceStats(node.ports.clock, registry, parts.services),
+    parts.stats,
     parts.members,
     parts.disk,
     parts.admin,
@@ -434,12 +441,15 @@ function composeParts(
     },
     secrets,
   );
+  const disk = new DiskWatch(node, membership);
+  const stats = new ServiceStats(ports.clock, registry, services);
+  const history = new HistoryPart(node, { ...cluster, stats, workers, queues, disk, apps });
   return {
     access,
     backends,
     router,
     outOfFiles,
-    disk: new DiskWatch(node, membership),
+    disk,
     connections,
     peers,
     acceptor,
@@ -458,6 +468,8 @@ function composeParts(
     queues,
     transactions,
     apps,
+    stats,
+    history,
     members,
     leader,
     admin,

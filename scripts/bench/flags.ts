@@ -30,6 +30,7 @@ export const SECTIONS = [
     "backups",
     "standby",
     "logs",
+    "history",
     "dev",
     "xatmi",
     "direct",
@@ -96,6 +97,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   backups  the first backup of 1 GB in 20,000 files and key writes meanwhile, against restic alone
   standby  failovers, drains, pauses and idle CPU with 1.1 GB in a volume, against rsync (needs root)
   logs     searches of 100 MB of stored logs on each of three members, against grep -F
+  history  the size of a member's history after a week, and the time to read it
   dev      from saving a file in muster dev to the new answer, against the program's own start
   xatmi    tpcall and tpacall to an XATMI server, against the TypeScript client and a C worker
   direct   tpcall from 1 and 4 clients on the direct path, against a C echo over Unix sockets

@@ -16,6 +16,7 @@ import { measureEngines } from "./engines.ts";
 import { execTable, measureExec } from "./exec.ts";
 import { type BenchFlags, COMPARED_SECTIONS, HELP, readFlags } from "./flags.ts";
 import { measureIdle, measureStarts } from "./idle.ts";
+import { historyTable, measureHistory } from "./history.ts";
 import { hostsTable, measureHosts } from "./hosts/mod.ts";
 import { imagesTable, measureImages } from "./images.ts";
 import { isolationTable, measureIsolation } from "./isolation.ts";
@@ -115,6 +116,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("backups")) report("backups", await measureBackups(rounds), backupsTable);
   if (sections.has("standby")) report("standby", await measureStandby(rounds), standbyTable);
   if (sections.has("logs")) report("logs", await measureLogs(rounds), logsTable);
+  if (sections.has("history")) report("history", await measureHistory(), historyTable);
   if (sections.has("dev")) report("dev", await measureDev(rounds), devTable);
   if (sections.has("xatmi")) report("xatmi", await measureXatmi(seconds, rounds), xatmiTable);
   if (sections.has("direct")) report("direct", await measureDirect(seconds, rounds), directTable);

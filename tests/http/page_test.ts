@@ -12,6 +12,7 @@ import { inFolder } from "../support/in_folder.ts";
 import { KillablePorts } from "../support/killable_ports.ts";
 import { APP_SCENARIOS } from "./console_app_scenarios.ts";
 import { showsDatabases } from "./console_database_scenario.ts";
+import { showsPastOutage } from "./console_history_scenario.ts";
 import { OPERATION_SCENARIOS } from "./console_operation_scenarios.ts";
 import { follow, proxyTo, SCENARIOS } from "./console_scenarios.ts";
 import { MARKUP, withReleases } from "./deployed_app.ts";
@@ -39,6 +40,10 @@ Deno.test({
       await t.step("behind a proxy, under a path", (t) => solvesProblems(t, browser));
       await t.step("another origin can trigger no action", () => refusesOtherOrigins(browser));
       await t.step("a member that dies is seen without a reload", () => seesDeath(browser));
+      await t.step(
+        "an outage of an hour ago is seen without a click",
+        () => inFolder((folder) => showsPastOutage(folder, (...page) => open(browser, ...page))),
+      );
       await t.step("tabs that nobody sees leave room for others", () => sharesLinks(browser));
       await t.step("a link that is silent is replaced", () => replacesLink(browser));
       await t.step("a node of another version has another page", () => followsUpgrade(browser));
@@ -331,7 +336,7 @@ async function logsIn(browser: Browser): Promise<void> {
     assert((await send(reader, "GET", "history")).points.length > 0);
     await run(["role", "writer", "write:*", ...admin]);
     const writer = (await run(["token", "create", "--role", "writer", ...admin])).out;
-    for (const path of ["history", "holders", "problems"]) {
+    for (const path of ["history", "history?range=3h", "marks", "holders", "problems"]) {
       assertEquals((await send(writer, "GET", path)).status, 403, path);
     }
     node.signal();

@@ -134,16 +134,19 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   // monitoring
   metrics: "wire part",
   problems: "wire client apps backups",
-  alerts: "wire rpc part membership consensus state/store state security client secrets problems",
+  history: "wire rpc part consensus client apps metrics",
+  alerts: `wire rpc part membership consensus state/store state security client secrets problems
+    history`,
   "tracing/spans": "",
   tracing: "rpc part tracing/spans",
 
   // entry points
   connect: "streams wire rpc state pubsub queues transactions client contracts",
-  http: "streams wire rpc part consensus state pubsub queues client logs apps metrics problems",
+  http: `streams wire rpc part consensus state pubsub queues client logs apps metrics problems
+    history`,
   node: `streams wire transport rpc part membership/swim membership consensus state/store bootstrap
     state security services admin tutorial pubsub middleware queues transactions secrets
-    certificates workers apps backups metrics alerts`,
+    certificates workers apps backups metrics history alerts`,
   cli: `streams wire rehearsal security/rules state/store state pubsub/fanout pubsub queues
     transactions client etcd logs secrets certificates workers apps/config apps/files apps backups
     postgres problems alerts tracing http node`,

@@ -1,12 +1,13 @@
-// A time series chart of the node's history.
+// A time series chart of the cluster's history.
+import { drawMarks, MARK_TONES } from "./chart_marks.js";
 import { box, card } from "./components.js";
-import { bytes, number, percent } from "./format.js";
+import { bytes, number, percent, timestamp } from "./format.js";
 import { h, uPlot, useLayoutEffect, useRef, useState } from "./libraries.js";
 
 /** @import { Value } from "./format.js" */
+/** @import { History } from "./range.js" */
 
 /**
- * @typedef {{ points: import("../history.ts").HistoryPoint[] }} History
  * @typedef {[label: string, field: string, tone: string][]} Series
  * @typedef {(value: Value) => string} Format
  */
@@ -14,6 +15,8 @@ import { h, uPlot, useLayoutEffect, useRef, useState } from "./libraries.js";
 const HEIGHT = 150;
 /** Seconds that a chart spans at least, on a node that has just started. */
 const MIN_SPAN = 60;
+/** Seconds between the ticks of the time axis: the smallest that leaves room is used. */
+const TIME_TICKS = [1, 2, 5, 10, 30, 60, 180, 360, 720, 1_440, 2_880].map((each) => each * 60);
 const COMPACT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
 /** @type {Map<Format, uPlot.Axis>} The formats whose ticks need a unit. */
 const UNIT_AXES = new Map([
@@ -31,20 +34,22 @@ const UNIT_AXES = new Map([
 /**
  * @param {object} props
  * @param {string} props.title
- * @param {History | undefined} props.history
+ * @param {History} props.history
  * @param {Series} props.series
  * @param {Format} [props.format]
  * @param {number} [props.top] Where the axis ends, unless a value is greater.
  */
 export function Chart({ title, history, series, format = number, top = 0 }) {
-  const points = history?.points ?? [];
+  const { points, marks } = history;
+  const latest = useRef(history);
+  latest.current = history;
   const ref = useRef(/** @type {HTMLDivElement | null} */ (null));
   const plot = useRef(/** @type {uPlot | null} */ (null));
   const [hovered, setHovered] = useState(-1);
   const { theme } = document.documentElement.dataset;
   useLayoutEffect(() => {
     const element = /** @type {HTMLElement} */ (ref.current);
-    const options = optionsFor(element, { series, format, top }, setHovered);
+    const options = optionsFor(element, { series, format, top }, latest, setHovered);
     const chart = plot.current = new uPlot(options, [], element);
     const observer = new ResizeObserver(() =>
       chart.setSize({ width: element.clientWidth, height: HEIGHT })
@@ -58,7 +63,7 @@ export function Chart({ title, history, series, format = number, top = 0 }) {
   useLayoutEffect(() => {
     const values = series.map(([, field]) => points.map((point) => point[field] ?? null));
     plot.current?.setData([points.map(({ time }) => time / 1_000), ...values]);
-  }, [theme, history]);
+  }, [theme, points, marks.length]);
   const legend = series.map(([label, field, tone]) =>
     h(
       "span",
@@ -69,7 +74,7 @@ export function Chart({ title, history, series, format = number, top = 0 }) {
   );
   return card(
     title,
-    null,
+    points[hovered] && h("small", null, timestamp(points[hovered].time)),
     box("legend", legend),
     h("div", { ref, class: "plot", "aria-hidden": true }),
   );
@@ -78,24 +83,30 @@ export function Chart({ title, history, series, format = number, top = 0 }) {
 /**
  * @param {HTMLElement} element
  * @param {{ series: Series, format: Format, top: number }} shape
+ * @param {{ current: History }} history
  * @param {(index: number) => void} onHover
  * @returns {uPlot.Options}
  */
-function optionsFor(element, { series, format, top }, onHover) {
+function optionsFor(element, { series, format, top }, history, onHover) {
   // A canvas cannot read CSS variables.
   const color = (/** @type {string} */ name) => {
     element.style.color = `var(--${name})`;
     return getComputedStyle(element).color;
   };
-  const font = `11px ${getComputedStyle(element).fontFamily}`;
+  const { fontFamily } = getComputedStyle(element);
+  const colors = new Map(MARK_TONES.map((tone) => [tone, color(tone)]));
+  const font = `11px ${fontFamily}`;
   const axis = { font, stroke: color("neutral"), ticks: { show: false } };
   return {
     width: element.clientWidth,
     height: HEIGHT,
-    padding: [10, 20, 0, 0],
+    padding: [16, 20, 0, 0],
     legend: { show: false },
     cursor: { y: false, drag: { x: false } },
-    hooks: { setCursor: [({ cursor }) => onHover(cursor.idx ?? -1)] },
+    hooks: {
+      setCursor: [({ cursor }) => onHover(cursor.idx ?? -1)],
+      draw: [(chart) => drawMarks(chart, history.current.marks, { colors, fontFamily })],
+    },
     scales: {
       x: {
         range: ({ data: [times = []] }) => {
@@ -106,7 +117,7 @@ function optionsFor(element, { series, format, top }, onHover) {
       y: { range: (_, _min, max) => [0, max > top ? max * 1.15 : top || 1] },
     },
     axes: [
-      { ...axis, size: 28, incrs: [60, 120, 300, 600], grid: { show: false }, values: "{HH}:{mm}" },
+      { ...axis, size: 28, incrs: TIME_TICKS, grid: { show: false }, values: timeLabels },
       {
         ...axis,
         size: 46,
@@ -126,6 +137,20 @@ function optionsFor(element, { series, format, top }, onHover) {
       })),
     ],
   };
+}
+
+/**
+ * Labels ticks with the time of day, and those at midnight with the day.
+ *
+ * @param {uPlot} _chart
+ * @param {number[]} ticks
+ */
+function timeLabels(_chart, ticks) {
+  return ticks.map((tick) => {
+    const date = new Date(tick * 1_000);
+    const time = date.toTimeString().slice(0, 5);
+    return time === "00:00" ? `${date.toDateString().slice(0, 3)} ${date.getDate()}` : time;
+  });
 }
 
 /**

@@ -1,6 +1,7 @@
 import {
   isJsonObject,
   type Json,
+  type Metric,
   type Millis,
   type Ports,
   SEE_NEEDS,
@@ -55,6 +56,19 @@ export class MetricsService implements Part {
     if (this.#isStopped) own.stop();
     return this.#own = own;
   }
+}
+
+/**
+ * Loads a function that measures the host, and the programs that it is given by process group. Its
+ * CPU rates cover the time since its previous call, unless that is longer than `staleMs`.
+ */
+export async function loadUsageMeter(
+  ports: Ports,
+  staleMs: Millis,
+): Promise<(workers: ReadonlyMap<number, string>) => Promise<Metric[]>> {
+  const { UsageMeter } = await import("./usage_meter.ts");
+  const meter = new UsageMeter(ports, staleMs);
+  return (workers) => meter.metrics(workers);
 }
 
 function scopeOf(request: Json): UsageScope {

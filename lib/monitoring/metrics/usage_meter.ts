@@ -20,6 +20,7 @@ interface Measurement extends MachineUsage {
 /** Measures the CPU and memory use of the host and its programs on demand, with a short cache. */
 export class UsageMeter {
   readonly #ports: Pick<Ports, "clock" | "measureUsage">;
+  readonly #staleMs: Millis;
   #latest: Measurement | undefined;
   /** The measurement before `#latest`, if it was recent enough to compute rates from. */
   #previous: Measurement | undefined;
@@ -27,7 +28,9 @@ export class UsageMeter {
   #measuring: Promise<void> | undefined;
   #isOverdue = false;
 
-  constructor(ports: Pick<Ports, "clock" | "measureUsage">) {
+  /** A measurement that is older than `staleMs` is neither reported nor used for a rate. */
+  constructor(ports: Pick<Ports, "clock" | "measureUsage">, staleMs: Millis = USAGE_STALE_MS) {
+    this.#staleMs = staleMs;
     this.#ports = ports;
   }
 
@@ -43,7 +46,7 @@ export class UsageMeter {
     if (this.#latestWithin(reuseMs) === undefined) {
       await (this.#measuring ?? this.#measure(workers));
     }
-    const latest = this.#latestWithin(USAGE_STALE_MS);
+    const latest = this.#latestWithin(this.#staleMs);
     return latest === undefined ? [] : [...metricsOf(latest, this.#previous)];
   }
 
@@ -64,7 +67,7 @@ export class UsageMeter {
     measureUsage([...workers.keys()], (usage) => {
       const programs = programsOf(workers, usage, this.#latest);
       const countedMs = cpuBaselinesOf(usage, this.#latest);
-      this.#previous = this.#latestWithin(USAGE_STALE_MS);
+      this.#previous = this.#latestWithin(this.#staleMs);
       this.#latest = { ...usage, programs, countedMs, at: clock.now() };
       this.#isOverdue = false;
       this.#measuring = undefined;

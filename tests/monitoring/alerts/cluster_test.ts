@@ -60,6 +60,8 @@ async function loseMembers(folder: string, etcd?: EtcdServer): Promise<void> {
   await site.ok("transfer ada");
   await until("the next master delivers", () => alertsWith("late", "MEMBER_DOWN").length > 0);
   assertEquals(alertsWith("late", "MEMBER_DOWN")[0], alertsWith("team", "MEMBER_DOWN")[0]);
+  // grace sent that alert, and ada's history has it too.
+  await site.until('call ada muster.history {"range":"7d"}', /"kind":\s*"alert"/);
 
   if (etcd) {
     await site.ok("remove alan");

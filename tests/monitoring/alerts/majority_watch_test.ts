@@ -21,6 +21,7 @@ async function sendersOf(isLostAt: (second: number) => boolean): Promise<string[
       membership: { member() {}, members: () => voters.map((id) => ({ id, state: "alive" })) },
       state: { leaderCalls: { call: () => isLost && Promise.reject(new Error("no answer")) } },
       rpc: { client: { call: (to: string) => Promise.resolve(watches.get(to)?.status) } },
+      history: { share() {} },
       secrets: { own: () => [] },
     } as unknown as AlertsDependencies;
     watches.set(id, new MajorityWatch(dependencies, new AbortController().signal));

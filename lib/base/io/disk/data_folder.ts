@@ -163,7 +163,8 @@ function isMissing(path: string): boolean {
 function checkUnused(folder: string): void {
   // A backup does not hold applications' volumes, so they stay for the restored cluster.
   const all = namesIn(folder) ?? [];
-  const names = all.filter((name) => ![SYSTEM_FOLDER, RESERVE_FOLDER, "volumes"].includes(name));
+  const mayStay = [SYSTEM_FOLDER, RESERVE_FOLDER, "volumes", "muster.history"];
+  const names = all.filter((name) => !mayStay.includes(name));
   const what = all.includes("volumes") ? 'everything in it except "volumes"' : "it";
   const isNodes = names.some((name) => name.startsWith(DATABASE_FILE) || name === RECORD_FILE);
   if (isNodes) {

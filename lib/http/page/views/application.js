@@ -2,6 +2,8 @@ import { url, useQuery } from "../api.js";
 import { box, card, link, loaded, memberLink, stats, table, view } from "../components.js";
 import { bytes, cli, percent } from "../format.js";
 import { h } from "../libraries.js";
+import { timelineCard } from "../marks.js";
+import { rangePicker, useHistory } from "../range.js";
 import { problemList, problemsOf, useProblems } from "../problems.js";
 import { certificatesCard } from "./app_certificates.js";
 import { CronProgram } from "./app_cron.js";
@@ -14,13 +16,19 @@ import { Volumes } from "./app_volumes.js";
 import { problemBadge } from "./applications.js";
 import { overridesOf, programBadge, readyOf } from "./services.js";
 import { ProgramUsage, usageOf } from "./usage.js";
-import { errorCount, trafficCharts, trafficOf, trafficStats, webCard } from "./web_traffic.js";
+import {
+  errorCount,
+  hadTraffic,
+  trafficCharts,
+  trafficOf,
+  trafficStats,
+  webCard,
+} from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { AppView } from "../../../hosting/apps/protocol/mod.ts" */
 /** @import { ClusterPrograms, MemberProgram } from "../../../messaging/client/surveys/mod.ts" */
 /** @import { Problem } from "../../../monitoring/problems/mod.ts" */
-/** @import { History } from "../chart.js" */
 /** @import { Content } from "../libraries.js" */
 
 /** @param {{ name: string, tab: string | undefined, filter: string | undefined }} props */
@@ -68,8 +76,7 @@ function Summary({ app, problems }) {
   /** @type {Query<ClusterPrograms>} */
   const all = useQuery("programs");
   const traffic = trafficOf(app.name);
-  /** @type {Query<History>} */
-  const { data: history } = useQuery(traffic !== undefined && url`history?app=${app.name}`);
+  const history = useHistory(url`history?app=${app.name}`, app.name);
   const programs = all.data?.programs.filter((program) => program.app === app.name) ?? [];
   const workers = programs.flatMap((program) => program.workers);
   return [
@@ -81,10 +88,12 @@ function Summary({ app, problems }) {
       "Workers ready": readyOf(programs),
       "Crashes": crashesOf(workers),
     }),
-    traffic && box("columns charts", trafficCharts(history)),
+    rangePicker(history),
+    (traffic || hadTraffic(history)) && box("columns charts", trafficCharts(history)),
     h(ErrorLines, { app: app.name }),
     card("Programs", cli("ps"), loaded(all, () => programTable(programs))),
     h(ProgramUsage, { kind: "app", name: app.name }),
+    timelineCard(history),
     webCard(programs),
     app.certificates && certificatesCard(app.certificates),
   ];

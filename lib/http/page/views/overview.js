@@ -3,17 +3,18 @@ import { Chart } from "../chart.js";
 import { box, card, hint, loaded, stats, view } from "../components.js";
 import { cli, latency, number } from "../format.js";
 import { h } from "../libraries.js";
+import { incidentNotice, outageChart, timelineCard } from "../marks.js";
+import { rangePicker, useHistory } from "../range.js";
 import { problemList, useProblems } from "../problems.js";
 import { members, store } from "../store.js";
 import { Topology } from "../topology.js";
 import { risksCard } from "./app_placement.js";
 import { appsTable } from "./applications.js";
-import { trafficCharts, trafficOf, trafficStats } from "./web_traffic.js";
+import { hadTraffic, trafficCharts, trafficOf, trafficStats } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { AppList } from "../../../hosting/apps/protocol/mod.ts" */
 /** @import { QueueInfo } from "../../../messaging/queues/protocol/mod.ts" */
-/** @import { History } from "../chart.js" */
 
 /**
  * @typedef {Query<AppList>} Apps
@@ -22,8 +23,7 @@ import { trafficCharts, trafficOf, trafficStats } from "./web_traffic.js";
 
 /** What the cluster is used for, and what needs attention. What is not in use is left out. */
 export function Overview() {
-  /** @type {Query<History>} */
-  const { data: history } = useQuery("history");
+  const history = useHistory("history");
   /** @type {Apps} */
   const apps = useQuery("apps");
   /** @type {Queues} */
@@ -39,6 +39,7 @@ export function Overview() {
   const isUnused = apps.data && !traffic && !hasServices && deployed.length + declared.length === 0;
   return view(
     { title: "Overview" },
+    incidentNotice(history),
     !isUnused && stats({
       "Members alive": `${number(store.health?.alive)} of ${number(store.health?.members)}`,
       ...deployed.length > 0 && { "Applications": number(deployed.length) },
@@ -68,10 +69,12 @@ export function Overview() {
         h("code", { class: "command" }, "muster serve greet -- python3 greet.py"),
       ),
     ),
+    rangePicker(history),
     box(
       "columns charts",
-      traffic && trafficCharts(history),
-      hasServices && [
+      outageChart(history),
+      (traffic || hadTraffic(history)) && trafficCharts(history),
+      (hasServices || history.points.some(({ calls }) => calls)) && [
         h(Chart, {
           title: "Calls per second",
           history,
@@ -84,13 +87,14 @@ export function Overview() {
           series: [["p99", "p99Ms", "accent"], ["p50", "p50Ms", "good"]],
         }),
       ],
-      history?.points.some(({ commitMs }) => commitMs !== null) && h(Chart, {
+      history.points.some(({ commitMs }) => commitMs !== null) && h(Chart, {
         title: "Write latency (ms)",
         history,
         format: latency,
         series: [["p50", "commitMs", "accent"]],
       }),
     ),
+    timelineCard(history),
   );
 }
 

@@ -16,12 +16,12 @@ import {
 } from "../components.js";
 import { bytes, cli, duration, errorSummary, number } from "../format.js";
 import { h, useState } from "../libraries.js";
+import { rangePicker, useHistory } from "../range.js";
 import { addJobButton, bulkActions, jobActions, mayRun, pauseButton } from "../queue_actions.js";
 import { queueBadge } from "./queues.js";
 
 /** @import { Query } from "../api.js" */
 /** @import { JobPage, QueueInfo } from "../../../messaging/queues/protocol/mod.ts" */
-/** @import { History } from "../chart.js" */
 
 const PAGE_JOBS = 25;
 const STATES = /** @type {const} */ (["ready", "delayed", "waiting", "running", "dead", "done"]);
@@ -38,8 +38,7 @@ const TIME_TITLES = {
 export function Queue({ name, tab }) {
   /** @type {Query<QueueInfo>} */
   const query = useQuery(url`queues/${name}`);
-  /** @type {Query<History>} */
-  const { data: history } = useQuery(url`history?queue=${name}`);
+  const history = useHistory(url`history?queue=${name}`);
   const state = STATES.find((each) => each === tab) ?? "ready";
   const finder = mayRun("job", name) && form(
     (id) => location.hash = url`queues/${name}/jobs/${id}`,
@@ -59,6 +58,7 @@ export function Queue({ name, tab }) {
     },
     loaded(query, (queue) => [
       queue.problem && box("notice bad", queue.problem),
+      rangePicker(history),
       box(
         "columns",
         h(Chart, {

@@ -1,13 +1,12 @@
 // The console's tables and charts of the resource usage of hosts and programs.
-import { url, useQuery } from "../api.js";
+import { url } from "../api.js";
 import { Chart } from "../chart.js";
 import { box, card, link, memberLink, table } from "../components.js";
 import { bytes, cli, percent, plural } from "../format.js";
 import { h } from "../libraries.js";
+import { rangePicker, useHistory } from "../range.js";
 import { members, store } from "../store.js";
 
-/** @import { Query } from "../api.js" */
-/** @import { History } from "../chart.js" */
 /** @import { Value } from "../format.js" */
 /** @import { HostNumbers, ProgramNumbers } from "../../../messaging/client/surveys/mod.ts" */
 
@@ -38,11 +37,11 @@ export function hostsCard() {
  * @param {{ name: string, host: HostNumbers }} props
  */
 export function HostUsage({ name, host }) {
-  /** @type {Query<History>} */
-  const { data: history } = useQuery(url`usage?member=${name}`);
+  const history = useHistory(url`usage?member=${name}`);
   const chart = (/** @type {string} */ title, /** @type {string} */ field) =>
     h(Chart, { title, history, format: percent, top: 1, series: [["In use", field, "accent"]] });
   return [
+    rangePicker(history),
     box(
       "columns charts",
       host.cores ? chart(`Host CPU (${plural(host.cores, "core")})`, "cpu") : null,
@@ -59,16 +58,15 @@ export function HostUsage({ name, host }) {
  * @param {{ kind: "app" | "program", name: string }} props
  */
 export function ProgramUsage({ kind, name }) {
-  /** @type {Query<History>} */
-  const { data: history } = useQuery(url`usage?${kind}=${name}`);
+  const history = useHistory(url`usage?${kind}=${name}`, name.split("/")[0]);
   const programs = programsWhere(({ program }) =>
     kind === "app" ? program.startsWith(`${name}/`) : program === name
   );
   // Keep the charts of a program that no longer runs: they may show that it ran out of memory.
-  if (programs.length === 0 && !history?.points.some((point) => "memoryBytes" in point)) {
+  if (programs.length === 0 && !history.points.some((point) => point["memoryBytes"])) {
     return null;
   }
-  return box(
+  const charts = box(
     "columns charts",
     h(Chart, {
       title: "CPU (100% is one core)",
@@ -84,6 +82,8 @@ export function ProgramUsage({ kind, name }) {
       series: [["All members", "memoryBytes", "accent"]],
     }),
   );
+  // An application's page has its picker above the traffic charts.
+  return [kind === "program" && rangePicker(history), charts];
 }
 
 /**

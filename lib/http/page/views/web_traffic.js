@@ -6,7 +6,7 @@ import { h } from "../libraries.js";
 import { store } from "../store.js";
 
 /** @import { MemberProgram } from "../../../messaging/client/surveys/mod.ts" */
-/** @import { History } from "../chart.js" */
+/** @import { History } from "../range.js" */
 
 /** @param {string} [app] By default, all web programs count. Without any, it is `undefined`. */
 export function trafficOf(app) {
@@ -18,6 +18,11 @@ export function trafficOf(app) {
   };
 }
 
+/** @param {History} history The charts of a port that has closed may show why it did. */
+export function hadTraffic({ points }) {
+  return points.some((point) => point["requestsPerSecond"]);
+}
+
 /** @param {number | undefined} count Stands out unless it is 0. */
 export function errorCount(count) {
   return h("span", { class: count ? "bad" : "" }, number(count));
@@ -25,26 +30,27 @@ export function errorCount(count) {
 
 /**
  * A rate would hide an error a second later, so errors are added up over the charts' time span.
- * That span begins when the node or `muster console` starts.
+ * The live span begins when the node or `muster console` starts.
  *
  * @param {ReturnType<typeof trafficOf>} traffic
- * @param {History | undefined} history
+ * @param {History} history
  */
 export function trafficStats(traffic, history) {
-  const points = history?.points ?? [];
+  const { points, stepMs = 0, missing } = history;
   const errors = points.reduce((sum, point, index) => {
     const seconds = (point.time - (points[index - 1] ?? point).time) / 1_000;
-    return sum + Math.round((point["serverErrorsPerSecond"] ?? 0) * seconds);
+    return sum +
+      Math.round(point["serverErrors"] ?? (point["serverErrorsPerSecond"] ?? 0) * seconds);
   }, 0);
-  const seenMs = (points.at(-1)?.time ?? 0) - (points[0]?.time ?? 0);
-  const isPartial = points.some((point) => point["unseenMembers"]);
+  const seenMs = (points.at(-1)?.time ?? 0) - (points[0]?.time ?? stepMs) + stepMs;
+  const isPartial = Boolean(missing) || points.some((point) => point["unseenMembers"]);
   const total = seenMs === 0
     ? { "5xx": null }
     : { [`5xx in the last ${duration(seenMs)}`]: [errorCount(errors), isPartial && " or more"] };
   return traffic && { "Requests per second": number(traffic.requests), ...total };
 }
 
-/** @param {History | undefined} history */
+/** @param {History} history */
 export function trafficCharts(history) {
   return [
     h(Chart, {

@@ -2,6 +2,7 @@ import { backoffMs, type Clock, sleep } from "../../../base/core/mod.ts";
 import { deliver, DeliveryError } from "../channels/mod.ts";
 import type { AlertsDependencies } from "../dependencies.ts";
 import type { AlertBatch, Message, Outbox } from "../ledger/mod.ts";
+import { alertMarks } from "./alert_marks.ts";
 import { FIRST_RETRY_MS, LONGEST_PAUSE_MS, LONGEST_RETRY_MS, MESSAGE_GAP_MS } from "./limits.ts";
 import { isHeartbeat, type StoredChannel, storedChannels } from "./stored_channels.ts";
 
@@ -55,7 +56,9 @@ export class Courier {
   }
 
   enqueue(batch: AlertBatch): void {
-    this.outbox.add(this.compose(batch), this.#recipients());
+    const message = this.compose(batch);
+    this.outbox.add(message, this.#recipients());
+    for (const mark of alertMarks(batch, message.at)) this.#dependencies.history.share(mark);
   }
 
   /** Starts to deliver what is waiting. */

@@ -9,6 +9,7 @@
  * | a voter's message about a lost majority      | `majority_watch.ts`  |
  * | that alert's record, for a restart           | `loss_file.ts`       |
  * | deliveries and retries                       | `courier.ts`         |
+ * | the history's marks for sent alerts          | `alert_marks.ts`     |
  * | storing channels as secrets                  | `stored_channels.ts` |
  * | bounds                                       | `limits.ts`          |
  *

@@ -1,0 +1,68 @@
+import { type FileSystem, messageOf, SEE_NEEDS } from "../../base/core/mod.ts";
+import type { HostNode, Part, SystemServices } from "../../base/part/mod.ts";
+import type { Mark } from "./mark.ts";
+import type { HistorySources, Recorder } from "./recording/mod.ts";
+
+/** The service that returns a member's steps or marks, or `null` if it records no history. */
+export const HISTORY_SERVICE = "muster.history";
+/** The service through which a voter gives the others a mark that only it knows of. */
+const MARK_SERVICE = "muster.history-mark";
+
+/** Records this member's history. Without a data directory, it loads and does nothing. */
+export class HistoryPart implements Part {
+  /** The part's name. */
+  readonly name = "history";
+  /** Its services. */
+  readonly services: SystemServices = {
+    [HISTORY_SERVICE]: {
+      from: "anyone",
+      needs: () => SEE_NEEDS,
+      serve: async (body, { signal }) => await (await this.#recorder)?.answer(body, signal) ?? null,
+    },
+    [MARK_SERVICE]: {
+      from: "member",
+      serve: async (body, { from }) => {
+        (await this.#recorder)?.accept(body, String(from));
+        return null;
+      },
+    },
+  };
+  readonly #node: HostNode;
+  readonly #sources: HistorySources;
+  #recorder: Promise<Recorder | undefined> | undefined;
+
+  /** Records nothing before the node has joined. */
+  constructor(node: HostNode, sources: HistorySources) {
+    this.#node = node;
+    this.#sources = sources;
+  }
+
+  /** Starts recording. */
+  joined(): void {
+    const { store: { directory }, ports: { loadFileSystem }, events } = this.#node;
+    if (directory === undefined || loadFileSystem === undefined) return;
+    const files = new Promise<FileSystem>((loaded) => loadFileSystem(loaded));
+    this.#recorder ??= import("./recording/mod.ts")
+      .then(async ({ Recorder }) => new Recorder(this.#node, this.#sources, await files, directory))
+      .catch((error) => {
+        const message = `Cannot record the history: ${messageOf(error)}`;
+        events.emit({ event: "warning", code: "STORE_FAILED", message });
+        return undefined;
+      });
+  }
+
+  /** Records a mark here and on the voters, so that it outlives this member. */
+  share(mark: Mark): void {
+    void this.#recorder?.then((recorder) => recorder?.share(mark, MARK_SERVICE));
+  }
+
+  /** Records the programs' counters, which end with the programs. */
+  drain(): void {
+    void this.#recorder?.then((recorder) => recorder?.record());
+  }
+
+  /** Writes the last figures. */
+  stop(): Promise<void> | undefined {
+    return this.#recorder?.then((recorder) => recorder?.stop());
+  }
+}

@@ -1,0 +1,22 @@
+/** The bounds of the stored history, each with its unit and reason. */
+
+/** Bytes of one row's slot: about 300 applications, programs and queues, and 13 MB for all rows. */
+export const HISTORY_ROW_BYTES = 16_384;
+/** Bytes of one mark's slot: the longest line of an alert fits, if it is ASCII. */
+export const MARK_BYTES = 512;
+/** Marks kept of each kind: all of them fit one frame, and a flapping member evicts no deploy. */
+export const MARKS_PER_KIND = 384;
+/** Milliseconds within which members' marks are of one event: a crash is dated to the minute. */
+export const SAME_MARK_MS = 90_000;
+/** Milliseconds between checks for outages. Two in a row must see one, so elections do not count. */
+export const OUTAGE_CHECK_MS = 5_000;
+/** Milliseconds between measurements of a host that runs no program: each starts a process. */
+export const IDLE_USAGE_MS = 600_000;
+/** Bytes of one read: parsing them takes a few milliseconds at most. */
+export const HISTORY_BLOCK_BYTES = 262_144;
+/** Writes that wait for a slow disk: the marks of all applications, which come at once. */
+export const HISTORY_WAITING_WRITES = 512;
+/** Milliseconds that a stopping node waits for its last writes: a disk may hang. */
+export const HISTORY_STOP_MS = 1_000;
+/** Milliseconds for a voter to take a copy of an alert's mark: it answers from memory. */
+export const SHARE_MARK_MS = 5_000;

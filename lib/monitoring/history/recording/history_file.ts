@@ -1,0 +1,192 @@
+import {
+  type FileSystem,
+  isInteger,
+  isJsonObject,
+  type Millis,
+  Semaphore,
+} from "../../../base/core/mod.ts";
+import {
+  HISTORY_ROW_BYTES,
+  HISTORY_WAITING_WRITES,
+  MARK_BYTES,
+  MARKS_PER_KIND,
+} from "../limits.ts";
+import { isMark, type Mark, MARK_KINDS, type MarkKind } from "../mark.ts";
+import {
+  byImportance,
+  combine,
+  type Figures,
+  isValues,
+  type Range,
+  RANGES,
+  type Step,
+  type Values,
+} from "../series.ts";
+import { SlotFile, type Slots, storedBytes } from "./slot_file.ts";
+
+/** The figures of all subjects in one step. */
+interface Row {
+  /** When the step begins. */
+  readonly time: number;
+  /** When the last interval that was added to it ended. */
+  readonly until: number;
+  /** How much of the step was recorded. */
+  readonly recordedMs: Millis;
+  readonly subjects: [subject: string, values: Values][];
+}
+
+const RANGE_NAMES = Object.keys(RANGES) as Range[];
+
+/**
+ * A member's history: a ring of marks for each kind, and a ring of rows for each range. A row's
+ * time decides its slot, as in RRDtool. So the file cannot outgrow its layout, nothing is ever
+ * deleted, and a jump of the clock costs only the rows that are overwritten meanwhile.
+ *
+ * Writes happen in the background. One that fails leaves a gap.
+ */
+export class HistoryFile {
+  readonly #file: SlotFile;
+  /** Runs reads and writes in order, so that a read sees all that was added before it. */
+  readonly #turns = new Semaphore(1);
+  /** The row of each range that was written last. */
+  readonly #latest = new Map<Range, Row>();
+  /** The marks of each kind by slot, once they have been read. */
+  readonly #marks = new Map<MarkKind, (Mark | undefined)[]>();
+
+  constructor(files: FileSystem, directory: string) {
+    this.#file = new SlotFile(files, `${directory}/muster.history`);
+  }
+
+  /** Adds an interval's figures to the step of each range in which the interval began. */
+  addFigures(from: number, durationMs: Millis, figures: Figures): void {
+    for (const range of RANGE_NAMES) {
+      this.#inBackground(() => this.#addToRow(range, from, durationMs, figures));
+    }
+  }
+
+  /** Adds a mark, unless it is stored already. In a full ring it replaces the oldest. */
+  addMark(whole: Mark): void {
+    const mark = shortened(whole);
+    this.#inBackground(async () => {
+      const ring = await this.#marksOf(mark.kind);
+      if (ring.some((each) => each?.time === mark.time && each.text === mark.text)) return;
+      const times = Array.from({ length: MARKS_PER_KIND }, (_, slot) => ring[slot]?.time ?? -1);
+      const slot = times.indexOf(Math.min(...times));
+      ring[slot] = mark;
+      await this.#file.write(markSlots(mark.kind), slot, mark);
+    });
+  }
+
+  /** A subject's steps, in no order. They include expired ones that were not yet overwritten. */
+  steps(range: Range, subject: string, signal?: AbortSignal): Promise<Step[]> {
+    return this.#turns.run(async () => {
+      signal?.throwIfAborted();
+      const steps: Step[] = [];
+      for await (const { time, recordedMs, subjects } of this.#rows(rowSlots(range))) {
+        steps.push([time, recordedMs, subjects.find(([name]) => name === subject)?.[1] ?? []]);
+      }
+      return steps;
+    });
+  }
+
+  /** All marks, in no order. */
+  marks(): Promise<Mark[]> {
+    return this.#turns.run(async () => {
+      const rings = await Promise.all(MARK_KINDS.map((kind) => this.#marksOf(kind)));
+      return rings.flat().filter((mark) => mark !== undefined);
+    });
+  }
+
+  /** The last time before `now` at which the member is known to have run, or 0. */
+  lastRecorded(now: number): Promise<number> {
+    return this.#turns.run(async () => {
+      const times = (await this.#marksOf("member")).map((mark) => mark?.time ?? 0);
+      for await (const { until } of this.#rows(rowSlots("3h"))) times.push(until);
+      return Math.max(0, ...times.filter((time) => time < now));
+    });
+  }
+
+  /** Resolves when all that was added has been written, or has failed. */
+  settled(): Promise<void> {
+    return this.#turns.run(() => Promise.resolve());
+  }
+
+  #inBackground(write: () => Promise<void>): void {
+    if (this.#turns.waiting < HISTORY_WAITING_WRITES) this.#turns.run(write).catch(() => {});
+  }
+
+  async #addToRow(range: Range, from: number, durationMs: Millis, figures: Figures): Promise<void> {
+    const { stepMs, rows } = RANGES[range];
+    const time = from - from % stepMs;
+    const slot = time / stepMs % rows;
+    const before = await this.#rowAt(range, slot, time);
+    const all: Figures = new Map(before?.subjects);
+    for (const [subject, values] of figures) {
+      all.set(subject, combine(subject, "time", all.get(subject) ?? [], values));
+    }
+    const recordedMs = (before?.recordedMs ?? 0) + durationMs;
+    const row = fitted({ time, until: from + durationMs, recordedMs, subjects: byImportance(all) });
+    this.#latest.set(range, row);
+    await this.#file.write(rowSlots(range), slot, row);
+  }
+
+  /** The row so far of a step. It is read from the disk only after a restart or a clock change. */
+  async #rowAt(range: Range, slot: number, time: number): Promise<Row | undefined> {
+    const latest = this.#latest.get(range);
+    if (latest?.time === time) return latest;
+    if (latest?.time === time - RANGES[range].stepMs) return undefined;
+    const { at, slotBytes } = rowSlots(range);
+    const rows = this.#rows({ at: at + slot * slotBytes, count: 1, slotBytes });
+    return (await Array.fromAsync(rows)).find((row) => row.time === time);
+  }
+
+  async *#rows(slots: Slots): AsyncIterable<Row> {
+    for await (const record of this.#file.read(slots)) if (isRow(record)) yield record;
+  }
+
+  async #marksOf(kind: MarkKind): Promise<(Mark | undefined)[]> {
+    const known = this.#marks.get(kind);
+    if (known !== undefined) return known;
+    const records = await Array.fromAsync(this.#file.read(markSlots(kind)));
+    const ring = records.map((record) => isMark(record) ? record : undefined);
+    this.#marks.set(kind, ring);
+    return ring;
+  }
+}
+
+function markSlots(kind: MarkKind): Slots {
+  const at = HISTORY_ROW_BYTES + MARK_KINDS.indexOf(kind) * MARKS_PER_KIND * MARK_BYTES;
+  return { at, count: MARKS_PER_KIND, slotBytes: MARK_BYTES };
+}
+
+function rowSlots(range: Range): Slots {
+  const marksEnd = HISTORY_ROW_BYTES + MARK_KINDS.length * MARKS_PER_KIND * MARK_BYTES;
+  const earlier = RANGE_NAMES.slice(0, RANGE_NAMES.indexOf(range));
+  const at = earlier.reduce((end, each) => end + RANGES[each].rows * HISTORY_ROW_BYTES, marksEnd);
+  return { at, count: RANGES[range].rows, slotBytes: HISTORY_ROW_BYTES };
+}
+
+/** A row without the last subjects, if they do not fit its slot. */
+function fitted(row: Row): Row {
+  const subjects = [...row.subjects];
+  for (let excess = storedBytes(row) - HISTORY_ROW_BYTES; excess > 0;) {
+    excess -= JSON.stringify(subjects.pop()).length;
+  }
+  return { ...row, subjects };
+}
+
+/** A mark with as much of its text as fits a slot. */
+function shortened(mark: Mark): Mark {
+  let text = mark.text.slice(0, MARK_BYTES);
+  while (text.length > 1 && storedBytes({ ...mark, text }) > MARK_BYTES) {
+    text = `${text.slice(0, -2)}…`;
+  }
+  return { ...mark, text };
+}
+
+function isRow(value: unknown): value is Row {
+  if (!isJsonObject(value)) return false;
+  const { time, until, recordedMs, subjects } = value;
+  return [time, until, recordedMs].every((each) => isInteger(each)) && Array.isArray(subjects) &&
+    subjects.every((each) => typeof each?.[0] === "string" && isValues(each[1]));
+}

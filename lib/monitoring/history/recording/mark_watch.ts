@@ -1,0 +1,165 @@
+import { isLive } from "../../../base/core/mod.ts";
+import type { NodeEvent } from "../../../base/wire/mod.ts";
+import type { AppRecord, Rollout } from "../../../hosting/apps/mod.ts";
+import type { Mark } from "../mark.ts";
+import { appOf } from "./sampler.ts";
+import type { HistorySources } from "./sources.ts";
+
+/** How many things are down, as fields of the subject `cluster`. */
+export type OutageCounts = Record<"membersDown" | "withoutMaster" | "programsDown", number>;
+
+/** Something that is down, and the texts of the marks at its start and end. */
+interface Outage {
+  readonly since: number;
+  readonly label: string;
+  readonly began: string;
+  readonly ended: string;
+  readonly app?: string | undefined;
+  /** Set once a second check has seen it. */
+  isMarked?: true;
+}
+
+/** The key of the outage that is not a program's. No program's name has a space. */
+const NO_MASTER = "no master";
+
+/** The metrics that say that a program is down, with what a mark says about it. */
+const PROGRAM_FAULTS: ReadonlyMap<string, string> = new Map([
+  ["muster_program_crash_looping", "kept crashing"],
+  ["muster_program_unready", "had no ready worker"],
+  ["muster_http_failing", "answered every request with a 5xx"],
+]);
+
+const MEMBER_CHANGES = {
+  down: { tone: "bad", verb: "went down" },
+  stopped: { tone: "neutral", verb: "was stopped" },
+  back: { tone: "good", verb: "came back" },
+} as const;
+
+/** The mark of a member's change. Both the member and those that watch it record one. */
+export function memberMark(name: string, change: keyof typeof MEMBER_CHANGES, time: number): Mark {
+  const { tone, verb } = MEMBER_CHANGES[change];
+  return { time, kind: "member", tone, label: `${name} ${change}`, text: `${name} ${verb}` };
+}
+
+/** Makes marks from a member's events, its parts' state and the applications' records. */
+export class MarkWatch {
+  readonly #member: string;
+  readonly #sources: HistorySources;
+  readonly #add: (mark: Mark) => void;
+  readonly #outages = new Map<string, Outage>();
+  /** A record is replaced when it changes, so each needs reading only once. */
+  readonly #read = new WeakSet<AppRecord>();
+  #master: string | undefined;
+
+  constructor(member: string, sources: HistorySources, add: (mark: Mark) => void) {
+    this.#member = member;
+    this.#sources = sources;
+    this.#add = add;
+    this.#master = sources.consensus.leader;
+  }
+
+  /** Marks a change of the master or of another member. */
+  hear(event: NodeEvent, time: number): void {
+    if (event.event === "master" && event.master !== null) {
+      if (this.#master !== undefined && this.#master !== event.master) {
+        const text = `${event.name} became the master`;
+        this.#add({ time, kind: "failover", tone: "neutral", label: "new master", text });
+      }
+      this.#master = event.master;
+    }
+    if (event.event !== "member" || event.previous === undefined) return;
+    const { name, state, role } = event.member;
+    if (name === this.#member || isLive(state) === isLive(event.previous)) return;
+    // Programs that embed a node may join and leave all day.
+    if (state === "left" && role === "member") return;
+    const change = isLive(state) ? "back" : state === "dead" ? "down" : "stopped";
+    this.#add(memberMark(name, change, time));
+  }
+
+  /** Marks the rollouts and failovers of the records that have changed. */
+  readRecords(): void {
+    for (const record of this.#sources.apps.records.values()) {
+      if (this.#read.has(record)) continue;
+      this.#read.add(record);
+      for (const mark of marksOf(record)) this.#add(mark);
+    }
+  }
+
+  /** Marks the outages that have lasted since the previous check, and those that have ended. */
+  checkOutages(time: number): void {
+    const found = new Map(this.#findOutages(time));
+    for (const [key, outage] of this.#outages) {
+      const { since, label, began, ended, app, isMarked } = outage;
+      const about = { kind: "outage", ...app !== undefined && { app } } as const;
+      if (!found.has(key)) {
+        this.#outages.delete(key);
+        if (isMarked) this.#add({ ...about, time, tone: "good", label: "recovered", text: ended });
+      } else if (!isMarked) {
+        outage.isMarked = true;
+        this.#add({ ...about, time: since, tone: "bad", label, text: began });
+      }
+    }
+    for (const [key, outage] of found) if (!this.#outages.has(key)) this.#outages.set(key, outage);
+  }
+
+  /** How many things are down now. */
+  counts(): OutageCounts {
+    const marked = [...this.#outages.values()].filter(({ isMarked }) => isMarked);
+    const withoutMaster = Number(this.#outages.get(NO_MASTER)?.isMarked === true);
+    const down = [...this.#sources.membership.metrics?.() ?? []]
+      .filter(([name, value]) => name === "muster_member_up" && value === 0);
+    return { membersDown: down.length, withoutMaster, programsDown: marked.length - withoutMaster };
+  }
+
+  *#findOutages(since: number): Iterable<[key: string, outage: Outage]> {
+    const { consensus, workers } = this.#sources;
+    if (consensus.leader === undefined) {
+      const texts = { began: "No master could be reached", ended: "A master was reached again" };
+      yield [NO_MASTER, { since, label: NO_MASTER, ...texts }];
+    }
+    for (const [name, value, { program = "" } = {}] of workers.metrics?.() ?? []) {
+      if (value !== 1 || !PROGRAM_FAULTS.has(name)) continue;
+      yield [program, {
+        since,
+        label: `${program} down`,
+        began: `${program} ${PROGRAM_FAULTS.get(name)}`,
+        ended: `${program} stopped failing`,
+        app: appOf(program),
+      }];
+    }
+  }
+}
+
+function* marksOf({ name: app, rollouts, volumes = {}, standby }: AppRecord): Iterable<Mark> {
+  for (const rollout of rollouts) {
+    if (rollout.endedAt === null) continue;
+    const hasFailed = rollout.step === "failed";
+    const outcome = hasFailed ? " failed" : "";
+    yield {
+      time: Math.floor(rollout.endedAt),
+      kind: "deploy",
+      tone: hasFailed ? "doubtful" : "neutral",
+      label: rollout.kind + outcome,
+      text: rolloutText(app, rollout) + outcome,
+      app,
+    };
+  }
+  const copySets = Object.values(volumes).map(({ copies }) => copies);
+  for (const { at, from, to } of [standby, ...copySets].flatMap((each) => each?.failover ?? [])) {
+    const text = `${app} failed over from ${from} to ${to}`;
+    yield { time: Math.floor(at), kind: "failover", tone: "bad", label: "failover", text, app };
+  }
+}
+
+function rolloutText(app: string, { kind, to }: Rollout): string {
+  switch (kind) {
+    case "deploy":
+      return `Deploy of ${app} release ${to?.release}`;
+    case "rollback":
+      return `Rollback of ${app} to release ${to?.release}`;
+    case "secrets":
+      return `Restart of ${app} with new secrets`;
+    case "undeploy":
+      return `Undeploy of ${app}`;
+  }
+}

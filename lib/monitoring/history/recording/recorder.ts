@@ -1,0 +1,186 @@
+import {
+  ClusterError,
+  type FileSystem,
+  isJsonObject,
+  type Json,
+  type Metric,
+  type Millis,
+  type Timer,
+} from "../../../base/core/mod.ts";
+import type { HostNode } from "../../../base/part/mod.ts";
+import { loadUsageMeter } from "../../metrics/mod.ts";
+import { HISTORY_STOP_MS, IDLE_USAGE_MS, OUTAGE_CHECK_MS, SHARE_MARK_MS } from "../limits.ts";
+import { isMark, type Mark } from "../mark.ts";
+import { isRange, RANGES, startOf } from "../series.ts";
+import { HistoryFile } from "./history_file.ts";
+import { MarkWatch, memberMark } from "./mark_watch.ts";
+import { Sampler } from "./sampler.ts";
+import type { HistorySources } from "./sources.ts";
+
+const STEP_MS = RANGES["3h"].stepMs;
+
+/** The time since the figures were last recorded. */
+interface Interval {
+  /** Its start, on the wall clock and on the monotonic one. */
+  readonly from: number;
+  readonly startedAt: Millis;
+  /** The highest `OutageCounts` in it. */
+  readonly outages: Record<string, number>;
+}
+
+/** Checks for outages every few seconds, and records this member's figures once a minute. */
+export class Recorder {
+  readonly #node: HostNode;
+  readonly #sources: HistorySources;
+  readonly #file: HistoryFile;
+  readonly #watch: MarkWatch;
+  readonly #sampler = new Sampler();
+  readonly #stopListening: () => void;
+  #meter: ReturnType<typeof loadUsageMeter> | undefined;
+  /** The last measurement of CPU and memory, which stands until the next. */
+  #usage: readonly Metric[] = [];
+  #measuredAt: Millis;
+  #interval: Interval;
+  #timer: Timer | undefined;
+
+  /** Starts recording. */
+  constructor(node: HostNode, sources: HistorySources, files: FileSystem, directory: string) {
+    this.#node = node;
+    this.#sources = sources;
+    this.#file = new HistoryFile(files, directory);
+    this.#watch = new MarkWatch(node.self.name, sources, (mark) => this.#mark(mark));
+    this.#interval = this.#newInterval();
+    this.#measuredAt = this.#interval.startedAt;
+    this.#stopListening = node.events.listen((event) => {
+      if (event.event !== "member" && event.event !== "master") return;
+      this.#watch.hear(event, this.#time);
+      if (event.event === "member" && event.change === "dead") this.#countOutages();
+    });
+    this.#markRestart().catch(() => {});
+    this.#schedule();
+  }
+
+  /** Answers with the `steps` of the request's `subject`, or without one with the `marks`. */
+  async answer(request: Json, signal: AbortSignal): Promise<Json> {
+    const { range, subject } = isJsonObject(request) ? request : {};
+    if (!isRange(range)) {
+      const ranges = Object.keys(RANGES).join(", ");
+      throw new ClusterError("BAD_REQUEST", `"range" must be one of ${ranges}`);
+    }
+    const start = startOf(range, this.#time);
+    if (typeof subject !== "string") {
+      this.#watch.readRecords();
+      const marks = (await this.#file.marks()).filter(({ time }) => time >= start);
+      return { marks: marks.map((mark) => ({ ...mark })) };
+    }
+    if (this.#elapsedMs >= OUTAGE_CHECK_MS) this.record();
+    const steps = await this.#file.steps(range, subject, signal);
+    return { steps: steps.filter(([time]) => time >= start) };
+  }
+
+  /** Records a mark, and sends it to the `service` of the voters that can be reached. */
+  share(mark: Mark, service: string): void {
+    const { consensus, rpc } = this.#sources;
+    this.#mark(mark);
+    const request = { service, body: { ...mark }, timeoutMs: SHARE_MARK_MS };
+    for (const voter of consensus.view.voters) {
+      if (voter !== this.#node.id) rpc.client.call(voter, request).catch(() => {});
+    }
+  }
+
+  /** Records a mark that a voter has shared. Other members are not trusted to write here. */
+  accept(mark: unknown, from: string): void {
+    const isVoter = this.#sources.consensus.view.voters.some((id) => id === from);
+    if (isVoter && isMark(mark)) this.#mark(mark);
+  }
+
+  /** Records the current interval, and begins the next. */
+  record(): void {
+    if (this.#node.phase === "stopped") return;
+    const { consensus, stats, workers, disk, queues } = this.#sources;
+    const parts = [consensus, stats, workers, disk, ...consensus.isLeading ? [queues] : []];
+    const metrics = [...this.#usage, ...parts.flatMap((part) => [...part.metrics?.() ?? []])];
+    this.#countOutages();
+    const { from, outages } = this.#interval;
+    // The time for which the process was suspended stays a gap.
+    const durationMs = Math.round(Math.min(this.#elapsedMs, STEP_MS + OUTAGE_CHECK_MS));
+    this.#interval = this.#newInterval();
+    const figures = this.#sampler.sample(this.#node.self.name, metrics, outages);
+    this.#file.addFigures(from, durationMs, figures);
+  }
+
+  /** Marks the stop, and waits a moment for the disk. */
+  async stop(): Promise<void> {
+    this.#timer?.cancel();
+    this.#stopListening();
+    this.#file.addMark(memberMark(this.#node.self.name, "stopped", this.#time));
+    const overdue = Promise.withResolvers<void>();
+    const deadline = this.#node.ports.clock.setTimer(HISTORY_STOP_MS, overdue.resolve);
+    await Promise.race([this.#file.settled(), overdue.promise]);
+    deadline.cancel();
+  }
+
+  get #time(): number {
+    return Math.floor(this.#node.ports.clock.wallTime());
+  }
+
+  get #elapsedMs(): Millis {
+    return this.#node.ports.clock.now() - this.#interval.startedAt;
+  }
+
+  #newInterval(): Interval {
+    return { from: this.#time, startedAt: this.#node.ports.clock.now(), outages: {} };
+  }
+
+  #mark(mark: Mark): void {
+    const isRecent = mark.time >= startOf("7d", this.#time);
+    if (isRecent && this.#node.phase !== "stopped") this.#file.addMark(mark);
+  }
+
+  /** A member marks its own absence too, because no other may have been up to see it. */
+  async #markRestart(): Promise<void> {
+    const { self: { name }, store } = this.#node;
+    const now = this.#time;
+    const last = await this.#file.lastRecorded(now);
+    if (last === 0) return;
+    if (store.followsCrash) this.#mark(memberMark(name, "down", last + 1));
+    this.#mark(memberMark(name, "back", now));
+  }
+
+  #schedule(): void {
+    if (this.#node.phase === "stopped") return;
+    // A failure costs one sample, and must not end the node.
+    const tick = (): void => void this.#tick().catch(() => {}).then(() => this.#schedule());
+    this.#timer = this.#node.ports.clock.setTimer(OUTAGE_CHECK_MS, tick);
+  }
+
+  async #tick(): Promise<void> {
+    if (this.#node.phase === "member") this.#watch.checkOutages(this.#time);
+    this.#watch.readRecords();
+    this.#countOutages();
+    await this.#measureIfDue();
+    if (Math.floor(this.#time / STEP_MS) !== Math.floor(this.#interval.from / STEP_MS)) {
+      this.record();
+    }
+  }
+
+  #countOutages(): void {
+    const { outages } = this.#interval;
+    for (const [field, count] of Object.entries(this.#watch.counts())) {
+      outages[field] = Math.max(outages[field] ?? 0, count);
+    }
+  }
+
+  async #measureIfDue(): Promise<void> {
+    const { ports } = this.#node;
+    const ageMs = ports.clock.now() - this.#measuredAt;
+    if (ageMs < STEP_MS) return;
+    const workers = new Map(this.#sources.workers.processGroups?.());
+    const hadWorkers = this.#usage.some(([, , labels]) => labels?.["program"] !== undefined);
+    const isIdle = this.#usage.length > 0 && workers.size === 0 && !hadWorkers;
+    if (isIdle && ageMs < IDLE_USAGE_MS) return;
+    this.#measuredAt = ports.clock.now();
+    this.#meter ??= loadUsageMeter(ports, IDLE_USAGE_MS + STEP_MS);
+    this.#usage = await (await this.#meter)(workers);
+  }
+}
