@@ -2,7 +2,7 @@
  * Shows that a console which is opened long after an outage displays it. Three secured members
  * serve an application. Its workers fail, the master is killed until an alert is sent, and then
  * every member is restarted. After the wait, Chromium opens a new `muster console`. Screenshots go
- * to `dist/page`. It needs root, and runs in a network namespace of its own.
+ * to `dist/page`. It needs root, and runs in network namespaces of its own.
  *
  *     deno run -A scripts/prove/history.ts [--wait SECONDS]
  *
@@ -17,23 +17,23 @@ import { Child, PROGRAM } from "../../tests/cli/child.ts";
 import { Webhook } from "../../tests/monitoring/alerts/webhook.ts";
 import { BROWSER, picture } from "../../tests/support/browser.ts";
 import { DeployedShop, secondsUntil } from "./support/deployed_shop.ts";
-import { enterLoopbackNetwork } from "./support/network_lab.ts";
+import { CLIENT_HOST, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
 import { VOTER_NAMES } from "./support/secured_voters.ts";
 
 const WAIT_SECONDS = Number(parseArgs(Deno.args, { string: ["wait"] }).wait ?? 3_600);
-const HOSTS = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
 const PORT = 8_080;
 /** Answers with the status that the path names. */
 const SERVER = `require("http").createServer((request, response) => {
   response.writeHead(Number(request.url.slice(1)) || 200).end();
 }).listen(process.env.PORT, "127.0.0.1")`;
 
-await enterLoopbackNetwork();
-await using hook = new Webhook();
-await using shop = await DeployedShop.prepare();
+const lab = await NetworkLab.enter();
+await using hook = new Webhook(CLIENT_HOST);
+await using shop = await DeployedShop.prepare(lab);
 const { voters } = shop;
-voters.flagsOf = (index) => ["--web-host", HOSTS[index] as string];
-await shop.deploy({ web: { command: ["node", "-e", SERVER], http: { port: PORT } } });
+await shop.deploy({
+  web: { command: ["node", "-e", SERVER], http: { port: PORT } },
+});
 await addChannel();
 
 const master = await voters.master();
@@ -64,9 +64,10 @@ async function addChannel(): Promise<void> {
 
 /** Asks for a status twice a second, and returns the number of 5xx responses. */
 async function request(status: number, seconds: number): Promise<number> {
+  const url = `http://${MEMBER_HOSTS[survivor]}:${PORT}/${status}`;
   let count = 0;
   for (const end = performance.now() + seconds * 1_000; performance.now() < end; await delay(500)) {
-    const response = await fetch(`http://${HOSTS[survivor]}:${PORT}/${status}`).catch(() => null);
+    const response = await fetch(url).catch(() => null);
     await response?.body?.cancel();
     if (response !== null && response.status >= 500) count++;
   }
@@ -85,7 +86,7 @@ async function loseMaster(): Promise<void> {
 
 async function openConsole(): Promise<void> {
   await using stack = new AsyncDisposableStack();
-  const token = await voters.token("client", "viewer");
+  const token = await voters.token("client", "read-only");
   const args = ["console", "--print", "--clusterip", voters.addresses.join(), "--token", token];
   const command = stack.adopt(new Child([...PROGRAM, ...args]), (child) => child.kill());
   const [link = "", base] = await command.printed(/(http:\S+)#\S+/);

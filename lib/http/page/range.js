@@ -6,7 +6,8 @@ import { h } from "./libraries.js";
 import { store, update } from "./store.js";
 
 /** @import { Query } from "./api.js" */
-/** @import { Coverage, Point, SeenMark, StoredMarks } from "../../monitoring/history/reading/mod.ts" */
+/** @import { Coverage, Point } from "../../monitoring/history/reading/mod.ts" */
+/** @import { SeenMark, StoredMarks } from "../../monitoring/history/reading/mod.ts" */
 
 /**
  * @typedef {object} History

@@ -8,7 +8,7 @@ export const MARK_BYTES = 512;
 export const MARKS_PER_KIND = 384;
 /** Milliseconds within which members' marks are of one event: a crash is dated to the minute. */
 export const SAME_MARK_MS = 90_000;
-/** Milliseconds between checks for outages. Two in a row must see one, so elections do not count. */
+/** Milliseconds between checks for outages: longer than an election, as two must see an outage. */
 export const OUTAGE_CHECK_MS = 5_000;
 /** Milliseconds between measurements of a host that runs no program: each starts a process. */
 export const IDLE_USAGE_MS = 600_000;

@@ -91,6 +91,11 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     runs: ["", "--nodes 30 --rate 1000"],
     short: ["--nodes 20 --seconds 10"],
   },
+  history: {
+    script: "history.ts",
+    needs: [...LAB, "node", "chromium-headless-shell"],
+    short: ["--wait 90"],
+  },
   logs: { script: "logs.ts", isExclusive: true, needs: LAB, short: ["10"] },
   backlog: { script: "backlog.ts", isExclusive: true, short: ["--jobs 50000 --cycles 20000"] },
   "large-state": {

@@ -3,6 +3,7 @@ import { useIsSecured, useQuery } from "../api.js";
 import { badge, box, card, hint, loaded, table, view, when } from "../components.js";
 import { cli, number, timestamp } from "../format.js";
 import { h } from "../libraries.js";
+import { PastAlerts } from "../marks.js";
 import { problemList, useProblems } from "../problems.js";
 import { store } from "../store.js";
 
@@ -36,6 +37,7 @@ export function Alerts() {
       isSecured === false ? box("empty", unsecured) : channels,
     ),
     alerts && silencesCard(alerts),
+    h(PastAlerts, null),
   );
 }
 

@@ -30,7 +30,7 @@ export interface StoredMarks extends Coverage {
   readonly marks: SeenMark[];
 }
 
-/** Reads the history of `cluster`, or of a subject such as `app shop`. `wallTime` is the reader's. */
+/** Reads the history of `cluster`, or of a subject such as `app shop`. */
 export async function readPoints(
   access: SurveyAccess,
   range: Range,
