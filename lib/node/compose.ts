@@ -172,7 +172,7 @@ export interface OwnParts {
 export interface NodeParts extends OwnParts {
   /** All parts, in start order. */
   readonly all: readonly Part[];
-  /** The optional parts. */
+  /** The parts that a leave drains before the programs: the history and the optional parts. */
   readonly more: readonly Part[];
 }
 
@@ -267,7 +267,7 @@ export function compose(
     parts.router.register(part);
     registry.register(part);
   }
-  return { ...parts, all, more: added };
+  return { ...parts, all, more: [parts.history, ...added] };
 }
 
 /** Throws a `TypeError` if two parts supply the same, because their order would decide. */

@@ -20,7 +20,7 @@ import { DeployedShop, secondsUntil } from "./support/deployed_shop.ts";
 import { CLIENT_HOST, MEMBER_HOSTS, NetworkLab } from "./support/network_lab.ts";
 import { VOTER_NAMES } from "./support/secured_voters.ts";
 
-const WAIT_SECONDS = Number(parseArgs(Deno.args, { string: ["wait"] }).wait ?? 3_600);
+const WAIT_SECONDS = Number(parseArgs(Deno.args, { string: ["wait"] })["wait"] ?? 3_600);
 const PORT = 8_080;
 /** Answers with the status that the path names. */
 const SERVER = `require("http").createServer((request, response) => {

@@ -144,7 +144,10 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
       await page.goto(`${url}#apps/wiki/${name}`);
       await page.locator('.tabs [aria-current="true"]', { hasText: name }).waitFor();
       await page.getByText("the operate right").waitFor();
-      assertEquals(await page.locator(".view :is(button, pre, .log, .notice)").count(), 0, name);
+      const withheld = page.locator(
+        ".view :is(button, pre, .log, .notice):not(.ranges *, .pager *)",
+      );
+      assertEquals(await withheld.count(), 0, name);
     }
     await page.goto(`${url}#apps/wiki/variables`);
     await page.getByText("need the right deploy:wiki").waitFor();

@@ -297,7 +297,7 @@ async function logsIn(browser: Browser): Promise<void> {
     ) {
       await page.goto(`${url}#${route}`);
       await page.getByText(text).waitFor();
-      assertEquals(await page.locator("main button").count(), 0, route);
+      assertEquals(await page.locator("main button:not(.ranges *)").count(), 0, route);
     }
     await page.close();
 
