@@ -134,7 +134,7 @@ export const MAY_IMPORT: Readonly<Record<string, string>> = {
   // monitoring
   metrics: "wire part",
   problems: "wire client apps backups",
-  history: "wire rpc part consensus client apps metrics",
+  history: "wire rpc part membership consensus client apps metrics",
   alerts: `wire rpc part membership consensus state/store state security client secrets problems
     history`,
   "tracing/spans": "",

@@ -18,5 +18,7 @@ export const HISTORY_BLOCK_BYTES = 262_144;
 export const HISTORY_WAITING_WRITES = 512;
 /** Milliseconds that a stopping node waits for its last writes: a disk may hang. */
 export const HISTORY_STOP_MS = 1_000;
+/** Other members that get a copy of an alert's mark: all the rest of seven voters. */
+export const MARK_COPIES = 6;
 /** Milliseconds for a voter to take a copy of an alert's mark: it answers from memory. */
 export const SHARE_MARK_MS = 5_000;

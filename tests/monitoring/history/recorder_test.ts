@@ -17,7 +17,7 @@ class Member {
   readonly consensus = {
     leader: "ada" as string | undefined,
     isLeading: true,
-    view: { voters: ["ada", "bob"] },
+    electorate: { mayVote: (id: string) => id !== "an observer" },
   };
   readonly records = new Map<string, object>();
   readonly recorder: Recorder;
@@ -32,7 +32,7 @@ class Member {
       ports: { clock: this.clock },
       events: { listen: () => () => {} },
     };
-    const silent = { membership: {}, stats: {}, queues: {}, disk: {} };
+    const silent = { membership: { metrics: () => [] }, stats: {}, queues: {}, disk: {} };
     const workers = { metrics: () => this.metrics };
     const sources = { ...silent, workers, consensus: this.consensus, apps: this };
     this.recorder = new Recorder(node as never, sources as never, SYSTEM_FILES, folder);

@@ -106,7 +106,7 @@ export class MarkWatch {
   counts(): OutageCounts {
     const marked = [...this.#outages.values()].filter(({ isMarked }) => isMarked);
     const withoutMaster = Number(this.#outages.get(NO_MASTER)?.isMarked === true);
-    const down = [...this.#sources.membership.metrics?.() ?? []]
+    const down = [...this.#sources.membership.metrics()]
       .filter(([name, value]) => name === "muster_member_up" && value === 0);
     return { membersDown: down.length, withoutMaster, programsDown: marked.length - withoutMaster };
   }

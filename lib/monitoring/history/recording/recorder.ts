@@ -9,7 +9,13 @@ import {
 } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import { loadUsageMeter } from "../../metrics/mod.ts";
-import { HISTORY_STOP_MS, IDLE_USAGE_MS, OUTAGE_CHECK_MS, SHARE_MARK_MS } from "../limits.ts";
+import {
+  HISTORY_STOP_MS,
+  IDLE_USAGE_MS,
+  MARK_COPIES,
+  OUTAGE_CHECK_MS,
+  SHARE_MARK_MS,
+} from "../limits.ts";
 import { isMark, type Mark } from "../mark.ts";
 import { isRange, RANGES, startOf } from "../series.ts";
 import { HistoryFile } from "./history_file.ts";
@@ -78,20 +84,20 @@ export class Recorder {
     return { steps: steps.filter(([time]) => time >= start) };
   }
 
-  /** Records a mark, and sends it to the `service` of the voters that can be reached. */
+  /** Records a mark, and sends it to the `service` of other members that may vote. */
   share(mark: Mark, service: string): void {
-    const { consensus, rpc } = this.#sources;
+    const { consensus, membership, rpc } = this.#sources;
     this.#mark(mark);
     const request = { service, body: { ...mark }, timeoutMs: SHARE_MARK_MS };
-    for (const voter of consensus.view.voters) {
-      if (voter !== this.#node.id) rpc.client.call(voter, request).catch(() => {});
-    }
+    const others = membership.members().filter(({ id, state }) =>
+      id !== this.#node.id && state === "alive" && consensus.electorate.mayVote(id)
+    );
+    for (const { id } of others.slice(0, MARK_COPIES)) rpc.client.call(id, request).catch(() => {});
   }
 
-  /** Records a mark that a voter has shared. Other members are not trusted to write here. */
+  /** Records a shared mark. A member that may not vote is not trusted to write here. */
   accept(mark: unknown, from: string): void {
-    const isVoter = this.#sources.consensus.view.voters.some((id) => id === from);
-    if (isVoter && isMark(mark)) this.#mark(mark);
+    if (this.#sources.consensus.electorate.mayVote(from) && isMark(mark)) this.#mark(mark);
   }
 
   /** Records the current interval, and begins the next. */

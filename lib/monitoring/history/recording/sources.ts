@@ -1,12 +1,13 @@
 import type { Part } from "../../../base/part/mod.ts";
 import type { MemberCalls } from "../../../base/rpc/mod.ts";
 import type { Leadership } from "../../../cluster/consensus/mod.ts";
+import type { MembershipService } from "../../../cluster/membership/mod.ts";
 import type { AppRecord } from "../../../hosting/apps/mod.ts";
 
 /** The parts that the history reads. */
 export interface HistorySources {
   /** Reports which members are up. */
-  readonly membership: Part;
+  readonly membership: MembershipService;
   /** The master, the voters and the write latency. */
   readonly consensus: Leadership;
   /** Reports the calls served. */
