@@ -47,6 +47,7 @@ export class Recorder {
   #usage: readonly Metric[] = [];
   #measuredAt: Millis;
   #interval: Interval;
+  #refreshing: Promise<void> | undefined;
   #timer: Timer | undefined;
 
   /** Starts recording. */
@@ -79,7 +80,7 @@ export class Recorder {
       const marks = (await this.#file.marks()).filter(({ time }) => time >= start);
       return { marks: marks.map((mark) => ({ ...mark })) };
     }
-    if (this.#elapsedMs >= OUTAGE_CHECK_MS) this.record();
+    await (this.#refreshing ??= this.#refresh().finally(() => this.#refreshing = undefined));
     const steps = await this.#file.steps(range, subject, signal);
     return { steps: steps.filter(([time]) => time >= start) };
   }
@@ -164,7 +165,7 @@ export class Recorder {
     if (this.#node.phase === "member") this.#watch.checkOutages(this.#time);
     this.#watch.readRecords();
     this.#countOutages();
-    await this.#measureIfDue();
+    if (this.#isUsageDue()) await this.#measureUsage();
     if (Math.floor(this.#time / STEP_MS) !== Math.floor(this.#interval.from / STEP_MS)) {
       this.record();
     }
@@ -177,16 +178,25 @@ export class Recorder {
     }
   }
 
-  async #measureIfDue(): Promise<void> {
-    const { ports } = this.#node;
-    const ageMs = ports.clock.now() - this.#measuredAt;
-    if (ageMs < STEP_MS) return;
-    const workers = new Map(this.#sources.workers.processGroups?.());
+  /** Brings the current step up to date for a reader, who may be watching a deploy. */
+  async #refresh(): Promise<void> {
+    if (this.#elapsedMs < OUTAGE_CHECK_MS) return;
+    await this.#measureUsage();
+    this.record();
+  }
+
+  #isUsageDue(): boolean {
+    const ageMs = this.#node.ports.clock.now() - this.#measuredAt;
+    if (ageMs < STEP_MS) return false;
+    const hasWorkers = Boolean(this.#sources.workers.processGroups?.().length);
     const hadWorkers = this.#usage.some(([, , labels]) => labels?.["program"] !== undefined);
-    const isIdle = this.#usage.length > 0 && workers.size === 0 && !hadWorkers;
-    if (isIdle && ageMs < IDLE_USAGE_MS) return;
+    return hasWorkers || hadWorkers || this.#usage.length === 0 || ageMs >= IDLE_USAGE_MS;
+  }
+
+  async #measureUsage(): Promise<void> {
+    const { ports } = this.#node;
     this.#measuredAt = ports.clock.now();
-    this.#meter ??= loadUsageMeter(ports, IDLE_USAGE_MS + STEP_MS);
-    this.#usage = await (await this.#meter)(workers);
+    const measure = await (this.#meter ??= loadUsageMeter(ports, IDLE_USAGE_MS + STEP_MS));
+    this.#usage = await measure(new Map(this.#sources.workers.processGroups?.()));
   }
 }
