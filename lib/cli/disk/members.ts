@@ -56,7 +56,10 @@ function runsApps({ tags, removed, superseded }: MemberView): boolean {
 
 function explained(error: ClusterError): ClusterError {
   if (error.code === "UNKNOWN_SERVICE") {
-    return new ClusterError("NOT_SUPPORTED", "it, or the member in between, needs an upgrade");
+    return new ClusterError("NOT_SUPPORTED", "its version is too old; upgrade it");
+  }
+  if (error.code === "NOT_SUPPORTED") {
+    return new ClusterError(error.code, "without --deploys, it stores only the cluster's state");
   }
   if (error.code !== "TIMEOUT") return error;
   return new ClusterError("TIMEOUT", "it did not answer in time; try again, or raise --timeout");

@@ -40,11 +40,11 @@ function remedyByKind(row: DiskRow, situation: Situation): Remedy {
     case "volume":
       return volumeRemedy(row, situation);
     case "wal":
-      return { command: `muster postgres set ${app} max_wal_size=SIZE` };
+      return { command: `muster postgres set ${app} max_wal_size=SIZE`, note: "slowly" };
     case "wal-archive":
-      return { command: `muster postgres status ${app}`, note: "backups empty it" };
+      return { command: `muster postgres status ${app}`, note: "expires" };
     case "standby":
-      return { command: "muster deploy", note: 'without "standby"' };
+      return { command: "muster deploy", note: 'no "standby", then delete the copy' };
     case "previous":
       return deleting(`muster volume delete ${app}/${name} --previous ${here}`);
     case "image":

@@ -14,7 +14,12 @@ Deno.test("a volume's deletion is suggested only if it is unused, and in the sam
   const row = { kind: "volume", apps: ["shop"], name: "files", bytes: 1 } as const;
   for (const { state, path, command } of CASES) {
     const view = { app: "shop", name: "files", kind: "single", path, copies: [{ member, state }] };
-    const situation = { member, rows: [row], volumes: [view as VolumeView], login: "eu" };
+    const situation = {
+      member,
+      rows: [row],
+      volumes: [view as unknown as VolumeView],
+      login: "eu",
+    };
     assertEquals(remedyOf(row, situation).command, `muster ${command}`);
   }
 });

@@ -167,6 +167,7 @@ export class Agent {
   releases(): KeptRelease[] {
     return [...this.#apps.values()].flatMap(({ reconciler }) => {
       const kept = reconciler.kept();
+      // A member that runs none of them takes the newest for the live one.
       const current = reconciler.local.state.running?.release.number ?? kept[0]?.release;
       return kept.map((each) => ({ ...each, isOld: each.release !== current }));
     });
