@@ -58,8 +58,8 @@ export class SharedLayers {
         if (owners.some((owner) => inodeIn(owner) === inodeIn(app))) return;
         for (const owner of owners) {
           if (await this.#link(layer, owner, app)) return;
-          // The owner's copy may be corrupt, in which case this one repairs it.
-          await this.#link(layer, app, owner);
+          // Unless the owner's copy has just been collected, it may be corrupt, so repair it.
+          if (this.#has(owner, layer)) await this.#link(layer, app, owner);
         }
       });
     }

@@ -736,3 +736,19 @@ Deno.test("a sender does not time out while the member verifies a large layer", 
   await lab.upload("ada", image);
   assert(await lab.upload("ada", image, STAGING) < BASE.length);
 });
+
+Deno.test("a layer that is collected during deduplication is not put back", async () => {
+  await using lab = new Lab();
+  const image = await lab.packImage(BASE);
+  const newer = await lab.packImage("newer");
+  const createHardLink = async (path: string, existing: string) => {
+    lab.clock.skewMs = 2 * UNCLAIMED_MS;
+    await ada.keepOnly([release(2, newer)]);
+    await Deno.link(existing, path);
+  };
+  const ada = await lab.start("ada", { ...UNFLUSHED, createHardLink });
+  await lab.upload("ada", image);
+  await lab.upload("ada", newer);
+  await lab.upload("ada", image, { app: "blog" });
+  assertEquals(Deno.statSync(lab.objectPath("ada", BASE, "blog")).nlink, 1);
+});
