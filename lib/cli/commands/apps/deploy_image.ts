@@ -113,7 +113,21 @@ async function open(
 ): Promise<LocatedImage> {
   const { reply: architecture } = await askHolders<string>("architecture", deploy);
   const options = { ...deploy, app: deploy.plan.app, architecture, cleanup };
-  return { ...await openLocalImage(source, options), holders: deploy.holders };
+  const archive = await openLocalImage(source, options);
+  if (source.dockerfile === undefined && deploy.plan.image?.siblings !== undefined) {
+    await verifyLayers(archive, deploy.session.signal);
+  }
+  return { ...archive, holders: deploy.holders };
+}
+
+/**
+ * Throws unless an archive contains the layers that it names. A sibling's layer is not uploaded, so
+ * whoever built an archive for staging could otherwise get production's layers by their digests.
+ */
+async function verifyLayers({ image, read }: ArchivedImage, signal: AbortSignal): Promise<void> {
+  for (const hash of new Map(image.layers).keys()) {
+    for await (const _ of read(hash) ?? []) signal.throwIfAborted();
+  }
 }
 
 /**

@@ -65,7 +65,7 @@ export async function checkExcludedFiles(
 ): Promise<string[]> {
   const { dockerfile } = project;
   const { excluded, isComplete } = await listExcluded(project);
-  // A deploy does not otherwise read the layers of a prebuilt archive that the cluster already has.
+  // A deploy does not usually read the layers of a prebuilt archive that the cluster already has.
   // Only the search for secrets justifies that cost.
   const wanted = excluded.filter(({ exclusion }) =>
     dockerfile !== undefined || exclusion.holdsSecrets

@@ -354,6 +354,11 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
   await t.step("an environment's layers are neither uploaded nor stored again", async () => {
     const staging = new Shop(host);
     staging.fields = STAGING;
+    // This archive states the digest of production's layer, but has other contents.
+    // Without `.env`, the check of excluded files does not read the layers.
+    await shop.sh("cd shop; rm .env; gunzip <shop.tgz | LC_ALL=C sed s/saved/faked/ >forged.tar");
+    await staging.assertRefused({ archive: "forged.tar" }, /corrupt/, "--environment", "staging");
+    await shop.sh("rm shop/forged.tar");
     const out = await staging.deploy({ archive: "shop.tgz" }, "--environment", "staging", "--json");
     assert(JSON.parse(out).upload.bytes < 5_000, out);
     const links = await shop.sh("find */apps/shop-staging/objects -size +500k -printf %n");
