@@ -14,11 +14,10 @@ import { hasFlag } from "../arguments/flags.ts";
 import { runTask, TASK_FLAGS } from "../backups/mod.ts";
 import { AppSession, sayLatest, volumeCommand } from "../commands/apps/mod.ts";
 import { confirm } from "../postgres/mod.ts";
-import { backupStatus } from "../programs/database_servers.ts";
 import { failure, refuse } from "./checks.ts";
 import type { Cluster } from "./cluster.ts";
 import type { Host } from "./host.ts";
-import { MACHINE_REQUEST_MS, MACHINE_RETRY_MS, MACHINE_TRANSFER_MS } from "./limits.ts";
+import { MACHINE_RETRY_MS, MACHINE_TRANSFER_MS } from "./limits.ts";
 import {
   chooseSources,
   commandOf,
@@ -188,11 +187,8 @@ async function lostVolumes(cluster: Cluster, member: LostMember): Promise<Volume
 
 /** `undefined` if backups are not set up. An unknown status is an error, and not "no backup". */
 async function backupsOf(cluster: Cluster): Promise<BackupStatus | undefined> {
-  await using apps = await AppSession.open(...cluster.invocation(TASK_FLAGS));
-  const status = await backupStatus(apps.client, MACHINE_REQUEST_MS);
-  if (!(status instanceof ClusterError)) return status.settings === null ? undefined : status;
-  if (status.code === "UNKNOWN_SERVICE") return undefined;
-  throw status;
+  const status = await cluster.backupStatus();
+  return status?.settings ? status : undefined;
 }
 
 /** The repository may have been lost with the host. */
