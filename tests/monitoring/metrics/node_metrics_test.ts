@@ -65,7 +65,7 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     await eventually("three vote", () => voters().length === 3, [founder], PATIENCE_MS);
     // No node has deploys or queues in PostgreSQL: the tests of each feature check those metrics.
     const wanted = METRICS.filter(({ name }) =>
-      !/^muster_(?:(?:app|backup|volume|standby|cron|https|http_forwarded|program_(?:check|layer))_|member_drained)/
+      !/^muster_(?:(?:app|backup|volume|standby|cron|disk_used|https|http_forwarded|program_(?:check|layer))_|member_drained)/
         .test(name) && name !== "muster_queue_database_up"
     ).map((
       { name, labels = [] },
