@@ -30,6 +30,11 @@ Deno.test("an address or password in another application counts as a use", async
     { value: "redis://127.0.0.1:6379/0", uses: ["data"] },
     { value: "redis://$MUSTER_TCP_HOST:6379", uses: ["data"] },
     { value: "6379", uses: ["data"] },
+    { value: "redis://:secret@localhost/0", uses: ["data"] },
+    { value: "Host=localhost;Port=6379", uses: ["data"] },
+    { value: '{"host": "localhost", "port": 6379}', uses: ["data"] },
+    { value: "redis-cli -p 6379 ping", uses: ["data"] },
+    { value: "redis://127.0.0.12:6380 http://localhost/", uses: [] },
     { value: "/var/lib/muster/volumes/shop/files/data", uses: ["data"] },
     { value: "redis://localhost:63790", uses: [] },
     { value: "redis://cache.example.com:6379", uses: [] },
@@ -47,6 +52,8 @@ Deno.test("an address or password in another application counts as a use", async
   }
   const rolledForward = { ...recordOf("blog", {}, { uses: ["shop/main"] }), live: null };
   assertEquals(await referencesTo(shop, rolledForward).toData(), ["release 1 of blog"]);
+  const listener = recordOf("site", { http: { port: 6379 } });
+  assertEquals(await referencesTo(shop, listener).toData(), []);
   const successor = recordOf("cache", { tcp: { port: 6379 }, env: { OWN: "6379" } });
   assertEquals(await referencesTo(shop, successor).toData(), []);
 });

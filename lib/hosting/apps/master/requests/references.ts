@@ -12,6 +12,14 @@ import { declaredByOthers } from "../checks/mod.ts";
 
 /** The ways to write the host of a private port. */
 const LOOPBACK = String.raw`(localhost|127\.[\d.]+|\[::1\]|MUSTER_TCP_HOST\}?)`;
+/** The URL schemes that imply a port. */
+const SCHEMES: Readonly<Record<number, string>> = {
+  3306: "mysql|mariadb",
+  5432: "postgres",
+  5672: "amqp",
+  6379: "redis|valkey",
+  27017: "mongodb",
+};
 
 /** The addresses of an application's releases, and those from before its last undeploy. */
 export function addressesOf(record: AppRecord): Addresses {
@@ -61,7 +69,7 @@ export class References {
       ...this.#releasesWhere(({ uses = [] }) => uses.some((used) => used.startsWith(`${app}/`))),
       ...await this.#search([
         `/volumes/${app}/[\\w-]+/data\\b`,
-        ...ports.map((port) => `${LOOPBACK}:${port}\\b|port=${port}\\b|(^|")${port}($|")`),
+        ...ports.flatMap(portPatterns),
       ]),
     ];
     return [...new Set(found)];
@@ -81,11 +89,11 @@ export class References {
   /** The secrets and releases that match any of these regular expressions. */
   async #search(patterns: readonly string[]): Promise<string[]> {
     if (patterns.length === 0) return [];
-    const pattern = new RegExp(patterns.join("|"));
+    const pattern = new RegExp(patterns.join("|"), "i");
     const secrets = (await this.#secrets?.matching(pattern) ?? [])
       .filter(({ app }) => app !== this.#record.name)
       .map(({ app, name }) => `the secret ${name} of ${app}`);
-    const releases = this.#releasesWhere((file) => pattern.test(JSON.stringify(file)));
+    const releases = this.#releasesWhere((file) => pattern.test(searchableText(file)));
     return [...new Set(secrets), ...releases];
   }
 
@@ -105,6 +113,24 @@ function usableReleases(record: AppRecord): Release[] {
   return pending === undefined ? kept : [pending, ...kept];
 }
 
+/** A `services.json` without the ports on which the application itself listens. */
+function searchableText(application: Application): string {
+  return JSON.stringify(application, (key, value) => key === "port" ? undefined : value);
+}
+
 function portsOf(application: Application): number[] {
   return privatePortsOf(application).map(({ port }) => port);
+}
+
+/** The ways in which a client's configuration refers to a private port. */
+function portPatterns(port: number): string[] {
+  const scheme = SCHEMES[port];
+  return [
+    // localhost:6379, Port=6379, "port": 6379, -p 6379
+    String.raw`(${LOOPBACK}:|port\W{1,4}|-p ?)${port}\b`,
+    // A secret or variable with only the number
+    `(^|")${port}($|")`,
+    // redis://:password@localhost/0
+    ...scheme ? [String.raw`(${scheme})[\w+]{0,16}://([^@/]*@)?${LOOPBACK}(?![\w.:}-])`] : [],
+  ];
 }
