@@ -7,6 +7,7 @@ import { EXIT, UsageError } from "../exit_code.ts";
 import { contextSuffix, YES_FLAG } from "../postgres/mod.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { inventoryLines, takeInventory } from "./inventory.ts";
+import { QUICK_LIST_MS } from "./limits.ts";
 import { purge } from "./purge.ts";
 
 /** `muster undeploy`: removes an application. */
@@ -67,7 +68,7 @@ async function undeploy(
   if (code !== EXIT.done || args.isOn("json")) return code;
   await output.flush();
   const heading = `These stay until you run muster undeploy ${app} --purge${contextSuffix(args)}:`;
-  const lines = await takeInventory(session, app).then(
+  const lines = await takeInventory(session, app, QUICK_LIST_MS).then(
     (inventory) => inventoryLines(inventory, heading),
     (error) => [
       "Its databases, volumes, secrets and certificates stay",

@@ -5,7 +5,7 @@ import type { AppSession } from "../commands/apps/mod.ts";
 import { POSTGRES_COMMAND_MS } from "../limits.ts";
 import { findDatabase, runAdmin } from "../postgres/mod.ts";
 import { type Item, usedBy } from "./item.ts";
-import { DISCONNECT_CHECK_MS, DISCONNECT_MS, LINK_REPORT_MS } from "./limits.ts";
+import { DISCONNECT_CHECK_MS, DISCONNECT_MS, LIST_MS } from "./limits.ts";
 
 /** The JSON that the server's script `links/leftovers.py` prints. */
 interface LinkReport {
@@ -19,7 +19,7 @@ interface LinkReport {
   readonly partner: string | null;
   /** The other roles that can use its databases. */
   readonly roles: readonly string[];
-  /** The databases that its role owns. `isManaged` is false for one that was created with SQL. */
+  /** Its databases and unfinished imports. `isManaged` is false for one created with SQL. */
   readonly databases: readonly { name: string; oid: number; bytes: number; isManaged: boolean }[];
   /** The names of all databases on the server. */
   readonly allDatabases: readonly string[];
@@ -40,7 +40,7 @@ export class Link {
   /** Asks the server. */
   async report(): Promise<LinkReport> {
     const words = ["links", "leftovers", this.#app];
-    return JSON.parse(await this.#run("list its databases", words, LINK_REPORT_MS));
+    return JSON.parse(await this.#run("list its databases", words, LIST_MS));
   }
 
   /** The login and the databases. If anything else uses one database, all of them are kept. */

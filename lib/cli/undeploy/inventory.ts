@@ -1,10 +1,11 @@
 /** What outlasts an application's undeploy, and which of that a purge may delete. */
-import { ClusterError } from "../../base/core/mod.ts";
+import { ClusterError, formatAge, type Millis } from "../../base/core/mod.ts";
 import type { Leftovers, VolumeView } from "../../hosting/apps/protocol/mod.ts";
 import type { AppSession } from "../commands/apps/mod.ts";
 import { formatBytes } from "../terminal/mod.ts";
 import { Link } from "./databases.ts";
 import { isDeletable, type Item, titleOf, usedBy } from "./item.ts";
+import { LIST_MS } from "./limits.ts";
 
 /** All that an application has. */
 export interface Inventory extends Pick<Leftovers, "isDeployed" | "after"> {
@@ -15,23 +16,34 @@ export interface Inventory extends Pick<Leftovers, "isDeployed" | "after"> {
   readonly obstacle: string | undefined;
 }
 
-/** Asks the master and every database server. */
-export async function takeInventory(session: AppSession, app: string): Promise<Inventory> {
-  const leftovers = await session.askNew({ op: "leftovers", app }, "undeploy --purge");
-  const items: Item[] = [];
+/** Asks the master, and then all database servers at once. Each has `timeoutMs` to answer. */
+export async function takeInventory(
+  session: AppSession,
+  app: string,
+  timeoutMs: Millis = LIST_MS,
+): Promise<Inventory> {
+  const asked = session.askNew({ op: "leftovers", app }, "undeploy --purge");
+  const leftovers = await withTimeout(session, timeoutMs, asked);
+  const { isDeployed, after, servers } = leftovers;
   const unknown = silentLines(leftovers);
-  for (const server of leftovers.servers.filter((name) => name !== app)) {
-    try {
-      items.push(...await new Link(session, server, app).items());
-    } catch (error) {
+  const itemsOn = (server: string): Promise<Item[]> =>
+    withTimeout(session, timeoutMs, new Link(session, server, app).items()).catch((error) => {
       const { code, message } = ClusterError.from(error);
       const why = code === "APP_NOT_FOUND" ? `${server} is not deployed` : message;
       unknown.push(`${app} may have databases in ${server}. ${why}`);
-    }
-  }
-  items.push(...itemsIn(leftovers));
-  const { isDeployed, after } = leftovers;
+      return [];
+    });
+  const linked = await Promise.all(servers.filter((name) => name !== app).map(itemsOn));
+  const items = [...linked.flat(), ...itemsIn(leftovers)];
   return { isDeployed, after, items, unknown, obstacle: await obstacleOf(session, app, leftovers) };
+}
+
+/** Stops waiting for a read-only request. The request itself ends with the session. */
+function withTimeout<T>({ clock }: AppSession, timeoutMs: Millis, reply: Promise<T>): Promise<T> {
+  const { promise: timeout, reject } = Promise.withResolvers<never>();
+  const reason = `No answer within ${formatAge(timeoutMs)}`;
+  const timer = clock.setTimer(timeoutMs, () => reject(new ClusterError("TIMEOUT", reason)));
+  return Promise.race([reply, timeout]).finally(() => timer.cancel());
 }
 
 /** The items that the master knows. */

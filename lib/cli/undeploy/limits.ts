@@ -1,5 +1,7 @@
-/** Milliseconds for a database server to list an application's databases, even when it is busy. */
-export const LINK_REPORT_MS = 30_000;
+/** Milliseconds that a purge waits for the master's or a database server's list: it may be busy. */
+export const LIST_MS = 30_000;
+/** Milliseconds that a plain undeploy waits for it: the master waits 4 s for a silent member. */
+export const QUICK_LIST_MS = 5_000;
 /** Milliseconds for the connections of stopped programs to end, which is normally immediate. */
 export const DISCONNECT_MS = 5_000;
 /** Milliseconds between checks of that. Each starts a script on the server. */

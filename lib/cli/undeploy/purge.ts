@@ -89,9 +89,7 @@ class Deletion {
     if (left.size > 0) throw new ClusterError("FAILED", [...left].join("; "));
   }
 
-  /**
-   * Throws if there has been a deploy, or if anything in the plan was replaced or is now shared.
-   */
+  /** Throws after a deploy, a new link, or if anything in the plan is replaced or now shared. */
   async checkUnchanged(): Promise<void> {
     const current = await takeInventory(this.#session, this.#app);
     if (current.after !== this.#after) {
@@ -99,7 +97,10 @@ class Deletion {
       throw new ClusterError("ROLLOUT_CONFLICT", reason);
     }
     checkPurgeable(this.#app, current);
-    const changed = this.#pending("login", "database", "secret")
+    const added = current.items.find((item) =>
+      item.server !== undefined && !this.#plan.items.some((each) => isSame(each, item))
+    );
+    const changed = added ?? this.#pending("login", "database", "secret")
       .find((item) => !current.items.some((each) => isSame(each, item) && isDeletable(each)));
     if (changed === undefined) return;
     const reason = `The ${titleOf(changed)} has changed meanwhile, so no data was deleted`;

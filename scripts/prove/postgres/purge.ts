@@ -35,10 +35,10 @@ export async function purge(lab: DatabaseLab): Promise<void> {
   await expect("reports --purge --yes", 0, /Deleted the secret SOURCE/);
 
   await lab.run("muster deploy forum");
-  await expect("forum", 0, /--purge:\n.*database forum .*\n.*forum_cache.*\n.*forum_replaced/);
+  await lab.run("muster undeploy forum");
   const client = lab.laptop.start("muster postgres shell db forum -- -c 'SELECT pg_sleep(600)'");
   await until("a client is connected", async () => await lab.superuser(SESSIONS) === "1", 1_000);
-  await expect("forum --purge --yes", 1, /still connected/);
+  await expect("forum --purge --yes", 1, /forum_cache.*forum_replaced.*still connected/s);
   await lab.run("muster postgres unlink db forum");
   await client.ended;
   await expect("forum --purge --yes", 0, /Deleted the database forum_replaced/);

@@ -2,7 +2,10 @@
 import { assert, assertEquals } from "@std/assert";
 import { sleep } from "../../../lib/base/core/mod.ts";
 import type { StandardStreams } from "../../../lib/cli/terminal/standard_streams.ts";
+import { Link } from "../../../lib/cli/undeploy/databases.ts";
+import type { Item } from "../../../lib/cli/undeploy/item.ts";
 import "../../../lib/cli/undeploy/mod.ts";
+import { PurgeRequests } from "../../../lib/hosting/apps/master/requests/purge.ts";
 import { assertRun, type DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
 import { RoundStore } from "../../hosting/apps/standby/simulated_rounds.ts";
 import { StandbyWorld } from "../../hosting/apps/standby/standby_world.ts";
@@ -105,4 +108,31 @@ Deno.test("a purge waits for a slow standby to set its copy aside, and deletes t
   const { deleted } = JSON.parse(await world.succeed(...PURGE, "--yes", "--json"));
   await world.machines.pass(5_000);
   assertEquals([deleted.length, await world.volumes()], [2, []]);
+});
+
+Deno.test("undeploy and purge report the databases that they have not covered", async (test) => {
+  using world = await VolumeWorld.start();
+  assertRun(await world.deploy({ version: "v1" }, fileOn(3)), 0);
+  let reply = Promise.resolve<Item[]>([]);
+  using _items = inject(Link.prototype, "items", () => () => reply);
+  using _servers = inject(
+    PurgeRequests.prototype,
+    "leftovers",
+    (leftovers) =>
+      async function (this: PurgeRequests, apps) {
+        return { ...await leftovers.call(this, apps), servers: ["db"] };
+      },
+  );
+
+  await test.step("a database that appears during the question stops the purge", async () => {
+    const link = () => reply = Promise.resolve([{ kind: "database", name: "shop", server: "db" }]);
+    assertRun(await purgeAnswering(world, "shop", link), 1, "database shop in db has changed");
+  });
+
+  await test.step("a server that never answers fails only the purge", async () => {
+    reply = new Promise(() => {});
+    const warning = "shop may have databases in db. No answer";
+    assertRun(await world.run("undeploy", "shop"), 0, "volume files", `${warning} within 5s`);
+    assertRun(await world.run(...PURGE, "--yes"), 1, "Deleted the volume files", warning);
+  });
 });

@@ -86,6 +86,16 @@ class Links(unittest.TestCase):
         self.assertEqual(managed("analyst"), {"analyst": False})
         self.assertFalse(report("analyst")["isLinked"])
 
+    def test_leftovers_include_the_database_of_an_interrupted_import(self) -> None:
+        link("gallery")
+        name = "muster.loading_0"
+        cursor = connect()
+        cursor.execute(f'CREATE ROLE "{name}" LOGIN')
+        catalog.record(cursor, catalog.create_database(cursor, name, name), "loading", "gallery")
+        report = leftovers.describe(cursor, "gallery")
+        found = [each["name"] for each in report["databases"] if each["isManaged"]]
+        self.assertEqual((found, report["roles"]), (["gallery", name], []))
+
     def test_unlinking_the_owner_keeps_its_data_and_its_partners(self) -> None:
         url = link("my-blog")["url"]
         sql(url, "CREATE TABLE posts AS SELECT 1")

@@ -25,6 +25,9 @@ def describe(cursor: Any, app: str) -> dict[str, Any]:
     """The fields of `LinkReport` in lib/cli/undeploy/databases.ts."""
     everything = catalog.databases(cursor)
     own = [each for each in everything if each.owner == app]
+    # The database of an unfinished import belongs to a temporary role.
+    names = {each.name for each in own}
+    own += [each for each in everything if each.kind == "loading" and each.origin in names]
     # 0.6.0 kept no record of its links, but they have the derived password.
     was_linked = bool(catalog.recorded_owner(cursor, app)) or logins.may_log_in(cursor, app)
     cursor.execute(USERS, {"app": app, "oids": [each.oid for each in own]})
