@@ -10,6 +10,7 @@ import { currentLogin, openLogin } from "./logins.ts";
 import {
   failedMoves,
   hasBooted,
+  hasLeftoverDrain,
   outageWarnings,
   planReboot,
   type RebootMark,
@@ -66,8 +67,7 @@ class RollingReboot {
    */
   async #finishEarlier(target: RebootTarget): Promise<void> {
     const { host, mark } = target;
-    const { drained = [] } = await this.#cluster.apps();
-    if (mark?.ownsDrain && drained.some(({ id }) => id === host.node)) {
+    if (mark !== undefined && await hasLeftoverDrain(this.#cluster, target)) {
       this.#session.say("finishing an interrupted reboot", host);
       this.#remaining = this.#remaining.filter((each) => each !== target);
       await this.#bringBack(host, mark);
@@ -123,7 +123,8 @@ class RollingReboot {
 
   async #mark(target: RebootTarget, isDrained: boolean): Promise<RebootMark> {
     const { host } = target;
-    const ownsDrain = !isDrained || (!hasBooted(target) && target.mark?.ownsDrain === true);
+    const ownsDrain = !isDrained ||
+      (!hasBooted(target) && await hasLeftoverDrain(this.#cluster, target));
     const report = await this.#session.step(host, "mark_reboot", [host.id, String(ownsDrain)]);
     if (report("enabled").length > 0) this.#session.say("enabled muster.service", host);
     return { boot: host.id, ownsDrain };

@@ -2,7 +2,7 @@
 import { parseAddress } from "../../base/core/mod.ts";
 import type { AppView, DrainedProgram } from "../../hosting/apps/protocol/mod.ts";
 import { isDestination } from "../ssh/mod.ts";
-import { about, refuse } from "./checks.ts";
+import { about, compareVersions, refuse } from "./checks.ts";
 import { type Cluster, votes } from "./cluster.ts";
 import { type Host, hostPart } from "./host.ts";
 import { type Inventory, takeInventory } from "./inventory.ts";
@@ -60,6 +60,19 @@ export async function planReboot(cluster: Cluster): Promise<RebootTarget[]> {
 /** Whether a host has booted since an interrupted command marked it. */
 export function hasBooted({ host, mark }: RebootTarget): boolean {
   return mark !== undefined && mark.boot !== host.id;
+}
+
+/** Whether a member has an interrupted command's drain, and not a later one of the operator's. */
+export async function hasLeftoverDrain(
+  cluster: Cluster,
+  { host, mark }: RebootTarget,
+): Promise<boolean> {
+  if (!mark?.ownsDrain) return false;
+  const drain = (await cluster.apps()).drained?.find(({ id }) => id === host.node);
+  if (drain === undefined) return false;
+  if (drain.keepSites) return true;
+  // Older members record both kinds of drain alike.
+  return (await cluster.versions()).values().some((each) => compareVersions(each, "0.7.0") < 0);
 }
 
 /** What is unavailable while a host is down, in spite of its drain. */

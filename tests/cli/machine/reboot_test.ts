@@ -9,7 +9,7 @@ import { Session } from "../../../lib/cli/machine/session.ts";
 import "../../../lib/cli/programs/failover_obstacles.ts";
 import { Ssh } from "../../../lib/cli/ssh/mod.ts";
 import { STANDBY_REPLACE_MS } from "../../../lib/hosting/apps/standby/limits.ts";
-import { assertRun, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
+import { assertRun, DAEMON, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
 import { StandbyWorld } from "../../hosting/apps/standby/standby_world.ts";
 import type { Run } from "../harness.ts";
 import { DESK, type MachineProgram } from "../simulated_machines.ts";
@@ -143,12 +143,7 @@ Deno.test("rebooting all hosts keeps an application running, on the same two cop
   assertEquals(order.at(-1), 1, "The master is last");
   await world.protects(2, 1, 0);
   assertEquals(world.losses, []);
-
-  await world.succeed("drain", "node3");
-  const again = hosts.start("node3");
-  await hosts.boot(await hosts.shutDown());
-  assertRun(await hosts.end(again), 0, "host3: stays drained");
-  assertEquals(await hosts.drained(), ["node3"]);
+  assertEquals(await hosts.drained(), []);
 });
 
 Deno.test("a second command takes no second host down, and finishes the first", async () => {
@@ -175,6 +170,14 @@ Deno.test("a second command takes no second host down, and finishes the first", 
   assertRun(stopped, 1, "host2 did not come back", "muster machine reboot node1");
   assertMatch(stopped.err, /while node2 reboots, shop.* stops/);
   assertEquals([await hosts.drained(), hosts.away], [[], [host]]);
+
+  // The host still has that command's mark, but this drain is the operator's.
+  await hosts.boot(host);
+  await world.run("drain", "node2");
+  const again = hosts.start("node2");
+  await hosts.boot(await hosts.shutDown());
+  assertRun(await hosts.end(again), 0, "host2: stays drained");
+  assertEquals(await hosts.drained(), ["node2"]);
 });
 
 for (const count of [1, 2]) {
@@ -189,3 +192,15 @@ for (const count of [1, 2]) {
     assertEquals(world.running, before);
   });
 }
+
+Deno.test("a program that fails to move stops the command, unless it is forced", async () => {
+  using world = await DeployWorld.of([["--deploys"], ["--deploys"], ["--deploys"]]);
+  using hosts = await Hosts.of(world);
+  const file = { programs: { app: { ...DAEMON, replicas: 1 } } };
+  assertRun(await world.deploy({ version: "v1", fails: { app: [2, 3] } }, file), 0);
+  assertRun(await hosts.end(hosts.start("node1")), 1, "shop/app did not move off node1");
+  assertEquals([await hosts.drained(), hosts.away], [[], []]);
+  const forced = hosts.start("node1", "--force");
+  await hosts.boot(await hosts.shutDown());
+  assertRun(await hosts.end(forced), 0);
+});

@@ -251,7 +251,12 @@ export interface AppList {
   /** The ids of the members that have `--isolate`; absent if there are none. */
   readonly isolating?: readonly NodeId[];
   /** The members that are drained; absent if there are none. */
-  readonly drained?: readonly { readonly id: NodeId; readonly name: string }[];
+  readonly drained?: readonly {
+    readonly id: NodeId;
+    readonly name: string;
+    /** Set if the drain keeps sites, as that of `muster machine reboot` does. */
+    readonly keepSites?: true;
+  }[];
 }
 
 /** Names by what a deploy does to them. */
