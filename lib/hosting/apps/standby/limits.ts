@@ -14,6 +14,8 @@ export const HOLDER_SILENT_MS = 5_000;
 export const STANDBY_REPLACE_MS = 300_000;
 /** Milliseconds instead after a drain and a clean stop: as long as `machine reboot` waits. */
 export const DRAINED_STANDBY_REPLACE_MS = 900_000;
+/** Milliseconds for a standby's node to report after it has joined: a booting host is busy. */
+export const STANDBY_START_MS = 60_000;
 /** Milliseconds for a standby to describe its round: a restarted holder waits this long for it. */
 export const DESCRIBE_MS = 3_000;
 /** Milliseconds between the starts of two rounds, which a failover typically loses at most. */

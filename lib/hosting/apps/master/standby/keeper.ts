@@ -25,6 +25,7 @@ import {
   isHolderWorking,
   mayHaveLease,
   parseHolderReport,
+  STANDBY_START_MS,
   type StandbyHost,
   type StandbyObserved,
   standbyView,
@@ -190,11 +191,12 @@ export class StandbyKeeper {
     const { roster } = this.#driver;
     const { membership, table } = this.#dependencies;
     const host = roster.host(id);
-    const { removed, since = this.#since } = membership.member(id) ?? {};
+    const { removed, state, since = this.#since } = membership.member(id) ?? {};
     const release = host?.reports.find(({ app }) => app === record.name)?.release ?? 0;
     return {
       isPresent: host?.isPresent === true,
       hasLeft: host?.hasLeft === true,
+      isStarting: state === "alive" && roster.awake.since(since) < STANDBY_START_MS,
       isDrained: table.copy.drains.has(id),
       silentMs: removed ? Infinity : host?.silentMs ?? roster.awake.since(since),
       unfit: host?.boot === undefined ? undefined : whyUnfit(record, host),

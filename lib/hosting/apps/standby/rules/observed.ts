@@ -9,6 +9,8 @@ export interface StandbyHost {
   readonly isPresent: boolean;
   /** Whether it stopped gracefully. */
   readonly hasLeft: boolean;
+  /** Whether its node has just started, and may not have reported yet. */
+  readonly isStarting: boolean;
   /** Whether it is drained. */
   readonly isDrained: boolean;
   /** The time since its last report; `Infinity` if it has been removed. */

@@ -117,8 +117,8 @@ function chooseMember(
   if (standby.handover || standby.takeover || !isHolderWorking(standby, observed)) return record;
   const current = standby.member && observed.host(standby.member.id);
   const isUseless = current?.unfit !== undefined || current?.silentMs === Infinity;
-  const isPlanned = current?.isDrained && current.hasLeft;
-  const waitMs = isPlanned ? DRAINED_STANDBY_REPLACE_MS : STANDBY_REPLACE_MS;
+  const isRebooting = current?.isStarting || (current?.isDrained && current.hasLeft);
+  const waitMs = isRebooting ? DRAINED_STANDBY_REPLACE_MS : STANDBY_REPLACE_MS;
   if (current !== undefined && !isUseless && current.silentMs < waitMs) return record;
   const [next] = observed.candidates();
   if (next === undefined && !isUseless) return record;
