@@ -118,7 +118,7 @@ async function powerCycle(server: Machine, clients: NoteClients, offMs: number):
 
 async function refuseOwnHost(): Promise<void> {
   const [ada] = servers;
-  ada.write("/srv/key", await laptop.run("cat ~/.ssh/id_ed25519") + "\n", 0o600);
+  ada.write("/srv/key", await laptop.machine.run("cat ~admin/.ssh/id_ed25519") + "\n", 0o600);
   const hosts = servers.map(({ name, address }) => `${address} ${name}`).join("\n");
   await ada.run(`mkdir -p ~/.ssh; mv /srv/key ~/.ssh/id_ed25519; echo '${hosts}' >> /etc/hosts
     echo '${await laptop.run("cat ~/.ssh/known_hosts")}' > ~/.ssh/known_hosts

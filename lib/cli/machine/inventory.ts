@@ -1,9 +1,9 @@
-import { ClusterError } from "../../base/core/mod.ts";
+import { ClusterError, parseAddress } from "../../base/core/mod.ts";
 import type { MemberView } from "../../base/wire/mod.ts";
 import { asUserOf } from "../ssh/mod.ts";
 import { failure } from "./checks.ts";
 import { type Cluster, votes } from "./cluster.ts";
-import type { Host } from "./host.ts";
+import { type Host, hostPart } from "./host.ts";
 import { saveLogin } from "./logins.ts";
 import { inParallel, isHost } from "./session.ts";
 
@@ -70,6 +70,14 @@ export async function saveInventory(
     return session.step(host, "record", args);
   });
   if (token !== "") await saveLogin(cluster);
+}
+
+/** Whether a word is a member's name, ID, address or SSH destination. */
+export function isNameOf({ destinations }: Cluster, member: MemberView, word: string): boolean {
+  const { id, name, address } = member;
+  const destination = destinations[address] ?? id;
+  const names = [id, name, address, parseAddress(address).host, destination, hostPart(destination)];
+  return names.includes(word);
 }
 
 /** Warns of the members that might vote and whose hosts could not be inspected. */

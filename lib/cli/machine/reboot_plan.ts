@@ -1,11 +1,10 @@
 /** Which hosts `machine reboot` takes, why it may not begin, and what will be down. */
-import { parseAddress } from "../../base/core/mod.ts";
 import type { AppView, DrainedProgram } from "../../hosting/apps/protocol/mod.ts";
 import { isDestination } from "../ssh/mod.ts";
 import { about, compareVersions, refuse } from "./checks.ts";
 import { type Cluster, votes } from "./cluster.ts";
-import { type Host, hostPart } from "./host.ts";
-import { type Inventory, takeInventory } from "./inventory.ts";
+import type { Host } from "./host.ts";
+import { type Inventory, isNameOf, takeInventory } from "./inventory.ts";
 import { memberOf } from "./restarts.ts";
 import { inParallel } from "./session.ts";
 
@@ -105,12 +104,8 @@ function outageOf({ risks = [] }: AppView, node: string): string | undefined {
 }
 
 /** The IDs of the members with this name, ID, address or destination. */
-function membersNamed({ members, destinations }: Cluster, word: string): string[] {
-  return members.filter(({ id, name, address }) => {
-    const destination = destinations[address] ?? id;
-    const names = [id, name, address, parseAddress(address).host];
-    return [...names, destination, hostPart(destination)].includes(word);
-  }).map(({ id }) => id);
+function membersNamed(cluster: Cluster, word: string): string[] {
+  return cluster.members.filter((member) => isNameOf(cluster, member, word)).map(({ id }) => id);
 }
 
 async function readTarget(

@@ -1,6 +1,6 @@
 import { lossObstacle } from "../../hosting/apps/copies/mod.ts";
 import type { VolumeList } from "../../hosting/apps/protocol/mod.ts";
-import { isLive, parseAddress, sleep } from "../../base/core/mod.ts";
+import { isLive, sleep } from "../../base/core/mod.ts";
 import type { MemberView } from "../../base/wire/mod.ts";
 import { readTokens } from "../access/tokens.ts";
 import { UsageError } from "../exit_code.ts";
@@ -9,8 +9,8 @@ import { isDestination } from "../ssh/mod.ts";
 import { grantMissingTokens, revokeAdminToken, warnOfAdminToken } from "./admin_tokens.ts";
 import { failure, refuse } from "./checks.ts";
 import type { Cluster } from "./cluster.ts";
-import { type Host, hostPart } from "./host.ts";
-import { type Inventory, saveInventory, takeInventory } from "./inventory.ts";
+import type { Host } from "./host.ts";
+import { type Inventory, isNameOf, saveInventory, takeInventory } from "./inventory.ts";
 import { MACHINE_DRAINED_MS } from "./limits.ts";
 import { currentLogin, openLogin } from "./logins.ts";
 import { isLostWith } from "./lost_volumes.ts";
@@ -183,11 +183,7 @@ export function copyWarnings(
 /** Finds a member by name, ID, address or destination, or else by asking the host of that name. */
 async function findTarget(cluster: Cluster, text: string): Promise<Target> {
   const { session, destinations, members, view } = cluster;
-  const isMeant = ({ id, name, address }: MemberView) => {
-    const destination = destinations[address] ?? id;
-    const names = [id, name, address, parseAddress(address).host];
-    return [...names, destination, hostPart(destination)].includes(text);
-  };
+  const isMeant = (member: MemberView) => isNameOf(cluster, member, text);
   const meant = members.filter(isMeant);
   if (meant.length > 1) {
     const ids = meant.map(({ id, name }) => `${id} (${name})`).join(", ");
