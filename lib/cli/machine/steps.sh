@@ -283,14 +283,18 @@ disable_new_servers() {
   for file in $(new_units); do
     name=${file%.*}
     case " $1 " in *" $name "*) continue ;; esac
+    # RabbitMQ has registered with Erlang's port mapper, through which its tools find it.
+    case "$name $1" in epmd\ *rabbitmq-server*) continue ;; esac
     is_server "$name" || continue
     # An alias, such as mysql for mariadb, goes with its unit.
     state=$(systemctl is-enabled "$file" 2>/dev/null || true)
     [ "$state" != alias ] || continue
     quietly systemctl disable "$file" || fail "cannot disable $file"
     # PostgreSQL runs as an instance of a template, which its main unit starts at boot.
-    quietly systemctl stop "$file" "$name@*.service" || fail "cannot stop $file"
-    systemctl reset-failed "$file" "$name@*.service" 2>/dev/null || true
+    instances="$name@*.service"
+    ! grep -Fqx "old $name@.service" "$INSTALLING" || instances=
+    quietly systemctl stop "$file" ${instances:+"$instances"} || fail "cannot stop $file"
+    systemctl reset-failed "$file" ${instances:+"$instances"} 2>/dev/null || true
     [ "$state" != enabled ] || say disabled "$name"
   done
 }
@@ -321,7 +325,8 @@ step_install() {
 # enable SERVER...
 step_enable() {
   for name; do
-    is_server "$name" || fail "$name is not a server that Muster disables: omit it from --enable"
+    is_server "$name" ||
+      fail "$name is not a server that Muster disables: name its unit, like redis-server or mariadb"
     quietly systemctl enable --now "$name.service" || fail "cannot enable $name.service"
   done
 }

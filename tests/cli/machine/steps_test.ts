@@ -201,6 +201,7 @@ function addApt(host: FakeHost): void {
       is-enabled*) cat $2 ;;
       disable*) echo disabled >$2 ;;
       enable*) echo enabled >$3 ;;
+      stop*) echo "$*" >>/run/stopped ;;
     esac`,
   };
   for (const [name, script] of Object.entries(programs)) {
@@ -212,15 +213,23 @@ function addApt(host: FakeHost): void {
 
 test("installing disables only the servers that it has added, unless they are kept", async (host) => {
   addApt(host);
+  host.write("/run/units/rsync@.service", "static");
   const packages = ["postgresql", "rsync", "nginx", "redis-server", "fail2ban"];
   const report = await host.step("install", ["redis-server", ...packages]);
   assertEquals(report("disabled"), ["rsync", "postgresql"]);
+  assertEquals(host.read("/run/stopped").match(/\w+@/g), ["postgresql@"]);
   assert(report("service").includes("fail2ban.service"));
   await host.step("enable", ["rsync"]);
   assertMatch(String((await host.step("enable", ["ssh"]))("error")), /not a server/);
   await host.step("install", ["", "hello"]);
   await host.step("record", ["{}"]);
   assertEquals(host.read("/etc/muster/servers"), "haproxy\nnginx\nredis-server\nrsync");
+});
+
+test("a kept RabbitMQ keeps its port mapper", async (host) => {
+  addApt(host);
+  const report = await host.step("install", ["rabbitmq-server", "rabbitmq-server", "epmd", "etcd"]);
+  assertEquals(report("disabled"), ["etcd"]);
 });
 
 test("a failed or killed installation leaves no server enabled in the end", async (host) => {
