@@ -1,7 +1,7 @@
 /** Decides what replaces the volumes that are lost with a member, and describes that. */
 import { formatAge, isoTime } from "../../base/core/mod.ts";
 import type { MemberView } from "../../base/wire/mod.ts";
-import type { VolumeView } from "../../hosting/apps/protocol/mod.ts";
+import { timeOfCopyId, type VolumeView } from "../../hosting/apps/protocol/mod.ts";
 import type { BackupStatus } from "../../hosting/backups/protocol/mod.ts";
 import { formatBytes } from "../terminal/mod.ts";
 
@@ -10,6 +10,8 @@ export interface Source {
   readonly kind: "standby" | "backup" | "copy";
   /** What they are, and how old. */
   readonly text: string;
+  /** When a backup began, or a copy's last possible write, in Unix milliseconds; if known. */
+  readonly at?: number | undefined;
   /** For a backup: until when the volume's archive has later writes. */
   readonly archivedUntil?: number;
   /** The arguments of `muster volume` that put them in place. */
@@ -52,7 +54,7 @@ export function chooseSources(volumes: readonly VolumeView[], backups: Backups):
       each.app === volume.app && each.standby && !isBackupNewer(each, backups)
     );
     if (standby && prefersStandby) return { volume, sources, chosen: standby };
-    const doubt = standby ? undefined : standbyDoubt(volume) ?? copyDoubt(volume, sources);
+    const doubt = standby ? undefined : standbyDoubt(volume) ?? copyDoubt(sources);
     return doubt ? { volume, sources, doubt } : { volume, sources, chosen: backup ?? copies[0] };
   });
 }
@@ -79,6 +81,7 @@ function backupSource(volume: VolumeView, backups: Backups): Source | undefined 
   const archivedUntil = archive?.periods.at(-1)?.to ?? 0;
   return {
     kind: "backup",
+    at,
     ...archivedUntil > at && { archivedUntil },
     text: `the backup of ${isoTime(at)}, ${formatAge(Math.max(0, ageMs))} old`,
     words: ["restore", titleOf(volume)],
@@ -88,14 +91,21 @@ function backupSource(volume: VolumeView, backups: Backups): Source | undefined 
 /** What moves, restores and failovers have left on other members. */
 function copySources(volume: VolumeView): Source[] {
   const unused = volume.copies.filter(({ state }) => state === "old" || state === "unclaimed")
-    .map((copy) => ({ ...copy, label: `${copy.state} copy`, flags: ["--previous"] }));
-  const previous = (volume.previousCopies ?? [])
-    .map((copy) => ({ ...copy, label: `previous copy ${copy.id}`, flags: ["--copy", copy.id] }));
-  return [...unused, ...previous].map(({ member, bytes, label, flags }) => {
+    .map((copy) => {
+      const at = copy.state === "old" ? volume.movedAt : undefined;
+      return { ...copy, at, label: `${copy.state} copy`, flags: ["--previous"] };
+    });
+  const previous = (volume.previousCopies ?? []).map((copy) => {
+    const at = timeOfCopyId(copy.id);
+    return { ...copy, at, label: `previous copy ${copy.id}`, flags: ["--copy", copy.id] };
+  });
+  return [...unused, ...previous].map(({ member, bytes, at, label, flags }) => {
     const size = bytes === null ? "" : ` (${formatBytes(bytes)})`;
+    const age = at ? `from ${isoTime(at)} or earlier` : "of unknown age";
     return {
       kind: "copy",
-      text: `the ${label} on ${member.name}${size}, of unknown age`,
+      at,
+      text: `the ${label} on ${member.name}${size}, ${age}`,
       words: ["adopt", titleOf(volume), member.name, ...flags],
     };
   });
@@ -120,11 +130,10 @@ function standbyDoubt({ standby }: VolumeView): string | undefined {
     `now (${standby.problem ?? standby.state})`;
 }
 
-function copyDoubt({ copies }: VolumeView, sources: readonly Source[]): string | undefined {
-  // An `old` or previous copy has been replaced, but nothing is known of an `unclaimed` one.
-  const isBackupBest = sources[0]?.kind === "backup" &&
-    !copies.some(({ state }) => state === "unclaimed");
-  return isBackupBest || sources.length <= 1 ? undefined : "it is not known which is the newest";
+/** A copy that was in use after the last backup, as before a recent move, has later writes. */
+function copyDoubt([first, ...others]: readonly Source[]): string | undefined {
+  const isOlder = ({ at = Infinity }: Source) => first?.kind === "backup" && at <= (first.at ?? 0);
+  return others.every(isOlder) ? undefined : "it is not known which is the newest";
 }
 
 /** Says what becomes of a volume, and what else is possible. */

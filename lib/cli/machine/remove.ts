@@ -14,7 +14,7 @@ import { type Inventory, isNameOf, saveInventory, takeInventory } from "./invent
 import { MACHINE_DRAINED_MS } from "./limits.ts";
 import { currentLogin, openLogin } from "./logins.ts";
 import { isLostWith } from "./lost_volumes.ts";
-import { isHost, type Session } from "./session.ts";
+import { inParallel, isHost, type Session } from "./session.ts";
 import { failoverProblem, standbyWarnings } from "./standbys.ts";
 import { VolumeRescue } from "./volume_rescue.ts";
 
@@ -39,7 +39,7 @@ export async function remove(session: Session): Promise<void> {
   if (isMember) await checkRemoval(cluster, member, host === undefined ? inventory : undefined);
   const rescue = isMember && isLive(member.state) ? undefined : await VolumeRescue.offer(
     cluster,
-    { id: node, name, ...!isMember && { removed: true } },
+    { id: node, name, isForgotten: member === undefined, ...!isMember && { removed: true } },
     host,
   );
   if ((member ?? host ?? rescue) === undefined) throw failure("Nothing was changed");
@@ -52,6 +52,10 @@ export async function remove(session: Session): Promise<void> {
   if (host !== undefined) {
     await session.step(host, "disable");
     session.say(`the unit is disabled; any data stays in ${host.data}`, host);
+  } else if (member === undefined) {
+    session.warn(
+      `the cluster had forgotten ${name}, so it can rejoin: if it does, repeat this command`,
+    );
   } else session.warn(`if ${name} returns with its old data, disable its muster.service`);
   const unfinished = await rescue?.afterRemoval() ?? [];
   forgetDestinations(cluster, target);
@@ -199,7 +203,19 @@ async function findTarget(cluster: Cluster, text: string): Promise<Target> {
   const node = named?.id ?? host?.node ?? await forgottenHolder(cluster, text);
   if (node === undefined) throw failure(`"${text}" is neither a member nor a member's host`);
   const member = view.members.find(({ id }) => id === node);
-  return { node, name: member?.name ?? text, member, host };
+  if (member !== undefined) return { node, name: member.name, member, host };
+  return { node, name: text, member, host: host ?? await forgottenHost(cluster, node) };
+}
+
+/** A forgotten member's address is unknown, so this tries the destinations that no member has. */
+async function forgottenHost(
+  { session, destinations, members }: Cluster,
+  node: string,
+): Promise<Host | undefined> {
+  const unused = Object.entries(destinations)
+    .filter(([address]) => members.every((member) => member.address !== address));
+  const found = await inParallel(unused, ([, destination]) => session.inspect(destination));
+  return found.filter(isHost).find((host) => host.node === node);
 }
 
 /** The cluster forgets a member that has been dead for a day, but its volumes still name it. */

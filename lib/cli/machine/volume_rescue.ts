@@ -30,7 +30,9 @@ import {
 import type { Session } from "./session.ts";
 
 /** A member that is down. One that the cluster has forgotten counts as removed. */
-export type LostMember = Pick<MemberView, "id" | "name" | "removed">;
+export type LostMember = Pick<MemberView, "id" | "name" | "removed"> & {
+  readonly isForgotten: boolean;
+};
 
 /** A recovery that the operator has agreed to. */
 export class VolumeRescue {
@@ -66,12 +68,22 @@ export class VolumeRescue {
       `${lost.length > 1 ? "s" : ""} ${lost.map(titleOf).join(", ")}. Without its disk:`,
       ...plan.flatMap(lostVolumeLines).map((line) => `  ${line}`),
     ];
+    // Unlike a removed member, a forgotten one can rejoin with its volumes.
+    const held = lost.flatMap(({ copies }) => copies).find((copy) => copy.member.id === host?.node);
+    if (member.isForgotten && held && host && !host.isRemoved) {
+      const giveUp = `power it off, and run muster machine remove ${held.member.name}`;
+      refuse([...lines, restartAdvice(host, giveUp)]);
+    }
     const obstacle = obstacleTo(plan, member, host) ?? (canConfirm(session) ? undefined : (
       `If it is gone for good, confirm that with muster machine remove ${name} --yes`
     ));
     if (obstacle !== undefined && !removed) refuse([...lines, obstacle]);
     for (const line of lines) session.say(line);
-    if (obstacle !== undefined) return void session.warn(obstacle);
+    if (obstacle !== undefined) {
+      session.warn(obstacle);
+      // `--yes` asks for a recovery, so the command must fail if applications stay stopped.
+      return hasConsent(session) ? new VolumeRescue(cluster, member, plan) : undefined;
+    }
 
     if (plan.some(({ chosen }) => chosen?.kind === "backup")) await checkRepository(cluster);
     session.say(
@@ -166,18 +178,25 @@ function obstacleTo(
 ): string | undefined {
   if (removed) return plan.some(({ chosen }) => chosen) ? undefined : "No volume was recovered";
   if (host?.node === id) {
-    const fix = host.isActive ? "see why its node is cut off" : "run systemctl start muster there";
-    return `${host.destination} answers and has the data, so nothing need be lost: ${fix}, and ` +
-      `then use muster volume move. If you cannot, run muster remove ${name} --force, and repeat ` +
-      "this command";
+    return restartAdvice(host, `run muster remove ${name} --force, and repeat this command`);
   }
   if (!plan.some(({ doubt }) => doubt)) return undefined;
   return `To choose, run muster remove ${name} --force and that command, and then repeat this one`;
 }
 
-function canConfirm({ args, context }: Session): boolean {
-  return (hasFlag(args, "yes") && args.isOn("yes")) ||
-    context.standardStreams?.().isInteractive() === true;
+/** For a host that still has the volumes. `giveUp` is the way to go on without them. */
+function restartAdvice({ destination, isActive }: Host, giveUp: string): string {
+  const fix = isActive ? "see why its node is cut off" : "run systemctl start muster there";
+  return `${destination} answers and has the data, so nothing need be lost: ${fix}, and then use ` +
+    `muster volume move. If you cannot, ${giveUp}`;
+}
+
+function hasConsent({ args }: Session): boolean {
+  return hasFlag(args, "yes") && args.isOn("yes");
+}
+
+function canConfirm(session: Session): boolean {
+  return hasConsent(session) || session.context.standardStreams?.().isInteractive() === true;
 }
 
 async function lostVolumes(cluster: Cluster, member: LostMember): Promise<VolumeView[]> {

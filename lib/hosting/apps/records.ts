@@ -142,6 +142,8 @@ export interface VolumeRecord {
   readonly replacedBy?: string;
   /** When a backup last replaced its files, in Unix milliseconds. */
   readonly restoredAt?: number;
+  /** When a move or a replacement last ended, in Unix milliseconds. */
+  readonly movedAt?: number;
   /** Why the last move failed. */
   readonly moveFailure?: string;
   /** The epoch that began with the last promotion of its standby. */

@@ -3,25 +3,38 @@ import { assertEquals } from "@std/assert";
 import { ClusterError } from "../../../lib/base/core/mod.ts";
 import { parseFlags } from "../../../lib/cli/arguments/flags.ts";
 import { versionCommand } from "../../../lib/cli/commands/version_command.ts";
+import type { Host } from "../../../lib/cli/machine/host.ts";
 import { chooseSources } from "../../../lib/cli/machine/lost_volumes.ts";
 import { machineCommand } from "../../../lib/cli/machine/mod.ts";
 import { Session } from "../../../lib/cli/machine/session.ts";
-import type { StandbyView, VolumeView } from "../../../lib/hosting/apps/protocol/mod.ts";
+import { DEAD_RECORD_MS } from "../../../lib/cluster/membership/swim/limits.ts";
+import { Roster } from "../../../lib/cluster/membership/swim/roster.ts";
+import type {
+  PreviousCopyView,
+  StandbyView,
+  VolumeView,
+} from "../../../lib/hosting/apps/protocol/mod.ts";
 import { assertRun, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
 import { MAX_LOSS_MS, StandbyWorld } from "../../hosting/apps/standby/standby_world.ts";
+import { VolumeWorld } from "../../hosting/apps/volume_world.ts";
 import type { Run } from "../harness.ts";
 import { DESK } from "../simulated_machines.ts";
 
 const REMOVE = await machineCommand.subcommands!["remove"]!();
 
-/** Removes node1. With `answer` it has a terminal, which it gets by running as `muster version`. */
+/**
+ * Removes node1. With `answer` it has a terminal, which it gets by running as `muster version`.
+ * Only `host` answers over SSH.
+ */
 async function remove(
   { machines }: DeployWorld,
   flags: string[],
   answer?: () => Promise<string>,
+  host?: Partial<Host>,
 ): Promise<Run> {
   const token = String(machines.files.get("/data1/admin.token")).trim();
-  const logins = { current: "a", contexts: { a: { addresses: ["10.0.0.2:8001"], token } } };
+  const login = { addresses: ["10.0.0.2:8001"], token, ssh: { "10.0.0.1:8001": "root@one" } };
+  const logins = { current: "a", contexts: { a: login } };
   machines.files.set("/config/muster.contexts.json", JSON.stringify(logins));
   const streams = {
     isInteractive: () => answer !== undefined,
@@ -30,14 +43,28 @@ async function remove(
       yield new TextEncoder().encode(await answer?.());
     },
   };
-  const unreachable = () => Promise.resolve(new ClusterError("NO_CLUSTER", "no route"));
-  using _ssh = inject(Session.prototype, "inspect", () => unreachable);
+  const unreachable = new ClusterError("NO_CLUSTER", "no route");
+  using _ssh = inject(Session.prototype, "inspect", () => (destination) => {
+    return Promise.resolve(destination === host?.destination ? host as Host : unreachable);
+  });
   const args = parseFlags(["node1", ...flags], REMOVE.flags);
   using _run = inject(versionCommand, "run", () => (_, context) => {
     return REMOVE.run(args, { ...context, standardStreams: () => streams as never });
   });
   const environment = { XDG_CONFIG_HOME: "/config" };
   return await machines.until(machines.start(DESK, ["version"], { environment }).done);
+}
+
+/** Makes the dead members' records a day old, which would take too long to simulate. */
+async function forgetTheDead({ machines }: DeployWorld): Promise<void> {
+  using _aged = inject(Roster.prototype, "get", (get) => {
+    return function (this: Roster, id) {
+      const entry = get.call(this, id);
+      if (entry?.record.state === "dead") entry.since = -DEAD_RECORD_MS;
+      return entry;
+    };
+  });
+  await machines.pass(60_000);
 }
 
 Deno.test("a dead holder's stale standby is promoted only with consent", async () => {
@@ -71,20 +98,45 @@ Deno.test("a holder that returns during the question stays, and none is replaced
   await world.machines.pass(20_000);
   assertRun(await remove(world, ["--yes"]), 1, "node1 is removed", "to start it empty");
   assertRun(await remove(world, []), 0, "No volume was recovered");
+  assertRun(await remove(world, ["--yes"]), 1, "The recovery is incomplete");
   assertEquals(world.running, "");
   await world.succeed("undeploy", "shop");
   await world.succeed("volume", "delete", "shop/db");
   assertRun(await world.deploy({ version: "v2" }, file), 0);
 });
 
+Deno.test("a forgotten holder is given up only if its host does not answer", async () => {
+  using world = await VolumeWorld.start();
+  const file = { volumes: { files: { path: "files" } } };
+  assertRun(await world.deploy({ version: "v1" }, file, "--volume-on", "node2"), 0);
+  await world.succeed("volume", "move", "shop/files", "node1");
+  const { volumes: [volume] } = JSON.parse(await world.succeed("volume", "list", "--json"));
+  world.process(1).kill();
+  await world.machines.pass(20_000);
+  await forgetTheDead(world);
+  const host = { destination: "root@one", node: volume.copies[0].member.id };
+  assertRun(
+    await remove(world, ["--yes"], undefined, host),
+    1,
+    "root@one answers and has the data",
+  );
+  assertRun(await remove(world, ["--yes"]), 0, "gets the old copy on node2", "can rejoin");
+  await world.boot(1);
+  await world.machines.pass(20_000);
+  assertEquals([world.running, typeof volume.movedAt], ["2:v1", "number"]);
+});
+
 Deno.test("a lost volume gets its newest source, unless that is unknown", () => {
   const member = { id: "g", name: "grace" };
   const behind: StandbyView = { member, state: "behind", ageMs: 50, pausedMs: 0 };
   const promotable = { ...behind, isPromotable: true } as const;
+  const setAside = (id: string) => [{ member, id, bytes: null, directory: null }];
   const rows: {
     standby?: StandbyView;
     backupAgeMs?: number;
     unused?: ("old" | "unclaimed")[];
+    movedAt?: number;
+    previousCopies?: PreviousCopyView[];
     expected: string;
   }[] = [
     { standby: promotable, backupAgeMs: 90, expected: "standby" },
@@ -92,7 +144,12 @@ Deno.test("a lost volume gets its newest source, unless that is unknown", () => 
     { standby: { ...behind, state: "ready" }, backupAgeMs: 10, expected: "standby" },
     { standby: { ...behind, state: "away" }, backupAgeMs: 90, expected: "doubt" },
     { standby: { ...behind, state: "filling", ageMs: null }, backupAgeMs: 90, expected: "backup" },
-    { unused: ["old"], backupAgeMs: 90, expected: "backup" },
+    { unused: ["old"], movedAt: 5, backupAgeMs: 90, expected: "backup" },
+    { unused: ["old"], movedAt: 95, backupAgeMs: 90, expected: "doubt" },
+    { unused: ["old"], backupAgeMs: 90, expected: "doubt" },
+    { previousCopies: setAside("19700101T000000Z"), backupAgeMs: 90, expected: "backup" },
+    { previousCopies: setAside("19700101T000001Z"), backupAgeMs: 90, expected: "doubt" },
+    { previousCopies: setAside("undated"), backupAgeMs: 90, expected: "doubt" },
     { unused: ["unclaimed"], backupAgeMs: 90, expected: "doubt" },
     { unused: ["old"], expected: "copy" },
     { unused: ["old", "old"], expected: "doubt" },

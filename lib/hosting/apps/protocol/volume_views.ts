@@ -133,6 +133,8 @@ export interface VolumeView {
   readonly moveFailure?: string;
   /** When a backup last replaced its files, in Unix milliseconds. */
   readonly restoredAt?: number;
+  /** When it was last moved or replaced, in Unix milliseconds. Not recorded before 0.7.0. */
+  readonly movedAt?: number;
   /** Why it cannot be used, in one line. */
   readonly problem?: string;
 }

@@ -115,13 +115,14 @@ export class Moves {
 
   #after(volume: VolumeRecord, failure: string | undefined): VolumeRecord {
     const { replacement } = volume;
-    if (replacement === undefined || failure !== undefined) return afterMove(volume, failure);
+    if (failure !== undefined) return afterMove(volume, failure);
+    const now = Math.floor(this.#clock.wallTime());
+    if (replacement === undefined) return { ...afterMove(volume), movedAt: now };
     if (!replacement.isDecided) {
       return { ...volume, replacement: { ...replacement, isDecided: true } };
     }
     const { restoredAt: _before, ...ended } = afterMove(volume);
-    if (!isFromBackup(replacement.copy)) return ended;
-    return { ...ended, restoredAt: Math.floor(this.#clock.wallTime()) };
+    return { ...ended, movedAt: now, ...isFromBackup(replacement.copy) && { restoredAt: now } };
   }
 
   #start(key: string, place: VolumePlace, volume: VolumeRecord): Attempt {
