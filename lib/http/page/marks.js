@@ -73,13 +73,18 @@ function MarkList({ marks, whenEmpty }) {
   const more = h("button", { onClick: () => setLimit(Infinity) }, `Show all ${marks.length}`);
   return [
     table(marks.toReversed().slice(0, limit), [
-      ["Time", ({ time }) => h("time", { title: relative(time) }, timestamp(time))],
+      ["Time", ({ time }) => h("time", { title: relative(time) }, shortTime(time))],
       ["Type", ({ kind }) => kind, "wide"],
       ["Event", ({ tone, text }) => h("span", { class: `dot ${tone}` }, text), "fill"],
       ["Recorded by", ({ seenBy }) => namesOf(seenBy), "wide"],
     ], whenEmpty),
     marks.length > limit && box("pager", more),
   ];
+}
+
+/** @param {number} time Within a week, a day needs no year, which would not fit a phone. */
+function shortTime(time) {
+  return timestamp(time).replace(/.* /, new Date(time).toDateString().slice(4, 11));
 }
 
 /** @param {readonly string[]} members */
