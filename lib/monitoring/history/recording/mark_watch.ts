@@ -102,6 +102,11 @@ export class MarkWatch {
     for (const [key, outage] of found) if (!this.#outages.has(key)) this.#outages.set(key, outage);
   }
 
+  /** Whether a program is down or the master is missing, as of the last check. */
+  get hasOutages(): boolean {
+    return this.#outages.size > 0;
+  }
+
   /** How many things are down now. */
   counts(): OutageCounts {
     const marked = [...this.#outages.values()].filter(({ isMarked }) => isMarked);

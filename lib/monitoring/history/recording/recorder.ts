@@ -2,6 +2,7 @@ import {
   ClusterError,
   type FileSystem,
   isJsonObject,
+  isLive,
   type Json,
   type Metric,
   type Millis,
@@ -61,7 +62,7 @@ export class Recorder {
     this.#stopListening = node.events.listen((event) => {
       if (event.event !== "member" && event.event !== "master") return;
       this.#watch.hear(event, this.#time);
-      if (event.event === "member" && event.change === "dead") this.#countOutages();
+      if (event.event === "member" && !isLive(event.member.state)) this.#countOutages();
     });
     this.#markRestart().catch(() => {});
     this.#schedule();
@@ -107,7 +108,6 @@ export class Recorder {
     const { consensus, stats, workers, disk, queues } = this.#sources;
     const parts = [consensus, stats, workers, disk, ...consensus.isLeading ? [queues] : []];
     const metrics = [...this.#usage, ...parts.flatMap((part) => [...part.metrics?.() ?? []])];
-    this.#countOutages();
     const { from, outages } = this.#interval;
     // The time for which the process was suspended stays a gap.
     const durationMs = Math.round(Math.min(this.#elapsedMs, STEP_MS + OUTAGE_CHECK_MS));
@@ -136,7 +136,8 @@ export class Recorder {
   }
 
   #newInterval(): Interval {
-    return { from: this.#time, startedAt: this.#node.ports.clock.now(), outages: {} };
+    const outages = this.#watch.counts();
+    return { from: this.#time, startedAt: this.#node.ports.clock.now(), outages };
   }
 
   #mark(mark: Mark): void {
@@ -164,7 +165,7 @@ export class Recorder {
   async #tick(): Promise<void> {
     if (this.#node.phase === "member") this.#watch.checkOutages(this.#time);
     this.#watch.readRecords();
-    this.#countOutages();
+    if (this.#watch.hasOutages) this.#countOutages();
     if (this.#isUsageDue()) await this.#measureUsage();
     if (Math.floor(this.#time / STEP_MS) !== Math.floor(this.#interval.from / STEP_MS)) {
       this.record();
