@@ -36,8 +36,8 @@ export const STORED_PACE = { pauseMs: () => 15_000, version: "" };
  * Loads the points of a route, and the marks, for the current range.
  *
  * @param {string} path
- * @param {string} [app] Leaves out the deploys of other applications. Their failures stay, since
- * this one may depend on them.
+ * @param {string} [app] Leaves out the marks of other applications. Their failovers stay, since
+ * one of them may be this one's database.
  * @returns {History}
  */
 export function useHistory(path, app) {
@@ -48,7 +48,7 @@ export function useHistory(path, app) {
   /** @type {Query<StoredMarks>} */
   const stored = useQuery(marksPath, undefined, undefined, STORED_PACE);
   const marks = (stored.data?.marks ?? [])
-    .filter((mark) => app === undefined || mark.kind !== "deploy" || mark.app === app);
+    .filter((mark) => app === undefined || mark.kind === "failover" || (mark.app ?? app) === app);
   const incident = marks.findLast(({ tone }) => tone === "bad");
   const isRecorded = Boolean(stored.data?.recorded.length);
   const range = chosen ?? (isRecorded ? rangeThatShows(incident) : LIVE);
