@@ -1,6 +1,5 @@
 import type { CertificateUsers } from "../certificates/mod.ts";
 import {
-  capabilitiesIn,
   ClusterError,
   isJsonObject,
   type IsolationOptions,
@@ -132,7 +131,8 @@ export class Apps implements Part {
       from: "anyone",
       needs: needsOfDiskRequest,
       token: "direct-or-relayed",
-      serve: (body, call) => this.#serveDisk(body, call),
+      serve: async (body) =>
+        await this.#accepted().disk.serve(parseDiskRequest(body)) as unknown as Json,
     },
     [EXEC_SERVICE]: {
       from: "anyone",
@@ -412,19 +412,6 @@ export class Apps implements Part {
     if (stores === undefined) throw new ClusterError("NOT_SUPPORTED", "This cluster has no stores");
     const id = from as NodeId;
     return await stores.serve({ id, isTrusted: roster.isTrusted(id) }, body, signal) as Json;
-  }
-
-  async #serveDisk(body: Json, { from }: ServedCall): Promise<Json> {
-    const request = parseDiskRequest(body);
-    const sender = from === undefined ? undefined : this.#below.membership.member(from);
-    // An older member does not know this service, and passes it on for any token with `call:*`.
-    const isUnchecked = from !== undefined &&
-      !capabilitiesIn(sender?.tags ?? {}, sender?.services ?? []).includes("apps-0.7");
-    if (request.op !== "usage" && isUnchecked) {
-      const reason = "The member that you are connected to is too old to check the right to delete";
-      throw new ClusterError("FORBIDDEN", `${reason}: upgrade it, or connect to another`);
-    }
-    return await this.#accepted().disk.serve(request) as unknown as Json;
   }
 
   #serveFiles(body: Json, call: ServedCall): Promise<Json> {

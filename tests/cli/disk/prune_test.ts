@@ -1,7 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { MembershipService } from "../../../lib/cluster/membership/mod.ts";
 import { assertRun, DeployWorld } from "../../hosting/apps/deploy_world.ts";
-import { inject } from "../../hosting/apps/deploy_world.ts";
 
 Deno.test("prune deletes old releases and logs, and names a member that is down", async () => {
   using world = await DeployWorld.of([["--deploys"], ["--deploys"], ["--deploys"]]);
@@ -21,16 +19,4 @@ Deno.test("prune deletes old releases and logs, and names a member that is down"
   const { members, failed } = JSON.parse(out);
   assertEquals([code, members, failed[0].name], [1, ["node1", "node2"], "node3"]);
   assertRun(await world.run("prune", "shop", "--logs", "--node", "node1"), 0, "Found nothing");
-
-  // An older member would pass a deletion on without checking for `admin`.
-  using _older = inject(
-    MembershipService.prototype,
-    "member",
-    (original) =>
-      function (this: MembershipService, id) {
-        const member = original.call(this, id);
-        return member && { ...member, tags: {} };
-      },
-  );
-  assertRun(await world.run("prune", "shop", "--logs"), 1, "too old to check the right");
 });
