@@ -1,4 +1,4 @@
-import { ClusterError, type Need, type ProgramToken } from "../core/mod.ts";
+import { ClusterError, type Need, type NodeId, type ProgramToken } from "../core/mod.ts";
 import type { CallTracer } from "./call_tracer.ts";
 import type { Interceptor, ServiceFeatures } from "./middleware.ts";
 import type { FollowForward } from "./outgoing_call.ts";
@@ -11,6 +11,8 @@ export interface ServiceAccess {
   readonly isSecured: boolean;
   /** See `AccessPolicy.allows`. */
   readonly allows: (principal: string, need: Need) => boolean;
+  /** See `AccessPolicy.mayVote`. */
+  readonly mayVote: (node: NodeId) => boolean;
   /** See `AccessPolicy.mintToken`. */
   readonly mintToken: (
     program: string,
@@ -23,6 +25,7 @@ export interface ServiceAccess {
 export const DENY_ALL: ServiceAccess = {
   isSecured: true,
   allows: () => false,
+  mayVote: () => false,
   mintToken: (program) => {
     throw new ClusterError("FORBIDDEN", `Cannot run ${program}: this node has no access policy`);
   },

@@ -63,6 +63,10 @@ export function relayServices(
       serve: (envelope, outer) => {
         const { node, service, body } = unwrap(envelope);
         if (node === self) throw new ClusterError("BAD_REQUEST", "A node cannot relay to itself");
+        // An older relay does not know a newer service, and lets any member through to it.
+        if (registry.callersOf(service) === "voter" && !registry.mayVote(node)) {
+          throw new ClusterError("FORBIDDEN", `Only members that may vote can call "${service}"`);
+        }
         const inner = new ServedCall(service, node, outer.deadline, body);
         outer.onAbandoned = (reason) => inner.abandon(reason);
         return registry.serve(body, inner, { isUnstarted: true });

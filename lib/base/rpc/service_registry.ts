@@ -95,6 +95,8 @@ export function checkServiceName(service: unknown): asserts service is string {
 export class ServiceRegistry {
   /** See `AccessPolicy.allows`. */
   readonly allows: ServiceAccess["allows"];
+  /** See `AccessPolicy.mayVote`. */
+  readonly mayVote: ServiceAccess["mayVote"];
   /** See `AccessPolicy.mintToken`. */
   readonly mintToken: ServiceAccess["mintToken"];
   /** The middleware that the application has added. */
@@ -131,6 +133,7 @@ export class ServiceRegistry {
     this.#access = access;
     this.#hooks = hooks;
     this.allows = access.allows;
+    this.mayVote = access.mayVote;
     this.mintToken = access.mintToken;
   }
 
