@@ -2,6 +2,7 @@ import type { DiskReport, VolumeView } from "../../hosting/apps/protocol/mod.ts"
 import { ClusterError } from "../../base/core/mod.ts";
 import { suggestion } from "../../base/core/shapes/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG, timeoutOf } from "../arguments/flag_values.ts";
+import { hasFlag, type ParsedArguments } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
 import { AppSession } from "../commands/apps/mod.ts";
 import { EXIT } from "../exit_code.ts";
@@ -42,7 +43,7 @@ export const diskCommand: Command = {
       const reason = "No member has --deploys: muster top shows the free space of other members";
       throw new ClusterError("NOT_SUPPORTED", reason);
     }
-    const all = done.map((answer) => withRemedies(answer, volumes, args.text("context")));
+    const all = done.map((answer) => withRemedies(answer, volumes, clusterFlagsOf(args)));
     if (app !== undefined && failed.length === 0) checkKnown(app, all);
     const members = app === undefined ? all : all.map((member) => onlyRowsOf(app, member));
     if (args.isOn("json")) output.out(jsonLine({ members, failed }));
@@ -59,15 +60,27 @@ export const diskCommand: Command = {
   },
 };
 
+/** The flags that have chosen the cluster. A token chooses a login too, but is never printed. */
+function clusterFlagsOf(args: ParsedArguments): string[] {
+  const flags = ["context", "clusterip"].filter((name) => args.text(name) !== undefined)
+    .flatMap((name) => [`--${name}`, args.rawTexts(name).join()]);
+  if (!hasFlag(args, "token")) return flags;
+  const token = args.text("token");
+  return [...flags, "--token", token?.startsWith("@") ? token : "TOKEN"];
+}
+
 function withRemedies(
   { reply, ...member }: DiskAnswers["done"][number],
   volumes: readonly VolumeView[],
-  login: string | undefined,
+  clusterFlags: readonly string[],
 ): MemberDisks {
   const report = reply as unknown as DiskReport;
   const disks = report.disks.map(({ rows, ...disk }) => ({
     ...disk,
-    rows: rows.map((row) => ({ ...row, ...remedyOf(row, { member, rows, volumes, login }) })),
+    rows: rows.map((row) => ({
+      ...row,
+      ...remedyOf(row, { member, rows, volumes, clusterFlags }),
+    })),
   }));
   return { ...member, ...report, disks };
 }

@@ -56,7 +56,8 @@ function runsApps({ tags, removed, superseded }: MemberView): boolean {
 
 function explained(error: ClusterError): ClusterError {
   if (error.code === "UNKNOWN_SERVICE") {
-    return new ClusterError("NOT_SUPPORTED", "its version is too old; upgrade it");
+    // The message names the old member, which may be the one that the client is connected to.
+    return new ClusterError("NOT_SUPPORTED", `an upgrade is needed: ${error.message}`);
   }
   if (error.code === "NOT_SUPPORTED") {
     return new ClusterError(error.code, "without --deploys, it stores only the cluster's state");

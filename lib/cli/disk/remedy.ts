@@ -19,41 +19,42 @@ export interface Situation {
   readonly rows: readonly DiskRow[];
   /** The master's list of volumes; empty if there is no master. */
   readonly volumes: readonly VolumeView[];
-  /** The login that `--context` has chosen. */
-  readonly login?: string | undefined;
+  /** The flags that have chosen the cluster, with their values. */
+  readonly clusterFlags: readonly string[];
 }
 
 /** The remedy for one row. */
 export function remedyOf(row: DiskRow, situation: Situation): Remedy {
   const remedy = remedyByKind(row, situation);
-  if (remedy.command === undefined || situation.login === undefined) return remedy;
-  // Without the flag, a pasted command would delete from another cluster.
-  const flag = ` --context ${quoted(situation.login)}`;
-  return { ...remedy, command: remedy.command.replace(/(?= -- )|$/, () => flag) };
+  if (remedy.command === undefined) return remedy;
+  // Without the flags, a pasted command would delete from another cluster.
+  const flags = situation.clusterFlags.map((word) => ` ${quoted(word)}`).join("");
+  return { ...remedy, command: remedy.command.replace(/(?= -- )|$/, () => flags) };
 }
 
 function remedyByKind(row: DiskRow, situation: Situation): Remedy {
   const { apps: [app, ...others], name, count = 0 } = row;
   const here = `--node ${nodeWord(situation)}`;
   const shared = others.length > 0 && { note: `and ${others.join(", ")}` };
+  const undeploy = { ...deleting(`muster undeploy ${app}`), note: "stops it on every host" };
   switch (row.kind) {
     case "volume":
       return volumeRemedy(row, situation);
     case "wal":
-      return { command: `muster postgres set ${app} max_wal_size=SIZE`, note: "slowly" };
+      return { command: `muster postgres set ${app} max_wal_size=SIZE`, note: "shrinks over time" };
     case "wal-archive":
       return { command: `muster postgres status ${app}`, note: "expires" };
     case "standby":
-      return { command: "muster deploy", note: 'no "standby", then delete the copy' };
+      return { command: "muster deploy", note: 'without "standby"; leaves a previous copy' };
     case "previous":
       return deleting(`muster volume delete ${app}/${name} --previous ${here}`);
     case "image":
-      return { ...deleting(`muster undeploy ${app}`), ...shared };
+      return shared ? { ...undeploy, note: `${shared.note}; stops them on every host` } : undeploy;
     case "old-images":
       return { command: `muster prune ${app}`, ...shared };
     case "releases":
       if (count === 0) return { note: "an unused upload, deleted after an hour" };
-      return count > 1 ? { command: `muster prune ${app}` } : deleting(`muster undeploy ${app}`);
+      return count > 1 ? { command: `muster prune ${app}` } : undeploy;
     case "layer":
       if (name === undefined) return { note: "deleted when its command ends" };
       return deleting(`muster restart ${app}/${name} ${here}`);
@@ -81,9 +82,9 @@ function volumeRemedy({ apps: [app], name }: DiskRow, situation: Situation): Rem
   const state = view?.copies.find((copy) => copy.member.id === member.id)?.state;
   const deletion = `muster volume delete ${app}/${name}`;
   if (state === "old") return { ...deleting(`${deletion} ${here}`), note: "an old copy" };
-  if (view?.path === null) return { ...deleting(deletion), note: "not in use" };
   // An unclaimed copy may be the only one, and wait for `muster volume adopt`.
   if (view === undefined || state !== "current") return { command: `muster volume list ${app}` };
+  if (view.path === null) return { ...deleting(deletion), note: "not in use; on every host" };
   const isDatabase = rows.some(({ kind, apps }) => kind === "wal" && apps[0] === app);
   if (isDatabase) return deleting(`muster postgres drop ${app} NAME`);
   // Deleting a file from one copy would break a program that replicates itself.
@@ -100,5 +101,5 @@ function nodeWord({ member }: Situation): string {
 }
 
 function quoted(word: string): string {
-  return /^[\w./][\w./:-]*$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  return /^[\w./:,@-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 }

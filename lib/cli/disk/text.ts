@@ -30,6 +30,9 @@ export function disksText(members: readonly MemberDisks[], isBrief: boolean, pai
   );
   const shown = members.flatMap(({ disks }) => disks).flatMap(({ rows }) => rows.filter(isShown));
   if (shown.some(({ deletesData }) => deletesData)) sections.push("! deletes data for good");
+  if (shown.some(({ kind, count = 0 }) => kind === "old-images" || count > 1)) {
+    sections.push("muster prune APP leaves no release for a rollback; --keep 1 keeps one");
+  }
   return sections.join("\n\n");
 }
 

@@ -1,5 +1,7 @@
 import { assertEquals } from "@std/assert";
-import { assertRun, DeployWorld } from "../../hosting/apps/deploy_world.ts";
+import { ServiceRegistry } from "../../../lib/base/rpc/mod.ts";
+import { MemberDisk } from "../../../lib/hosting/apps/disk_usage/mod.ts";
+import { assertRun, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
 
 Deno.test("prune deletes old releases and logs, and names a member that is down", async () => {
   using world = await DeployWorld.of([["--deploys"], ["--deploys"], ["--deploys"]]);
@@ -19,4 +21,27 @@ Deno.test("prune deletes old releases and logs, and names a member that is down"
   const { members, failed } = JSON.parse(out);
   assertEquals([code, members, failed[0].name], [1, ["node1", "node2"], "node3"]);
   assertRun(await world.run("prune", "shop", "--logs", "--node", "node1"), 0, "Found nothing");
+});
+
+Deno.test("the commands that disk prints go to the cluster that it has asked", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  const rows = [{ kind: "logs", apps: ["shop"], bytes: 1 }] as const;
+  const disks = [{ mount: "/", bytes: 2, usedBytes: 1, freeBytes: 1, rows }];
+  const report = { disks, isPartial: false, ageMs: 0 };
+  using _measured = inject(MemberDisk.prototype, "serve", () => () => Promise.resolve(report));
+  const run = await world.run("disk", "shop", "-e", "127.0.0.1:8001");
+  assertRun(run, 0, "muster prune shop --logs --node node1 --clusterip 127.0.0.1:8001");
+});
+
+Deno.test("an older member that cannot pass the request on is named, and not its target", async () => {
+  using world = await DeployWorld.of([["--deploys"], ["--deploys"]]);
+  using _older = inject(
+    ServiceRegistry.prototype,
+    "checkClient",
+    (original) =>
+      function (this: ServiceRegistry, service) {
+        original.call(this, service.replace("muster.disk", "muster.unknown"));
+      },
+  );
+  assertRun(await world.run("disk", "--node", "node2"), 1, "node1, running version");
 });

@@ -7,6 +7,7 @@ const CASES = [
   { state: "old", path: "files", command: "volume delete shop/files --node ada --context eu" },
   { state: "current", path: null, command: "volume delete shop/files --context eu" },
   { state: "unclaimed", path: "files", command: "volume list shop --context eu" },
+  { state: "unclaimed", path: null, command: "volume list shop --context eu" },
   { state: "current", path: "a;b", command: "exec shop --node ada --context eu -- rm 'a;b'/FILE" },
 ];
 
@@ -18,7 +19,7 @@ Deno.test("a volume's deletion is suggested only if it is unused, and in the sam
       member,
       rows: [row],
       volumes: [view as unknown as VolumeView],
-      login: "eu",
+      clusterFlags: ["--context", "eu"],
     };
     assertEquals(remedyOf(row, situation).command, `muster ${command}`);
   }

@@ -73,7 +73,9 @@ Deno.test(
       await host.shell("shop", "mkdir -p ~/a/b; head -c 2M /dev/zero >~/a/b/c; chmod 0 ~/a/b");
       await host.muster("start hog/hog");
       await fill();
-      await host.muster(await host.shown("disk shop", /2.0M .*home directory +! muster (.*)/));
+      await host.muster(
+        await host.shown("disk shop", /2.0M .*home directory +! muster (.* --node \w+)/),
+      );
       assertEquals(await host.shell("shop", "ls -A ~"), "");
       await host.muster("undeploy hog");
       await host.muster(await host.shown("disk hog", /! muster (volume delete hog\/files) /));
