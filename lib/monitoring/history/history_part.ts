@@ -56,12 +56,12 @@ export class HistoryPart implements Part {
     void this.#recorder?.then((recorder) => recorder?.share(mark, MARK_SERVICE));
   }
 
-  /** Records the programs' counters, which end with the programs. */
+  /** Prepares for a planned stop. */
   drain(): void {
-    void this.#recorder?.then((recorder) => recorder?.record());
+    void this.#recorder?.then((recorder) => recorder?.drain()).catch(() => {});
   }
 
-  /** Writes the last figures. */
+  /** Marks the stop. */
   stop(): Promise<void> | undefined {
     return this.#recorder?.then((recorder) => recorder?.stop());
   }

@@ -10,12 +10,14 @@ export const MARKS_PER_KIND = 384;
 export const SAME_MARK_MS = 90_000;
 /** Milliseconds between checks for outages: longer than an election, as two must see an outage. */
 export const OUTAGE_CHECK_MS = 5_000;
+/** Milliseconds that a program may be unready without a crash: it may wait for a slow database. */
+export const UNREADY_GRACE_MS = 120_000;
 /** Milliseconds between measurements of a host that runs no program: each starts a process. */
 export const IDLE_USAGE_MS = 600_000;
 /** Bytes of one read: parsing them takes a few milliseconds at most. */
 export const HISTORY_BLOCK_BYTES = 262_144;
-/** Writes that wait for a slow disk: the marks of all applications, which come at once. */
-export const HISTORY_WAITING_WRITES = 512;
+/** Reads and writes that wait for a slow disk: the marks of all applications come at once. */
+export const HISTORY_WAITING_TASKS = 512;
 /** Milliseconds that a stopping node waits for its last writes: a disk may hang. */
 export const HISTORY_STOP_MS = 1_000;
 /** Other members that get a copy of an alert's mark: all the rest of seven voters. */

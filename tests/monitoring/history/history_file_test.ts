@@ -1,7 +1,7 @@
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertRejects } from "@std/assert";
 import { SeededRandom } from "../../../lib/base/core/mod.ts";
 import { SYSTEM_FILES } from "../../../lib/base/io/disk/mod.ts";
-import { MARKS_PER_KIND } from "../../../lib/monitoring/history/limits.ts";
+import { HISTORY_WAITING_TASKS, MARKS_PER_KIND } from "../../../lib/monitoring/history/limits.ts";
 import { isMark, type Mark } from "../../../lib/monitoring/history/mark.ts";
 import { mergeSteps } from "../../../lib/monitoring/history/reading/merge.ts";
 import { HistoryFile } from "../../../lib/monitoring/history/recording/history_file.ts";
@@ -68,6 +68,20 @@ Deno.test("recording goes on after a full disk, and after the file is deleted", 
     Deno.removeSync(`${folder}/muster.history`);
     assertEquals(await add(4), [4]);
   }));
+
+Deno.test("a stalled disk blocks no thread, and reads do not pile up", async () => {
+  const isWriting = Promise.withResolvers<void>();
+  // It has no synchronous operations.
+  const files = {
+    readAt: () => Promise.resolve(0),
+    writeAt: () => new Promise(() => isWriting.resolve()),
+  };
+  const file = new HistoryFile(files as never, "/data");
+  file.addMark(memberMark("ada", "down", 1));
+  await isWriting.promise;
+  for (let count = 0; count < HISTORY_WAITING_TASKS; count++) void file.marks();
+  await assertRejects(() => file.steps("3h", "cluster"), Error, "too slow");
+});
 
 Deno.test("damage to a record affects no other, and yields nothing malformed", () =>
   inFolder(async (folder) => {

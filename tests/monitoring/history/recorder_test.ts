@@ -22,6 +22,8 @@ class Member {
   readonly records = new Map<string, object>();
   readonly recorder: Recorder;
   metrics: Metric[] = [];
+  processGroups = [[1, "shop/web"]];
+  emit: (event: object) => void = () => {};
 
   constructor(folder: string, time = 0) {
     this.clock.time = time;
@@ -30,10 +32,15 @@ class Member {
       phase: "member",
       store: { followsCrash: true },
       ports: { clock: this.clock },
-      events: { listen: () => () => {} },
+      events: {
+        listen: (listener: Member["emit"]) => {
+          this.emit = listener;
+          return () => {};
+        },
+      },
     };
     const silent = { membership: { metrics: () => [] }, stats: {}, queues: {}, disk: {} };
-    const workers = { metrics: () => this.metrics };
+    const workers = { metrics: () => this.metrics, processGroups: () => this.processGroups };
     const sources = { ...silent, workers, consensus: this.consensus, apps: this };
     this.recorder = new Recorder(node as never, sources as never, SYSTEM_FILES, folder);
   }
@@ -67,6 +74,7 @@ Deno.test("an outage of 20 seconds shows in the week's view, and an election doe
     await ada.run(5);
     ada.consensus.leader = "ada";
     ada.metrics = [["muster_program_unready", 1, { program: "shop/web" }]];
+    ada.emit({ event: "program", program: "shop/web", change: "crashed" });
     await ada.run(20);
     ada.metrics = [];
     await ada.run(155);
@@ -77,6 +85,41 @@ Deno.test("an outage of 20 seconds shows in the week's view, and an election doe
       "10 shop/web had no ready worker",
       "30 shop/web stopped failing",
     ]);
+  }));
+
+Deno.test("a program that has not crashed may take a while to start", () =>
+  inFolder(async (folder) => {
+    const ada = new Member(folder);
+    ada.emit({ event: "program", program: "shop/web", change: "crashed" });
+    await ada.run(5);
+    ada.metrics = [["muster_program_unready", 1, { program: "shop/web" }]];
+    await ada.run(60);
+    assertEquals(await ada.marks(), []);
+    await ada.run(120);
+    assertEquals(await ada.marks(), ["10 shop/web had no ready worker"]);
+  }));
+
+Deno.test("an idle member wakes once a minute, and still notices a lost master", () =>
+  inFolder(async (folder) => {
+    const ada = new Member(folder);
+    ada.processGroups = [];
+    await ada.run(65);
+    assertEquals(ada.clock.due, [120_000]);
+    ada.consensus.leader = undefined;
+    ada.emit({ event: "master", master: null });
+    await ada.run(10);
+    assertEquals(await ada.marks(), ["70 No master could be reached"]);
+    await ada.recorder.stop();
+    assertEquals(ada.clock.due, []);
+  }));
+
+Deno.test("a member that ends with a fatal error went down, once", () =>
+  inFolder(async (folder) => {
+    await new Member(folder, 1_000).recorder.stop();
+    const ada = new Member(folder, 9_000);
+    // The first read waits until the restart is marked.
+    await ada.marks();
+    assertEquals(await ada.marks(), ["1 ada went down", "9 ada came back"]);
   }));
 
 Deno.test("counters count from 0 after a reset, except those that are replicated", () =>

@@ -41,7 +41,7 @@ export const SYSTEM_FILES: FileSystem = {
   },
   async writeAt(path, position, bytes, isSynced) {
     using file = await Deno.open(path, { write: true, create: position === 0, mode: 0o600 });
-    await file.seek(position, Deno.SeekMode.Start);
+    file.seekSync(position, Deno.SeekMode.Start);
     for (let left = bytes; left.length > 0;) left = left.subarray(await file.write(left));
     if (isSynced) await file.syncData();
   },

@@ -1,16 +1,12 @@
 import {
+  ClusterError,
   type FileSystem,
   isInteger,
   isJsonObject,
   type Millis,
   Semaphore,
 } from "../../../base/core/mod.ts";
-import {
-  HISTORY_ROW_BYTES,
-  HISTORY_WAITING_WRITES,
-  MARK_BYTES,
-  MARKS_PER_KIND,
-} from "../limits.ts";
+import { HISTORY_ROW_BYTES, HISTORY_WAITING_TASKS, MARK_BYTES, MARKS_PER_KIND } from "../limits.ts";
 import { isMark, type Mark, MARK_KINDS, type MarkKind } from "../mark.ts";
 import {
   byImportance,
@@ -79,7 +75,7 @@ export class HistoryFile {
 
   /** A subject's steps, in no order. They include expired ones that were not yet overwritten. */
   steps(range: Range, subject: string, signal?: AbortSignal): Promise<Step[]> {
-    return this.#turns.run(async () => {
+    return this.#inTurn(async () => {
       signal?.throwIfAborted();
       const steps: Step[] = [];
       for await (const { time, recordedMs, subjects } of this.#rows(rowSlots(range))) {
@@ -91,7 +87,7 @@ export class HistoryFile {
 
   /** All marks, in no order. */
   marks(): Promise<Mark[]> {
-    return this.#turns.run(async () => {
+    return this.#inTurn(async () => {
       const rings = await Promise.all(MARK_KINDS.map((kind) => this.#marksOf(kind)));
       return rings.flat().filter((mark) => mark !== undefined);
     });
@@ -99,7 +95,7 @@ export class HistoryFile {
 
   /** The last time before `now` at which the member is known to have run, or 0. */
   lastRecorded(now: number): Promise<number> {
-    return this.#turns.run(async () => {
+    return this.#inTurn(async () => {
       const times = (await this.#marksOf("member")).map((mark) => mark?.time ?? 0);
       for await (const { until } of this.#rows(rowSlots("3h"))) times.push(until);
       return Math.max(0, ...times.filter((time) => time < now));
@@ -112,7 +108,12 @@ export class HistoryFile {
   }
 
   #inBackground(write: () => Promise<void>): void {
-    if (this.#turns.waiting < HISTORY_WAITING_WRITES) this.#turns.run(write).catch(() => {});
+    this.#inTurn(write).catch(() => {});
+  }
+
+  #inTurn<T>(task: () => Promise<T>): Promise<T> {
+    if (this.#turns.waiting < HISTORY_WAITING_TASKS) return this.#turns.run(task);
+    return Promise.reject(new ClusterError("OVERLOADED", "The disk is too slow for the history"));
   }
 
   async #addToRow(range: Range, from: number, durationMs: Millis, figures: Figures): Promise<void> {

@@ -1,6 +1,7 @@
 import { isLive } from "../../../base/core/mod.ts";
 import type { NodeEvent } from "../../../base/wire/mod.ts";
 import type { AppRecord, Rollout } from "../../../hosting/apps/mod.ts";
+import { UNREADY_GRACE_MS } from "../limits.ts";
 import type { Mark } from "../mark.ts";
 import { appOf } from "./sampler.ts";
 import type { HistorySources } from "./sources.ts";
@@ -15,7 +16,9 @@ interface Outage {
   readonly began: string;
   readonly ended: string;
   readonly app?: string | undefined;
-  /** Set once a second check has seen it. */
+  /** Whether the program may just be starting, as after a planned restart. */
+  mayBeStarting?: boolean;
+  /** Set once its start has been marked. */
   isMarked?: true;
 }
 
@@ -28,6 +31,9 @@ const PROGRAM_FAULTS: ReadonlyMap<string, string> = new Map([
   ["muster_program_unready", "had no ready worker"],
   ["muster_http_failing", "answered every request with a 5xx"],
 ]);
+
+/** The changes in `program` events that planned work does not cause. */
+const WORKER_FAULTS: readonly string[] = ["crashed", "failing", "hung"];
 
 const MEMBER_CHANGES = {
   down: { tone: "bad", verb: "went down" },
@@ -49,6 +55,8 @@ export class MarkWatch {
   readonly #outages = new Map<string, Outage>();
   /** A record is replaced when it changes, so each needs reading only once. */
   readonly #read = new WeakSet<AppRecord>();
+  /** The programs in which a worker has failed since the last check. */
+  readonly #faulty = new Set<string>();
   #master: string | undefined;
 
   constructor(member: string, sources: HistorySources, add: (mark: Mark) => void) {
@@ -58,8 +66,11 @@ export class MarkWatch {
     this.#master = sources.consensus.leader;
   }
 
-  /** Marks a change of the master or of another member. */
+  /** Marks a change of the master or of another member, and notes the failure of a worker. */
   hear(event: NodeEvent, time: number): void {
+    if (event.event === "program" && WORKER_FAULTS.includes(event.change)) {
+      this.#faulty.add(event.program);
+    }
     if (event.event === "master" && event.master !== null) {
       if (this.#master !== undefined && this.#master !== event.master) {
         const text = `${event.name} became the master`;
@@ -88,6 +99,7 @@ export class MarkWatch {
   /** Marks the outages that have lasted since the previous check, and those that have ended. */
   checkOutages(time: number): void {
     const found = new Map(this.#findOutages(time));
+    this.#faulty.clear();
     for (const [key, outage] of this.#outages) {
       const { since, label, began, ended, app, isMarked } = outage;
       const about = { kind: "outage", ...app !== undefined && { app } } as const;
@@ -95,6 +107,8 @@ export class MarkWatch {
         this.#outages.delete(key);
         if (isMarked) this.#add({ ...about, time, tone: "good", label: "recovered", text: ended });
       } else if (!isMarked) {
+        if (!found.get(key)?.mayBeStarting) outage.mayBeStarting = false;
+        if (outage.mayBeStarting && time - since < UNREADY_GRACE_MS) continue;
         outage.isMarked = true;
         this.#add({ ...about, time: since, tone: "bad", label, text: began });
       }
@@ -130,6 +144,7 @@ export class MarkWatch {
         began: `${program} ${PROGRAM_FAULTS.get(name)}`,
         ended: `${program} stopped failing`,
         app: appOf(program),
+        mayBeStarting: name === "muster_program_unready" && !this.#faulty.has(program),
       }];
     }
   }

@@ -9,6 +9,7 @@ import {
   type Timer,
 } from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
+import type { NodeEvent } from "../../../base/wire/mod.ts";
 import { loadUsageMeter } from "../../metrics/mod.ts";
 import {
   HISTORY_STOP_MS,
@@ -50,6 +51,9 @@ export class Recorder {
   #interval: Interval;
   #refreshing: Promise<void> | undefined;
   #timer: Timer | undefined;
+  /** Whether `#timer` skips the checks until the next step, because there is nothing to watch. */
+  #isSleeping = false;
+  #isStopPlanned = false;
 
   /** Starts recording. */
   constructor(node: HostNode, sources: HistorySources, files: FileSystem, directory: string) {
@@ -59,13 +63,9 @@ export class Recorder {
     this.#watch = new MarkWatch(node.self.name, sources, (mark) => this.#mark(mark));
     this.#interval = this.#newInterval();
     this.#measuredAt = this.#interval.startedAt;
-    this.#stopListening = node.events.listen((event) => {
-      if (event.event !== "member" && event.event !== "master") return;
-      this.#watch.hear(event, this.#time);
-      if (event.event === "member" && !isLive(event.member.state)) this.#countOutages();
-    });
+    this.#stopListening = node.events.listen((event) => this.#hear(event));
     this.#markRestart().catch(() => {});
-    this.#schedule();
+    this.#schedule(false);
   }
 
   /** Answers with the `steps` of the request's `subject`, or without one with the `marks`. */
@@ -102,8 +102,14 @@ export class Recorder {
     if (this.#sources.consensus.electorate.mayVote(from) && isMark(mark)) this.#mark(mark);
   }
 
+  /** Begins a planned stop. Records the programs' counters, which end with the programs. */
+  drain(): void {
+    this.#isStopPlanned = true;
+    this.#record();
+  }
+
   /** Records the current interval, and begins the next. */
-  record(): void {
+  #record(): void {
     if (this.#node.phase === "stopped") return;
     const { consensus, stats, workers, disk, queues } = this.#sources;
     const parts = [consensus, stats, workers, disk, ...consensus.isLeading ? [queues] : []];
@@ -120,7 +126,8 @@ export class Recorder {
   async stop(): Promise<void> {
     this.#timer?.cancel();
     this.#stopListening();
-    this.#file.addMark(memberMark(this.#node.self.name, "stopped", this.#time));
+    const change = this.#isStopPlanned ? "stopped" : "down";
+    this.#file.addMark(memberMark(this.#node.self.name, change, this.#time));
     const overdue = Promise.withResolvers<void>();
     const deadline = this.#node.ports.clock.setTimer(HISTORY_STOP_MS, overdue.resolve);
     await Promise.race([this.#file.settled(), overdue.promise]);
@@ -151,15 +158,35 @@ export class Recorder {
     const now = this.#time;
     const last = await this.#file.lastRecorded(now);
     if (last === 0) return;
-    if (store.followsCrash) this.#mark(memberMark(name, "down", last + 1));
+    if (store.followsCrash) this.#mark(memberMark(name, "down", last));
     this.#mark(memberMark(name, "back", now));
   }
 
-  #schedule(): void {
+  #hear(event: NodeEvent): void {
+    if (event.event !== "member" && event.event !== "master" && event.event !== "program") return;
+    this.#watch.hear(event, this.#time);
+    if (event.event === "member" && !isLive(event.member.state)) this.#countOutages();
+    if (!this.#isSleeping) return;
+    this.#timer?.cancel();
+    this.#schedule(false);
+  }
+
+  /** Whether there is a master and no program. An event announces the end of either. */
+  #isIdle(): boolean {
+    const { consensus, workers, apps } = this.#sources;
+    return consensus.leader !== undefined && !this.#watch.hasOutages &&
+      apps.records.size === 0 && !workers.processGroups?.().length;
+  }
+
+  #schedule(isIdle: boolean): void {
     if (this.#node.phase === "stopped") return;
-    // A failure costs one sample, and must not end the node.
-    const tick = (): void => void this.#tick().catch(() => {}).then(() => this.#schedule());
-    this.#timer = this.#node.ports.clock.setTimer(OUTAGE_CHECK_MS, tick);
+    this.#isSleeping = isIdle;
+    const delayMs = isIdle ? STEP_MS - this.#time % STEP_MS : OUTAGE_CHECK_MS;
+    this.#timer = this.#node.ports.clock.setTimer(delayMs, () => {
+      this.#isSleeping = false;
+      // A failure costs one sample, and must not end the node.
+      void this.#tick().catch(() => {}).then(() => this.#schedule(this.#isIdle()));
+    });
   }
 
   async #tick(): Promise<void> {
@@ -168,7 +195,7 @@ export class Recorder {
     if (this.#watch.hasOutages) this.#countOutages();
     if (this.#isUsageDue()) await this.#measureUsage();
     if (Math.floor(this.#time / STEP_MS) !== Math.floor(this.#interval.from / STEP_MS)) {
-      this.record();
+      this.#record();
     }
   }
 
@@ -183,7 +210,7 @@ export class Recorder {
   async #refresh(): Promise<void> {
     if (this.#elapsedMs < OUTAGE_CHECK_MS) return;
     await this.#measureUsage();
-    this.record();
+    this.#record();
   }
 
   #isUsageDue(): boolean {
@@ -197,7 +224,7 @@ export class Recorder {
   async #measureUsage(): Promise<void> {
     const { ports } = this.#node;
     this.#measuredAt = ports.clock.now();
-    const measure = await (this.#meter ??= loadUsageMeter(ports, IDLE_USAGE_MS + STEP_MS));
+    const measure = await (this.#meter ??= loadUsageMeter(ports, 2 * IDLE_USAGE_MS));
     this.#usage = await measure(new Map(this.#sources.workers.processGroups?.()));
   }
 }

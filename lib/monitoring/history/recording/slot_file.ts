@@ -48,10 +48,14 @@ export class SlotFile {
   async write({ at, slotBytes }: Slots, index: number, record: unknown): Promise<void> {
     const line = new TextEncoder().encode(lineOf(record));
     if (line.length > slotBytes) return;
-    if (this.#files.info(this.#path) === undefined) {
+    const position = at + index * slotBytes;
+    try {
+      await this.#files.writeAt(this.#path, position, line, false);
+    } catch {
+      // The file may be missing. Asking `info` first would block the node on a stalled disk.
       await this.#files.writeAt(this.#path, 0, new Uint8Array(), false);
+      await this.#files.writeAt(this.#path, position, line, false);
     }
-    await this.#files.writeAt(this.#path, at + index * slotBytes, line, false);
   }
 }
 

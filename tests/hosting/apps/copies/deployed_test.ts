@@ -228,6 +228,9 @@ Deno.test("a replicated volume stays usable through failovers, deploys and recov
         await retried(async () =>
           assertEquals((await events())[0]?.message, "db/data has failed over from bob to cat")
         );
+        await retried(async () =>
+          assertMatch(await muster('call muster.history {"range":"3h"}'), /db failed over from bob/)
+        );
       } finally {
         Deno.kill(nodes.bob!.pid, "SIGCONT");
       }

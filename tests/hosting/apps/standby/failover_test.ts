@@ -29,6 +29,8 @@ async function checkFrozenHolder(): Promise<void> {
   assertEquals(world.losses.length, 1);
   await world.assertLostWritesKept();
   assertStringIncludes(await world.succeed("logs", "shop"), "fetch those from /data1/volumes");
+  const marks = await world.succeed("call", "muster.history", '{"range":"3h"}');
+  assertStringIncludes(marks, "shop failed over from node1 to node2");
 }
 
 Deno.test("a standby replaces a frozen holder, whose files are kept", checkFrozenHolder);
