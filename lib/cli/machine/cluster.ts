@@ -285,14 +285,14 @@ export class Cluster {
   }
 
   /** Waits until a member is alive at an address, and returns it. */
-  awaitMember(address: string): Promise<MemberView> {
+  awaitMember(address: string, timeoutMs: Millis = this.session.startMs): Promise<MemberView> {
     return this.#patiently(async () => {
       await this.refresh();
       const found = this.members.find((each) => each.address === address && each.state === "alive");
       if (found !== undefined) return found;
       const reason = `No member is alive at ${address}: see journalctl -u muster there`;
       throw new ClusterError("NOT_READY", reason);
-    }, this.session.startMs);
+    }, timeoutMs);
   }
 
   async #createToken(options: TokenOptions, note: string): Promise<string> {

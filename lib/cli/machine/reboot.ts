@@ -112,7 +112,7 @@ class RollingReboot {
     this.#remaining = this.#remaining.filter((each) => each !== target);
     try {
       await this.#awaitBoot(host);
-      await this.#cluster.awaitMember(memberOf(this.#cluster, host).address);
+      await this.#cluster.awaitMember(memberOf(this.#cluster, host).address, this.#waitMs);
     } catch (error) {
       // The drain would delay the alert about this host, and keep it idle if it returns.
       await this.#undrain(host, mark).catch(() => this.#warnOfDrain(target, mark));
@@ -202,10 +202,28 @@ class RollingReboot {
   async #awaitSpare(host: Host, timeoutMs: Millis = this.#waitMs): Promise<string[]> {
     if (this.#isForced) return [];
     try {
+      await this.#awaitNodes(timeoutMs);
       await requireStandbys(this.#cluster, memberOf(this.#cluster, host), timeoutMs);
       return await awaitSpare(this.#cluster, host, timeoutMs);
     } catch (error) {
       throw failure(messageOf(error), ["Fix that, or pass --force"]);
+    }
+  }
+
+  /** The check of the quorum misses a node that is down and has no vote, or has lost it. */
+  async #awaitNodes(timeoutMs: Millis): Promise<void> {
+    const { clock } = this.#session.context.ports();
+    const giveUpAt = clock.now() + timeoutMs;
+    while (true) {
+      await this.#cluster.refresh();
+      const down = this.#cluster.members.find(({ id, state }) =>
+        state !== "alive" && this.#targets.some(({ host }) => host.node === id)
+      );
+      if (down === undefined) return;
+      if (clock.now() >= giveUpAt) {
+        throw failure(`${down.name} is down: see journalctl -u muster there`);
+      }
+      await sleep(clock, MACHINE_SETTLE_MS);
     }
   }
 

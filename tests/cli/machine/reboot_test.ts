@@ -98,9 +98,10 @@ class Hosts implements Disposable {
     return host;
   }
 
-  async boot(host: HostState): Promise<void> {
+  async boot(host: HostState, nodeDelayMs = 0): Promise<void> {
     assertEquals(this.away, [host]);
     Object.assign(host, { state: "up", boots: host.boots + 1, owner: "" });
+    await this.#world.machines.pass(nodeDelayMs);
     await this.#world.boot(host.machine);
   }
 
@@ -203,4 +204,21 @@ Deno.test("a program that fails to move stops the command, unless it is forced",
   const forced = hosts.start("node1", "--force");
   await hosts.boot(await hosts.shutDown());
   assertRun(await hosts.end(forced), 0);
+});
+
+Deno.test("no host reboots while another's node is down, even with a spare voter", async () => {
+  using world = await DeployWorld.of(Array(4).fill(["--deploys"]));
+  using hosts = await Hosts.of(world);
+  world.nodes.get(2)!.signal("SIGTERM");
+  await world.machines.pass(40_000);
+  assertRun(await hosts.end(hosts.start("node3", "--timeout", "10s")), 1, "node2 is down");
+  assertEquals([await hosts.drained(), hosts.away], [[], []]);
+});
+
+Deno.test("a node may start minutes after its host's sshd", async () => {
+  using world = await DeployWorld.of(Array(3).fill(["--deploys"]));
+  using hosts = await Hosts.of(world);
+  const command = hosts.start("node2");
+  await hosts.boot(await hosts.shutDown(), 140_000);
+  assertRun(await hosts.end(command), 0);
 });
