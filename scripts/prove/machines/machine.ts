@@ -103,7 +103,9 @@ export class Machine {
 
   /** The words that run a command on it as root, without SSH. */
   get console(): string[] {
-    return ["nsenter", "-t", String(this.#initPid), "--all", "env", "-i", PATH, "HOME=/root"];
+    // After a halt, a process of the real machine may get the same ID. nsenter refuses 0.
+    const pid = this.#running === undefined ? 0 : this.#initPid;
+    return ["nsenter", "-t", String(pid), "--all", "env", "-i", PATH, "HOME=/root"];
   }
 
   /** Runs a script as root. It may fail. */

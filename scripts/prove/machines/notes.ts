@@ -53,7 +53,7 @@ export class NoteClients implements AsyncDisposable {
   readonly #clients: Promise<void>[];
   #isRunning = true;
 
-  /** A server may refuse connections while `isRebooting`. Any other error is a failure. */
+  /** The only excused error is a refusal while `isRebooting`, until the port has served again. */
   constructor(servers: readonly Machine[], isRebooting: (server: Machine) => boolean) {
     this.#isRebooting = isRebooting;
     this.#clients = APPS.flatMap(({ http: { port } }) => {
@@ -68,18 +68,22 @@ export class NoteClients implements AsyncDisposable {
   }
 
   async #run(server: Machine, port: number, acknowledged: Set<string>): Promise<void> {
+    let hasRefused = false;
+    let isBack = false;
     for (let count = 0; this.#isRunning; count++) {
       await delay(PAUSE_MS);
       if (this.off.has(server)) continue;
       try {
         const note = `${server.name}-${count}`;
         await this.#send(server, port, note);
+        isBack = hasRefused;
         const expected = new Set(acknowledged.add(note));
         const stored = new Set((await this.#send(server, port)).split("\n"));
         assertEquals([...expected.difference(stored)], [], "Acknowledged notes are lost");
       } catch (error) {
         const isRefused = (error as { code?: string }).code === "ECONNREFUSED";
-        if (isRefused && this.#isRebooting(server)) continue;
+        hasRefused ||= isRefused;
+        if (isRefused && !isBack && this.#isRebooting(server)) continue;
         this.failures.push(`${new Date().toISOString()} ${server.name}:${port}: ${error}`);
         console.error(this.failures.at(-1));
       }
