@@ -58,7 +58,7 @@ Deno.test("after a login, commands need no token or address, unless they name an
   for (const other of ["work", "constructor"]) {
     assertEquals(
       await memberOf("--context", other),
-      `There is no login "${other}" (shop): muster login HOST:PORT --token @FILE`,
+      `There is no login "${other}" (shop): muster login --clusterip HOST:PORT --token @FILE`,
     );
   }
   const { cluster, ...again } = JSON.parse(
@@ -69,7 +69,7 @@ Deno.test("after a login, commands need no token or address, unless they name an
   await muster("context", again.name, "--delete");
   assertEquals(
     await memberOf("--context", "shop"),
-    'There is no login "shop" (none): muster login HOST:PORT --token @FILE',
+    'There is no login "shop" (none): muster login --clusterip HOST:PORT --token @FILE',
   );
   // Without a login this machine's own node is meant.
   assertEquals((await muster("members")).code, 3);

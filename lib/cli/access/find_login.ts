@@ -49,7 +49,7 @@ export async function findLogin(
   if (found !== undefined || named === undefined) return found;
   const known = Object.keys(contexts).join(", ") || "none";
   throw new UsageError(
-    `There is no login "${named}" (${known}): muster login HOST:PORT --token @FILE`,
+    `There is no login "${named}" (${known}): muster login --clusterip HOST:PORT --token @FILE`,
   );
 }
 
