@@ -94,8 +94,9 @@ class RollingReboot {
 
   async #reboot(target: RebootTarget): Promise<void> {
     const { host } = target;
-    await this.#awaitBackup();
+    // The backup is checked last: one may start at any time until the drain postpones it.
     await this.#awaitSpare(host);
+    if (await this.#awaitBackup()) await this.#awaitSpare(host);
     const { apps, drained = [] } = await this.#cluster.apps();
     this.#warnOfOutages(host, apps);
     const mark = await this.#mark(target, drained.some(({ id }) => id === host.node));
@@ -227,10 +228,10 @@ class RollingReboot {
     }
   }
 
-  /** A handover or a reboot would fail a backup in progress, which sends an alert. */
-  async #awaitBackup(): Promise<void> {
+  /** A handover or a reboot would fail a backup in progress, so this waits. True if it did. */
+  async #awaitBackup(): Promise<boolean> {
     const isRunning = async () => Boolean((await this.#cluster.backupStatus())?.progress);
-    if (this.#isForced || !await isRunning()) return;
+    if (this.#isForced || !await isRunning()) return false;
     this.#session.say("Waiting for the backup in progress");
     const { clock } = this.#session.context.ports();
     const giveUpAt = clock.now() + this.#waitMs;
@@ -238,6 +239,7 @@ class RollingReboot {
       if (clock.now() >= giveUpAt) throw failure("The backup has not ended: wait, or pass --force");
       await sleep(clock, MACHINE_SETTLE_MS);
     } while (await isRunning());
+    return true;
   }
 
   #warnOfOutages(host: Host, apps: readonly AppView[]): void {

@@ -302,6 +302,11 @@ export class Apps implements Part {
     };
   }
 
+  /** The members that are drained, by the local copy. */
+  get drained(): NodeId[] {
+    return [...this.#table.copy.drains.keys()];
+  }
+
   /** The local copy of the records. */
   get records(): ReadonlyMap<string, AppRecord> {
     return this.#table.copy.apps;

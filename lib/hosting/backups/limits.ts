@@ -10,6 +10,10 @@ export const KEPT_ANCESTORS = 16;
 export const KEPT_ADDRESSES = 8;
 /** Milliseconds from a failed run to the next: short outages pass, and a long one costs little. */
 export const FAILED_RUN_PAUSE_MS = 300_000;
+/** Milliseconds of a drain for which scheduled runs wait: `machine reboot` gives a boot 15 min. */
+export const DRAIN_WAIT_MS = 1_200_000;
+/** Milliseconds that they wait after it: programs start, and the next host's drain begins. */
+export const AFTER_DRAIN_MS = 60_000;
 /** Milliseconds that other volumes wait for one with a `backup` command: most dumps are shorter. */
 export const SLOW_COMMAND_MS = 30_000;
 /** Slow `backup` commands that a member runs at once: each loads a database and the disk. */

@@ -11,6 +11,7 @@ import type { RecoveryOrder } from "../repository/mod.ts";
 import { type ArchiveState, isRunDue } from "../status.ts";
 import { Archives } from "./archives/mod.ts";
 import { cleanUpArchives, forget } from "./deletion.ts";
+import { DrainWait } from "./drain_wait.ts";
 import { listRuns, restoreVolume, verifyRun } from "./reading.ts";
 import { Recovery } from "./recovery.ts";
 import { findReplay, replay } from "./replay.ts";
@@ -26,6 +27,7 @@ export class BackupMaster {
   readonly #dependencies: BackupsDependencies & { readonly archives: Archives };
   readonly #tasks: Tasks;
   readonly #recovery: Recovery;
+  readonly #drainWait: DrainWait;
 
   /** Works until `over` aborts. */
   constructor(
@@ -36,6 +38,7 @@ export class BackupMaster {
     this.#dependencies = { ...shared, archives: new Archives(shared) };
     this.#tasks = new Tasks(dependencies.node.ports.clock, over);
     this.#recovery = new Recovery(this.#dependencies);
+    this.#drainWait = new DrainWait(dependencies.node.ports.clock);
   }
 
   /** The work in progress. */
@@ -60,10 +63,11 @@ export class BackupMaster {
 
   /** Starts what is due. It resolves once the term and all its processes have ended. */
   async run(): Promise<void> {
-    const { over, table, archives, node: { ports: { clock, ids } } } = this.#dependencies;
+    const { over, table, apps, archives, node: { ports: { clock, ids } } } = this.#dependencies;
     for (let isCurrent = false; !over.aborted; await sleep(clock, BACKUPS_TICK_MS, over)) {
       isCurrent ||= await table.read().then(() => true, () => false);
       if (isCurrent) archives.tick();
+      this.#drainWait.observe(apps.drained);
       const work = isCurrent && this.progress === undefined && this.#due();
       if (work) this.#tasks.start(ids.next(), "routine", work);
     }
@@ -113,7 +117,9 @@ export class BackupMaster {
     const dependencies = this.#dependencies;
     const { record, record: { running } } = dependencies.table.copy;
     if (running !== null) return () => reportFailure(dependencies, running, "the master changed");
-    if (dependencies.hold.isHeld) return this.#recovery.next();
+    if (dependencies.hold.isHeld || this.#drainWait.shouldWait(record)) {
+      return this.#recovery.next();
+    }
     const isScheduled = isRunDue(record, dependencies.node.ports.clock.wallTime());
     switch (isScheduled ? "run" : dependencies.archives.takeTask()) {
       case "run":

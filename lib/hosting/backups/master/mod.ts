@@ -4,6 +4,7 @@
  * | owns                                      | file               |
  * |-------------------------------------------|--------------------|
  * | requests and the schedule                 | `master.ts`        |
+ * | postponing runs during a drain            | `drain_wait.ts`    |
  * | running one task at a time                | `tasks.ts`         |
  * | what a task works with                    | `session.ts`       |
  * | choosing a repository                     | `setup.ts`         |

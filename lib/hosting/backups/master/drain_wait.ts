@@ -1,0 +1,33 @@
+import type { Clock, Millis, NodeId } from "../../../base/core/mod.ts";
+import type { BackupRecord } from "../backups_table.ts";
+import { AFTER_DRAIN_MS, DRAIN_WAIT_MS } from "../limits.ts";
+
+/**
+ * Postpones scheduled work after a drain begins. Volumes move then, and the member is likely to
+ * stop, as in `machine reboot`. Either can fail a run, which sends an alert.
+ */
+export class DrainWait {
+  readonly #clock: Clock;
+  /** When this master first saw each current drain. */
+  #seenAt = new Map<NodeId, Millis>();
+  #waitUntil: Millis = -Infinity;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Takes the members that are drained now. Call it on every tick. */
+  observe(drained: readonly NodeId[]): void {
+    const now = this.#clock.now();
+    this.#seenAt = new Map(drained.map((id) => [id, this.#seenAt.get(id) ?? now]));
+    const hasRecent = this.#seenAt.values().some((time) => now - time <= DRAIN_WAIT_MS);
+    if (hasRecent) this.#waitUntil = now + AFTER_DRAIN_MS;
+  }
+
+  /** Work waits only until the backups are halfway from due (one interval) to overdue (two). */
+  shouldWait({ settings, completeAt }: BackupRecord): boolean {
+    if (settings === null || completeAt === null) return false;
+    const ageMs = Math.abs(this.#clock.wallTime() - completeAt);
+    return this.#clock.now() < this.#waitUntil && ageMs < 1.5 * settings.everyMs;
+  }
+}
