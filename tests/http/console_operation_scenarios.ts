@@ -1,9 +1,10 @@
 // The pages for variables, backups and alerts. page_test.ts runs these in order, as an admin.
 import { assert, assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
+import { heldView } from "../../lib/hosting/apps/master/status/mod.ts";
 import { createCheapRepository } from "../support/cheap_repository.ts";
 import { isInstalled } from "../support/is_installed.ts";
-import { follow, shows } from "./console_scenarios.ts";
+import { click, follow, shows } from "./console_scenarios.ts";
 import { type Access, MARKUP } from "./deployed_app.ts";
 
 const SECRET = "never-on-the-page";
@@ -17,6 +18,22 @@ export const OPERATION_SCENARIOS: Record<string, (page: Page, access: Access) =>
     await page.route("**/v1/apps", (route) => route.abort());
     await page.reload();
     await warns("not known");
+    await page.unrouteAll();
+  },
+
+  async "neither a held application nor a missing report looks healthy"(page, { url, admin }) {
+    const headers = { authorization: `Bearer ${admin}` };
+    const { apps: [shop] } = await (await fetch(`${url}api/v1/apps`, { headers })).json();
+    const replies = {
+      apps: { apps: [heldView(shop)] },
+      problems: { problems: [], missing: ["backups"] },
+    };
+    for (const [path, json] of Object.entries(replies)) {
+      await page.route(`**/v1/${path}`, (route) => route.fulfill({ json }));
+    }
+    await page.reload();
+    await page.locator("#health.doubtful", { hasText: "shop is not running" }).waitFor();
+    await shows(page, "Needs attention", "some reports are missing: backups");
     await page.unrouteAll();
   },
 
@@ -43,6 +60,14 @@ export const OPERATION_SCENARIOS: Record<string, (page: Page, access: Access) =>
       (await page.locator("nav :is(a, button)").allInnerTexts()).join(" "),
       "Overview Members Applications Backups Alerts Keys Activity Security More",
     );
+  },
+
+  async "on a phone, More scrolls to the links that it unfolds"(page) {
+    await page.setViewportSize({ width: 390, height: 800 });
+    await click(page, "More");
+    const box = await page.locator("nav button + a").boundingBox();
+    await page.setViewportSize({ width: 1_200, height: 800 });
+    assert(box !== null && box.x + box.width <= 390, JSON.stringify(box));
   },
 
   async "see channels without their URLs, and silences"(page, { muster, withSecret }) {

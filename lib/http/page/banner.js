@@ -37,8 +37,8 @@ function warningsOf({ data, error }) {
   }
   const warnings = [];
   // A program that runs nowhere has no risks, which must not read as safety.
-  const down = apps.filter(({ placement }) =>
-    placement?.some(({ wanted, missing }) => wanted > 0 && missing >= wanted)
+  const down = apps.filter(({ isHeld, placement }) =>
+    isHeld || placement?.some(({ wanted, missing }) => wanted > 0 && missing >= wanted)
   );
   if (down.length > 0) warnings.push(`All or part of ${namesOf(down, "and")} is not running`);
   const exposed = apps.filter((app) => vitalMembers(app).length > 0);

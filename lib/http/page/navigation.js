@@ -43,6 +43,9 @@ export function Navigation({ current }) {
   for (const feature of data?.used ?? []) used.add(feature === "keys" ? "state" : feature);
   const [isOpen, setOpen] = useState(false);
   useLayoutEffect(revealSection, [current, used.size]);
+  useLayoutEffect(() => {
+    if (isOpen) reveal("nav button");
+  }, [isOpen]);
 
   const linkTo = (/** @type {typeof SECTIONS[number]} */ [route, label, shape]) =>
     h(
@@ -71,10 +74,19 @@ export function Navigation({ current }) {
   );
 }
 
-/** On a phone the navigation scrolls sideways. */
+/** Scrolls to the link of the current section. */
 export function revealSection() {
-  const current = document.querySelector("nav [aria-current=page]");
-  if (current instanceof HTMLElement) {
-    current.parentElement?.scrollTo(current.offsetLeft - innerWidth / 3, 0);
+  reveal("nav [aria-current=page]");
+}
+
+/**
+ * On a phone the navigation scrolls sideways.
+ *
+ * @param {string} selector
+ */
+function reveal(selector) {
+  const item = document.querySelector(selector);
+  if (item instanceof HTMLElement) {
+    item.parentElement?.scrollTo(item.offsetLeft - innerWidth / 3, 0);
   }
 }

@@ -40,6 +40,22 @@ export function problemsOf(app, problems = []) {
 }
 
 /**
+ * What replaces an empty list of problems. While a report is missing, the list proves nothing.
+ *
+ * @param {ProblemList["missing"]} missing
+ * @param {string} allClear
+ */
+export function emptyState(missing, allClear) {
+  // A console that has just been opened has no earlier counters to compare with.
+  const unknown = missing.filter((source) => source !== "counters");
+  if (unknown.length === 0) return box("empty", allClear);
+  const reason = unknown.includes("master")
+    ? "the master is new, and its reports are incomplete"
+    : `some reports are missing: ${unknown.join(", ")}`;
+  return box("empty", `${allClear} so far, but ${reason}`);
+}
+
+/**
  * One list item for each root cause, with the problems that it causes.
  *
  * @param {readonly Problem[]} problems

@@ -4,7 +4,7 @@ import { badge, box, card, hint, loaded, table, view, when } from "../components
 import { cli, number, timestamp } from "../format.js";
 import { h } from "../libraries.js";
 import { PastAlerts } from "../marks.js";
-import { problemList, useProblems } from "../problems.js";
+import { emptyState, problemList, useProblems } from "../problems.js";
 import { store } from "../store.js";
 
 /** @import { Query } from "../api.js" */
@@ -59,12 +59,7 @@ function currentList({ problems, missing }, alerts) {
       box("item dot neutral", `${message} (no longer seen, but not resolved yet)`)
     ),
   ];
-  if (items.length > 0) return items;
-  // A console that has just been opened has no earlier counters, but the master has its own.
-  const unknown = missing.filter((source) => source !== "counters");
-  return unknown.length > 0
-    ? box("notice doubtful", `Some reports are missing: ${unknown.join(", ")}`)
-    : box("empty", "Nothing is firing");
+  return items.length > 0 ? items : emptyState(missing, "Nothing is firing");
 }
 
 /**

@@ -77,6 +77,7 @@ function Summary({ app, problems }) {
   const all = useQuery("programs");
   const traffic = trafficOf(app.name);
   const history = useHistory(url`history?app=${app.name}`, app.name);
+  const isWeb = traffic !== undefined || hadTraffic(history);
   const programs = all.data?.programs.filter((program) => program.app === app.name) ?? [];
   const workers = programs.flatMap((program) => program.workers);
   return [
@@ -88,10 +89,10 @@ function Summary({ app, problems }) {
       "Workers ready": readyOf(programs),
       "Crashes": crashesOf(workers),
     }),
-    rangePicker(history),
-    (traffic || hadTraffic(history)) && box("columns charts", trafficCharts(history)),
+    isWeb && [rangePicker(history), box("columns charts", trafficCharts(history))],
     h(ErrorLines, { app: app.name }),
     card("Programs", cli("ps"), loaded(all, () => programTable(programs))),
+    !isWeb && rangePicker(history),
     h(ProgramUsage, { kind: "app", name: app.name }),
     timelineCard(history),
     webCard(programs),

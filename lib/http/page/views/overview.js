@@ -5,7 +5,7 @@ import { cli, latency, number } from "../format.js";
 import { h } from "../libraries.js";
 import { incidentNotice, outageChart, timelineCard } from "../marks.js";
 import { rangePicker, useHistory } from "../range.js";
-import { problemList, useProblems } from "../problems.js";
+import { emptyState, problemList, useProblems } from "../problems.js";
 import { members, store } from "../store.js";
 import { Topology } from "../topology.js";
 import { risksCard } from "./app_placement.js";
@@ -59,7 +59,6 @@ export function Overview() {
     ),
     deployed.length > 0 &&
       card("Applications", cli("releases"), appsTable(deployed, attention.data?.problems)),
-    risksCard(deployed),
     isUnused && card(
       "Get started",
       null,
@@ -95,6 +94,7 @@ export function Overview() {
       }),
     ),
     timelineCard(history),
+    risksCard(deployed),
   );
 }
 
@@ -110,8 +110,8 @@ function attentionCard(query) {
     cli("status"),
     loaded(
       query,
-      ({ problems }) =>
-        problems.length > 0 ? problemList(problems) : box("empty", "No problems found"),
+      ({ problems, missing }) =>
+        problems.length > 0 ? problemList(problems) : emptyState(missing, "No problems found"),
     ),
   );
 }
