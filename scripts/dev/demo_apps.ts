@@ -24,7 +24,11 @@ const daemon = (command: string): object => ({ command, protocol: "none", minHea
 
 const cron = (command: string, cron: string): object => ({ command, cron });
 
-const APPLICATIONS: [message: string, file: object][] = [
+type Release = [message: string, file: object];
+
+const WIKI: Release = ["Upgrade to 5.1", { name: "wiki", programs: { web: web() } }];
+
+const HEALTHY: Release[] = [
   ["Add gift cards", {
     name: "shop",
     uses: ["db/postgres"],
@@ -45,13 +49,14 @@ const APPLICATIONS: [message: string, file: object][] = [
     name: "blog",
     programs: { web: web({ hosts: ["blog.example.com", "*.blog.example.com"] }) },
   }],
-  ["Upgrade to 5.1", { name: "wiki", programs: { web: web() } }],
+];
+
+const TROUBLED: Release[] = [
   ["Upgrade to 6.0", {
     name: "wiki",
     install: "echo 'No such gem: rails 8'; exit 1",
     programs: { web: web() },
   }],
-  ["First version", { name: "chat", programs: { bridge: daemon("sleep 9999") } }],
   ["Mirror the repositories", {
     name: "git",
     volumes: { repositories: { path: "data" } },
@@ -73,7 +78,15 @@ const APPLICATIONS: [message: string, file: object][] = [
 const ROUTES = [
   ...["now", "apps", "apps/shop", "apps/shop/logs", "apps/shop/cron", "apps/git/volumes"],
   ...["apps/blog", "apps/prices", "apps/wiki/releases", "apps/shop/variables"],
-  ...["apps/git/placement", "databases", "backups", "alerts", "members", "security"],
+  ...[
+    "apps/git/placement",
+    "databases",
+    "backups",
+    "alerts",
+    "members",
+    "members/grace",
+    "security",
+  ],
 ];
 
 /** Three secured nodes that accept deploys, in a temporary directory. */
@@ -105,35 +118,52 @@ export class DemoApps implements AsyncDisposable {
     return demo;
   }
 
-  /** Deploys the applications, starts their traffic, and returns the routes that show them. */
-  async deploy(): Promise<string[]> {
-    const directory = `${this.#directory}/app`;
-    Deno.mkdirSync(directory);
+  /** Deploys healthy applications with traffic, a database, backups and alerts. */
+  async deploy(): Promise<void> {
+    await this.#deploy(WIKI);
     await this.#run(["alerts", "add", "team"], `http://127.0.0.1:${this.#webhook.addr.port}/`);
     await this.#run(["postgres", "create", "db"]);
     await this.#run(["postgres", "link", "db", "shop"]);
     for (const name of ["SMTP_PASSWORD", "STRIPE_KEY"]) {
       await this.#run(["secret", "set", "shop", name], crypto.randomUUID());
     }
-    for (const [message, file] of APPLICATIONS) {
-      Deno.writeTextFileSync(`${directory}/services.json`, JSON.stringify(file));
-      await this.#run(["deploy", directory, "--message", message]);
-    }
-    await this.#run(["schedule", "run", "shop/invoices"]);
-    await this.#run(["alerts", "silence", "2h", "wiki"]);
+    for (const release of HEALTHY) await this.#deploy(release);
     Deno.mkdirSync(`${this.#directory}/backups`);
     await this.#run(["backups", "setup", `${this.#directory}/backups`]);
     await this.#run(["backups", "run"]);
+  }
+
+  /** Freezes a member while `during` runs, so that the history has an outage. */
+  async withOutage(during: () => Promise<void>): Promise<void> {
+    const [, grace] = this.#nodes;
+    grace?.kill("SIGSTOP");
+    await during().finally(() => grace?.kill("SIGCONT"));
+  }
+
+  /** Causes problems, and returns the routes that show them. */
+  async addProblems(): Promise<string[]> {
+    for (const release of TROUBLED) await this.#deploy(release);
+    await this.#run(["schedule", "run", "shop/invoices"]);
+    await this.#run(["alerts", "silence", "2h", "wiki"]);
+    return ROUTES;
+  }
+
+  /** Deploys a release, and includes its web programs in the traffic. */
+  async #deploy([message, file]: Release): Promise<void> {
+    const directory = `${this.#directory}/app`;
+    Deno.mkdirSync(directory, { recursive: true });
+    Deno.writeTextFileSync(`${directory}/services.json`, JSON.stringify(file));
+    await this.#run(["deploy", directory, "--message", message]);
     const headers = { Authorization: `Bearer ${this.token}` };
     const { programs } = await (await fetch(`${this.url}api/v1/programs`, { headers })).json();
+    clearInterval(this.#visits);
     this.#visits = setInterval(() => {
       for (const { app, http } of programs) {
         if (!http || app === "blog" || Math.random() < 0.3) continue;
-        const path = app === "shop" && Math.random() < 0.05 ? "checkout" : "products";
+        const path = app === "shop" && Math.random() < 0.005 ? "checkout" : "products";
         fetch(`http://127.0.0.1:${http.port}/${path}`).then((page) => page.text()).catch(() => {});
       }
     }, 200);
-    return ROUTES;
   }
 
   /** Stops the nodes, and deletes their files. */
@@ -142,6 +172,8 @@ export class DemoApps implements AsyncDisposable {
     for (const node of this.#nodes) node.kill();
     await Promise.all(this.#nodes.map(({ status }) => status));
     await this.#webhook.shutdown();
+    // Even its owner may not list the directory of the backups' keys.
+    await new Deno.Command("chmod", { args: ["-R", "u+rwX", this.#directory] }).output();
     Deno.removeSync(this.#directory, { recursive: true });
   }
 

@@ -1,6 +1,7 @@
 /**
  * Runs two demo clusters, one with applications and one with services, and saves every view of the
- * console to `dist/console`: light, dark and at phone width. The README has `now-light.png`.
+ * console to `dist/console`: light, dark and at phone width. The manual has the top of
+ * `recovered-now-light.png`, `recovered-apps-shop-light.png` and `queues-mail-dead-dark.png`.
  *
  *     deno run -A scripts/dev/screenshots.ts PATH_TO_CHROMIUM [SECONDS_OF_TRAFFIC] [apps|services]
  *
@@ -104,6 +105,7 @@ async function capture(
   { url, token }: { url: string; token?: string },
   routes: readonly string[],
   prefix = "",
+  range = "15m",
 ): Promise<void> {
   await using browser = await chromium.launch({ executablePath: executablePath as string });
   const page = await browser.newPage();
@@ -114,7 +116,7 @@ async function capture(
     await page.keyboard.press("Enter");
   }
   for (const route of routes) {
-    await page.goto(`${url}?range=15m#${route}`);
+    await page.goto(`${url}?range=${range}#${route}`);
     await page.waitForTimeout(1_000);
     await page.locator(".frame main:not(:has(.loading, #health.neutral)) > .view").waitFor();
     for (const [name, colorScheme, width] of VARIANTS) {
@@ -133,7 +135,15 @@ const traffic = () => new Promise((resolve) => setTimeout(resolve, Number(second
 if (only !== "services") {
   await using cluster = await DemoApps.start();
   await capture(cluster, ["now", "apps", "databases", "backups", "alerts"], "empty-");
-  const routes = await cluster.deploy();
+  await cluster.deploy();
+  await cluster.withOutage(async () => {
+    await traffic();
+    await capture(cluster, ["now", "databases", "backups", "alerts"], "outage-");
+  });
+  await traffic();
+  await capture(cluster, ["now", "apps/shop"], "recovered-");
+  for (const range of ["3h", "7d"]) await capture(cluster, ["now"], `${range}-`, range);
+  const routes = await cluster.addProblems();
   await traffic();
   await capture(cluster, routes, "deployed-");
 }
