@@ -19,9 +19,10 @@ export interface UsedPath {
 /** The directories that have an entry for each application. Each may be on a disk of its own. */
 export const APP_ROOTS: readonly string[] = ["volumes", "apps", "logs"];
 
+const BACKUPS = "muster.backups";
+
 const NODE_FILES: readonly (readonly [name: RegExp, kind: DiskUseKind])[] = [
   [/^muster\.reserve$/, "reserve"],
-  [/^muster\.backups$/, "backups"],
   [/^muster\.isolation$/, "temporary"],
   [/^muster\.history$/, "history"],
   [/^muster\.|\.token$/, "state"],
@@ -97,9 +98,13 @@ class Layout {
     for (const path of ["volumes/.muster-tmp", "apps/.tmp"]) {
       yield { path, use: { kind: "temporary", apps: [] } };
     }
+    for (const name of await this.#list(BACKUPS)) {
+      // The node denies itself a listing of `keys`, which `du` would report as an error.
+      if (name !== "keys") yield { path: `${BACKUPS}/${name}`, use: { kind: "backups", apps: [] } };
+    }
     for (const path of await this.#list(".")) {
       // Only root can read `lost+found`.
-      if (APP_ROOTS.includes(path) || path === "lost+found") continue;
+      if (APP_ROOTS.includes(path) || path === BACKUPS || path === "lost+found") continue;
       const kind = NODE_FILES.find(([name]) => name.test(path))?.[1] ?? "other";
       yield { path, use: { kind, apps: [] } };
     }

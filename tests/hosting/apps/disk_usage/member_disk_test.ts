@@ -23,6 +23,7 @@ put 1 $db/pg/table; put 5 $db/pg/pg_wal/segment; put 2 $db/archive/segment; touc
 put 1 apps/shop/objects/base; link apps/shop/objects/base apps/staging/objects/base
 put 2 apps/.layers/base/sh; put 1 apps/shop/objects/old; put 1 apps/.layers/old/sh
 put 1 apps/shop/objects/file; put 1 apps/shop/releases/2-a/file; put 1 apps/shop/home/cache
+put 1 muster.backups/cache/index; put 1 muster.backups/keys/never-visited
 put 1 logs/undeployed/1.log; put 1 muster.history; put 1 muster.db; put 1 './-L x'`;
 
 /** A member on those files, whose clock and free space the test controls. */
@@ -83,6 +84,7 @@ Deno.test("rows count allocated space once, follow no link, and add up to the di
       "shop releases": 2,
       "shop home": 1,
       "undeployed logs": 1,
+      "backups": 1,
       "history": 1,
       "state": 1,
       "other": 1,
