@@ -202,6 +202,7 @@ Deno.test("failing channels delay no other, and get their messages later", async
       events: { emit: (event: object) => logged.push(event) },
     },
     membership: { cluster: "c", member: () => undefined },
+    history: { share: () => {} },
     secrets: {
       own: () => names.map((name) => ({ name })),
       ownValue: (_: string, name: string) => JSON.stringify(parseChannel({ url: hook.url(name) })),
