@@ -3,6 +3,7 @@ import { drawMarks, MARK_TONES } from "./chart_marks.js";
 import { box, card } from "./components.js";
 import { bytes, number, percent, timestamp } from "./format.js";
 import { h, uPlot, useLayoutEffect, useRef, useState } from "./libraries.js";
+import { store } from "./store.js";
 
 /** @import { Value } from "./format.js" */
 /** @import { History } from "./range.js" */
@@ -62,7 +63,8 @@ export function Chart({ title, history, series, format = number, top = 0 }) {
   }, [theme]);
   useLayoutEffect(() => {
     const values = series.map(([, field]) => points.map((point) => point[field] ?? null));
-    plot.current?.setData([points.map(({ time }) => time / 1_000), ...values]);
+    const times = points.map(({ time }) => (time + endOfStep(time, history)) / 2 / 1_000);
+    plot.current?.setData([times, ...values]);
   }, [theme, points, marks.length]);
   const legend = series.map(([label, field, tone]) =>
     h(
@@ -108,12 +110,7 @@ function optionsFor(element, { series, format, top }, history, onHover) {
       draw: [(chart) => drawMarks(chart, history.current.marks, { colors, fontFamily })],
     },
     scales: {
-      x: {
-        range: ({ data: [times = []] }) => {
-          const last = times.at(-1) ?? Date.now() / 1_000;
-          return [Math.min(times[0] ?? last, last - MIN_SPAN), last];
-        },
-      },
+      x: { range: () => timeRange(history.current) },
       y: { range: (_, _min, max) => [0, max > top ? max * 1.15 : top || 1] },
     },
     axes: [
@@ -137,6 +134,27 @@ function optionsFor(element, { series, format, top }, history, onHover) {
       })),
     ],
   };
+}
+
+/**
+ * A stored point covers the step that begins at its time, and is drawn in the middle of it. The
+ * newest step is still in progress.
+ *
+ * @param {number} time
+ * @param {History} history
+ */
+function endOfStep(time, { stepMs = 0 }) {
+  return Math.max(time, Math.min(time + stepMs, Date.now() + store.clockOffsetMs));
+}
+
+/**
+ * @param {History} history
+ * @returns {[number, number]} The ends of the time axis, in seconds.
+ */
+function timeRange(history) {
+  const { points } = history;
+  const end = endOfStep(points.at(-1)?.time ?? Date.now(), history) / 1_000;
+  return [Math.min((points[0]?.time ?? Infinity) / 1_000, end - MIN_SPAN), end];
 }
 
 /**
