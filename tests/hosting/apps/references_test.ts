@@ -54,6 +54,8 @@ Deno.test("an address or password in another application counts as a use", async
   assertEquals(await referencesTo(shop, rolledForward).toData(), ["release 1 of blog"]);
   const listener = recordOf("site", { http: { port: 6379 } });
   assertEquals(await referencesTo(shop, listener).toData(), []);
+  const client = recordOf("site", { env: { port: "6379" } });
+  assertEquals(await referencesTo(shop, client).toData(), ["release 1 of site"]);
   const successor = recordOf("cache", { tcp: { port: 6379 }, env: { OWN: "6379" } });
   assertEquals(await referencesTo(shop, successor).toData(), []);
 });

@@ -115,7 +115,10 @@ function usableReleases(record: AppRecord): Release[] {
 
 /** A `services.json` without the ports on which the application itself listens. */
 function searchableText(application: Application): string {
-  return JSON.stringify(application, (key, value) => key === "port" ? undefined : value);
+  return JSON.stringify(
+    application,
+    (key, value) => key === "port" && typeof value === "number" ? undefined : value,
+  );
 }
 
 function portsOf(application: Application): number[] {
