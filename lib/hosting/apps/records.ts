@@ -142,8 +142,11 @@ export interface VolumeRecord {
   readonly replacedBy?: string;
   /** When a backup last replaced its files, in Unix milliseconds. */
   readonly restoredAt?: number;
-  /** When a move or a replacement last ended, in Unix milliseconds. */
-  readonly movedAt?: number;
+  /**
+   * When a move or a replacement last ended, in Unix milliseconds, and the epoch after it. It is
+   * outdated in a later epoch, which a promotion or an older master may begin.
+   */
+  readonly moved?: { readonly at: number; readonly epoch: number };
   /** Why the last move failed. */
   readonly moveFailure?: string;
   /** The epoch that began with the last promotion of its standby. */

@@ -117,12 +117,14 @@ export class Moves {
     const { replacement } = volume;
     if (failure !== undefined) return afterMove(volume, failure);
     const now = Math.floor(this.#clock.wallTime());
-    if (replacement === undefined) return { ...afterMove(volume), movedAt: now };
+    const after = afterMove(volume);
+    const moved = { ...after, moved: { at: now, epoch: after.epoch } };
+    if (replacement === undefined) return moved;
     if (!replacement.isDecided) {
       return { ...volume, replacement: { ...replacement, isDecided: true } };
     }
-    const { restoredAt: _before, ...ended } = afterMove(volume);
-    return { ...ended, movedAt: now, ...isFromBackup(replacement.copy) && { restoredAt: now } };
+    const { restoredAt: _before, ...ended } = moved;
+    return { ...ended, ...isFromBackup(replacement.copy) && { restoredAt: now } };
   }
 
   #start(key: string, place: VolumePlace, volume: VolumeRecord): Attempt {

@@ -59,7 +59,7 @@ export function volumeViews(
       ...movingTo && { movingTo: movingTo.name },
       ...moveFailure && { moveFailure },
       ...restoredAt && { restoredAt },
-      ...volume?.movedAt && { movedAt: volume.movedAt },
+      ...volume?.moved && volume.moved.epoch === volume.epoch && { movedAt: volume.moved.at },
       ...problem && { problem },
       ...standby && options && kind === "single" && { standby, ...promotionOf(record) },
       ...volume?.copies && replicationOf(record, name, volume.copies, hosts, options !== undefined),
