@@ -149,11 +149,17 @@ Deno.test("a node loads the code that manages queues, transactions and events on
   assertEquals(lazy.filter((path) => loaded.has(path)), []);
 });
 
-Deno.test("an idle member with deploys loads no HTTP server", () => {
+Deno.test("an idle member with deploys loads no HTTP server, client or layer unpacking", () => {
   const roots = ["agent", "master", "exec", "patroni_store/gateway"].map((name) =>
     `lib/hosting/apps/${name}/mod.ts`
   );
-  assertEquals(allLoadedWith(roots, PROGRAM).has("node:http"), false);
+  const loaded = allLoadedWith([...roots, "lib/cli/startup/secured_start.ts"], PROGRAM);
+  const lazy = [
+    "node:http",
+    "lib/messaging/client/mod.ts",
+    "lib/hosting/apps/images/unpack/mod.ts",
+  ];
+  assertEquals(lazy.filter((path) => loaded.has(path)), []);
 });
 
 Deno.test("a command loads a client, and nothing of what only a node does", () => {

@@ -44,7 +44,7 @@ export async function isolationOf(
     const source = args.sourceOf("isolate-path");
     throw new UsageError(`${source} takes an absolute path without "." or "..", not "${invalid}"`);
   }
-  const { contextsPath } = await import("../../messaging/client/mod.ts");
+  const { contextsPath } = await import("../../messaging/client/logins/mod.ts");
   const hidden = [
     ...PRIVATE_FILES.map((flag) => args.text(flag)),
     ...PROGRAM_FILES.flatMap((flag) => args.text(flag) ?? [])

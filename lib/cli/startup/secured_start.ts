@@ -9,7 +9,6 @@ import {
   parseAddress,
 } from "../../base/core/mod.ts";
 import { tokenText } from "../../cluster/security/rules/mod.ts";
-import { SECURITY_SERVICE } from "../access/security_request.ts";
 import { UsageError } from "../exit_code.ts";
 
 /** The first tokens of a new cluster. */
@@ -148,6 +147,7 @@ async function giveAdminToken(
   node: Pick<Node, "call" | "id">,
   note: (text: string) => void,
 ): Promise<void> {
+  const { SECURITY_SERVICE } = await import("../../cluster/security/mod.ts");
   await using file = await replaceFile(path, true);
   const wish = { op: "token-create", kind: "admin", roles: ["admin"], note: "--new-admin-token" };
   const made = await node.call(SECURITY_SERVICE, { ...wish, node: node.id }, { node: node.id });

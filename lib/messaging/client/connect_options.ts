@@ -8,7 +8,7 @@ import {
   parseDuration,
   parseTypedAddress,
 } from "../../base/core/mod.ts";
-import { readContexts, type SavedCluster, type UserSettings } from "./saved_clusters.ts";
+import { readContexts, type SavedCluster, type UserSettings } from "./logins/mod.ts";
 
 /**
  * How to connect. The names and the environment variables are those of the command line; Deno

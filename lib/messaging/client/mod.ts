@@ -17,7 +17,7 @@
  * | detecting an unresponsive member    | `silence_watch.ts`                        |
  * | a direct connection to the leader   | `leader_link.ts`                          |
  * | adaptive timeouts                   | `adaptive_timeout.ts`                     |
- * | options, variables and saved logins | `connect_options.ts`, `saved_clusters.ts` |
+ * | options, variables and saved logins | `connect_options.ts`, `logins/mod.ts`     |
  * | offered services, and workers       | `serving/mod.ts`                          |
  * | limits                              | `limits.ts`                               |
  *
@@ -31,7 +31,7 @@ export * from "./failover_client.ts";
 export * from "./client_engine.ts";
 export * from "./pinned_cluster.ts";
 export * from "./connect_options.ts";
-export * from "./saved_clusters.ts";
+export * from "./logins/mod.ts";
 export * from "./state_answers.ts";
 export { remoteQueues } from "./remote_queues.ts";
 export { remoteTransactions } from "./remote_transactions.ts";

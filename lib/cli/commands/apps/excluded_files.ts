@@ -8,7 +8,8 @@ import { createHash } from "node:crypto";
 import { posix } from "node:path";
 import { text } from "node:stream/consumers";
 import { ignoreRules, isDataDirectory, pathMatcher } from "../../../hosting/apps/files/mod.ts";
-import { type ArchivedImage, decompressed, readTar } from "../../../hosting/apps/images/mod.ts";
+import type { ArchivedImage } from "../../../hosting/apps/images/mod.ts";
+import { decompressed, readTar } from "../../../hosting/apps/images/unpack/mod.ts";
 import { ClusterError, type FileSystem } from "../../../base/core/mod.ts";
 import { BLANK_ENV_BYTES, CONTEXT_PATHS, LEFT_OUT_NAMES } from "./limits.ts";
 

@@ -25,11 +25,4 @@
 export { type ArchivedImage, openArchive } from "./archive.ts";
 export { type ImageDependencies, PullService } from "./pull_service.ts";
 export { relayImageRequest } from "./relay.ts";
-export {
-  decompressed,
-  readTar,
-  type TarEntry,
-  type TarHeader,
-  type TarKind,
-} from "./unpack/mod.ts";
 export { type ImageLayers, UnpackedLayers } from "./unpacked_layers.ts";

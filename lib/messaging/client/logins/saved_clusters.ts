@@ -1,4 +1,9 @@
-import { ClusterError, isJsonObject, type JsonObject, type Millis } from "../../base/core/mod.ts";
+import {
+  ClusterError,
+  isJsonObject,
+  type JsonObject,
+  type Millis,
+} from "../../../base/core/mod.ts";
 
 /** A login saved by `muster login`. */
 export interface SavedCluster {
