@@ -40,20 +40,24 @@ def report() -> Any:
 
 class ClientsTest(unittest.TestCase):
     @patch.object(clients, "FINISH_SECONDS", 300)
-    @patch.object(clients, "POOLED_SECONDS", 0)
+    @patch.object(clients, "POOLED_SECONDS", 300)
+    @patch.object(clients, "IDLE_STEPS", [(0, 0)])
     @patch.dict("os.environ", PORT=plain_server.PORT)
-    def test_a_stop_ends_idle_sessions_and_waits_for_transactions(self) -> None:
+    def test_a_stop_ends_idle_sessions_and_waits_for_those_in_use(self) -> None:
         idle = connect(urls["shop"], settings={})
         busy = connect(urls["shop"], settings={})
         busy.execute("BEGIN")
+        checked = connect(urls["shop"], settings={})
+        checked.execute("SELECT 1")
         stop = threading.Thread(target=clients.let_finish)
         stop.start()
         pid = idle.connection.get_backend_pid()
         while stop.is_alive() and sql(PRIMARY, "SELECT 1 FROM pg_stat_get_activity(%s)", pid):
             time.sleep(0.05)
         self.assertTrue(stop.is_alive())
-        busy.execute("SELECT 1")
-        busy.connection.close()
+        with closing(busy.connection), closing(checked.connection):
+            busy.execute("SELECT 1")
+            checked.execute("BEGIN")
         stop.join()
 
 
