@@ -6,14 +6,16 @@
  *
  *     deno run -A scripts/prove/reboot.ts [--verbose] [--slow-boot-seconds 330]
  *
- * The volume's first holder is the one that boots slowly. Finally, a server does not boot at all.
+ * The volume's first holder is the one that boots slowly. Then a server does not boot at all.
+ * The proof also tries the history, `muster disk` and `undeploy --purge` under the real unit.
  * It needs root and `debootstrap`. A reboot ends only the pid namespace of a server.
  *
  * @module
  */
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
-import type { VolumeView } from "../../lib/hosting/apps/protocol/mod.ts";
+import type { DiskReport, VolumeView } from "../../lib/hosting/apps/protocol/mod.ts";
+import type { StoredMarks } from "../../lib/monitoring/history/reading/mod.ts";
 import { Webhook } from "../../tests/monitoring/alerts/webhook.ts";
 import { buildBundle } from "./machines/images.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
@@ -44,9 +46,13 @@ await using webhook = new Webhook(CLIENT_HOST);
 try {
   await setUp();
   await updateKernels();
+  const startedAt = Date.now();
   await rebootAll();
+  await checkMarks(startedAt);
+  await checkDisks();
   await refuseOwnHost();
   await loseOne();
+  await purge();
 } catch (error) {
   const diagnosis = `set +e; cat ${PROGRESS}; muster status; muster logs db -n 400`;
   console.error((await laptop.attempt(diagnosis)).text);
@@ -57,7 +63,10 @@ console.log("Passed");
 
 async function setUp(): Promise<void> {
   await laptop.skipNpx();
-  const software = `--install postgresql,patroni,python3-etcd ${await packageFor(laptop)}`;
+  const django = "python3-django,python3-dj-database-url,gunicorn";
+  const software = `--install postgresql,patroni,python3-etcd,${django} ${await packageFor(
+    laptop,
+  )}`;
   await laptop.run(`touch ${PROGRESS}; muster machine init ada grace alan ${software}`);
   await laptop.run("muster postgres create db");
   await deployNotes(laptop);
@@ -65,7 +74,7 @@ async function setUp(): Promise<void> {
     muster backups setup sftp:guest@${nas.address}:backups --sftp-key ~/.ssh/id_ed25519`);
   await laptop.backUp();
   await laptop.run(`echo ${webhook.url("team")} | muster alerts add team`);
-  lab.passed("three applications run, with backups and alerts");
+  lab.passed("four applications run, with backups and alerts");
 }
 
 async function updateKernels(): Promise<void> {
@@ -89,6 +98,8 @@ async function rebootAll(): Promise<void> {
   ]);
   await delay(ALERT_MS);
   await clients[Symbol.asyncDispose]();
+  lab.passed(`${clients.reused} of ${clients.served} requests reused a connection`);
+  assert(clients.reused > 0);
   assertEquals({ failures: clients.failures, alerts: webhook.messages("team") }, {
     failures: [],
     alerts: [],
@@ -114,6 +125,51 @@ async function powerCycle(server: Machine, clients: NoteClients, offMs: number):
   heal();
   clients.off.delete(server);
   await server.boot();
+}
+
+async function checkMarks(since: number): Promise<void> {
+  const read = `const link = new URL(Deno.args[0]);
+    const ask = (method, path, token) => fetch(link.origin + "/api/v1/" + path, {
+      method,
+      headers: { authorization: "Bearer " + token, "content-type": "application/json" },
+    }).then((reply) => reply.json());
+    const { credential } = await ask("POST", "sign-in", link.hash.split("/")[1]);
+    console.log(JSON.stringify(await ask("GET", "marks", credential)))`;
+  const { marks, recorded }: StoredMarks = JSON.parse(
+    await laptop.run(`muster console --print > /tmp/link 2>&1 & trap "kill $!" EXIT
+      until grep -q 'http:.*#' /tmp/link; do kill -0 $!; sleep 1; done
+      deno eval '${read}' "$(grep -o 'http:.*#[^ ]*' /tmp/link)"`),
+  );
+  assertEquals(recorded.length, servers.length);
+  const recent = marks.filter(({ time }) => time >= since);
+  assertEquals(recent.filter(({ tone }) => tone === "bad"), []);
+  for (const { name } of servers) assert(recent.some(({ text }) => text === `${name} was stopped`));
+  lab.passed("the history shows each reboot, and no incident");
+}
+
+async function checkDisks(): Promise<void> {
+  assertMatch(await laptop.run("muster disk"), /WAL/);
+  const { members }: { members: DiskReport[] } = JSON.parse(await laptop.run("muster disk --json"));
+  assertEquals(members.map(({ isPartial }) => isPartial), [false, false, false]);
+  const rows = members.flatMap(({ disks }) => disks).flatMap(({ rows }) => rows);
+  for (const wanted of ["wal", "volume", "standby", "backups"]) {
+    assert(rows.some(({ kind, bytes }) => kind === wanted && bytes > 0), `No row for ${wanted}`);
+  }
+  lab.passed("every host measures all of its data directory");
+}
+
+async function purge(): Promise<void> {
+  for (const app of ["files", "django"]) await laptop.run(`muster undeploy ${app} --purge --yes`);
+  const query = "SELECT datname FROM pg_database";
+  const databases = await laptop.run(`muster postgres shell db direct -- -c '${query}'`);
+  assertMatch(databases, /forwarded/);
+  assertNotMatch(databases, /django/);
+  for (const server of servers) {
+    await until(async () =>
+      assertEquals(await server.run("find /var/lib -name notes -type f"), "")
+    );
+  }
+  lab.passed("a purge deletes a database, and a volume with its standby copy");
 }
 
 async function refuseOwnHost(): Promise<void> {
