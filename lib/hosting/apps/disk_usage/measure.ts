@@ -28,9 +28,9 @@ export async function measure(
   const tools = new Tools(dependencies, signal);
   const all = await usedPaths(dependencies);
   const paths = all.slice(0, MEASURED_PATHS);
+  const byRoot = await tools.disks();
   const kibibytes = await tools.sizes(paths, "-k");
   const inodes = usedInodes === undefined ? undefined : await tools.sizes(paths, "--inodes");
-  const byRoot = await tools.disks();
   const main = byRoot.get(".");
   if (main === undefined) throw new Error("df has failed");
   const byDisk = Map.groupBy(paths, ({ path }) => byRoot.get(path.split("/")[0] ?? "") ?? main);
@@ -69,6 +69,8 @@ function outsideRow(rows: readonly DiskRow[], usedBytes: number, usedInodes?: nu
 class Tools {
   /** Whether a directory could not be read. */
   wasDenied = false;
+  /** Set by `disks`. An overlay's files may report other devices, which `du -x` would skip. */
+  #isOverlay = false;
   readonly #dependencies: DiskDependencies;
   readonly #signal: AbortSignal;
 
@@ -100,6 +102,7 @@ class Tools {
       const printed = await this.#run(["df", "-Pk", root]);
       const [, device, size, used, free, mount] = DF_LINE.exec(printed) ?? [];
       if (mount === undefined) continue;
+      if (root === ".") this.#isOverlay = device?.startsWith("overlay") === true;
       // A bind mount has another mount point, and virtual file systems share a device name.
       const key = `${device} ${size}`;
       const disk = byDevice.get(key) ?? {
@@ -117,7 +120,8 @@ class Tools {
   async #du(paths: readonly UsedPath[], unit: string): Promise<Map<string, number>> {
     if (paths.length === 0) return new Map();
     const { system, data } = this.#dependencies.files;
-    const command = ["du", "-sx", unit, "--", ...paths.map(({ path }) => path)];
+    const flags = this.#isOverlay ? "-s" : "-sx";
+    const command = ["du", flags, unit, "--", ...paths.map(({ path }) => path)];
     // Root can read more without a namespace, and a host may allow namespaces only to bubblewrap.
     const triesNamespace = system.confinedTo && system.info(`${data}/apps/.tmp`)?.owner !== 0;
     const asOwner = triesNamespace && await this.#run([...AS_OWNER, ...command]).catch(() => "");
