@@ -8,7 +8,7 @@ import {
   onAbort,
   parseAddress,
 } from "../../base/core/mod.ts";
-import { tokenText } from "../../cluster/security/rules/mod.ts";
+import { SECURITY_SERVICE, tokenText } from "../../cluster/security/rules/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
 /** The first tokens of a new cluster. */
@@ -147,7 +147,6 @@ async function giveAdminToken(
   node: Pick<Node, "call" | "id">,
   note: (text: string) => void,
 ): Promise<void> {
-  const { SECURITY_SERVICE } = await import("../../cluster/security/mod.ts");
   await using file = await replaceFile(path, true);
   const wish = { op: "token-create", kind: "admin", roles: ["admin"], note: "--new-admin-token" };
   const made = await node.call(SECURITY_SERVICE, { ...wish, node: node.id }, { node: node.id });

@@ -43,6 +43,7 @@ import {
   LEADERLESS_LOOKUP_MS,
   REFERRED_VOTERS,
   SEAL_RETRY_MS,
+  SECURITY_SERVICE,
 } from "./rules/mod.ts";
 import { WrongTokens } from "./wrong_tokens.ts";
 import { gateActions, type SecurityCommand } from "./security_commands.ts";
@@ -50,9 +51,6 @@ import { SECURITY_TABLE, type SecurityTable } from "./security_table.ts";
 import { type SealedData, VoterKeys } from "./voter_keys.ts";
 import { TokenBook } from "./token_book.ts";
 import { isSecurityOperation, TokenAdmin } from "./token_admin.ts";
-
-/** The service through which operators manage tokens, roles and the CA. */
-export const SECURITY_SERVICE = "muster.security";
 
 /** What to do once the node is a member. */
 export interface SecurityStart {

@@ -20,3 +20,6 @@ export * from "./permissions.ts";
 export * from "./table_records.ts";
 export * from "./token.ts";
 export * from "./queued_rate_limit.ts";
+
+/** The service through which operators manage tokens, roles and the CA. */
+export const SECURITY_SERVICE = "muster.security";
