@@ -2,6 +2,7 @@
 import { assert, assertEquals } from "@std/assert";
 import { setImmediate } from "node:timers/promises";
 import { BackupsTable } from "../../../lib/hosting/backups/backups_table.ts";
+import { Archives } from "../../../lib/hosting/backups/master/archives/mod.ts";
 import { BackupMaster } from "../../../lib/hosting/backups/master/mod.ts";
 import type { BackupsDependencies } from "../../../lib/hosting/backups/master/session.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
@@ -9,14 +10,21 @@ import { ManualClock } from "../../support/manual_clock.ts";
 const MINUTE_MS = 60_000;
 
 /** The minute of the run after one at minute 0. Each member is drained between two minutes. */
-async function nextRun(drains: Record<string, [from: number, to: number]>): Promise<number> {
+async function nextRun(
+  drains: Record<string, [from: number, to: number]>,
+  runMinutes = 0,
+): Promise<number> {
   const clock = new ManualClock();
   const over = new AbortController();
   const minute = (): number => clock.time / MINUTE_MS;
   const record = {
     ...new BackupsTable().record,
     settings: { everyMs: 60 * MINUTE_MS },
-    last: { state: "complete", startedAt: clock.wallTime() },
+    last: {
+      state: "complete",
+      startedAt: clock.wallTime(),
+      endedAt: clock.wallTime() + runMinutes * MINUTE_MS,
+    },
     completeAt: clock.wallTime(),
   };
   const dependencies = {
@@ -51,4 +59,15 @@ Deno.test("drains neither stop backups nor make them overdue", async () => {
   assertEquals(await nextRun({ ada: [10, Infinity] }), 60);
   assertEquals(await nextRun({ ada: [55, Infinity] }), 76);
   assertEquals(await nextRun({ ada: [55, 70], grace: [70, 85], alan: [85, 100] }), 90);
+  assertEquals(await nextRun({ ada: [55, Infinity] }, 25), 65);
+});
+
+Deno.test("a drain does not postpone the base backup that an archive needs", async () => {
+  const { takeTask } = Archives.prototype;
+  Archives.prototype.takeTask = () => "run";
+  try {
+    assert(await nextRun({ ada: [0, Infinity] }) < 2);
+  } finally {
+    Archives.prototype.takeTask = takeTask;
+  }
 });

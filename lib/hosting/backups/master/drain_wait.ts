@@ -3,7 +3,7 @@ import type { BackupRecord } from "../backups_table.ts";
 import { AFTER_DRAIN_MS, DRAIN_WAIT_MS } from "../limits.ts";
 
 /**
- * Postpones scheduled work after a drain begins. Volumes move then, and the member is likely to
+ * Postpones scheduled runs after a drain begins. Volumes move then, and the member is likely to
  * stop, as in `machine reboot`. Either can fail a run, which sends an alert.
  */
 export class DrainWait {
@@ -24,10 +24,11 @@ export class DrainWait {
     if (hasRecent) this.#waitUntil = now + AFTER_DRAIN_MS;
   }
 
-  /** Work waits only until the backups are halfway from due (one interval) to overdue (two). */
-  shouldWait({ settings, completeAt }: BackupRecord): boolean {
+  /** A run waits only while it can end halfway between due (one interval) and overdue (two). */
+  shouldWait({ settings, completeAt, last }: BackupRecord): boolean {
     if (settings === null || completeAt === null) return false;
     const ageMs = Math.abs(this.#clock.wallTime() - completeAt);
-    return this.#clock.now() < this.#waitUntil && ageMs < 1.5 * settings.everyMs;
+    const runMs = last === null ? 0 : Math.abs(last.endedAt - last.startedAt);
+    return this.#clock.now() < this.#waitUntil && ageMs + runMs < 1.5 * settings.everyMs;
   }
 }

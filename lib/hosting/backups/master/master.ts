@@ -117,10 +117,10 @@ export class BackupMaster {
     const dependencies = this.#dependencies;
     const { record, record: { running } } = dependencies.table.copy;
     if (running !== null) return () => reportFailure(dependencies, running, "the master changed");
-    if (dependencies.hold.isHeld || this.#drainWait.shouldWait(record)) {
-      return this.#recovery.next();
-    }
-    const isScheduled = isRunDue(record, dependencies.node.ports.clock.wallTime());
+    if (dependencies.hold.isHeld) return this.#recovery.next();
+    // An archive's base backup does not wait for a drain: its log is useless until then.
+    const isScheduled = isRunDue(record, dependencies.node.ports.clock.wallTime()) &&
+      !this.#drainWait.shouldWait(record);
     switch (isScheduled ? "run" : dependencies.archives.takeTask()) {
       case "run":
         return (task) => backUp(dependencies, task);
