@@ -15,6 +15,7 @@ import {
   type AuthorityRecord,
   CLOCK_SKEW_MS,
   ROTATION_LOOK_MS,
+  SECURITY_SERVICE,
 } from "../../../lib/cluster/security/rules/mod.ts";
 import {
   type KeptSecurity,
@@ -22,7 +23,6 @@ import {
 } from "../../../lib/cluster/security/secured_identity.ts";
 import {
   Security,
-  SECURITY_SERVICE,
   type SecurityParts,
   type SecurityStart,
 } from "../../../lib/cluster/security/security.ts";
