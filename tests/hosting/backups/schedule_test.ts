@@ -13,6 +13,7 @@ const MINUTE_MS = 60_000;
 async function nextRun(
   drains: Record<string, [from: number, to: number]>,
   runMinutes = 0,
+  state = "complete",
 ): Promise<number> {
   const clock = new ManualClock();
   const over = new AbortController();
@@ -21,7 +22,7 @@ async function nextRun(
     ...new BackupsTable().record,
     settings: { everyMs: 60 * MINUTE_MS },
     last: {
-      state: "complete",
+      state,
       startedAt: clock.wallTime(),
       endedAt: clock.wallTime() + runMinutes * MINUTE_MS,
     },
@@ -60,6 +61,7 @@ Deno.test("drains neither stop backups nor make them overdue", async () => {
   assertEquals(await nextRun({ ada: [55, Infinity] }), 76);
   assertEquals(await nextRun({ ada: [55, 70], grace: [70, 85], alan: [85, 100] }), 90);
   assertEquals(await nextRun({ ada: [55, Infinity] }, 25), 65);
+  assertEquals(await nextRun({ ada: [0, Infinity] }, 0, "failed"), 5);
 });
 
 Deno.test("a drain does not postpone the base backup that an archive needs", async () => {

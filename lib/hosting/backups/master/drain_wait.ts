@@ -26,7 +26,8 @@ export class DrainWait {
 
   /** A run waits only while it can end halfway between due (one interval) and overdue (two). */
   shouldWait({ settings, completeAt, last }: BackupRecord): boolean {
-    if (settings === null || completeAt === null) return false;
+    // A failed run does not show how long a whole one takes, so its retry does not wait.
+    if (settings === null || completeAt === null || last?.state === "failed") return false;
     const ageMs = Math.abs(this.#clock.wallTime() - completeAt);
     const runMs = last === null ? 0 : Math.abs(last.endedAt - last.startedAt);
     return this.#clock.now() < this.#waitUntil && ageMs + runMs < 1.5 * settings.everyMs;
