@@ -70,7 +70,9 @@ const [ada, grace, alan] = hosts as [IsolatedHost, IsolatedHost, IsolatedHost];
 /** The operator's machine shares an address with `ada`, but no files. */
 const laptop = new IsolatedHost(lab, directory, "laptop", ada.address);
 const nodes = stack.use(new HostNodes());
-const scanner = stack.use(new Scanner(MEMBER_HOSTS, [8001, 9001, 443]));
+// Background workers alone open no site.
+const scannedPorts = mode === "--workers" ? [8001] : [8001, 9001, 443];
+const scanner = stack.use(new Scanner(MEMBER_HOSTS, scannedPorts));
 const sites = [
   new Site(django, laptop, ada),
   new Site(redmine, laptop, grace),
