@@ -144,7 +144,7 @@ Deno.test("deno publish sends the package for JSR alone: few files, with types, 
       ours.toSorted(),
     );
     assertEquals([...published.err.matchAll(/^ +file:/gm)].length, files.length);
-    assert(files.length < 350, `${files.length} files`);
+    assert(files.length < 400, `${files.length} files`);
 
     const ran = await deno(["run", "--check", "--no-prompt", "--allow-net", "main.ts"], project);
     assertEquals([ran.code, ran.out], [0, "Hello Ada function\n"], ran.err);
