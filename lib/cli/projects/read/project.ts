@@ -1,0 +1,69 @@
+/** A Compose project as plain data: all that the conversion needs from this machine. */
+import type { JsonObject } from "../../../base/core/mod.ts";
+
+/** What the user has said about a project's files. */
+export interface ProjectOptions {
+  /** A Compose file, or a directory that has one under a standard name. */
+  readonly path: string;
+  /** Files that override it, in order. Without any, a standard override file is read. */
+  readonly overrides: readonly string[];
+  /** Replaces the name that the file or its directory gives the project. */
+  readonly name?: string | undefined;
+  /** The profiles to enable. */
+  readonly profiles: readonly string[];
+  /** The files that set variables in place of `.env`. */
+  readonly envFiles: readonly string[];
+}
+
+/** A project that Docker's parser has read. It contains secrets, so it must never be printed. */
+export interface ComposeProject {
+  /** The project's name. */
+  readonly name: string;
+  /** The absolute path of the first file's directory. */
+  readonly directory: string;
+  /**
+   * The output of `docker compose config`, with `$` no longer doubled. Each `env_file` is merged
+   * into `environment`, and a secret or config that comes from a variable has it as `content`.
+   */
+  readonly model: JsonObject;
+  /** For each enabled service, the values that a variable or an `env_file` has supplied. */
+  readonly fromVariables: Readonly<Record<string, VariableUse>>;
+  /** The services that have an `x-muster` of their own, which `model` may lack. */
+  readonly misplacedOptions: readonly string[];
+  /** The services that `model` lacks because their profiles are not enabled. */
+  readonly disabledServices: readonly string[];
+  /** The absolute paths of the files that have supplied variables. They must not be uploaded. */
+  readonly envFiles: readonly string[];
+  /** The sources of bind mounts, and the files of secrets and configs, by their path in `model`. */
+  readonly paths: Readonly<Record<string, LocalPath>>;
+}
+
+/** The parts of one service that are not written in the Compose files themselves. */
+export interface VariableUse {
+  /** Names in `environment`. */
+  readonly environment: readonly string[];
+  /** Names in `build.args`. */
+  readonly buildArgs: readonly string[];
+  /** Indexes in `command`. */
+  readonly command: readonly number[];
+  /** Indexes in `entrypoint`. */
+  readonly entrypoint: readonly number[];
+  /** Indexes in `healthcheck.test`, whose first word is `CMD` or `CMD-SHELL`. */
+  readonly healthcheck: readonly number[];
+}
+
+/** What is at a path on this machine. */
+export interface LocalPath {
+  /**
+   * An `empty` directory may have a placeholder such as `.gitkeep`. `other` is a socket or device.
+   */
+  readonly kind: "absent" | "empty" | "directory" | "file" | "unreadable" | "other";
+  /** Its path in the project after following links, or `.`. Absent if it is outside the project. */
+  readonly relative?: string;
+  /**
+   * A file's exact contents, if they are short UTF-8 text. Outside the project, only a secret's.
+   */
+  readonly text?: string;
+  /** A directory's shallowest files by their path in it, each with its `text` or `null`. */
+  readonly files?: Readonly<Record<string, string | null>>;
+}
