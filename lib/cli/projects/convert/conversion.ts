@@ -1,0 +1,105 @@
+/** What goes into the conversion of a Compose project, and what comes out. */
+import type { JsonObject } from "../../../base/core/mod.ts";
+import type { ImageConfig } from "../../../hosting/apps/mod.ts";
+
+/** What the conversion knows besides the project's files. */
+export interface ConvertOptions {
+  /** The settings of each service's image, as far as they are known. */
+  readonly images: Readonly<Record<string, ImageConfig>>;
+  /** The project's volumes in the cluster, also those of undeployed applications. */
+  readonly existingVolumes: readonly ExistingVolume[];
+  /** Whether credentials that are written in the Compose file also become secrets. */
+  readonly canStoreSecrets: boolean;
+}
+
+/** A volume in the cluster. */
+export interface ExistingVolume {
+  /** The application that has it. */
+  readonly application: string;
+  /** Its name in that application. */
+  readonly name: string;
+}
+
+/** A converted project. If any finding is `refused`, it is incomplete and must not be deployed. */
+export interface Conversion {
+  /** The project's name. */
+  readonly project: string;
+  /** The applications, in the order in which to deploy them. */
+  readonly applications: readonly ConvertedApplication[];
+  /** The services, in the order of their applications. */
+  readonly services: readonly ConvertedService[];
+  /** The services that `x-muster` leaves out. */
+  readonly leftOut: readonly string[];
+  /** Every setting that does not mean here what it means to Docker. */
+  readonly findings: readonly Finding[];
+}
+
+/** One service, or several that share a volume and an image. */
+export interface ConvertedApplication {
+  /** Usually `PROJECT-SERVICE`. */
+  readonly name: string;
+  /** Its `services.json`, with paths relative to the project's directory. */
+  readonly file: JsonObject;
+  /** The names of its services. */
+  readonly services: readonly string[];
+  /** The secrets to store, by name. They must never be printed. */
+  readonly secrets: Readonly<Record<string, string>>;
+  /** The secrets that `x-muster` names, which the user sets. */
+  readonly userSecrets: readonly string[];
+  /** The values of the build arguments that are `null` in `file`. They must never be printed. */
+  readonly buildVariables: Readonly<Record<string, string>>;
+  /** The applications to deploy first. All of them come earlier in the conversion. */
+  readonly needs: readonly string[];
+}
+
+/** What a plan says about a service. */
+export interface ConvertedService {
+  /** Its name in the Compose file. */
+  readonly name: string;
+  /** The application that runs it. */
+  readonly application: string;
+  /** Its program in that application. */
+  readonly program: string;
+  /** The image's reference, or the path of its Dockerfile. */
+  readonly image: string;
+  /** Whether it runs to completion in each deploy. */
+  readonly runsOnce: boolean;
+  /** Where it can be reached. */
+  readonly addresses: readonly ServiceAddress[];
+  /** The volumes that it mounts. */
+  readonly volumes: readonly ServiceVolume[];
+}
+
+/** One way to reach a service. */
+export interface ServiceAddress {
+  /** Whether clients outside the cluster's hosts can connect. */
+  readonly isPublic: boolean;
+  /** Like `db:5432`, `https://shop.example.com` or `*:2222`. */
+  readonly address: string;
+}
+
+/** A volume, and the setting that it comes from. */
+export interface ServiceVolume {
+  /** Its name in the application. */
+  readonly name: string;
+  /** Its path in the image. */
+  readonly path: string;
+  /** A `directory` is a bind mount, and `image` is a `VOLUME` that the file does not mention. */
+  readonly kind: "named" | "directory" | "anonymous" | "image";
+  /** Its name in the Compose file, a directory like `./data`, or else `path`. */
+  readonly source: string;
+  /** Whether it starts with the files of its directory. */
+  readonly isSeeded: boolean;
+}
+
+/** A setting that is not converted as it is. It never quotes a variable's value or an argument. */
+export interface Finding {
+  /** The service, or an empty string for the whole project. */
+  readonly service: string;
+  /** The key, like `privileged` or `deploy.resources`. */
+  readonly setting: string;
+  /** `ignored` cannot matter here, a `note` may, and `refused` prevents the deploy. */
+  readonly kind: "ignored" | "note" | "refused";
+  /** The reason, and what to do about it. */
+  readonly text: string;
+}

@@ -1,0 +1,6 @@
+/**
+ * Converts a Compose project to applications.
+ *
+ * @module
+ */
+export type * from "./conversion.ts";
