@@ -13,3 +13,11 @@ export function copyRoute(program: string, number: number, variable: string): st
 export function programOfRoute(route: string): string {
   return route.replace(/ .*/s, "");
 }
+
+/**
+ * The route to a port inside the image of `program`, which is `APP/NAME`. The project is part of
+ * it, so that a name never leads to an application of another project.
+ */
+export function portRoute(program: string, project: string | undefined, port: number): string {
+  return `${program} ${project ?? ""}:${port}`;
+}
