@@ -154,6 +154,8 @@ export interface OwnNetwork {
   readonly listen?: number;
   /** The port of the host's 127.0.0.1 that leads to `listen`. */
   readonly published?: number;
+  /** Further ports of its program, each with the port of the host's 127.0.0.1 that leads to it. */
+  readonly inbound?: readonly { readonly listen: number; readonly published: number }[];
   /** A running process whose network it joins instead. */
   readonly sharedWith?: number;
 }
@@ -340,6 +342,8 @@ export interface Processes {
   leftInMemory?(): ReadonlySet<string>;
   /** Why a running process cannot be reached at the `listen` port of its network, if it cannot. */
   checkListening?(pid: number, network: OwnNetwork): Promise<string | undefined>;
+  /** The ports at which a running process can be reached in its own network. */
+  listeningPorts?(pid: number, network: OwnNetwork): Promise<ReadonlySet<number>>;
   /**
    * Starts a program, as the leader of a group of its own where the system has groups. It is
    * stopped if this process dies.

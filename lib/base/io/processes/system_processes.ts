@@ -101,6 +101,11 @@ export class SystemProcesses implements Processes {
     return await (await import("./images/mod.ts")).checkListening(pid, network);
   }
 
+  /** See `Processes.listeningPorts`. */
+  async listeningPorts(pid: number, network: OwnNetwork): Promise<ReadonlySet<number>> {
+    return await (await import("./images/mod.ts")).listeningPorts(pid, network);
+  }
+
   /** Starts a program, with our pipes, in a group of its own. */
   spawn(start: ProgramStart, handler: ProcessHandler, lease?: ProgramLease): RunningProcess {
     const { command: [program = ""], isDaemon, stopTimeoutMs = PROGRAM_GRACE_MS } = start;

@@ -40,6 +40,7 @@ import {
 import { checkImageFields, splitCommand, withImageCommands } from "./image_programs.ts";
 import { checkImageSource, type ImageFields } from "./image_source.ts";
 import { APPLICATION_BYTES, IMAGE_DAEMON_START_MS, NOTED_VARIABLES } from "./limits.ts";
+import { checkNames, type Names } from "./names.ts";
 import { checkPrivatePorts } from "./private_ports.ts";
 import { releasePath } from "./release_paths.ts";
 import { checkReplicas } from "./replica_rules.ts";
@@ -58,6 +59,8 @@ export interface Application extends ImageFields {
   readonly secrets?: readonly string[] | "*";
   /** The programs whose private ports it needs, as `APP/PROGRAM`; absent if there are none. */
   readonly uses?: readonly string[];
+  /** The host names that lead to programs of its project; absent if there are none. */
+  readonly names?: Names;
   /** The volumes by name; absent if there are none. */
   readonly volumes?: Readonly<Record<string, VolumeOptions>>;
   /** Absent without a standby: see `standbyOptionsOf`. */
@@ -120,6 +123,7 @@ const MARKS = {
   secrets: "needsTopLevelSecrets",
   volumes: "needsVolumes",
   uses: "needsUses",
+  names: "needsNames",
   environmentOf: "needsEnvironments",
   image: "needsImage",
   runtime: "needsRuntime",
@@ -194,6 +198,7 @@ export function readApplication(given: unknown): Application {
   checkOutputs(application);
   checkRootSite(application);
   checkPrivatePorts(application);
+  checkNames(application);
   checkDeclared("queues", application.queues, (queue, options) => {
     QUEUE_OPERATIONS.create.request({ queue, options }, "");
     checkNotCron({ op: "create", queue });

@@ -41,6 +41,7 @@ import {
 } from "./limits.ts";
 import { VOLUME_COPIES } from "../../workers/mod.ts";
 import { IMAGE_SOURCE_FIELD, type ImageFields } from "./image_source.ts";
+import { type Names, NAMES_FIELD } from "./names.ts";
 import { releasePath } from "./release_paths.ts";
 import { STANDBY_FIELDS, type StandbyOptions } from "./standby_rules.ts";
 
@@ -88,6 +89,8 @@ export interface ApplicationFile extends ServicesFile, ImageFields {
   secrets?: readonly string[] | "*";
   /** The programs of other applications whose private ports it needs, as `APP/PROGRAM`. */
   uses?: readonly string[];
+  /** The host names that lead to programs of its project. */
+  names?: Names;
   /** The volumes, by name. */
   volumes?: Readonly<Record<string, VolumeOptions>>;
   /** Whether another member keeps a copy of the volumes, and takes over. */
@@ -372,6 +375,7 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     isApplicationOnly: true,
     since: "0.5.0",
   },
+  names: NAMES_FIELD,
   volumes: {
     schema: { type: "object", maxProperties: VOLUMES },
     expected: `an object with a field for each volume, at most ${VOLUMES}`,

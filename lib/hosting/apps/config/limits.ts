@@ -14,6 +14,10 @@ export const OUTPUTS = 64;
 export const VOLUMES = 16;
 /** Programs in one application's `uses`. Each is a listening socket on its members. */
 export const USES = 32;
+/** Host names in one application's `names`. Each has an address in a network of 256. */
+export const NAMES = 250;
+/** Distinct ports that `names` leads to. Each is a listening socket in every sandbox. */
+export const NAMED_PORTS = 256;
 /** Milliseconds for a volume's `backup` command, by default: until the next hourly backup. */
 export const BACKUP_COMMAND_MS = 3_600_000;
 /** Milliseconds for a `backup` command at most, 12 hours: no other backup starts meanwhile. */

@@ -9,6 +9,7 @@
  * | validating `replicas`                        | `replica_rules.ts`     |
  * | validating volumes                           | `volume_rules.ts`      |
  * | validating `tcp` and `uses`                  | `private_ports.ts`     |
+ * | the field `names`                            | `names.ts`             |
  * | which programs other members' proxies reach  | `proxied_programs.ts`  |
  * | recognizing schedulers by their commands     | `schedulers.ts`        |
  * | paths that the file names in a release       | `release_paths.ts`     |
@@ -40,6 +41,8 @@ export {
 export { foreignSyntaxFaults, foreignSyntaxWarnings } from "./foreign_syntax.ts";
 export { registryLoginFault } from "./registry_login.ts";
 export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
+export * from "./names.ts";
+export { NAMED_PORTS, NAMES } from "./limits.ts";
 export { canForward } from "./domain.ts";
 export { overlaps } from "./release_paths.ts";
 export * from "./schedulers.ts";

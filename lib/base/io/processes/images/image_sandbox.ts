@@ -22,6 +22,7 @@ import { hostShell, HostTools, SYSTEM_PATH } from "./host_tools.ts";
 import {
   awaitScript,
   configureScript,
+  forwardedPorts,
   type Forwards,
   pastaScript,
   RESOLVER_FILES,
@@ -235,9 +236,7 @@ function enterCommand(network: OwnNetwork | undefined): string {
  */
 function openForwards(network: OwnNetwork | undefined, bridges: Bridges): Forwards {
   if (network === undefined || network.sharedWith !== undefined) return new Map();
-  const addresses = network.reachable().filter(({ port, inside = port }) =>
-    inside !== network.listen
-  );
+  const addresses = forwardedPorts(network);
   return new Map(addresses.map((each) => [each.inside ?? each.port, bridges.portFor(each)]));
 }
 

@@ -19,4 +19,4 @@
  */
 export { SYSTEM_PATH } from "./host_tools.ts";
 export { ImageSandbox } from "./image_sandbox.ts";
-export { checkListening } from "./listeners.ts";
+export { checkListening, listeningPorts } from "./listeners.ts";

@@ -3,7 +3,7 @@
  * which connects a network namespace to the host without privileges, and they run in the sandbox's
  * scratch directory.
  */
-import type { OwnNetwork } from "../../../core/mod.ts";
+import type { ForwardedPort, OwnNetwork } from "../../../core/mod.ts";
 import { shellLine } from "../shell_words.ts";
 
 /**
@@ -30,12 +30,23 @@ sed -E '/^nameserver.*:/d; s/^(nameserver[[:space:]]+)127\\..*/\\1${RESOLVER}/' 
 /** Maps each forwarded port of the sandbox's 127.0.0.1 to its target on the host's 127.0.0.1. */
 export type Forwards = ReadonlyMap<number, number>;
 
+/** The ports at which the program receives connections from the host. */
+function ownPorts({ listen, inbound = [] }: OwnNetwork): number[] {
+  return [...new Set([listen ?? [], inbound.map((each) => each.listen)].flat())];
+}
+
+/** The host's addresses that the sandbox reaches. The program's own ports hide equal numbers. */
+export function forwardedPorts(network: OwnNetwork): ForwardedPort[] {
+  const own = ownPorts(network);
+  return network.reachable().filter(({ port, inside = port }) => !own.includes(inside));
+}
+
 /**
  * A script that runs pasta for the network of process `$1`, and kills that process's group if pasta
  * ends. The host's port `published` is forwarded to the program's port `listen`.
  */
 export function pastaScript(
-  { listen, published }: OwnNetwork,
+  { listen, published, inbound = [] }: OwnNetwork,
   forwards: Forwards,
   isRoot: boolean,
 ): string {
@@ -44,7 +55,9 @@ export function pastaScript(
   // With explicit interfaces and addresses, pasta works on a host that has no default route.
   const interfaces = ["-i", "lo", "-I", "eth0", "-M", "02:00:00:00:00:01"];
   const addresses = ["-a", OWN_ADDRESS, "-n", "29", "-g", GATEWAY, "--dns-forward", RESOLVER];
-  const tcpIn = ["-t", published === undefined ? "none" : `127.0.0.1/${published}:${listen}`];
+  const incoming = [...published === undefined ? [] : [{ listen, published }], ...inbound]
+    .flatMap((each) => ["-t", `127.0.0.1/${each.published}:${each.listen}`]);
+  const tcpIn = incoming.length > 0 ? incoming : ["-t", "none"];
   const tcpOut = outbound.length > 0 ? outbound : ["-T", "none"];
   const noUdp = ["-u", "none", "-U", "none"];
   // Started by root, pasta would switch to `nobody`, who may not enter root's namespaces.
@@ -58,17 +71,20 @@ kill -KILL "-$1"`;
 }
 
 /** Configures the new network namespace, before pasta lets any connection in. */
-export function configureScript({ listen }: OwnNetwork): string {
+export function configureScript(network: OwnNetwork): string {
   const lowPorts = "echo 0 >/proc/sys/net/ipv4/ip_unprivileged_port_start";
-  if (listen === undefined) return lowPorts;
+  const ports = ownPorts(network);
+  if (ports.length === 0) return lowPorts;
   // Older versions of pasta connect from 127.0.0.1, which images trust: the PostgreSQL image then
   // asks for no password. This route gives those connections another source address.
   const commands = [
     "link set lo up",
     `address add ${OWN_ADDRESS}/32 dev lo`,
     `route add local 127.0.0.0/8 dev lo src ${OWN_ADDRESS} table 1`,
-    `rule add pref 1 from 127.0.0.0/8 ipproto 6 dport ${listen} prohibit`,
-    `rule add pref 2 ipproto 6 dport ${listen} table 1`,
+    ...ports.flatMap((port) => [
+      `rule add pref 1 from 127.0.0.0/8 ipproto 6 dport ${port} prohibit`,
+      `rule add pref 2 ipproto 6 dport ${port} table 1`,
+    ]),
     "rule add pref 3 table local",
     "rule delete pref 0",
   ];
