@@ -144,3 +144,5 @@ export const VOLUME_COPIES = 5;
 export const SLOW_START_MS = 10_000;
 /** Milliseconds for a private port's connections to end in a handover: most web requests do. */
 export const HANDOVER_CONNECTIONS_MS = 500;
+/** Entries in a program's `ports`: each takes a port of the host for every worker. */
+export const PORTS_PER_PROGRAM = 32;

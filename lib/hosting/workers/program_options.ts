@@ -99,10 +99,32 @@ export interface ProgramOptions extends ServiceFeatures {
 export interface TcpOptions {
   /** The loopback port at which members relay to it. */
   readonly port: number;
+  /** The address at which every host also publishes that port. */
+  readonly bind?: string;
   /** A base port for each variable that gets a free port. Copy N is reached at the base plus N. */
   readonly each?: Readonly<Record<string, number>>;
   /** The URL at which the worker answers 200 while its copy is the primary. */
   readonly primary?: string;
+}
+
+/** A port inside an image that every host publishes. */
+export interface PublishedPort {
+  /** The port inside the image. */
+  readonly listen: number;
+  /** The port of the hosts. */
+  readonly port: number;
+  /** The address at which they listen. */
+  readonly bind: string;
+}
+
+/** The ports inside a program's image that have a `portRoute`. */
+export interface PortsPlan {
+  /** Their numbers, including `listen`. */
+  readonly numbers: readonly number[];
+  /** The one that must be open before a worker is ready. */
+  readonly listen?: number;
+  /** The application's project, which is part of the routes. */
+  readonly project?: string;
 }
 
 /** The copy of a volume that a program with `tcp.primary` runs on. */
@@ -165,6 +187,8 @@ export interface ProgramPlan {
   readonly static?: StaticPlan;
   /** Its private port, if it has one. */
   readonly tcp?: TcpOptions;
+  /** Set if it has `ports`, or `tcp` with `listen`. */
+  readonly ports?: PortsPlan;
   /** How long a new version must stay up in a reload. Default: 0. */
   readonly minHealthyMs?: Millis;
   /** Set if two versions of it must never run at the same time on a member. */

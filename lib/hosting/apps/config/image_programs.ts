@@ -80,14 +80,20 @@ export function checkImageFields(
   fields: FieldReader<ProgramEntry>,
   { image, runtime }: ImageFields,
 ): void {
-  const { listen, user, http, tcp, etcd } = fields.given;
+  const { listen, user, http, tcp, ports, etcd } = fields.given;
   if (user !== undefined && (image ?? runtime) === undefined) {
     throw fields.wrong("user", 'it applies only with "image" or "runtime"');
   }
   if (listen !== undefined && image === undefined) {
     throw fields.wrong("listen", 'it applies only with "image"; other programs listen on $PORT');
   }
-  if (listen !== undefined && !http && !tcp) {
+  if (ports !== undefined && image === undefined) {
+    throw fields.wrong("ports", 'it applies only with "image"; use "http" or "tcp"');
+  }
+  if (tcp?.bind !== undefined && image === undefined) {
+    throw fields.wrong("tcp", '"bind" applies only with "image"');
+  }
+  if (listen !== undefined && !http && !tcp && !ports) {
     throw fields.wrong("listen", 'add "http" for a public port, or "tcp" for a private one');
   }
   if (image !== undefined && (etcd || tcp?.primary !== undefined)) {

@@ -19,6 +19,7 @@ import {
   MIN_HEALTHY_MAX_MS,
   MIN_HEALTHY_MS,
   PHASE_MAX_MS,
+  PORTS_PER_PROGRAM,
   PROGRAMS,
   REPLICAS,
   VOLUME_COPIES,
@@ -28,7 +29,7 @@ import {
   WORKER_STOP_MS,
   WORKERS_PER_PROGRAM,
 } from "../limits.ts";
-import type { ProgramOptions, TcpOptions } from "../program_options.ts";
+import type { ProgramOptions, PublishedPort, TcpOptions } from "../program_options.ts";
 import {
   BOOLEAN,
   type Field,
@@ -71,6 +72,10 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   tcp?: TcpOptions;
   /** With `image`: the port that it listens on in its own network. */
   listen?: number;
+  /**
+   * With `image`: the ports of its own network that other programs reach, or that are published.
+   */
+  ports?: readonly (number | PublishedPort)[];
   /** With `image` or `runtime`: its user, as in a Dockerfile's `USER`. */
   user?: string | number;
   /** The tags that a member must have to run it. */
@@ -112,6 +117,9 @@ function refined<Value>(
 }
 
 const WITHOUT_NUL = { type: "string", pattern: "^[^\\u0000]*$" };
+/** Every host binds a published port, so an address that only one of them has would not work. */
+const PUBLISHED_ADDRESS: ValueType = oneOf("0.0.0.0", "::", "127.0.0.1");
+
 const TIMEOUT = milliseconds(1, PHASE_MAX_MS);
 const PEM_FILE = string("the path of a PEM file");
 
@@ -607,6 +615,12 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
         description: "Where its application, and each that `uses` it, reaches it on any member.",
         isRequired: true,
       },
+      bind: {
+        ...PUBLISHED_ADDRESS,
+        description: "With `image`: also publishes the port at this address of every host.",
+        whenAbsent: "it is private",
+        since: "0.7.0",
+      },
       each: {
         schema: {
           type: "object",
@@ -689,10 +703,45 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   listen: {
     ...integer(1, 65_535),
     mistakes: PORT_MISTAKES,
-    description: "With `image`, and `http` or `tcp`: the port that it listens on, and its `PORT`.",
-    whenAbsent: "the image's only `EXPOSE`",
+    description:
+      "With `image`, and `http`, `tcp` or `ports`: the port that it listens on, and its `PORT`.",
+    whenAbsent: "with `http` or `tcp`, the image's only `EXPOSE`",
     isApplicationOnly: true,
     since: "0.6.0",
+  },
+  ports: {
+    schema: {
+      type: "array",
+      maxItems: PORTS_PER_PROGRAM,
+      items: { ...integer(1, 65_535).schema, type: ["integer", "object"] },
+    },
+    expected: `an array of at most ${PORTS_PER_PROGRAM} ports, like ` +
+      '[9090, {"listen": 22, "port": 2222, "bind": "0.0.0.0"}]',
+    mistakes: PORT_MISTAKES,
+    description: "With `image`: the ports that `names` lead to. An object also publishes one.",
+    default: [],
+    isApplicationOnly: true,
+    since: "0.7.0",
+    each: "item",
+    fields: {
+      listen: {
+        ...integer(1, 65_535),
+        mistakes: PORT_MISTAKES,
+        description: "The port inside the image.",
+        isRequired: true,
+      },
+      port: {
+        ...integer(1, 65_535),
+        mistakes: PORT_MISTAKES,
+        description: "The port that leads to it on every host.",
+        isRequired: true,
+      },
+      bind: {
+        ...PUBLISHED_ADDRESS,
+        description: "The address at which the hosts listen.",
+        isRequired: true,
+      },
+    },
   },
   user: {
     schema: {

@@ -17,6 +17,7 @@
  * | the rules between programs                | `read_services.ts`   |
  * | the rules for `http.tls`                  | `tls_rules.ts`       |
  * | those for `static`, paths and redirects   | `site_rules.ts`      |
+ * | the rules of `tcp` and `ports`            | `port_rules.ts`      |
  * | the rules of `tcp.primary`                | `copy_rules.ts`      |
  * | what contradicts `singleton`              | `singleton_rules.ts` |
  * | a table as a JSON Schema                  | `json_schema.ts`     |
@@ -39,3 +40,4 @@ export { readProgram } from "./read_program.ts";
 export { haveSameFeatures, readServices } from "./read_services.ts";
 export { isCertifiable } from "./tls_rules.ts";
 export { commandWords, workerRange } from "./values.ts";
+export { portsPlanOf } from "./port_rules.ts";

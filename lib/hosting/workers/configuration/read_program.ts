@@ -7,6 +7,7 @@ import { checkCopyProgram } from "./copy_rules.ts";
 import type { ProgramKind } from "./field.ts";
 import { checkFields, checkName, FieldReader, type PlaceOf, within } from "./field_reader.ts";
 import { FEATURE_FIELDS, PROGRAM_FIELDS, type ProgramEntry, SERVICES_FIELDS } from "./fields.ts";
+import { checkPortFields, portsPlanOf } from "./port_rules.ts";
 import { checkSingleton } from "./singleton_rules.ts";
 import { checkSite, staticPlanOf } from "./site_rules.ts";
 import { checkTls } from "./tls_rules.ts";
@@ -41,12 +42,14 @@ export function planOf(
   if (http) checkSite(http, fields.placeOf);
   if (singleton) checkSingleton(fields);
   if (http) checkTls(http, fields.placeOf, isApplication);
-  if (tcp && http) throw fields.wrong("tcp", 'a program has one $PORT: use "tcp" or "http"');
-  if (tcp && (protocol ?? "none") !== "none") {
-    throw fields.wrong("protocol", 'a program with "tcp" is a daemon');
-  }
+  checkPortFields(fields);
   checkCopyProgram(fields);
-  const kind = http !== undefined ? "web" : tcp || protocol === "none" ? "daemon" : undefined;
+  const ports = portsPlanOf(fields.given);
+  const kind = http !== undefined
+    ? "web"
+    : tcp || ports || protocol === "none"
+    ? "daemon"
+    : undefined;
   const supervision = supervisionOf(fields, kind);
   if (group !== undefined && kind !== undefined && fields.value("fenced") !== true) {
     if (fields.value("fenced") !== false) throw fields.wrong("fenced", "expected true or false");
@@ -74,6 +77,7 @@ export function planOf(
     ...http && { http: structuredClone(http) },
     ...site && { static: site },
     ...tcp && { tcp: structuredClone(tcp) },
+    ...ports && { ports },
     ...minHealthyMs > 0 && { minHealthyMs },
     ...replace && { replace },
     ...singleton && { isSingleton: true, group: name, replace: "stop-first" },
@@ -124,7 +128,8 @@ function checksOf(
   }
   // `CopyWorkers` runs its check.
   if (fields.given.tcp?.primary !== undefined) return {};
-  const isChecked = check !== undefined || fields.given.tcp !== undefined;
+  const listens = kind === "daemon" && (fields.given.tcp ?? fields.given.listen) !== undefined;
+  const isChecked = check !== undefined || listens;
   if (!isChecked && checkRestartMs !== undefined) {
     throw fields.wrong("checkRestartMs", 'it applies only to a daemon with "check" or "tcp"');
   }
