@@ -4,6 +4,8 @@
 export const PROGRAMS = 64;
 /** Replicas of one program. The release table lists the member of each. */
 export const REPLICAS = 64;
+/** Entries in one program's `mounts`. Each adds some milliseconds to every start. */
+export const MOUNTS = 64;
 /** Processes of one program: one event loop reads them all. */
 export const WORKERS_PER_PROGRAM = 256;
 /** Bytes of the smallest `maxMemory`: no process runs with less. */

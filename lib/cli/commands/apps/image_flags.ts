@@ -20,6 +20,8 @@ export interface ImageOptions {
    * whichever the application has. Empty without that flag.
    */
   readonly override: Pick<Application, "image" | "runtime">;
+  /** Values for the build arguments that are `null`. They rank above the environment. */
+  readonly buildVariables?: Readonly<Record<string, string>> | undefined;
 }
 
 /** Reads the flags. A `UsageError` names one that does not suit the application. */

@@ -40,6 +40,7 @@ import {
 import { checkImageFields, splitCommand, withImageCommands } from "./image_programs.ts";
 import { checkImageSource, type ImageFields } from "./image_source.ts";
 import { APPLICATION_BYTES, IMAGE_DAEMON_START_MS, NOTED_VARIABLES } from "./limits.ts";
+import { checkMounts, mountedSecrets } from "./mount_rules.ts";
 import { checkNames, type Names } from "./names.ts";
 import { checkPrivatePorts } from "./private_ports.ts";
 import { releasePath } from "./release_paths.ts";
@@ -191,6 +192,7 @@ export function readApplication(given: unknown): Application {
   }
   checkCronPrograms(name, programsOf(application));
   checkVolumes(application.volumes ?? {}, application.image !== undefined);
+  checkMounts(application);
   if (usesEtcd(application) && application.volumes === undefined) {
     throw new TypeError('"etcd" needs "volumes": its keys are kept for as long as those are');
   }
@@ -217,7 +219,8 @@ export function readApplication(given: unknown): Application {
   checkProxySecrets(programsOf(application), shared ?? []);
   const ownSecrets = programsOf(application)
     .flatMap(({ secrets, plan }) => [...secrets, ...proxySecretsOf(plan.http)]);
-  checkImageSource(application, [...shared ?? [], ...ownSecrets]);
+  const mounted = Object.keys(programs).flatMap((name) => mountedSecrets(application, name));
+  checkImageSource(application, [...shared ?? [], ...ownSecrets, ...mounted]);
   const bytes = utf8Bytes(JSON.stringify(application));
   if (bytes <= APPLICATION_BYTES) return application;
   throw new TypeError(`The file has ${bytes} bytes of JSON; the limit is ${APPLICATION_BYTES}`);

@@ -55,6 +55,8 @@ export interface VolumeOptions {
   readonly copies?: number;
   /** The operator's own mount that holds it. */
   readonly source?: string;
+  /** With `image`: the directory of the release that it starts with. */
+  readonly seed?: string;
   /** The command that writes its backup, or `false` to leave it out of backups. */
   readonly backup?: boolean | string | readonly string[];
   /** Milliseconds for that command. */
@@ -321,6 +323,12 @@ const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
     ...string('an absolute path, like "/mnt/shared"', { pattern: "^/" }),
     description: "A directory that you mount on each member, such as a network file system.",
     whenAbsent: "a directory under `--data`",
+  },
+  seed: {
+    ...string('a directory in the release, like "config"'),
+    description: "With `image`: the directory whose files a new volume starts with.",
+    whenAbsent: "what the image has at `path`",
+    since: "0.7.0",
   },
   backup: {
     schema: { ...COMMAND.schema, type: ["string", "array", "boolean"] },

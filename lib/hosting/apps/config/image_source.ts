@@ -8,7 +8,21 @@ import { parseReference } from "./image_reference.ts";
 import { IMAGE_SOURCE_CHARACTERS } from "./limits.ts";
 
 /** A reference like `node:24`, or an archive's or Dockerfile's path relative to `services.json`. */
-export type ImageSource = string | { readonly archive?: string; readonly dockerfile?: string };
+export type ImageSource = string | LocalImageSource;
+
+/** An image on the machine that deploys. It has either `archive` or `dockerfile`. */
+export interface LocalImageSource {
+  /** A file from `docker save`, or an OCI archive. */
+  readonly archive?: string;
+  /** The Dockerfile to build. Its path is relative to `services.json`, not to `context`. */
+  readonly dockerfile?: string;
+  /** The directory that the build can copy from. */
+  readonly context?: string;
+  /** The stage to build. */
+  readonly target?: string;
+  /** The build arguments. `null` takes the value from the environment of `muster deploy`. */
+  readonly args?: Readonly<Record<string, string | null>>;
+}
 
 /** An application has at most one of these. */
 export interface ImageFields {
@@ -22,7 +36,7 @@ const PATH = string("the path of a file", { maxLength: IMAGE_SOURCE_CHARACTERS }
 
 /** The definition that `image` and `runtime` share in the table of fields (`fields.ts`). */
 export const IMAGE_SOURCE_FIELD: Omit<Field<ImageSource>, "description"> = {
-  schema: { ...PATH.schema, type: ["string", "object"], minProperties: 1, maxProperties: 1 },
+  schema: { ...PATH.schema, type: ["string", "object"], minProperties: 1 },
   expected: 'a reference like "node:24", or an object with either "archive" or "dockerfile"',
   isApplicationOnly: true,
   since: "0.6.0",
@@ -32,9 +46,45 @@ export const IMAGE_SOURCE_FIELD: Omit<Field<ImageSource>, "description"> = {
       ...PATH,
       description: "A Dockerfile, which `docker` or `podman` builds where `muster deploy` runs.",
     },
+    context: {
+      ...PATH,
+      expected: "the path of a directory",
+      description: "With `dockerfile`: the directory that the build can copy from.",
+      default: ".",
+      since: "0.7.0",
+    },
+    target: {
+      ...string('the name of a stage, like "production"', { pattern: "^\\w[\\w.-]{0,127}$" }),
+      description: "With `dockerfile`: the stage to build.",
+      whenAbsent: "the last",
+      since: "0.7.0",
+    },
+    args: {
+      schema: {
+        type: "object",
+        propertyNames: { pattern: "^[A-Za-z_][\\w.-]{0,127}$" },
+        additionalProperties: { type: ["string", "null"], pattern: "^[^\\u0000]*$" },
+      },
+      expected: 'an object of strings or null, like {"VERSION": "2"}',
+      hiddenValueAdvice: "write numbers and booleans in quotes",
+      description: "With `dockerfile`: the build arguments. `null` takes one from the " +
+        "environment of `muster deploy`, and keeps it out of the release.",
+      default: {},
+      since: "0.7.0",
+    },
   },
-  fault: (source) => typeof source === "string" ? referenceFault(source) : undefined,
+  fault: (source) => typeof source === "string" ? referenceFault(source) : localFault(source),
 };
+
+function localFault(
+  { archive, dockerfile, context, target, args }: LocalImageSource,
+): string | undefined {
+  if (archive !== undefined && dockerfile !== undefined) {
+    return `expected ${IMAGE_SOURCE_FIELD.expected}`;
+  }
+  if (dockerfile !== undefined || (context ?? target ?? args) === undefined) return undefined;
+  return '"context", "target" and "args" need "dockerfile"';
+}
 
 /**
  * Common mistakes in a reference. They are tested before parsing, because some, like `app.tar`, are

@@ -21,6 +21,7 @@
  * | `image` and `runtime`                        | `image_source.ts`      |
  * | references to registries                     | `image_reference.ts`   |
  * | the programs of an `image`                   | `image_programs.ts`    |
+ * | reading and validating `mounts`              | `mount_rules.ts`       |
  * | validating a registry's login                | `registry_login.ts`    |
  * | warning of the syntax of other tools         | `foreign_syntax.ts`    |
  * | bounds                                       | `limits.ts`            |
@@ -44,6 +45,13 @@ export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
 export * from "./names.ts";
 export { NAMED_PORTS, NAMES } from "./limits.ts";
 export { canForward } from "./domain.ts";
+export {
+  imagePrograms,
+  type Mount,
+  mountedSecrets,
+  type MountFields,
+  mountsOf,
+} from "./mount_rules.ts";
 export { overlaps } from "./release_paths.ts";
 export * from "./schedulers.ts";
 export { sharedNames } from "./shared_names.ts";

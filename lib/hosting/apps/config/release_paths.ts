@@ -7,6 +7,11 @@ export function releasePath(given: string): string | undefined {
   return /^(\.{0,2}|~)(\/|$)|[\\\p{Cc}]/u.test(path) ? undefined : path;
 }
 
+/** Like {@linkcode releasePath}, but also accepts `.` for the whole release. */
+export function releasePathOrRoot(given: string): string | undefined {
+  return posix.join(given, ".") === "." ? "." : releasePath(given);
+}
+
 /** Whether one of two normalized paths contains the other. */
 export function overlaps(one: string, other: string): boolean {
   return isWithin(one, other) || isWithin(other, one);

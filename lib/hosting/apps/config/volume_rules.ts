@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import { commandWords } from "../../workers/configuration/mod.ts";
 import type { ArchiveOptions, VolumeOptions } from "./fields.ts";
 import { BACKUP_COMMAND_MS } from "./limits.ts";
-import { overlaps, releasePath } from "./release_paths.ts";
+import { overlaps, releasePath, releasePathOrRoot } from "./release_paths.ts";
 
 /** The extensions of the files that programs commonly keep their data in. */
 const FILE_NAME = /[^/]\.(?:sqlite\d?|s?3?db3?|duckdb|rdb|aof|jsonl?|ya?ml|toml|ini|csv|txt|log)$/i;
@@ -27,6 +27,7 @@ export function checkVolumes(
   for (const [name, options] of Object.entries(volumes)) {
     const { path: given, perMember, source } = options;
     checkBackup(name, options);
+    checkSeed(name, options, isInImage);
     const hint = /..:\//.test(given) ? "; of Docker's SOURCE:TARGET, give only the target" : "";
     const wrong = (why: string) =>
       new TypeError(`volumes.${name}.path is ${JSON.stringify(given)}: ${why}${hint}`);
@@ -51,7 +52,8 @@ function pathInRelease(given: string, wrong: (why: string) => TypeError): string
   return path;
 }
 
-function pathInImage(given: string, wrong: (why: string) => TypeError): string {
+/** Normalizes a path of an image at which something is to be mounted. */
+export function pathInImage(given: string, wrong: (why: string) => TypeError): string {
   const path = posix.join(given, ".");
   if (!/^\/\P{Cc}{1,1023}$/u.test(path)) {
     throw wrong('with "image", expected an absolute path in the image, like "/data"');
@@ -77,6 +79,17 @@ export function flushCommandOf({ flush }: ArchiveOptions): readonly string[] {
 /** The words of an archive's `replay` command. */
 export function replayCommandOf({ replay }: ArchiveOptions): readonly string[] {
   return commandWords(replay);
+}
+
+function checkSeed(name: string, { seed, source }: VolumeOptions, isInImage: boolean): void {
+  if (seed === undefined) return;
+  const wrong = (why: string) =>
+    new TypeError(`volumes.${name}.seed is ${JSON.stringify(seed)}: ${why}`);
+  if (!isInImage) throw wrong('it applies only with "image"');
+  if (source !== undefined) throw wrong('a volume with "source" is never filled');
+  if (releasePathOrRoot(seed) === undefined) {
+    throw wrong('expected a directory inside that of services.json, like "config"');
+  }
 }
 
 function checkBackup(name: string, options: VolumeOptions): void {

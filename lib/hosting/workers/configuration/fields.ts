@@ -18,6 +18,7 @@ import {
   HTTP_IDLE_MAX_MS,
   MIN_HEALTHY_MAX_MS,
   MIN_HEALTHY_MS,
+  MOUNTS,
   PHASE_MAX_MS,
   PORTS_PER_PROGRAM,
   PROGRAMS,
@@ -60,6 +61,9 @@ export interface HttpEntry extends HttpOptions {
   readonly domain?: string | readonly string[];
 }
 
+/** What a mount shows: a file or directory of the release, or a secret as a file. */
+export type MountSource = string | { readonly secret: string };
+
 /** A program as a file describes it. */
 export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   /** A shell command, or the executable and its arguments. */
@@ -78,6 +82,8 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   ports?: readonly (number | PublishedPort)[];
   /** With `image` or `runtime`: its user, as in a Dockerfile's `USER`. */
   user?: string | number;
+  /** With `image`: what appears, read-only, at each of these paths in the image. */
+  mounts?: Readonly<Record<string, MountSource>>;
   /** The tags that a member must have to run it. */
   on?: Readonly<Record<string, string>>;
   /** On how many of those members it runs. */
@@ -755,6 +761,26 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     whenAbsent: "chosen from the image, and never root",
     isApplicationOnly: true,
     since: "0.6.0",
+  },
+  mounts: {
+    schema: {
+      type: "object",
+      maxProperties: MOUNTS,
+      additionalProperties: {
+        type: ["string", "object"],
+        minLength: 1,
+        minProperties: 1,
+        propertyNames: { enum: ["secret"] },
+        additionalProperties: { type: "string", ...SECRET_NAME },
+      },
+    },
+    expected: `an object like {"/etc/app.conf": "app.conf"}, with at most ${MOUNTS} paths`,
+    hiddenValueAdvice: 'give each a path in the release, or {"secret": NAME}',
+    description: 'With `image`: a file, a directory or `{"secret": NAME}` to mount read-only at ' +
+      "each of these paths in the image.",
+    default: {},
+    isApplicationOnly: true,
+    since: "0.7.0",
   },
   replicas: {
     ...integer(1, REPLICAS),

@@ -29,6 +29,7 @@ export { checkFields, FieldReader, inFile, type PlaceOf, within } from "./field_
 export {
   COMMAND,
   type HttpEntry,
+  type MountSource,
   PROGRAM_FIELDS,
   type ProgramEntry,
   SERVICES_FIELDS,
