@@ -254,6 +254,8 @@ export interface Addresses {
 export interface AppRecord {
   /** The application's name. */
   readonly name: string;
+  /** The `project` of its latest deploy. It outlasts an undeploy, as volumes and secrets do. */
+  readonly project?: string | null;
   /** Counts the changes of this record. */
   readonly version: number;
   /** The highest release number so far. */

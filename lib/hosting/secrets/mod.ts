@@ -22,7 +22,14 @@
  */
 export type * from "./app_secrets.ts";
 export { SECRET_BYTES, SECRET_REQUEST_MS } from "./limits.ts";
-export { checkSecretName, SECRETS_SERVICE, type SecretsSet, type SecretView } from "./requests.ts";
+export {
+  checkSecretName,
+  SECRETS_SERVICE,
+  type SecretsGrowth,
+  type SecretsSet,
+  type SecretsStaged,
+  type SecretView,
+} from "./requests.ts";
 export * from "./secrets.ts";
 export {
   ALERTS_OWNER,

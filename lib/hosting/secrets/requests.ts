@@ -60,6 +60,22 @@ export interface SecretsSet {
   readonly warnings?: readonly string[];
 }
 
+/** An amount of space in the table of secrets. */
+export interface SecretsGrowth {
+  /** The number of new secrets. */
+  readonly count: number;
+  /** The size of the new versions, encrypted. */
+  readonly bytes: number;
+}
+
+/** The reply to `stage` and `compare`. */
+export interface SecretsStaged {
+  /** The names whose value the live release does not run with. */
+  readonly changed: readonly string[];
+  /** What the values add to the table. */
+  readonly growth: SecretsGrowth;
+}
+
 /** Throws `BAD_REQUEST` for an invalid name. The error omits it, since it may be `NAME=value`. */
 export function checkSecretName(name: unknown): void {
   if (typeof name === "string" && NAME.test(name)) return;

@@ -43,6 +43,7 @@ import { APPLICATION_BYTES, IMAGE_DAEMON_START_MS, NOTED_VARIABLES } from "./lim
 import { checkMounts, mountedSecrets } from "./mount_rules.ts";
 import { checkNames, type Names } from "./names.ts";
 import { checkPrivatePorts } from "./private_ports.ts";
+import { checkOnceFields, checkOnceOrder } from "./once_programs.ts";
 import { releasePath } from "./release_paths.ts";
 import { checkReplicas } from "./replica_rules.ts";
 import { checkStandby, checkStandbyPlace, type StandbyOptions } from "./standby_rules.ts";
@@ -54,6 +55,8 @@ export interface Application extends ImageFields {
   readonly name: string;
   /** The application that it is an environment of. `name` is that, a dash, and the environment. */
   readonly environmentOf?: string;
+  /** The group of applications that it belongs to. */
+  readonly project?: string;
   /** Variables for the hooks and all programs; absent if there are none. */
   readonly env?: Readonly<Record<string, string>>;
   /** The secrets of all programs, hooks and commands; absent if there are none. */
@@ -100,6 +103,8 @@ export interface AppProgram {
   readonly watch: readonly string[] | undefined;
   /** Set if it runs to completion on a schedule, and is not supervised. */
   readonly cron?: CronOptions;
+  /** Set if it runs to completion in each deploy, and is not supervised. */
+  readonly isOnce?: true;
 }
 
 /** When a program runs, and for how long at most. */
@@ -129,6 +134,7 @@ const MARKS = {
   image: "needsImage",
   runtime: "needsRuntime",
   standby: "needsStandby",
+  project: "needsProject",
 } as const;
 
 /** Marks the programs of a release that was deployed without `admin`, in the same way. */
@@ -183,7 +189,8 @@ export function readApplication(given: unknown): Application {
   } as Application;
   for (const [name, entry] of Object.entries(file.programs)) {
     const fields = new FieldReader(PROGRAM_FIELDS, entry, within(`programs.${name}`));
-    checkCronFields(fields);
+    if (entry.once) checkOnceFields(fields, application);
+    else checkCronFields(fields);
     checkImageFields(fields, application);
     checkTlsPaths(fields);
   }
@@ -191,6 +198,7 @@ export function readApplication(given: unknown): Application {
     throw top.wrong("ephemeral", 'it applies only with "image"');
   }
   checkCronPrograms(name, programsOf(application));
+  checkOnceOrder(programsOf(application));
   checkVolumes(application.volumes ?? {}, application.image !== undefined);
   checkMounts(application);
   if (usesEtcd(application) && application.volumes === undefined) {
@@ -292,8 +300,8 @@ export function programsOf({ programs, groups, env, volumes, image }: Applicatio
   const completed = image ? withImageCommands(programs) : programs;
   const entries = Object.entries(marked(completed, [])).map(([name, entry]) => {
     if (!isJsonObject(entry)) return [name, entry];
-    // A cron program takes no calls, and a database locks its files.
-    if ("cron" in entry) return [name, { protocol: "none", ...entry }];
+    // A program that runs to completion takes no calls, and a database locks its files.
+    if ("cron" in entry || entry["once"]) return [name, { protocol: "none", ...entry }];
     const mayLock = "tcp" in entry || (image !== undefined && !("static" in entry));
     return [name, {
       ...mayLock && volumes && { replace: "stop-first" },
@@ -315,6 +323,7 @@ export function programsOf({ programs, groups, env, volumes, image }: Applicatio
     if (twice !== undefined) throw fields.wrong("secrets", `"env" also sets ${twice}`);
     const { watch, cron, timeoutMs, replicas } = entry;
     const program = { plan, on: fields.value("on"), secrets, watch, ...replicas && { replicas } };
+    if (entry.once) return { ...program, isOnce: true };
     if (cron === undefined) return program;
     const limit = timeoutMs === undefined ? {} : { timeoutMs };
     return { ...program, cron: { cron, timeZone: fields.value("timeZone"), ...limit } };
@@ -385,9 +394,14 @@ function checkOutputs(application: Application): void {
   }
 }
 
-/** Whether a program runs all the time, unlike one with `cron`. */
-export function isSupervised({ cron }: AppProgram): boolean {
-  return cron === undefined;
+/** Whether a program runs all the time, unlike one with `cron` or `once`. */
+export function isSupervised({ cron, isOnce }: AppProgram): boolean {
+  return cron === undefined && !isOnce;
+}
+
+/** Whether a deploy has the step `migrate`: for that hook, or for programs with `once`. */
+export function hasMigration({ migrate, programs }: Application): boolean {
+  return migrate !== undefined || Object.values(programs).some(({ once }) => once);
 }
 
 /** Says which variables of the programs the hooks lack, since a hook may well run without them. */

@@ -7,7 +7,7 @@ import {
 import type { ProgramPlan } from "../../workers/mod.ts";
 
 /** The fields that apply to a program with `cron`. */
-const CRON_FIELDS: readonly string[] = [
+export const CRON_FIELDS: readonly string[] = [
   ...["command", "cron", "timeZone", "timeoutMs", "stopTimeoutMs", "stopSignal"],
   ...["cwd", "env", "envFile", "secrets", "allow", "on", "user"],
 ];
@@ -15,7 +15,9 @@ const CRON_FIELDS: readonly string[] = [
 /** Rejects the fields that make no sense with `cron`, or without it. */
 export function checkCronFields(fields: FieldReader<ProgramEntry>): void {
   const given = Object.keys(fields.given)
-    .filter((name) => Object.hasOwn(PROGRAM_FIELDS, name)) as (keyof ProgramEntry)[];
+    .filter((name) =>
+      Object.hasOwn(PROGRAM_FIELDS, name) && name !== "once"
+    ) as (keyof ProgramEntry)[];
   if (fields.given.cron === undefined) {
     const field = given.find((name) => name === "timeZone" || name === "timeoutMs");
     if (field !== undefined) throw fields.wrong(field, 'it applies only to a program with "cron"');

@@ -47,6 +47,8 @@ export async function readEnvironment(given: ApplicationFile, name: string): Pro
   const { environments: _environments, $schema: _schema, name: app, ...base } = given;
   const place = `environments.${name}`;
   const patch = patchOf(given, name);
+  // In its sibling's project, its `names` would lead to the sibling's data.
+  if (base.project !== undefined) base.project = `${base.project}-${name}`;
   const fields = merged(base, patch, place) as JsonObject;
   const file = { name: `${app}-${name}`, environmentOf: app, ...fields };
   const patched = new Map(valuesIn(patch));

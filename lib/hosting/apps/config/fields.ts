@@ -87,6 +87,8 @@ export interface BuildOptions {
 export interface ApplicationFile extends ServicesFile, ImageFields {
   /** Safe as a file name. */
   name: string;
+  /** The group of applications that it belongs to. */
+  project?: string;
   /** The secrets of all programs, hooks and commands; `"*"` for all that it has. */
   secrets?: readonly string[] | "*";
   /** The programs of other applications whose private ports it needs, as `APP/PROGRAM`. */
@@ -362,6 +364,13 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     description: "The application's name, which a file for `--services` must not have.",
     isRequired: true,
     isApplicationOnly: true,
+  },
+  project: {
+    ...APP_NAME,
+    description: "Groups applications. A deploy never replaces one of another project.",
+    whenAbsent: "none",
+    isApplicationOnly: true,
+    since: "0.7.0",
   },
   ...SERVICES_FIELDS,
   secrets: {

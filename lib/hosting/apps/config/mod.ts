@@ -6,6 +6,7 @@
  * | validating `services.json`                   | `application.ts`       |
  * | all of its fields, and its JSON Schema       | `fields.ts`            |
  * | validating a program with `cron`             | `cron_rules.ts`        |
+ * | programs with `once`                         | `once_programs.ts`     |
  * | validating `replicas`                        | `replica_rules.ts`     |
  * | validating volumes                           | `volume_rules.ts`      |
  * | validating `tcp` and `uses`                  | `private_ports.ts`     |

@@ -1,7 +1,7 @@
 /**
  * The service through which operators deploy: its operations (`operations.ts`) and what they
  * return (`views.ts`, `cron_views.ts`, `placement_views.ts`, `standby_views.ts`,
- * `variable_views.ts`, `leftovers.ts`).
+ * `project_views.ts`, `variable_views.ts`, `leftovers.ts`).
  *
  * A client calls `plan`, uploads the files to one member, calls `deploy`, and calls `follow` until
  * the rollout has ended. Every operation may be repeated: those that start a rollout, with the same
@@ -28,6 +28,7 @@ export type * from "./leftovers.ts";
 export * from "./limits.ts";
 export * from "./operations.ts";
 export type * from "./placement_views.ts";
+export type * from "./project_views.ts";
 export * from "./standby_views.ts";
 export * from "./tunnel.ts";
 export type * from "./variable_views.ts";

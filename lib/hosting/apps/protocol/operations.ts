@@ -25,6 +25,7 @@ import {
 import type { DrainView } from "./drain_views.ts";
 import type { Leftovers, LinkUsers } from "./leftovers.ts";
 import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS, PURGED_NAMES } from "./limits.ts";
+import type { ProjectView } from "./project_views.ts";
 import type { VariablesView } from "./variable_views.ts";
 import type { AppList, AppView, DeployPlan, ResumeView, RolloutView } from "./views.ts";
 import type { VolumeList } from "./volume_views.ts";
@@ -80,7 +81,12 @@ const forFile: RightsRule<{ application: JsonObject; approve?: readonly string[]
 export const APP_OPERATIONS = {
   plan: operation({
     description: "Validates a deploy and describes it. It changes and reserves nothing.",
-    request: object({ application }, { approve: nodes, volumeOn: node, image }),
+    request: object({ application }, {
+      approve: nodes,
+      volumeOn: node,
+      image,
+      assumedSecrets: array(line(256), PURGED_NAMES),
+    }),
     reply: reply<DeployPlan>("the plan"),
     rights: [forFile],
   }),
@@ -203,6 +209,12 @@ export const APP_OPERATIONS = {
     reply: reply<AppList>("`{apps, isolating, drained, isHeld}`"),
     rights: ["see"],
     http: "GET /apps",
+  }),
+  project: operation({
+    description: "Describes a project's applications, also undeployed ones that have left data.",
+    request: object({ project: matching("the name of a project", NAME) }),
+    reply: reply<ProjectView>("`{apps, canStoreSecrets, freeApps}`"),
+    rights: ["see"],
   }),
   resume: operation({
     description: "Ends the hold of a restored cluster, or of one application.",

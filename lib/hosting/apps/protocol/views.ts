@@ -206,6 +206,8 @@ export interface MaintenanceView {
 export interface AppView extends Partial<AvailabilityView> {
   /** Its name. */
   readonly name: string;
+  /** Its project, if it has one. */
+  readonly project?: string;
   /** Set for an environment, such as `staging` of `shop`. */
   readonly environment?: { readonly of: string; readonly name: string };
   /** The others among an application and its environments; absent if there are none. */

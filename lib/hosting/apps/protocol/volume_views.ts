@@ -113,6 +113,8 @@ export interface PreviousCopyView extends Pick<VolumeCopyView, "member" | "bytes
 export interface VolumeView {
   /** The application, which may be undeployed. */
   readonly app: string;
+  /** The application's project, if it has one. */
+  readonly project?: string;
   /** Its name. */
   readonly name: string;
   /** Where it is kept. */

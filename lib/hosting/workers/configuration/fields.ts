@@ -98,7 +98,9 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   cron?: string;
   /** The IANA time zone of `cron`. */
   timeZone?: string;
-  /** Milliseconds after which a run of `cron` is stopped. */
+  /** Makes it a program that runs to completion in each deploy. */
+  once?: boolean;
+  /** Milliseconds after which a run of `cron` or `once` is stopped. */
   timeoutMs?: number;
 }
 
@@ -828,10 +830,17 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     isApplicationOnly: true,
     since: "0.4.0",
   },
+  once: {
+    ...BOOLEAN,
+    description: "With `image`: runs it to completion in each deploy, after `migrate`.",
+    default: false,
+    isApplicationOnly: true,
+    since: "0.7.0",
+  },
   timeoutMs: {
     ...milliseconds(1),
-    description: "The time after which a run of `cron` is stopped, and fails.",
-    whenAbsent: "no limit",
+    description: "The time after which a run of `cron` or `once` is stopped, and fails.",
+    whenAbsent: "no limit; with `once`, `hookTimeoutMs`",
     isApplicationOnly: true,
     since: "0.4.0",
   },

@@ -1,0 +1,44 @@
+import type { JsonObject } from "../../../base/core/mod.ts";
+import type { ReleaseImage } from "./images.ts";
+import type { RolloutView } from "./views.ts";
+
+/** A volume of one of a project's applications. */
+export interface ProjectVolume {
+  /** Its name. */
+  readonly name: string;
+  /** Where it appears in the live release, or else in the last one that was deployed with it. */
+  readonly path: string;
+  /** Whether the live release declares it. */
+  readonly isDeclared: boolean;
+}
+
+/** One of a project's applications. */
+export interface ProjectApp {
+  /** Its name. */
+  readonly name: string;
+  /** If not, it is listed because it has volumes or secrets. */
+  readonly isDeployed: boolean;
+  /** Its volumes, by name. */
+  readonly volumes: readonly ProjectVolume[];
+  /** Absent if no release is live. */
+  readonly live?: {
+    /** The release's number. */
+    readonly release: number;
+    /** Its `services.json`. Absent unless the caller may deploy the application. */
+    readonly application?: JsonObject;
+    /** Its image, if it has one. Absent likewise. */
+    readonly image?: ReleaseImage;
+  };
+  /** The rollout in progress, without output. */
+  readonly rollout?: RolloutView;
+}
+
+/** What the cluster has of a project. */
+export interface ProjectView {
+  /** By name; empty for a new project. */
+  readonly apps: readonly ProjectApp[];
+  /** Whether the cluster is secured. */
+  readonly canStoreSecrets: boolean;
+  /** How many more applications fit. One that is deployed or has volumes has its place. */
+  readonly freeApps: number;
+}
