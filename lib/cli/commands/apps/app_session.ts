@@ -25,7 +25,7 @@ import { keptOverrides } from "../../programs/overrides.ts";
 import { exitCodeOfSignal } from "../../process/mod.ts";
 import { jsonLine, sanitize } from "../../terminal/mod.ts";
 import { AppClient } from "./app_client.ts";
-import { changeLines, isOver, liveLine, unfinishedLines } from "./app_text.ts";
+import { briefLines, changeLines, isOver, liveLine, unfinishedLines } from "./app_text.ts";
 
 /** A request that starts a rollout. */
 type Start = AppRequest<"deploy" | "rollback" | "undeploy">;
@@ -37,15 +37,23 @@ export class AppSession extends AppClient {
   readonly #args: ParsedArguments;
   readonly #context: CommandContext;
   readonly #warnings: string[] = [];
-  /** Aborted by Ctrl-C or `--timeout` during `report`. */
+  /** Aborted by Ctrl-C or `--timeout` during `attempt`. */
   readonly #abort: AbortController;
+  /** Set in a branch, whose lines start with it. */
+  readonly #label: string | undefined;
   /** The rollout as it was last seen; `unknown` while its start is unconfirmed. */
   #rollout: RolloutView | "unknown" | undefined;
 
-  private constructor(client: FailoverClient, args: ParsedArguments, context: CommandContext) {
-    const abort = new AbortController();
+  private constructor(
+    client: FailoverClient,
+    args: ParsedArguments,
+    context: CommandContext,
+    abort: AbortController = new AbortController(),
+    label?: string,
+  ) {
     super(client, timeoutOf(args), abort.signal);
     this.#abort = abort;
+    this.#label = label;
     this.#args = args;
     this.#context = context;
   }
@@ -57,6 +65,19 @@ export class AppSession extends AppClient {
     return new AppSession(client, args, context);
   }
 
+  /**
+   * A session for one of several applications that a command changes. It labels its lines and omits
+   * details. It shares this session's connection and signal, so it must not be disposed of.
+   */
+  branch(label: string): AppSession {
+    return new AppSession(this.client, this.#args, this.#context, this.#abort, label);
+  }
+
+  /** The rollout that this session last followed; `unknown` while its start is unconfirmed. */
+  get rollout(): RolloutView | "unknown" | undefined {
+    return this.#rollout;
+  }
+
   /** The command's clock. */
   get clock(): Clock {
     return this.#context.ports().clock;
@@ -64,7 +85,13 @@ export class AppSession extends AppClient {
 
   /** Prints a line of progress, unless the output is JSON. */
   say(line: string): void {
-    if (!this.#args.isOn("json")) this.#context.output.out(legibleLine(line));
+    const labeled = this.#label === undefined ? line : `${this.#label}: ${line.trimStart()}`;
+    if (!this.#args.isOn("json")) this.#context.output.out(legibleLine(labeled));
+  }
+
+  /** Like `say`, except that a branch prints nothing. */
+  sayDetail(line: string): void {
+    if (this.#label === undefined) this.say(line);
   }
 
   /** Prints warnings, and adds them to the JSON report. */
@@ -136,6 +163,11 @@ export class AppSession extends AppClient {
     this.say("No rollout is in progress");
   }
 
+  /** Waits for the end of a rollout that another command has started, whatever its outcome. */
+  async awaitRollout(app: string, rollout: number): Promise<void> {
+    await this.#follow("wait", await this.ask({ op: "follow", app, rollout }));
+  }
+
   get #user(): { user?: string } {
     const { environment } = this.#context;
     const name = ["USER", "USERNAME", "LOGNAME"].map((each) => environment(each)).find(Boolean);
@@ -148,11 +180,14 @@ export class AppSession extends AppClient {
     const waitMs = this.#context.output.isTerminal ? ROLLOUT_REDRAW_MS : FOLLOW_WAIT_MS;
     for (let before: RolloutView | undefined;;) {
       this.#rollout = view;
-      const lines = changeLines(before, view);
+      const lines = this.#label === undefined
+        ? changeLines(before, view)
+        : briefLines(before, view);
       if (lines.length > 0) progress[Symbol.dispose]();
       for (const line of lines) this.say(line);
       if (isOver(view)) break;
-      if (lines.length === 0) progress.tell(0, 0, view.step);
+      // Branches run side by side, and would overwrite each other's progress line.
+      if (lines.length === 0 && this.#label === undefined) progress.tell(0, 0, view.step);
       const { app, number: rollout, version: seen } = before = view;
       view = await this.ask({ op: "follow", app, rollout, seen, waitMs }, ROLLOUT_OUTAGE_MS);
     }
@@ -165,6 +200,17 @@ export class AppSession extends AppClient {
    * says which release is live, unless `lastLine` supplies another.
    */
   async report(app: string, change: () => Promise<void>, lastLine?: () => string): Promise<number> {
+    const code = await this.attempt(change);
+    const rollout = typeof this.#rollout === "object" ? this.#rollout : null;
+    const live = rollout === null ? await this.#liveRelease(app) : rollout.live;
+    if (this.#args.isOn("json")) {
+      this.#context.output.out(jsonLine({ app, live, rollout, ...this.facts }));
+    } else this.say(lastLine?.() ?? liveLine(app, live, this.#rollout, this.#args.isOn("dry-run")));
+    return code;
+  }
+
+  /** Runs a change until Ctrl-C or `--timeout`, prints its error, and returns the exit code. */
+  async attempt(change: () => Promise<void>): Promise<number> {
     const { output } = this.#context;
     const isJson = this.#args.isOn("json");
     let code: number = EXIT.done;
@@ -192,10 +238,6 @@ export class AppSession extends AppClient {
       timer?.cancel();
       stopListening();
     }
-    const rollout = typeof this.#rollout === "object" ? this.#rollout : null;
-    const live = rollout === null ? await this.#liveRelease(app) : rollout.live;
-    if (isJson) output.out(jsonLine({ app, live, rollout, ...this.facts }));
-    else this.say(lastLine?.() ?? liveLine(app, live, this.#rollout, this.#args.isOn("dry-run")));
     return code;
   }
 

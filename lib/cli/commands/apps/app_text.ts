@@ -72,6 +72,12 @@ export function changeLines(before: RolloutView | undefined, view: RolloutView):
   ];
 }
 
+/** Like `changeLines`, but only the rollout's start and what its hooks have printed. */
+export function briefLines(before: RolloutView | undefined, view: RolloutView): string[] {
+  if (before === undefined) return [`The ${titleOf(view)} has started`, ...hookLines(view)];
+  return hookLines(view).slice(hookLines(before).length);
+}
+
 function hookLines({ hooks = [] }: RolloutView): string[] {
   return hooks.flatMap(({ member, lines }) => lines.map((line) => `    ${member} ${line}`));
 }

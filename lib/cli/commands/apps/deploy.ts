@@ -56,6 +56,18 @@ export interface DeployOptions {
   readonly images?: ImageOptions;
 }
 
+/** A release that the master has planned, with all that its upload needs. */
+export interface PlannedRelease {
+  /** What the `plan` and `deploy` requests have in common. */
+  readonly request: { readonly application: JsonObject } & DeployOptions["choices"];
+  /** The master's answer. */
+  readonly plan: DeployPlan;
+  /** The files, including the image's layers. */
+  readonly packed: Packed;
+  /** The image, if the application has one. */
+  readonly prepared: PreparedImage | undefined;
+}
+
 /** Runs `muster deploy`, and returns its exit code. */
 export async function deploy(args: ParsedArguments, context: CommandContext): Promise<number> {
   const message = messageIn(args);
@@ -96,7 +108,6 @@ export async function deployRelease(
   // Take `after` from the first plan, so that the master also detects a conflicting rollout that
   // starts during the pull or build.
   const { after } = plan;
-  const checkPorts = () => needsProxyPort(local.application) && checkProxyPorts(session, plan);
   let packed = await local.pack(session.signal);
   await using cleanup = new AsyncDisposableStack();
   let prepared: PreparedImage | undefined;
@@ -110,22 +121,45 @@ export async function deployRelease(
     // Plan again, now that `services.json` can be checked against the image's settings.
     plan = await session.ask({ op: "plan", ...request, image: prepared.image });
   }
-  const image = prepared?.image;
-  const { files } = packed;
+  const release = { request, plan: { ...plan, after }, packed, prepared };
   const notes = reportPlan(session, local, plan, packed);
-  const uploaded = plan.live?.built?.uploaded ?? plan.live?.files.id;
-  const isSame = uploaded === files.id && plan.live?.image?.digest === image?.digest;
-  if (plan.isCurrent && plan.live && isSame && !isForced) {
+  if (isUpToDate(release) && !isForced) {
     session.facts["unchanged"] = true;
-    session.say(`Release ${plan.live.number} is up to date; --force deploys it again`);
+    session.say(`Release ${plan.live?.number} is up to date; --force deploys it again`);
     await session.sayOverrides(plan.app);
-    await checkPorts();
+    await checkPorts(session, local, plan);
     return isDryRun ? undefined : await local.saveCache(packed.cache);
   }
   warnOfVoters(session, plan);
   if (isDryRun) {
     return await describe(session, plan, packed, outputsOf(local.application));
   }
+  await sendRelease(session, context, local, release, message);
+  // The deploy has succeeded, so a failure to fetch these notes must not fail the command.
+  const built = await builtSiteNotes(session, plan, local.application).catch(() => []);
+  for (const note of built.filter((each) => !notes.includes(each))) {
+    notes.push(note);
+    session.say(`Note: ${note}`);
+  }
+}
+
+/** Whether the cluster already runs exactly this release. */
+export function isUpToDate(
+  { plan: { isCurrent, live }, packed, prepared }: PlannedRelease,
+): boolean {
+  const uploaded = live?.built?.uploaded ?? live?.files.id;
+  return isCurrent && uploaded === packed.files.id &&
+    live?.image?.digest === prepared?.image.digest;
+}
+
+/** Uploads a release and rolls it out. It throws unless the release goes live. */
+export async function sendRelease(
+  session: AppSession,
+  context: CommandContext,
+  local: ReleaseSource,
+  { request, plan, packed, prepared }: PlannedRelease,
+  message: string,
+): Promise<void> {
   const saved = local.saveCache(packed.cache);
   const members = prepared?.holders ?? plan.members;
   const source = await upload(session, context, { ...plan, members }, packed).catch(
@@ -136,18 +170,22 @@ export async function deployRelease(
       throw error;
     },
   );
-  const { volumeOn } = plan;
+  const { volumeOn, after } = plan;
+  const { files } = packed;
+  const image = prepared?.image;
   // The master must not pick another member than the one that the notes have named.
   const chosen = { ...request, ...volumeOn && { volumeOn }, ...image && { image } };
   await session.rollOut({ op: "deploy", files, source, after, message, ...chosen })
     // A firewall may also be why a hook or program did not reach its database.
-    .finally(() => Promise.all([saved, checkPorts()]));
-  // The deploy has succeeded, so a failure to fetch these notes must not fail the command.
-  const built = await builtSiteNotes(session, plan, local.application).catch(() => []);
-  for (const note of built.filter((each) => !notes.includes(each))) {
-    notes.push(note);
-    session.say(`Note: ${note}`);
-  }
+    .finally(() => Promise.all([saved, checkPorts(session, local, plan)]));
+}
+
+async function checkPorts(
+  session: AppSession,
+  local: ReleaseSource,
+  plan: DeployPlan,
+): Promise<void> {
+  if (needsProxyPort(local.application)) await checkProxyPorts(session, plan);
 }
 
 /** Prints the notes, warnings and size of a release. Returns the JSON report's array of notes. */
@@ -204,7 +242,7 @@ function warnOfVoters(session: AppSession, { app, members }: DeployPlan): void {
 }
 
 /** Names what the default rules left out, since a program may miss it. */
-function sayLeftOut(session: AppSession, { leftOut }: Packed): void {
+export function sayLeftOut(session: AppSession, { leftOut }: Packed): void {
   session.facts["leftOut"] = { count: leftOut.length, paths: leftOut.slice(0, DRY_RUN_FILES) };
   if (leftOut.length === 0) return;
   const more = leftOut.length - LEFT_OUT_NAMES;
@@ -213,14 +251,14 @@ function sayLeftOut(session: AppSession, { leftOut }: Packed): void {
 }
 
 /** The first line of `--message`, so that a whole commit message can be passed. */
-function messageIn(args: ParsedArguments): string {
+export function messageIn(args: ParsedArguments): string {
   const [line = ""] = (args.text("message") ?? "").trim().split(/[\r\n]/);
   if (line.length <= MESSAGE_CHARACTERS) return line.replace(/\p{Cc}/gu, " ");
   throw new UsageError(`Invalid --message: expected at most ${MESSAGE_CHARACTERS} characters`);
 }
 
 /** The members that may have the files. The one connected to is first: it saves a hop. */
-function holdersOf({ client }: AppSession, { members }: DeployPlan): Member[] {
+export function holdersOf({ client }: AppSession, { members }: DeployPlan): Member[] {
   const rank = ({ name }: Member) => name === client.member ? 0 : 1;
   return members.filter(({ isTrusted, isAway }) => isTrusted && !isAway)
     .sort((one, other) => rank(one) - rank(other));
@@ -266,7 +304,7 @@ async function upload(
       await stream.result;
       line[Symbol.dispose]();
       session.facts["upload"] = { member: member.name, bytes: sentBytes };
-      session.say(`Uploaded ${formatBytes(sentBytes)} to ${member.name}`);
+      session.sayDetail(`Uploaded ${formatBytes(sentBytes)} to ${member.name}`);
       return member.id;
     } catch (error) {
       // The plan may list a member that no longer accepts deploys, or never did.

@@ -37,12 +37,16 @@ export interface PlannedDeploy extends ImageOptions {
    */
   readonly holders: readonly Member[];
   readonly isDryRun: boolean;
+  /** The login for the image's registry, in place of a stored one. */
+  readonly login?: string | undefined;
 }
 
 /** An image that is ready to be deployed. */
 export interface PreparedImage extends Pick<ArchivedImage, "image"> {
   /** The members to which the release can be uploaded. After a pull, only the one that pulled. */
   readonly holders: readonly Member[];
+  /** Whether it is the live release's image, and the tag was not looked up. */
+  readonly isKept: boolean;
   /** Adds its layers to the release's files. */
   addTo(packed: Packed): Packed;
 }
@@ -54,19 +58,20 @@ export async function prepareImage(
   cleanup: AsyncDisposableStack,
 ): Promise<PreparedImage> {
   const { session, plan } = deploy;
-  const { image, read, holders } = typeof source === "string"
+  const { image, read, holders, isKept } = typeof source === "string"
     ? await pull(deploy)
     : await open(source, deploy, cleanup);
   const { digest, layers } = image;
   const bytes = layerBytes(layers);
   const version = digest === plan.live?.image?.digest ? "unchanged" : digest;
   session.facts["image"] = { source: image.source, digest, bytes };
-  session.say(
+  session.sayDetail(
     `Image ${image.source}: ${counted(layers.length, "layer")}, ${formatBytes(bytes)}, ${version}`,
   );
   return {
     image,
     holders,
+    isKept,
     addTo(packed) {
       const manifest = withLayers(packed, layers);
       // Adding layers rewrites the manifest's index, whose hash is `files.id`. The upload reads
@@ -82,18 +87,18 @@ export async function prepareImage(
   };
 }
 
-type LocatedImage = ArchivedImage & Pick<PreparedImage, "holders">;
+type LocatedImage = ArchivedImage & Pick<PreparedImage, "holders" | "isKept">;
 
 async function pull(deploy: PlannedDeploy): Promise<LocatedImage> {
   const { session, isDryRun } = deploy;
   const { member, reply } = await askHolders<PullResult>(isDryRun ? "resolve" : "pull", deploy);
-  const { image, pulledBytes, isKept } = reply;
+  const { image, pulledBytes, isKept = false } = reply;
   session.facts["pull"] = { member: member.name, bytes: pulledBytes };
   if (pulledBytes > 0) session.say(`Pulled ${formatBytes(pulledBytes)} on ${member.name}`);
   // `isKept` means that the live release's image was reused without looking up its tag. A source
   // with "@" names a digest, so it has no newer image.
   if (isKept && !image.source.includes("@")) {
-    session.say("With volumes, a tag keeps its image; --pull looks for a newer one");
+    session.sayDetail("With volumes, a tag keeps its image; --pull looks for a newer one");
   }
   // Pulled layers are not on this machine. The upload asks for one only if the member has lost it.
   const read = (hash: string) => {
@@ -103,7 +108,7 @@ async function pull(deploy: PlannedDeploy): Promise<LocatedImage> {
       `${member.name} has lost a layer since the pull: deploy again`,
     );
   };
-  return { image, read, holders: [member] };
+  return { image, read, holders: [member], isKept };
 }
 
 async function open(
@@ -117,7 +122,7 @@ async function open(
   if (source.dockerfile === undefined && deploy.plan.image?.siblings !== undefined) {
     await verifyLayers(archive, deploy.session.signal);
   }
-  return { ...archive, holders: deploy.holders };
+  return { ...archive, holders: deploy.holders, isKept: false };
 }
 
 /**
@@ -163,9 +168,15 @@ async function askHolders<Reply>(
 async function ask(
   op: ImageRequest["op"],
   member: Member,
-  { session, context, request, refresh }: PlannedDeploy,
+  { session, context, request, refresh, login }: PlannedDeploy,
 ): Promise<unknown> {
-  const body: ImageRequest = { op, member: member.id, plan: request, refresh };
+  const body: ImageRequest = {
+    op,
+    member: member.id,
+    plan: request,
+    refresh,
+    ...login && { login },
+  };
   const call = { service: IMAGES_SERVICE, body: body as unknown as Json };
   using progress = new ByteProgress(session, context, "pull", `Pulling on ${member.name}`);
   await using stream = openStream(

@@ -42,15 +42,23 @@ export class LocalFiles {
     this.directory = directory;
   }
 
+  /** The files of an application that has no `services.json` in its absolute `directory`. */
+  static async of(
+    application: Application,
+    directory: string,
+    context: CommandContext,
+  ): Promise<LocalFiles> {
+    const read = { application, environment: undefined, environments: [] };
+    return new LocalFiles(context, await fileSystemOf(context), directory, read);
+  }
+
   /** Reads the application file. A `UsageError` names the file, field, value and rule. */
   static async open(
     given: string,
     context: CommandContext,
     environmentName?: string,
   ): Promise<LocalFiles> {
-    const { loadFileSystem } = context.ports();
-    if (loadFileSystem === undefined) throw new ClusterError("NOT_PERMITTED", "Cannot read files");
-    const files = await new Promise<FileSystem>((loaded) => loadFileSystem(loaded));
+    const files = await fileSystemOf(context);
     const typed = given.replace(/(^|\/)services\.json$|(?<=.)\/+$/, "") || ".";
     const directory = files.resolve(typed, "read");
     const path = typed === "." ? APPLICATION_FILE : `${typed}/${APPLICATION_FILE}`;
@@ -128,4 +136,10 @@ export class LocalFiles {
     const caches = environment("XDG_CACHE_HOME") || (home && `${home}/.cache`);
     return caches ? `${caches}/muster/hashes/${this.application.name}.json` : undefined;
   }
+}
+
+function fileSystemOf(context: CommandContext): Promise<FileSystem> {
+  const { loadFileSystem } = context.ports();
+  if (loadFileSystem === undefined) throw new ClusterError("NOT_PERMITTED", "Cannot read files");
+  return new Promise((loaded) => loadFileSystem(loaded));
 }

@@ -35,10 +35,11 @@
 export { AppClient } from "./app_client.ts";
 export { AppSession } from "./app_session.ts";
 export * from "./commands.ts";
-export { copiesText } from "./app_text.ts";
+export { copiesText, counted, isOver } from "./app_text.ts";
 export { awaitCopies } from "./copies.ts";
 export { sayLatest } from "./database_notes.ts";
-export type { ReleaseSource } from "./deploy.ts";
+export type { PlannedRelease, ReleaseSource } from "./deploy.ts";
+export type { PreparedImage } from "./deploy_image.ts";
 export { drainCommand, drainMember, type DrainOptions } from "./drain.ts";
 export { execCommand } from "./exec_command.ts";
 export { maintenanceCommand } from "./maintenance.ts";
@@ -51,4 +52,19 @@ export async function deployRelease(
   ...given: Parameters<typeof import("./deploy.ts").deployRelease>
 ): Promise<void> {
   await (await import("./deploy.ts")).deployRelease(...given);
+}
+
+/** The separate steps of a deploy, for a command that plans several before it starts any. */
+export type DeploySteps =
+  & typeof import("./deploy.ts")
+  & typeof import("./deploy_image.ts")
+  & typeof import("./local_files.ts");
+
+/** Loads those steps, which the other commands here do not need. */
+export async function loadDeploySteps(): Promise<DeploySteps> {
+  return {
+    ...await import("./deploy.ts"),
+    ...await import("./deploy_image.ts"),
+    ...await import("./local_files.ts"),
+  };
 }

@@ -35,6 +35,8 @@ export interface PullOrder {
   readonly reference: string;
   /** The version of the secret `REGISTRY_LOGIN`, if the application has one. */
   readonly loginVersion: number | undefined;
+  /** A login that the operator has sent, which is used in place of that secret. */
+  readonly login?: string;
   /** Whether to describe the image without downloading its layers. */
   readonly isDryRun: boolean;
   /** The siblings that the operator may deploy too, whose layers need no download. */
@@ -148,9 +150,10 @@ export class PullService {
   }
 
   async #login(
-    { app, loginVersion }: PullOrder,
+    { app, login, loginVersion }: PullOrder,
     signal: AbortSignal,
   ): Promise<PullSetting["login"]> {
+    if (login !== undefined) return (await import("./skopeo.ts")).parseLogin(login);
     if (loginVersion === undefined) return undefined;
     const values = await this.#dependencies.secrets?.values(
       app,

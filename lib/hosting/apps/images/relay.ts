@@ -30,7 +30,7 @@ export async function relayImageRequest(
   body: Json,
   { pipe, rights, signal }: ServedCall,
 ): Promise<Json> {
-  const { op, member, plan: planRequest, refresh = false } = parseImageRequest(body);
+  const { op, member, plan: planRequest, refresh = false, login } = parseImageRequest(body);
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${IMAGES_SERVICE} is a stream`);
   const plan = await askMaster(
     { ...planRequest, op: "plan" } as unknown as Json,
@@ -77,6 +77,7 @@ export async function relayImageRequest(
     app: plan.app,
     reference: source,
     loginVersion,
+    ...login !== undefined && { login },
     isDryRun: op === "resolve",
     ...deployable.length > 0 && { siblings: deployable },
     ...keepsLiveImage && plan.live &&

@@ -28,6 +28,8 @@ export interface ImageRequest {
    * otherwise keeps its live image.
    */
   readonly refresh?: boolean;
+  /** `USER:PASSWORD@REGISTRY`, in place of the application's stored login. It is not stored. */
+  readonly login?: string;
 }
 
 /** How far a pull is. */
@@ -52,7 +54,7 @@ const imageRequest = object({
   op: oneOf("pull", "resolve", "architecture"),
   member: string,
   plan: APP_OPERATIONS.plan.request,
-}, { refresh: boolean });
+}, { refresh: boolean, login: string });
 
 /** Validates a request, or throws `BAD_REQUEST`. */
 export function parseImageRequest(body: unknown): ImageRequest {
