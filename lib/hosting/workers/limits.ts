@@ -115,6 +115,16 @@ export const CHECK_TIMEOUT_MS = 5_000;
 export const CHECK_RESTART_MS = 300_000;
 /** Milliseconds of the longest `checkRestartMs`: a week, for those who would rather look first. */
 export const CHECK_RESTART_MAX_MS = 604_800_000;
+/** Default milliseconds between runs of a `healthcheck`, which may start a whole interpreter. */
+export const HEALTHCHECK_INTERVAL_MS = 5_000;
+/** Milliseconds of the longest such interval: a day, for a check that matters only at the start. */
+export const HEALTHCHECK_INTERVAL_MAX_MS = 86_400_000;
+/** Milliseconds of a `healthcheck`'s longest timeout: an hour, far beyond any useful check. */
+export const HEALTHCHECK_TIMEOUT_MAX_MS = 3_600_000;
+/** Default failures in a row at which a `healthcheck` counts as failed, as in Docker. */
+export const HEALTHCHECK_RETRIES = 3;
+/** The most such failures: Compose files use high counts to wait for a slow start. */
+export const HEALTHCHECK_RETRIES_MAX = 10_000;
 /** Last lines of a failed `check` that are logged: an error and its hint. */
 export const CHECK_OUTPUT_LINES = 5;
 /** Milliseconds between samples of a web program's load: as often as the proxy reports it. */

@@ -179,6 +179,17 @@ export interface ProgramPlan {
   readonly isSingleton?: true;
   /** The executable and arguments of a daemon's `check`. */
   readonly check?: readonly string[];
+  /** The check that runs inside each worker of an image. A string is for the image's shell. */
+  readonly healthcheck?: {
+    readonly command: string | readonly string[];
+    readonly intervalMs: Millis;
+    readonly timeoutMs: Millis;
+    readonly retries: number;
+  };
+  /** What replaces its image's `ENTRYPOINT`. */
+  readonly entrypoint?: readonly string[];
+  /** Set if `PORT` and `$PORT` are left alone. */
+  readonly setPort?: false;
   /** What it gets in place of SIGTERM. */
   readonly stopSignal?: StopSignal;
   /** Its public port and health check, if it is a web program. */

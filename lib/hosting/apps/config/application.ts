@@ -338,7 +338,7 @@ export function maySetUp({ programs, image }: Application, name: string): boolea
 }
 
 function isCheckedDaemon(entry: JsonObject): boolean {
-  return "tcp" in entry || "check" in entry;
+  return "tcp" in entry || "check" in entry || "healthcheck" in entry;
 }
 
 /** Whether the named program, or by default any, has `etcd`. */

@@ -9,7 +9,18 @@ import type { ProgramPlan } from "../../workers/mod.ts";
 /** The fields that apply to a program with `cron`. */
 export const CRON_FIELDS: readonly string[] = [
   ...["command", "cron", "timeZone", "timeoutMs", "stopTimeoutMs", "stopSignal"],
-  ...["cwd", "env", "envFile", "secrets", "allow", "on", "user"],
+  ...[
+    "cwd",
+    "env",
+    "envFile",
+    "secrets",
+    "allow",
+    "on",
+    "user",
+    "entrypoint",
+    "substitute",
+    "setPort",
+  ],
 ];
 
 /** Rejects the fields that make no sense with `cron`, or without it. */

@@ -6,6 +6,8 @@ import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
 import type { FieldReader, ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { ImageFields } from "./image_source.ts";
 
+/** The fields that say how a program runs in its image. */
+const PROCESS_FIELDS = ["entrypoint", "substitute", "setPort", "stopGroup", "healthcheck"] as const;
 /** Stands in for the image's `CMD` during validation, which demands a command. */
 const IMAGE_COMMAND: readonly string[] = ["CMD"];
 /**
@@ -19,9 +21,16 @@ const EXPANSION = /`|\$(?!PORT\b|\{PORT\})[\w({]/;
 /**
  * Splits a command into words by a shell's rules for quoting.
  *
+ * @param substituted the names whose `${NAME}` needs no shell, because a secret replaces it.
  * @throws {TypeError} if the command seems to need a shell. `place` names the field in the message.
  */
-export function splitCommand(command: string, place: string): string[] {
+export function splitCommand(
+  command: string,
+  place: string,
+  substituted: readonly unknown[] = [],
+): string[] {
+  const withoutSecrets = (text: string | undefined) =>
+    text?.replaceAll(/\$\{(\w+)\}/g, (whole, name) => substituted.includes(name) ? "-" : whole);
   const words: string[] = [];
   let isInWord = false;
   for (const [piece, single, double, escaped, plain] of command.matchAll(PIECE)) {
@@ -30,7 +39,9 @@ export function splitCommand(command: string, place: string): string[] {
       throw new TypeError(`${place} has an unfinished ${piece}`);
     }
     const previousWord = words.at(isInWord ? -2 : -1) ?? "";
-    if (needsShell({ plain, double }, previousWord)) {
+    if (
+      needsShell({ plain: withoutSecrets(plain), double: withoutSecrets(double) }, previousWord)
+    ) {
       throw new TypeError(
         `${place} has ${piece}, but with "image" no shell runs it: write ["sh", "-c", "…"]`,
       );
@@ -59,18 +70,20 @@ function needsShell(
 }
 
 /**
- * Gives each program of an `image` its `command` as an array of words. Invalid entries are left as
- * they are, for validation to report.
+ * Gives each program of an `image` its `command` and `entrypoint` as arrays of words. Invalid
+ * entries are left as they are, for validation to report.
  */
 export function withImageCommands(programs: JsonObject): JsonObject {
   const entries = Object.entries(programs).map(([name, entry]) => {
     if (!isJsonObject(entry) || "static" in entry) return [name, entry];
     const { command = IMAGE_COMMAND } = entry;
-    const place = `programs.${name}.command`;
-    return [name, {
-      ...entry,
-      command: typeof command === "string" ? splitCommand(command, place) : command,
-    }];
+    const split = ["command", "entrypoint"].flatMap((field) => {
+      const given = entry[field];
+      if (typeof given !== "string") return [];
+      const substituted = [entry["substitute"]].flat();
+      return [[field, splitCommand(given, `programs.${name}.${field}`, substituted)]];
+    });
+    return [name, { ...entry, command, ...Object.fromEntries(split) }];
   });
   return Object.fromEntries(entries);
 }
@@ -81,6 +94,10 @@ export function checkImageFields(
   { image, runtime }: ImageFields,
 ): void {
   const { listen, user, http, tcp, ports, etcd } = fields.given;
+  const needsImage = PROCESS_FIELDS.find((field) => fields.given[field] !== undefined);
+  if (needsImage !== undefined && image === undefined) {
+    throw new TypeError(`${fields.placeOf(needsImage)} applies only with "image"`);
+  }
   if (user !== undefined && (image ?? runtime) === undefined) {
     throw fields.wrong("user", 'it applies only with "image" or "runtime"');
   }

@@ -13,8 +13,14 @@ import {
   CALLS_QUEUED,
   CHECK_RESTART_MAX_MS,
   CHECK_RESTART_MS,
+  CHECK_TIMEOUT_MS,
   COPY_PORTS,
   DAEMON_STOP_MS,
+  HEALTHCHECK_INTERVAL_MAX_MS,
+  HEALTHCHECK_INTERVAL_MS,
+  HEALTHCHECK_RETRIES,
+  HEALTHCHECK_RETRIES_MAX,
+  HEALTHCHECK_TIMEOUT_MAX_MS,
   HTTP_IDLE_MAX_MS,
   MIN_HEALTHY_MAX_MS,
   MIN_HEALTHY_MS,
@@ -64,6 +70,18 @@ export interface HttpEntry extends HttpOptions {
 /** What a mount shows: a file or directory of the release, or a secret as a file. */
 export type MountSource = string | { readonly secret: string };
 
+/** A check that runs inside a worker, like Docker's `HEALTHCHECK`. */
+export interface HealthcheckEntry {
+  /** A command for the image's shell, or the executable and its arguments. */
+  readonly command: string | readonly string[];
+  /** Milliseconds between runs, once one has passed. */
+  readonly intervalMs?: number;
+  /** Milliseconds after which a run is killed. */
+  readonly timeoutMs?: number;
+  /** The failures in a row that make a ready worker fail. */
+  readonly retries?: number;
+}
+
 /** A program as a file describes it. */
 export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   /** A shell command, or the executable and its arguments. */
@@ -82,6 +100,16 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   ports?: readonly (number | PublishedPort)[];
   /** With `image` or `runtime`: its user, as in a Dockerfile's `USER`. */
   user?: string | number;
+  /** With `image`: replaces `ENTRYPOINT`, and drops `CMD`. */
+  entrypoint?: string | readonly string[];
+  /** With `image`: the secrets that replace `${NAME}` in its commands and variables. */
+  substitute?: readonly string[];
+  /** With `image`: whether `PORT` is set, and `$PORT` replaced. */
+  setPort?: boolean;
+  /** With `image`: whether the stop signal goes to all its processes at once. */
+  stopGroup?: boolean;
+  /** With `image`: a check that runs inside each worker. */
+  healthcheck?: HealthcheckEntry["command"] | HealthcheckEntry;
   /** With `image`: what appears, read-only, at each of these paths in the image. */
   mounts?: Readonly<Record<string, MountSource>>;
   /** The tags that a member must have to run it. */
@@ -141,6 +169,30 @@ export const COMMAND: Omit<Field<string | readonly string[]>, "description"> = r
   },
   expected: "a shell command, or a program and its arguments as an array of strings",
 }, (command) => command[0] !== "");
+
+/** The fields of `healthcheck` as an object. */
+export const HEALTHCHECK_FIELDS: FieldTable<HealthcheckEntry> = {
+  command: {
+    ...COMMAND,
+    description: "Exits with 0 while the worker is healthy; a string runs in the image's `sh`.",
+    isRequired: true,
+  },
+  intervalMs: {
+    ...milliseconds(1, HEALTHCHECK_INTERVAL_MAX_MS),
+    description: "The pause between runs while the worker is ready.",
+    default: HEALTHCHECK_INTERVAL_MS,
+  },
+  timeoutMs: {
+    ...milliseconds(1, HEALTHCHECK_TIMEOUT_MAX_MS),
+    description: "The time after which a run is killed, and has failed.",
+    default: CHECK_TIMEOUT_MS,
+  },
+  retries: {
+    ...integer(1, HEALTHCHECK_RETRIES_MAX),
+    description: "The failures in a row that make a ready worker fail.",
+    default: HEALTHCHECK_RETRIES,
+  },
+};
 
 const ENVIRONMENT = {
   schema: {
@@ -781,6 +833,49 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     description: 'With `image`: a file, a directory or `{"secret": NAME}` to mount read-only at ' +
       "each of these paths in the image.",
     default: {},
+    isApplicationOnly: true,
+    since: "0.7.0",
+  },
+  entrypoint: {
+    ...COMMAND,
+    schema: { ...COMMAND.schema, minItems: 0 },
+    description: "With `image`: replaces `ENTRYPOINT` and drops `CMD`; `[]` clears both.",
+    whenAbsent: "the image's",
+    isApplicationOnly: true,
+    since: "0.7.0",
+  },
+  substitute: {
+    ...strings('names of secrets, like ["PASSWORD"]', {
+      items: { type: "string", ...SECRET_NAME },
+    }),
+    description: "With `image`: the secrets that replace `${NAME}` in `command`, `entrypoint`, " +
+      "`healthcheck` and `env`.",
+    default: [],
+    hiddenValueAdvice: "set their values with muster secret",
+    isApplicationOnly: true,
+    since: "0.7.0",
+  },
+  setPort: {
+    ...BOOLEAN,
+    description: "With `image`: whether Muster sets `PORT` and replaces `$PORT`.",
+    default: true,
+    isApplicationOnly: true,
+    since: "0.7.0",
+  },
+  stopGroup: {
+    ...BOOLEAN,
+    description: "With `image`: whether all its processes get the stop signal, or as in Docker " +
+      "only the first.",
+    default: true,
+    isApplicationOnly: true,
+    since: "0.7.0",
+  },
+  healthcheck: {
+    ...COMMAND,
+    schema: { ...COMMAND.schema, type: ["string", "array", "object"] },
+    expected: `${COMMAND.expected}, or an object with "command"`,
+    description: "With `image`: a check that runs inside the worker of a daemon or web program.",
+    fields: HEALTHCHECK_FIELDS,
     isApplicationOnly: true,
     since: "0.7.0",
   },

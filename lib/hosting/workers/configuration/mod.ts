@@ -20,6 +20,7 @@
  * | the rules of `tcp` and `ports`            | `port_rules.ts`      |
  * | the rules of `tcp.primary`                | `copy_rules.ts`      |
  * | what contradicts `singleton`              | `singleton_rules.ts` |
+ * | the rules and defaults of `healthcheck`   | `healthcheck.ts`     |
  * | a table as a JSON Schema                  | `json_schema.ts`     |
  *
  * @module
@@ -28,6 +29,7 @@ export * from "./field.ts";
 export { checkFields, FieldReader, inFile, type PlaceOf, within } from "./field_reader.ts";
 export {
   COMMAND,
+  type HealthcheckEntry,
   type HttpEntry,
   type MountSource,
   PROGRAM_FIELDS,

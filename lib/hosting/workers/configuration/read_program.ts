@@ -8,6 +8,7 @@ import type { ProgramKind } from "./field.ts";
 import { checkFields, checkName, FieldReader, type PlaceOf, within } from "./field_reader.ts";
 import { FEATURE_FIELDS, PROGRAM_FIELDS, type ProgramEntry, SERVICES_FIELDS } from "./fields.ts";
 import { checkPortFields, portsPlanOf } from "./port_rules.ts";
+import { healthcheckOf } from "./healthcheck.ts";
 import { checkSingleton } from "./singleton_rules.ts";
 import { checkSite, staticPlanOf } from "./site_rules.ts";
 import { checkTls } from "./tls_rules.ts";
@@ -37,7 +38,7 @@ export function planOf(
   isApplication: boolean,
 ): ProgramPlan {
   const { cwd, envFile, allow, group, http, tcp, replace, protocol } = fields.given;
-  const { singleton, check, stopSignal } = fields.given;
+  const { singleton, check, stopSignal, healthcheck, entrypoint, setPort } = fields.given;
   const site = staticPlanOf(fields);
   if (http) checkSite(http, fields.placeOf);
   if (singleton) checkSingleton(fields);
@@ -47,7 +48,7 @@ export function planOf(
   const ports = portsPlanOf(fields.given);
   const kind = http !== undefined
     ? "web"
-    : tcp || ports || protocol === "none"
+    : tcp || ports || healthcheck || protocol === "none"
     ? "daemon"
     : undefined;
   const supervision = supervisionOf(fields, kind);
@@ -60,7 +61,11 @@ export function planOf(
         `set ${fields.placeOf("fenced")} if it does`,
     );
   }
-  const { command, env } = splitAssignments(commandWords(fields.given.command ?? []));
+  const words = commandWords(fields.given.command ?? []);
+  // After an `entrypoint`, a word like NAME=value is an argument.
+  const { command, env } = entrypoint?.length
+    ? { command: words, env: {} }
+    : splitAssignments(words);
   const services = servicesOf(name, fields, kind);
   const minHealthyMs = site ? 0 : fields.value("minHealthyMs", kind);
   return {
@@ -82,6 +87,9 @@ export function planOf(
     ...replace && { replace },
     ...singleton && { isSingleton: true, group: name, replace: "stop-first" },
     ...check && { check: commandWords(check) },
+    ...healthcheckOf(fields),
+    ...entrypoint && { entrypoint: commandWords(entrypoint) },
+    ...setPort === false && { setPort },
     ...stopSignal && { stopSignal },
     supervision,
   };
@@ -121,7 +129,7 @@ function checksOf(
   fields: FieldReader<ProgramEntry>,
   kind?: ProgramKind,
 ): Pick<SupervisionOptions, "checkRestartMs" | "hasCheckCommand"> {
-  const { check, checkRestartMs } = fields.given;
+  const { check, healthcheck, checkRestartMs } = fields.given;
   if (check !== undefined && kind !== "daemon") {
     const advice = kind === "web" ? 'use "health" in "http"' : 'set "protocol": "none" or "tcp"';
     throw fields.wrong("check", `it applies only to a daemon: ${advice}`);
@@ -129,13 +137,14 @@ function checksOf(
   // `CopyWorkers` runs its check.
   if (fields.given.tcp?.primary !== undefined) return {};
   const listens = kind === "daemon" && (fields.given.tcp ?? fields.given.listen) !== undefined;
-  const isChecked = check !== undefined || listens;
+  const isChecked = check !== undefined || (healthcheck !== undefined && kind === "daemon") ||
+    listens;
   if (!isChecked && checkRestartMs !== undefined) {
     throw fields.wrong("checkRestartMs", 'it applies only to a daemon with "check" or "tcp"');
   }
   return {
     ...isChecked && { checkRestartMs: fields.value("checkRestartMs") },
-    ...check && { hasCheckCommand: true },
+    ...(check || healthcheck) && { hasCheckCommand: true },
   };
 }
 
