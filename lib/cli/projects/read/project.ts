@@ -5,7 +5,7 @@ import type { JsonObject } from "../../../base/core/mod.ts";
 export interface ProjectOptions {
   /** A Compose file, or a directory that has one under a standard name. */
   readonly path: string;
-  /** Files that override it, in order. Without any, a standard override file is read. */
+  /** Files that override it, in order. Without any, a directory's standard one applies. */
   readonly overrides: readonly string[];
   /** Replaces the name that the file or its directory gives the project. */
   readonly name?: string | undefined;
@@ -36,6 +36,8 @@ export interface ComposeProject {
   readonly envFiles: readonly string[];
   /** The sources of bind mounts, and the files of secrets and configs, by their path in `model`. */
   readonly paths: Readonly<Record<string, LocalPath>>;
+  /** What the user should know about the choice of files. */
+  readonly notes?: readonly string[];
 }
 
 /** The parts of one service that are not written in the Compose files themselves. */

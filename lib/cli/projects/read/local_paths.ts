@@ -1,0 +1,83 @@
+/** Examines the files and directories that a project mounts. */
+import { lstatSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
+import type { JsonObject } from "../../../base/core/mod.ts";
+import { EXAMINED_ENTRIES, TEXT_BYTES } from "./limits.ts";
+import { mountSourcesOf, sectionOf } from "./model.ts";
+import type { LocalPath } from "./project.ts";
+
+/** The files that only keep an empty directory in version control, or that a desktop leaves. */
+const PLACEHOLDERS: readonly string[] = [".gitkeep", ".keep", ".gitignore", ".DS_Store"];
+/** Directories that hold no configuration, and would use up `EXAMINED_ENTRIES`. */
+const SKIPPED: readonly string[] = [".git", "node_modules"];
+
+/** What is at the sources of bind mounts, and at the files of configs and secrets. */
+export function localPathsOf(model: JsonObject, directory: string): Record<string, LocalPath> {
+  const filesOf = (section: string) =>
+    sectionOf(model, section).flatMap(([, { file }]) => typeof file === "string" ? file : []);
+  const mounted = mountSourcesOf(model, "bind");
+  const secrets = filesOf("secrets");
+  const top = realpathSync(directory);
+  return Object.fromEntries(
+    Array.from(
+      new Set([...mounted, ...filesOf("configs"), ...secrets]),
+      (path) => [path, examine(resolve(directory, path), top, secrets.includes(path))],
+    ),
+  );
+}
+
+/** Outside the project, it reads only secrets: `/` or `/proc` may be mounted. */
+function examine(path: string, top: string, isSecret: boolean): LocalPath {
+  const steps = relative(top, withoutLinks(path));
+  const isInside = !isAbsolute(steps) && steps.split(sep)[0] !== "..";
+  const place = isInside ? { relative: steps.replaceAll(sep, "/") || "." } : {};
+  try {
+    if (lstatSync(path, { throwIfNoEntry: false }) === undefined) {
+      return { kind: "absent", ...place };
+    }
+    const stat = statSync(path);
+    if (stat.isFile()) {
+      const text = isInside || isSecret ? textOf(path) : null;
+      return { kind: "file", ...place, ...text !== null && { text } };
+    }
+    if (!stat.isDirectory()) return { kind: "other", ...place };
+    return isInside ? { ...examineDirectory(path), ...place } : { kind: "directory" };
+  } catch {
+    // A container that ran as root has often left such a directory. A broken link ends here too.
+    return { kind: "unreadable", ...place };
+  }
+}
+
+/** Follows the links in the part of a path that exists. */
+function withoutLinks(path: string): string {
+  try {
+    return realpathSync(path);
+  } catch {
+    return dirname(path) === path ? path : join(withoutLinks(dirname(path)), basename(path));
+  }
+}
+
+/** Walks a directory breadth first, without following links. */
+function examineDirectory(top: string): LocalPath {
+  const files = new Map<string, string | null>();
+  const queue = readdirSync(top).sort();
+  for (const [count, path] of queue.entries()) {
+    if (count === EXAMINED_ENTRIES) return { kind: "directory", files: Object.fromEntries(files) };
+    const name = basename(path);
+    const full = join(top, path);
+    const stat = lstatSync(full);
+    if (stat.isDirectory() && !SKIPPED.includes(name)) {
+      const entries = readdirSync(full).sort().slice(0, EXAMINED_ENTRIES);
+      queue.push(...entries.map((entry) => `${path}/${entry}`));
+    } else if (!PLACEHOLDERS.includes(name)) files.set(path, stat.isFile() ? textOf(full) : null);
+  }
+  if (files.size === 0) return { kind: "empty" };
+  return { kind: "directory", files: Object.fromEntries(files) };
+}
+
+/** A file's exact contents, or `null` if it is long or not text. */
+function textOf(path: string): string | null {
+  if (statSync(path).size > TEXT_BYTES) return null;
+  const text = new TextDecoder("utf-8", { ignoreBOM: true }).decode(readFileSync(path));
+  return /[\0\ufffd]/.test(text) ? null : text;
+}

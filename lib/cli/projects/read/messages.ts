@@ -1,0 +1,62 @@
+/** Turns the parser's warnings and errors into messages that contain no secret. */
+import { type JsonObject, Masker } from "../../../base/core/mod.ts";
+import { objectOf, sectionOf } from "./model.ts";
+import { variablesIn } from "./variables.ts";
+
+const UNSET = /The \\?"(\w+)\\?" variable is not set/g;
+const WARNING = /^time=\S+ level=warning |^WARN\[/;
+/** After its path, an error about an environment file quotes that file's contents. */
+const ENV_FILE_ERROR = /failed to (?:read|load) (?:env file )?(.+?): (line \d+)?/;
+
+/**
+ * Why the parser has failed.
+ *
+ * @param values those of the variables that the files use, which an error may quote.
+ */
+export function failureText(stderr: string, values: readonly string[]): string {
+  const text = stderr.split("\n").filter((line) => !WARNING.test(line)).join("\n").trim();
+  const [, path, line = "a line"] = ENV_FILE_ERROR.exec(text) ?? [];
+  const quotesFile = path !== undefined && !/^[^\n]*: (open|stat) \//.test(text);
+  if (quotesFile) return `${line} of ${path} is not NAME=VALUE, or has an unfinished quote or \${`;
+  // The parser splits a port or a volume at its colons before it complains of one part.
+  const parts = values.flatMap((value) => [value, ...value.split(":")]);
+  return new Masker(parts).mask(text).replaceAll(/\s*\n\s*/g, " ") || "Docker Compose has failed";
+}
+
+/** The texts in which a variable can be used. */
+export interface VariableSources {
+  /** The interpolated project. */
+  readonly model: JsonObject;
+  /** The same before interpolation, if the parser can give that. */
+  readonly raw: JsonObject | undefined;
+  /** The text of the Compose files. */
+  readonly text: string;
+}
+
+/**
+ * Explains the unset variables that the parser has warned of, unless nothing deployed uses them.
+ */
+export function unsetText(stderr: string, sources: VariableSources): string | undefined {
+  const unset = new Set(Array.from(stderr.matchAll(UNSET), ([, name]) => String(name)));
+  const known = variablesIn(`${sources.text} ${JSON.stringify(sources.raw)}`);
+  const needed = unset.intersection(known).difference(unusedVariables(sources));
+  if (needed.size > 0) {
+    const names = [...needed].sort();
+    return `it uses variables that are not set: ${names.join(", ")}. Set them in .env or in the ` +
+      `environment; ${names[0]}= sets an empty value. Write $$ for a $ that the program should see`;
+  }
+  if (unset.isSubsetOf(known)) return undefined;
+  // That variable's name is probably the rest of a password.
+  return "a value in .env or an env_file uses a variable that is not set. If a password has a $, " +
+    "put it in single quotes. docker compose config shows the name";
+}
+
+/** The variables that occur only in services that are disabled, or that `x-muster` leaves out. */
+function unusedVariables({ model, raw }: VariableSources): Set<string> {
+  const isDeployed = (name: string) =>
+    Object.hasOwn(objectOf(model["services"]), name) && objectOf(model["x-muster"])[name] !== false;
+  const services = sectionOf(raw, "services");
+  const skipped = services.filter(([name]) => !isDeployed(name));
+  const rest = { ...raw, services: services.filter(([name]) => isDeployed(name)) };
+  return variablesIn(JSON.stringify(skipped)).difference(variablesIn(JSON.stringify(rest)));
+}

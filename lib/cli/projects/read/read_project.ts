@@ -1,0 +1,172 @@
+import { basename, join, resolve } from "node:path";
+import { ClusterError, type JsonObject } from "../../../base/core/mod.ts";
+import { processesOf } from "../../../hosting/workers/programs/mod.ts";
+import type { CommandContext } from "../../context.ts";
+import { UsageError } from "../../exit_code.ts";
+import { sanitize } from "../../terminal/mod.ts";
+import { findFiles, type ProjectFiles } from "./files.ts";
+import { localPathsOf } from "./local_paths.ts";
+import { failureText, unsetText } from "./messages.ts";
+import { itemsOf, mountSourcesOf, objectOf, parseModel, sectionOf } from "./model.ts";
+import { findParser, type Parser, type ParserRun } from "./parser.ts";
+import type { ComposeProject, ProjectOptions } from "./project.ts";
+import { variablesIn, variableUseOf } from "./variables.ts";
+
+const AS_YAML = ["config", "--no-consistency"];
+const AS_JSON = ["config", "--format", "json"];
+const UNINTERPOLATED = [...AS_JSON, "--no-interpolate", "--no-normalize", "--no-consistency"];
+
+/**
+ * Reads a project's files with Docker's parser.
+ *
+ * @throws {UsageError} if a file is missing or invalid, or uses a variable that is not set.
+ * @throws {ClusterError} `NOT_SUPPORTED` if this machine has no parser.
+ */
+export async function readProject(
+  options: ProjectOptions,
+  context: Pick<CommandContext, "ports">,
+): Promise<ComposeProject> {
+  if (Deno.permissions.querySync({ name: "read" }).state !== "granted") {
+    throw new ClusterError("NOT_PERMITTED", "A Compose file needs --allow-read and --allow-run");
+  }
+  const files = findFiles(options);
+  const { directory, text, notes } = files;
+  const parser = await findParser(await processesOf(context.ports()), directory);
+  const flags = projectFlags(options, files);
+
+  const { run, undeclared } = await parseDeclaringVolumes(parser, flags, files);
+  // This fails for some valid files, such as those with a variable in the place of a number.
+  const rawRun = await parser([...flags, ...UNINTERPOLATED]);
+  const raw: JsonObject | undefined = rawRun.isSuccess ? JSON.parse(rawRun.stdout) : undefined;
+  const model = run.isSuccess ? parseModel(run.stdout) : undefined;
+  // An unset variable is the usual cause of the parser's own errors too, so it is reported first.
+  const unset = unsetText(run.stderr, { model: model ?? raw ?? {}, raw, text });
+  if (unset !== undefined) throw invalid(files, unset);
+  if (model === undefined) {
+    const values = await valuesOf([...variablesIn(text + rawRun.stdout)], parser, files);
+    throw invalid(files, failureText(run.stderr, [...values.values()]));
+  }
+
+  const services = new Map(sectionOf(model, "services"));
+  const rawServices = new Map(sectionOf(raw, "services"));
+  const outline = raw === undefined ? await outlineOf(parser, flags) : rawServices;
+  const fromVariables = Array.from(
+    services,
+    ([name, service]) => [name, variableUseOf(service, rawServices.get(name) ?? text)],
+  );
+  const serviceEnvFiles = [...rawServices.values()].flatMap(({ env_file }) => itemsOf(env_file))
+    .map((file) => resolve(directory, String(objectOf(file)["path"] ?? file)));
+  return {
+    name: String(model["name"]),
+    directory,
+    model: await withContents(model, parser, files),
+    fromVariables: Object.fromEntries(fromVariables),
+    misplacedOptions: [...services.keys()].filter((name) =>
+      "x-muster" in (outline.get(name) ?? {})
+    ),
+    disabledServices: [...outline.keys()].filter((name) => !services.has(name)),
+    envFiles: [...new Set([join(directory, ".env"), ...files.envFiles, ...serviceEnvFiles])],
+    paths: localPathsOf(model, directory),
+    notes: undeclared.length === 0 ? notes : [
+      ...notes,
+      `Docker would refuse the file until it lists these under "volumes": ${undeclared.join(", ")}`,
+    ],
+  };
+}
+
+/**
+ * Runs the parser. Files for platforms such as Coolify declare none of their named volumes, which
+ * the parser refuses. Their meaning is clear, so it then gets the declarations as another file.
+ */
+async function parseDeclaringVolumes(
+  parser: Parser,
+  flags: readonly string[],
+  files: ProjectFiles,
+): Promise<{ run: ParserRun; undeclared: string[] }> {
+  const run = await parser([...flags, ...AS_JSON]);
+  // In a file that declares other volumes, an undeclared one is probably a typo.
+  if (!run.stderr.includes("refers to undefined volume") || /^volumes:/m.test(files.text)) {
+    return { run, undeclared: [] };
+  }
+  const { isSuccess, stdout } = await parser([...flags, ...AS_JSON, "--no-consistency"]);
+  const undeclared = [...new Set(mountSourcesOf(isSuccess ? parseModel(stdout) : {}, "volume"))];
+  const volumes = Object.fromEntries(undeclared.map((name) => [name, {}]));
+  const discovered = files.fileFlags.length === 0 ? files.composeFiles : [];
+  const more = [...discovered, "-"].map((file) => `--file=${file}`);
+  const declared = await parser([...flags, ...more, ...AS_JSON], JSON.stringify({ volumes }));
+  return { run: declared, undeclared };
+}
+
+function invalid({ composeFiles }: ProjectFiles, reason: string): UsageError {
+  const names = composeFiles.map((file) => basename(file)).join(" with ");
+  return new UsageError(sanitize(`Cannot read ${names}: ${reason}`));
+}
+
+function projectFlags({ name, profiles }: ProjectOptions, files: ProjectFiles): string[] {
+  return [
+    ...files.fileFlags,
+    ...envFileFlags(files),
+    ...profiles.map((profile) => `--profile=${profile}`),
+    ...name === undefined ? [] : [`--project-name=${name}`],
+  ];
+}
+
+function envFileFlags({ envFiles }: ProjectFiles): string[] {
+  return envFiles.map((file) => `--env-file=${file}`);
+}
+
+/**
+ * The services of all profiles, each with only its keys. They come from the parser's YAML, which
+ * keeps a service's extensions and always has the same indentation.
+ */
+async function outlineOf(parser: Parser, flags: string[]): Promise<Map<string, JsonObject>> {
+  const all = await parser([...flags, "--profile=*", ...AS_YAML]);
+  const { stdout } = all.isSuccess ? all : await parser([...flags, ...AS_YAML]);
+  const [, section = ""] = /^services:\n((?: .*\n|\n)*)/m.exec(stdout) ?? [];
+  const blocks = section.matchAll(/^ {2}"?([\w.-]+)"?:\n((?: {4}.*\n|\n)*)/gm);
+  return new Map(Array.from(blocks, ([, name = "", block = ""]) => {
+    const keys = Array.from(block.matchAll(/^ {4}([\w-]+):/gm), ([, key]) => [key, null]);
+    return [name, Object.fromEntries(keys)];
+  }));
+}
+
+/** The values of those variables that are set, as the parser finds them in a file that uses all. */
+async function valuesOf(
+  names: readonly string[],
+  parser: Parser,
+  files: ProjectFiles,
+): Promise<Map<string, string>> {
+  const valid = names.filter((name) => /^[A-Za-z_]\w*$/.test(name));
+  if (valid.length === 0) return new Map();
+  const probe = JSON.stringify({ services: { probe: { image: "probe", environment: valid } } });
+  const flags = ["--file=-", "--project-name=probe", `--project-directory=${files.directory}`];
+  const { isSuccess, stdout } = await parser([...flags, ...envFileFlags(files), ...AS_JSON], probe);
+  const [, service] = sectionOf(isSuccess ? parseModel(stdout) : {}, "services")[0] ?? [];
+  return new Map(
+    Object.entries(objectOf(service?.["environment"]))
+      .flatMap(([name, value]) => value === null ? [] : [[name, String(value)]]),
+  );
+}
+
+/** Adds `content` to each secret and config that names a variable in `environment`. */
+async function withContents(
+  model: JsonObject,
+  parser: Parser,
+  files: ProjectFiles,
+): Promise<JsonObject> {
+  const completed = { ...model };
+  for (const section of ["secrets", "configs"].filter((each) => each in model)) {
+    const entries = sectionOf(model, section);
+    const names = entries.flatMap(([, { environment }]) => itemsOf(environment).map(String));
+    const values = await valuesOf([...new Set(names)], parser, files);
+    completed[section] = Object.fromEntries(entries.map(([name, entry]) => {
+      const { environment } = entry;
+      if (environment === undefined) return [name, entry];
+      const content = values.get(String(environment));
+      if (content !== undefined) return [name, { ...entry, content }];
+      // A file with `environment: ${NAME}` has the secret itself here, so it is not quoted.
+      throw invalid(files, `${section}.${name}.environment names a variable that is not set`);
+    }));
+  }
+  return completed;
+}

@@ -1,0 +1,87 @@
+/**
+ * Tells which values have come from variables. A value is *written* if the Compose files alone give
+ * it, with no variable set. Any other counts as secret, so a mistake here errs on the safe side.
+ */
+import type { JsonObject } from "../../../base/core/mod.ts";
+import { itemsOf, objectOf } from "./model.ts";
+import type { VariableUse } from "./project.ts";
+
+/** An escaped `$`, the start of `${NAME` with its operator, a plain `$NAME`, or a brace. */
+const TOKEN = /(\$\$|\$\{\w+(?::?[-+?])?|\$[A-Za-z_]\w*|[{}])/;
+
+/** What a string of a Compose file gives if no variable is set: only the defaults are left. */
+export function withDefaults(template: string): string {
+  /** The tokens that have opened a brace, outermost first. */
+  const open: string[] = [];
+  let result = "";
+  const append = (text: string) => {
+    if (open.every((token) => token === "{" || token.endsWith("-"))) result += text;
+  };
+  for (const token of template.split(TOKEN)) {
+    if (token === "}") {
+      const opener = open.pop() ?? "{";
+      if (opener === "{") append(token);
+    } else if (token === "{") {
+      append(token);
+      open.push(token);
+    } else if (token.startsWith("${")) open.push(token);
+    else if (token === "$$") append("$");
+    else if (!/^\$[A-Za-z_]/.test(token)) append(token);
+  }
+  return result;
+}
+
+/** The names of the variables that a text uses. */
+export function variablesIn(text: string): Set<string> {
+  const matches = text.replaceAll("$$", " ").matchAll(/\$\{?([A-Za-z_]\w*)/g);
+  return new Set(Array.from(matches, ([, name]) => String(name)));
+}
+
+/**
+ * Compares a service with its form before interpolation.
+ *
+ * @param raw that form, or the text of the files if the parser cannot give it. Then the whole
+ * environment counts as secret.
+ */
+export function variableUseOf(service: JsonObject, raw: JsonObject | string): VariableUse {
+  const sourceOf = (pick: (service: JsonObject) => unknown) =>
+    typeof raw === "string" ? raw : pick(raw);
+  const names = (pick: (service: JsonObject) => unknown) =>
+    unwrittenNames(pick(service), sourceOf(pick));
+  const words = (pick: (service: JsonObject) => unknown) =>
+    unwrittenWords(pick(service), sourceOf(pick));
+  return {
+    environment: names(({ environment }) => environment),
+    buildArgs: names(({ build }) => objectOf(build)["args"]),
+    command: words(({ command }) => command),
+    entrypoint: words(({ entrypoint }) => entrypoint),
+    // The parser adds the first word to a test that is a string.
+    healthcheck: words(({ healthcheck }) => objectOf(healthcheck)["test"]).filter((at) => at > 0),
+  };
+}
+
+/** `source` is an object, or an array of `NAME=VALUE`. An empty value has nothing to hide. */
+function unwrittenNames(variables: unknown, source: unknown): string[] {
+  const lines = Array.isArray(source)
+    ? source.map(String)
+    : Object.entries(objectOf(source)).map(([name, value]) => `${name}=${value ?? ""}`);
+  const written = new Set(lines.map(withDefaults));
+  return Object.entries(objectOf(variables))
+    .filter(([name, value]) => value !== null && value !== "" && !written.has(`${name}=${value}`))
+    .map(([name]) => name);
+}
+
+/** `source` is an array of words, or a string that the parser has split after interpolation. */
+function unwrittenWords(command: unknown, source: unknown): number[] {
+  const templates = itemsOf(source).map(String);
+  if (templates.length > 0 && variablesIn(templates.join(" ")).size === 0) return [];
+  const written = withoutSyntax(templates.map(withDefaults).join(" "));
+  return itemsOf(command).flatMap((word, at) =>
+    word === "" || written.includes(withoutSyntax(String(word))) ? [] : at
+  );
+}
+
+/** Removes quoting, and puts one space around each word, so that only whole words match. */
+function withoutSyntax(text: string): string {
+  return ` ${text.replaceAll(/["'\\]/g, "")} `.replaceAll(/[\s,[\]]+/g, " ");
+}
