@@ -134,6 +134,20 @@ export interface ForwardedPort extends Address {
   readonly program?: string;
 }
 
+/** A program that a sandbox reaches by host name. */
+export interface NamedHost {
+  /** Its host names. */
+  readonly names: readonly string[];
+  /** Whether the sandbox itself runs it. The names then resolve to the sandbox's address. */
+  readonly isOwn: boolean;
+  /** Each `port` leads through the spare port `inside` to `relay` on the host's 127.0.0.1. */
+  readonly ports: readonly {
+    readonly port: number;
+    readonly inside: number;
+    readonly relay: number;
+  }[];
+}
+
 /** The user in an image. */
 export interface ImageUser {
   /** The user id. */
@@ -150,6 +164,8 @@ export interface ImageUser {
 export interface OwnNetwork {
   /** The host's loopback addresses that are forwarded to ports of the sandbox's 127.0.0.1. */
   reachable(): readonly ForwardedPort[];
+  /** The programs that it reaches by host name. */
+  hosts?(): readonly NamedHost[];
   /** The port that its program listens on. */
   readonly listen?: number;
   /** The port of the host's 127.0.0.1 that leads to `listen`. */
@@ -332,10 +348,10 @@ export interface Processes {
   /**
    * Tries a sandbox in an image, and enables `Isolation.image`. Only a success is remembered.
    *
-   * @param field `image` also needs a network of its own.
+   * @param field `image` also needs a network of its own, and `names` needs nftables in it.
    * @throws {ClusterError} `NOT_SUPPORTED`, with the cause and the fix.
    */
-  enableImages?(field: "image" | "runtime"): Promise<void>;
+  enableImages?(field: "image" | "runtime" | "names"): Promise<void>;
   /** The `ImageRoot.owner` of each writable layer on disk, by its directory. */
   writableLayers?(): ReadonlyMap<string, string>;
   /** The owners of the layers that a full disk has put into memory, once it has room again. */

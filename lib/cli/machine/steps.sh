@@ -226,6 +226,8 @@ is_installed() {
     has pasta
   elif [ "$1" = iproute2 ]; then
     has ip
+  elif [ "$1" = nftables ]; then
+    has nft
   elif [ "$1" = openssh-client ]; then
     has ssh
   elif has dpkg-query; then

@@ -107,5 +107,11 @@ export const INSPECTED_IMAGES = 8;
 export const SEED_ROOM_MS = 50;
 /** The node's port in an image that wants its usual one: unassigned, and not an ephemeral port. */
 export const SPARE_NODE_PORT = 61_801;
+/** The lowest port that `names` uses, on a host and in a sandbox: above the ephemeral ports. */
+export const FIRST_NAME_PORT = 62_000;
+/** Ports from there that a member may give to the relays of `names`: all that remain. */
+export const NAME_PORT_RANGE = 3_536;
+/** Attempts to bind new ports for `names`. One fails only in a race with another process. */
+export const NAME_PORT_ATTEMPTS = 3;
 /** Host names, and ports, that an undeploy remembers: as many as a cluster has certificates. */
 export const FORMER_ADDRESSES = 100;

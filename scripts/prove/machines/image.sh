@@ -17,7 +17,7 @@ apt-get update
 apt-get install -y --download-only bubblewrap busybox hello nodejs restic
 apt-get install -y --download-only --no-install-recommends fish rust-coreutils tcsh \
   passt skopeo postgresql patroni python3-etcd python3-django python3-dj-database-url gunicorn \
-  rsync redis-server mediawiki php-cli php-redis php-sqlite3
+  nftables rsync redis-server mediawiki php-cli php-redis php-sqlite3
 mkdir /srv/packages
 cd /srv/packages
 for downloaded in /var/cache/apt/archives/*.deb; do

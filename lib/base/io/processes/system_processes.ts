@@ -80,7 +80,7 @@ export class SystemProcesses implements Processes {
   }
 
   /** See `Processes.enableImages`. */
-  async enableImages(field: "image" | "runtime"): Promise<void> {
+  async enableImages(field: "image" | "runtime" | "names"): Promise<void> {
     const { sandbox } = this.#spawner;
     if (sandbox === undefined) throw new ClusterError("NOT_SUPPORTED", "Images need --isolate");
     await sandbox.images.enable(field);

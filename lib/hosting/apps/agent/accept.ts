@@ -34,6 +34,7 @@ import { Commands } from "../exec/mod.ts";
 import { ProxyPeers, type ProxyPortOptions } from "../peers/mod.ts";
 import { MemberVolumes, VolumeDisk, VolumeService } from "../volumes/mod.ts";
 import { Agent, type DeployReadiness } from "./agent.ts";
+import { NameRelays } from "./name_relays.ts";
 import { PullService, UnpackedLayers } from "../images/mod.ts";
 
 /** A member that accepts deploys, as its node sees it. */
@@ -165,6 +166,10 @@ export async function acceptDeploys(
       processes,
       isolates: isolation !== undefined,
       tcpHost,
+      nameRelays: new NameRelays(
+        node.ports.random,
+        async (relays) => await (await workers.proxy()).relays.hold(relays),
+      ),
       nodeAddress: () => node.local.ownAddress.local,
       workers,
       peers,

@@ -8,6 +8,7 @@
  */
 import { posix } from "node:path";
 import {
+  type ForwardedPort,
   type ImageRoot,
   isLoopback,
   type Isolation,
@@ -54,6 +55,7 @@ export class AppImages {
     const { image, application } = release;
     if (image === undefined) return;
     await this.#dependencies.processes.enableImages?.(application.image ? "image" : "runtime");
+    if (application.names) await this.#dependencies.processes.enableImages?.("names");
     const key = cacheKeyOf(release);
     const inspected = this.#inspected.get(key) ?? await this.#inspect(release, image, signal);
     this.#inspected.delete(key);
@@ -119,7 +121,7 @@ export class AppImages {
     const listens = isWorker && (entry.http ?? entry.tcp) !== undefined;
     const listen = listens ? entry.listen ?? onlyPortOf(config) : undefined;
     const network = {
-      ...this.#network(release, [...config.ports, listen]),
+      ...this.#network(release, [...config.ports, listen], isWorker ? owner : undefined),
       ...listen !== undefined && { listen },
     };
     const mounts = base.volumes.map((from, at) => ({ from, to: String(inspected.resolved[at]) }));
@@ -133,9 +135,15 @@ export class AppImages {
    * application has or uses. If the node's port is taken inside the sandbox, the node appears on a
    * spare port instead. That is safe because programs are told the node's port, whereas the image's
    * ports are fixed.
+   *
+   * @param worker the `APP/PROGRAM` that the sandbox is a worker of, if it is one.
    */
-  #network(release: ReleaseContents, imagePorts: readonly (number | undefined)[]): OwnNetwork {
-    const reachable = () => {
+  #network(
+    release: ReleaseContents,
+    imagePorts: readonly (number | undefined)[],
+    worker: string | undefined,
+  ): OwnNetwork {
+    const reachable = (): readonly ForwardedPort[] => {
       const node = this.#dependencies.nodeAddress();
       const relays = this.#relays.of(release);
       if (!isLoopback(node.host)) return relays;
@@ -144,7 +152,12 @@ export class AppImages {
       while (taken.has(inside)) inside++;
       return [...relays, { ...node, inside }];
     };
-    return { reachable };
+    if (release.application.names === undefined) return { reachable };
+    const hosts = () => {
+      const taken = [...imagePorts, ...reachable().map(({ port, inside = port }) => inside)];
+      return this.#dependencies.nameRelays.hostsOf(release.application, worker, new Set(taken));
+    };
+    return { reachable, hosts };
   }
 
   /**

@@ -1,7 +1,7 @@
 import { ClusterError } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import type { Relay, RelayHold } from "../../workers/mod.ts";
-import { copyPortsOf, type PrivatePort, privatePortsOf } from "../config/mod.ts";
+import { copyPortsOf, type PrivatePort, privatePortsOf, publicPortsOf } from "../config/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 
@@ -24,6 +24,10 @@ export class AppRelays {
   constructor(state: SavedPorts, dependencies: AgentDependencies) {
     this.#state = state;
     this.#dependencies = dependencies;
+    // At boot, another application's names must not take these ports first.
+    const release = state.running?.release;
+    if (release === undefined) return;
+    dependencies.nameRelays.reserve([...this.of(release), ...publicPortsOf(release.application)]);
   }
 
   /** Names a port of the running release that is not bound. */
@@ -45,7 +49,7 @@ export class AppRelays {
   /** Holds a release's ports, or throws `ADDRESS_TAKEN`. A `program` does not need its own. */
   async hold(release: ReleaseContents, program?: string): Promise<Disposable | undefined> {
     const own = program && `${release.application.name}/${program}`;
-    const hold = await this.#open(this.of(release).filter((each) => each.program !== own));
+    const hold = await this.#open(release, this.of(release).filter((each) => each.program !== own));
     return hold?.bound();
   }
 
@@ -56,7 +60,7 @@ export class AppRelays {
 
   /** Holds both releases' ports during a switch, and then those of the one that runs. */
   async during(next: ReleaseContents | undefined, change: () => Promise<void>): Promise<void> {
-    let hold = await this.#open(next === undefined ? [] : this.of(next));
+    let hold = next && await this.#open(next, this.of(next));
     try {
       await change();
       [this.#running, hold] = [hold, this.#running];
@@ -75,7 +79,7 @@ export class AppRelays {
       throw new ClusterError("BAD_REQUEST", `${program} is not a program with "tcp"${hint}`);
     }
     const relay = { ...found, host: this.#dependencies.tcpHost };
-    using _ = (await this.#open([relay]))?.bound();
+    using _ = (await this.#open(release, [relay]))?.bound();
     return { ...relay, release: release.number };
   }
 
@@ -88,8 +92,13 @@ export class AppRelays {
       .map((port) => ({ ...port, host: this.#dependencies.tcpHost }));
   }
 
-  async #open(relays: readonly Relay[]): Promise<RelayHold | undefined> {
-    if (relays.length === 0) return undefined;
-    return await (await this.#dependencies.workers.proxy()).relays.hold(relays);
+  /** Holds these relays, and those of the release's `names`. */
+  async #open(
+    { application }: ReleaseContents,
+    relays: readonly Relay[],
+  ): Promise<RelayHold | undefined> {
+    const hasNamedPorts = Object.values(application.names ?? {}).some(({ ports }) => ports?.length);
+    if (relays.length === 0 && !hasNamedPorts) return undefined;
+    return await this.#dependencies.nameRelays.hold(application, relays);
   }
 }

@@ -9,6 +9,7 @@ import type { MemberStandbys } from "../standby/member/mod.ts";
 import type { MemberVolumes } from "../volumes/mod.ts";
 import type { ProxyPeers } from "../peers/mod.ts";
 import type { UnpackedLayers } from "../images/mod.ts";
+import type { NameRelays } from "./name_relays.ts";
 
 /** What a member needs to run applications. */
 export interface AgentDependencies {
@@ -23,6 +24,7 @@ export interface AgentDependencies {
   readonly isolates: boolean;
   /** The loopback address of private ports. */
   readonly tcpHost: string;
+  readonly nameRelays: NameRelays;
   readonly workers: Pick<
     Workers,
     | "become"

@@ -15,6 +15,7 @@
  * | reading an image's files                        | `image_files.ts`     |
  * | choosing the user in an image                   | `image_user.ts`      |
  * | the private ports that it has or uses           | `app_relays.ts`      |
+ * | the member's relays for `names`                 | `name_relays.ts`     |
  * | its maintenance page                            | `app_maintenance.ts` |
  * | its host names and paths, until it has started  | `app_sites.ts`       |
  * | its clients, while it moves to its standby      | `app_move.ts`        |

@@ -1,4 +1,5 @@
 /** The field `names`: host names that lead from an image's network to programs of its project. */
+import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { type Field, type FieldTable, string } from "../../workers/configuration/mod.ts";
 import type { Application } from "./application.ts";
 import { NAMED_PORTS, NAMES } from "./limits.ts";
@@ -52,7 +53,57 @@ export const NAMES_FIELD: Field<Names | undefined> = {
   fields: NAME_FIELDS,
 };
 
+/** A program that `names` leads to. All its names share one address, and so all its ports. */
+export interface NamedProgram {
+  /** The program, as `APP/PROGRAM`. */
+  readonly program: string;
+  /** Its host names. */
+  readonly names: readonly string[];
+  /** The ports of those names, without duplicates. */
+  readonly ports: readonly number[];
+}
+
+/** An application's `names`, grouped by program. */
+export function namedPrograms({ names = {} }: Pick<Application, "names">): NamedProgram[] {
+  const groups = Map.groupBy(Object.entries(names), ([, { program }]) => program);
+  return Array.from(groups, ([program, entries]) => ({
+    program,
+    names: entries.map(([name]) => name),
+    ports: [...new Set(entries.flatMap(([, { ports = [] }]) => ports))],
+  }));
+}
+
 /** Validates what the table of fields cannot. */
-export function checkNames({ names, image }: Application): void {
-  if (names !== undefined && !image) throw new TypeError('"names" applies only with "image"');
+export function checkNames(application: Application): void {
+  const { names, image, project } = application;
+  if (names === undefined) return;
+  if (!image) throw new TypeError('"names" applies only with "image"');
+  if (project === undefined) {
+    throw new TypeError('"names" needs "project": a name leads to a program of the same project');
+  }
+  checkCase(names);
+  checkOwnPrograms(application);
+  const count = namedPrograms(application).flatMap(({ ports }) => ports).length;
+  if (count <= NAMED_PORTS) return;
+  throw new TypeError(`"names" leads to ${count} ports; the limit is ${NAMED_PORTS}`);
+}
+
+function checkCase(names: Names): void {
+  const targets = new Map([["localhost", "the process itself"]]);
+  for (const [name, { program }] of Object.entries(names)) {
+    const other = targets.get(name.toLowerCase()) ?? program;
+    if (other !== program) {
+      throw new TypeError(`names.${name} already leads to ${other}: host names ignore case`);
+    }
+    targets.set(name.toLowerCase(), program);
+  }
+}
+
+function checkOwnPrograms({ name: app, names = {}, programs }: Application): void {
+  const own = Object.keys(programs).map((name) => `${app}/${name}`);
+  for (const [name, { program }] of Object.entries(names)) {
+    if (!program.startsWith(`${app}/`) || own.includes(program)) continue;
+    const hint = suggestion(program, own);
+    throw new TypeError(`names.${name}.program is "${program}": there is no such program${hint}`);
+  }
 }

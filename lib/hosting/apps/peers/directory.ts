@@ -1,7 +1,7 @@
 import type { NodeId } from "../../../base/core/mod.ts";
 import type { PeerMember, SharedProgram } from "../../web/mod.ts";
 import { copiedVolume, copyId } from "../copies/mod.ts";
-import { proxiedPrograms } from "../config/mod.ts";
+import { type Application, proxiedPrograms } from "../config/mod.ts";
 import { isEligible, type Tags } from "../placement/mod.ts";
 import { type AppRecord, holdersOf } from "../records.ts";
 import { applicationsOf } from "../secret_users.ts";
@@ -42,9 +42,9 @@ export function directoryOf(
 function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedProgram[] {
   const approvedIn = ({ approved }: AppRecord): NodeId[] => approved.map(({ id }) => id);
   const usersOf = (program: string): NodeId[] =>
-    all.filter((other) =>
+    all.filter(({ approved }) => approved.length > 0).filter((other) =>
       other === record ||
-      applicationsOf(other).some(({ application }) => application.uses?.includes(program))
+      applicationsOf(other).some(({ application }) => reaches(application, program, record))
     ).flatMap(approvedIn);
   const both = applicationsOf(record).flatMap(({ application }) => proxiedPrograms(application));
   const distinct = new Map(both.map((each) => [`${each.kind} ${each.program}`, each]));
@@ -58,6 +58,14 @@ function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedPro
     // A forwarder is believed about its client's address.
     users: kind === "http" ? [] : [...new Set(usersOf(program))],
   }));
+}
+
+/** Whether an application has a program of `owner` in `uses`, or a name with a port of it. */
+function reaches(application: Application, program: string, owner: AppRecord): boolean {
+  const { uses = [], names = {}, project } = application;
+  if (uses.includes(program)) return true;
+  return project === owner.project &&
+    Object.values(names).some((each) => each.program === program && each.ports?.length);
 }
 
 /** The members that run a program or may take it over, as when a replica or a volume moves. */

@@ -18,6 +18,7 @@ import { OUTER } from "../sandbox_scripts.ts";
 import { shellQuoted } from "../shell_words.ts";
 import { Bridges, LOOPBACK } from "./bridges.ts";
 import { entryOf } from "./entry.ts";
+import { hostsScript, translationScript } from "./host_names.ts";
 import { hostShell, HostTools, SYSTEM_PATH } from "./host_tools.ts";
 import {
   awaitScript,
@@ -43,6 +44,11 @@ fi`;
 /** Advice for the errors with which the trial run of a sandbox can fail. */
 const FIXES: readonly { readonly pattern: RegExp; readonly fix: string }[] = [
   { pattern: /(unshare|setsid|mount): not found/, fix: "Install util-linux and mount" },
+  { pattern: /nft: (command )?not found/, fix: "Install nftables, as in apt install nftables" },
+  {
+    pattern: /rules\.nft|netlink/i,
+    fix: "The kernel needs the modules nft_chain_nat, nft_nat, nft_ct and nft_reject_ipv4",
+  },
   {
     pattern: /^unshare:/,
     fix: "On Ubuntu, set the sysctl kernel.apparmor_restrict_unprivileged_userns=0",
@@ -82,11 +88,11 @@ export class ImageSandbox {
   }
 
   /**
-   * Checks with a trial run that this host supports an application's `image` or `runtime` setting.
+   * Checks with a trial run that this host supports one of these fields of an application.
    * Only a success is remembered, so a repaired host needs no restart.
    */
-  enable(field: "image" | "runtime"): Promise<void> {
-    const trial = this.#trials.get(field) ?? this.#runTrial(field === "image").catch((cause) => {
+  enable(field: "image" | "runtime" | "names"): Promise<void> {
+    const trial = this.#trials.get(field) ?? this.#runTrial(field).catch((cause) => {
       this.#trials.delete(field);
       const message = `This host cannot run applications with "${field}": ${cause.message}`;
       throw new ClusterError("NOT_SUPPORTED", message, { cause });
@@ -152,6 +158,7 @@ export class ImageSandbox {
   ): Record<string, string> {
     // A sandbox that joins the network of a running process (`sharedWith`) starts no pasta.
     const created = network?.sharedWith === undefined ? network : undefined;
+    const hosts = network?.hosts?.() ?? [];
     const filter = oneUserFilter().map((byte) => `\\${byte.toString(8)}`).join("");
     const pasta = created && pastaScript(created, forwards, this.#host.facts.uid === "0");
     return {
@@ -173,10 +180,11 @@ kill -TERM 0
 ${REMOVE} "$MUSTER_SCRATCH" || { sleep 1; ${REMOVE} "$MUSTER_SCRATCH"; }
 kill -KILL 0`,
       MUSTER_ENTER: `set -e
-${created ? `${configureScript(created)}\necho >&6` : ""}
+${created ? `${configureScript(created)}\n${translationScript(hosts)}\necho >&6` : ""}
 ${root.prepare}
 printf ${shellQuoted(filter)} >seccomp
 ${network ? RESOLVER_FILES : ""}
+${hostsScript(hosts)}
 ${root.mount}
 ${created ? awaitScript(forwards) : ""}
 exec 7<seccomp
@@ -188,7 +196,10 @@ ${OUTER}`,
   }
 
   /** Runs the host's shell in an empty image. */
-  async #runTrial(hasNetwork: boolean): Promise<void> {
+  async #runTrial(field: string): Promise<void> {
+    const hasNetwork = field !== "runtime";
+    const named = { names: ["trial"], isOwn: false, ports: [{ port: 80, inside: 81, relay: 81 }] };
+    const hosts = () => field === "names" ? [named] : [];
     const problem = hasNetwork ? (await hostShell(NETWORK_CHECK_SCRIPT, [])).trim() : "";
     if (problem !== "") throw new Error(problem);
     this.#tools ??= await HostTools.find();
@@ -200,7 +211,7 @@ ${OUTER}`,
       env: {},
       cwd: "/",
       tools: [],
-      ...hasNetwork && { network: { reachable: () => [], listen: 80 } },
+      ...hasNetwork && { network: { reachable: () => [], hosts, listen: 80 } },
     };
     const isolation = { release: directory, home: directory, volumes: [] };
     const failure = await failureOf(this.launch({ command: ["echo ok"] }, isolation, image));

@@ -12,6 +12,7 @@
  * | the variables, the terminal and the command        | `entry.ts`           |
  * | faking the success of `chown` and `setuid`         | `seccomp.ts`         |
  * | a private network, through pasta                   | `network.ts`         |
+ * | host names that lead to other programs             | `host_names.ts`      |
  * | the host's loopback addresses other than 127.0.0.1 | `bridges.ts`         |
  * | whether a program listens in that network          | `listeners.ts`       |
  *

@@ -5,6 +5,7 @@
  */
 import type { ForwardedPort, OwnNetwork } from "../../../core/mod.ts";
 import { shellLine } from "../shell_words.ts";
+import { LOOPBACK } from "./bridges.ts";
 
 /**
  * Every sandbox has this address. It is in a private range, since web frameworks trust a proxy only
@@ -38,7 +39,11 @@ function ownPorts({ listen, inbound = [] }: OwnNetwork): number[] {
 /** The host's addresses that the sandbox reaches. The program's own ports hide equal numbers. */
 export function forwardedPorts(network: OwnNetwork): ForwardedPort[] {
   const own = ownPorts(network);
-  return network.reachable().filter(({ port, inside = port }) => !own.includes(inside));
+  const named = (network.hosts?.() ?? []).flatMap(({ ports }) => ports)
+    .map(({ inside, relay }) => ({ host: LOOPBACK, port: relay, inside }));
+  return [...network.reachable(), ...named].filter(({ port, inside = port }) =>
+    !own.includes(inside)
+  );
 }
 
 /**

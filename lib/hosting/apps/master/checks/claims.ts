@@ -5,6 +5,7 @@ import type { ProgramPlan } from "../../../workers/mod.ts";
 import {
   type Application,
   imageSourceOf,
+  namedPrograms,
   parseReference,
   programsOf,
   standbyOptionsOf,
@@ -52,6 +53,9 @@ export function* claimsOf(
   }
   if (typeof image === "object") yield { text: "an uploaded image" };
   for (const program of application.uses ?? []) yield { text: `the use of ${quoted(program)}` };
+  for (const { program, ports } of namedPrograms(application)) {
+    for (const port of ports) yield { text: `a name for port ${port} of ${quoted(program)}` };
+  }
   for (const [name, options] of Object.entries(application.volumes ?? {})) {
     const { source, backup, backupTimeoutMs } = options;
     const text = `the volume ${quoted(name)}`;

@@ -7,6 +7,7 @@
  * | the fields that older versions lack            | `capabilities.ts`    |
  * | names that applications share                  | `neighbors.ts`       |
  * | who has a private port, and who uses it        | `port_owners.ts`     |
+ * | where a host name may lead                     | `name_targets.ts`    |
  * | programs that share a host by their paths      | `prefixes.ts`        |
  * | the names that `http.forward` takes everywhere | `forwarders.ts`      |
  * | sites that would lose `basicAuth`              | `protected_sites.ts` |
@@ -23,6 +24,7 @@ export { gatesFor, MemberVersions } from "./capabilities.ts";
 export { checkForwarded, forwardNotes } from "./forwarders.ts";
 export { checkGrant } from "./grant.ts";
 export { checkImageUse } from "./image_use.ts";
+export { checkNameTargets } from "./name_targets.ts";
 export { checkNeighbors, declaredByOthers, sharedHosts } from "./neighbors.ts";
 export { checkPorts, usedPorts } from "./port_owners.ts";
 export { bindWarnings, checkPrefixes } from "./prefixes.ts";

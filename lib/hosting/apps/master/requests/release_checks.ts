@@ -29,6 +29,7 @@ import {
   checkForwarded,
   checkGrant,
   checkImageUse,
+  checkNameTargets,
   checkNeighbors,
   checkPorts,
   checkPrefixes,
@@ -123,6 +124,7 @@ export class ReleaseChecks {
     this.#checkClusterSupport(proposal, approved);
     checkSiblings(application, apps.values());
     checkPorts(before.name, application, apps);
+    checkNameTargets(application, apps);
     const room: Room = isDeploy
       ? this.#roomFor(apps, proposal)
       : { trimmed: new Map(), deleted: [] };
