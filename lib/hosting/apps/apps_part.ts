@@ -43,7 +43,9 @@ import {
   parseDiskRequest,
   parseUsageRequest,
   PORT_CHECK_SERVICE,
+  type ProjectView,
   type VolumeList,
+  withFilesOf,
 } from "./protocol/mod.ts";
 import { type AppRecord, isAdmitted } from "./records.ts";
 import { secretUsers } from "./secret_users.ts";
@@ -237,6 +239,11 @@ export class Apps implements Part {
         behind: async (...wanted) => await (await this.#driver.begin()).behind(...wanted),
         lost: async () => await (await this.#driver.begin()).lostSecrets(),
         forget: async (...wanted) => await (await this.#driver.begin()).forgetSecret(...wanted),
+        admit: async (staging, stage) => {
+          const driver = await this.#driver.begin();
+          const { admitStaging } = await import("./master/mod.ts");
+          return await admitStaging(this.#dependencies, driver, staging, stage);
+        },
         checkIsolated: async () =>
           checkVotersIsolate("A token without admin", (await this.#driver.begin()).roster.hosts()),
       },
@@ -368,7 +375,7 @@ export class Apps implements Part {
     return { ...this.#below, node: this.#node, table: this.#table, secrets: this.#secrets() };
   }
 
-  #relay(body: Json, { principal, rights, deadline, signal }: ServedCall): Promise<Json> {
+  async #relay(body: Json, { principal, rights, deadline, signal }: ServedCall): Promise<Json> {
     const { clock, ids } = this.#node.ports;
     const request = parseAppRequest(body);
     // This member's own retries must not start a second rollout either.
@@ -389,7 +396,16 @@ export class Apps implements Part {
     };
     const timeoutMs = Math.max(1, Math.min(deadline - clock.now(), waitMs + 3 * DEPLOY_CALL_MS));
     const { leaderCalls } = this.#below.state;
-    return leaderCalls.call(MASTER_SERVICE, relayed as unknown as Json, timeoutMs, signal, true);
+    const reply = await leaderCalls.call(
+      MASTER_SERVICE,
+      relayed as unknown as Json,
+      timeoutMs,
+      signal,
+      true,
+    );
+    if (request.op !== "project" || !this.#below.membership.isSecured) return reply;
+    const mayDeploy = (app: string) => rights?.allows(needToDeploy({ app })) === true;
+    return withFilesOf(reply as unknown as ProjectView, mayDeploy) as unknown as Json;
   }
 
   async #operate(relayed: Relayed, { from, signal }: ServedCall): Promise<Json> {
@@ -397,7 +413,12 @@ export class Apps implements Part {
     const { OperatorRequest } = await import("./master/mod.ts");
     // A member that may not vote is not believed about its client's rights.
     const mayVote = this.#below.consensus.electorate.mayVote(from as NodeId);
-    const operator = { ...relayed, seesOutput: relayed.seesOutput && mayVote, signal };
+    const operator = {
+      ...relayed,
+      seesOutput: relayed.seesOutput && mayVote,
+      isViaVoter: mayVote,
+      signal,
+    };
     const request = parseAppRequest(relayed.request);
     return await new OperatorRequest(this.#dependencies, driver, operator).serve(
       request,

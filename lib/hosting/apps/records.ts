@@ -254,7 +254,7 @@ export interface Addresses {
 export interface AppRecord {
   /** The application's name. */
   readonly name: string;
-  /** The `project` of its latest deploy. It outlasts an undeploy, as volumes and secrets do. */
+  /** The `project` of the live release, or else of the latest deploy. It outlasts an undeploy. */
   readonly project?: string | null;
   /** Counts the changes of this record. */
   readonly version: number;
@@ -318,6 +318,17 @@ export function placementOf(record: AppRecord, target: Target | null): Placement
   const application = releaseOf(record, target)?.application;
   const programs = Object.keys(application?.programs ?? {});
   return onHolders(programs, holdersOf(record, application), record.placements?.[target.release]);
+}
+
+/** Whether an application has had a rollout, and has not been undeployed since. */
+export function isDeployed({ rollouts: [latest] }: AppRecord): boolean {
+  return latest !== undefined && (latest.kind !== "undeploy" || latest.step !== "done");
+}
+
+/** The record in a release's project. A write cannot remove a field, so none is `null`. */
+export function inProjectOf(record: AppRecord, application: Application | undefined): AppRecord {
+  const project = application?.project ?? null;
+  return project === (record.project ?? null) ? record : { ...record, project };
 }
 
 /** Whether an application has volumes, which outlast an undeploy. */

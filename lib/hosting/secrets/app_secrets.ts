@@ -18,6 +18,28 @@ export interface SecretsInUse {
   readonly logins?: readonly string[];
 }
 
+/** A project's request to store an application's secrets for its next deploy. */
+export interface Staging {
+  /** The application. */
+  readonly app: string;
+  /** The project. */
+  readonly project: string;
+  /** Whether it only compares, and stores nothing. */
+  readonly isDryRun: boolean;
+}
+
+/** Where the latest value of a secret came from. */
+export interface SecretOrigin {
+  /** Its application. */
+  readonly app: string;
+  /** Its name. */
+  readonly name: string;
+  /** When it was set, in Unix milliseconds. */
+  readonly setAt: number;
+  /** The project that staged it; absent if an operator set it. */
+  readonly stagedBy?: string;
+}
+
 /** What secrets need to know about deploys. */
 export interface SecretUsers {
   /**
@@ -39,6 +61,15 @@ export interface SecretUsers {
   lost?(): Promise<ReadonlyMap<string, readonly string[]>>;
   /** On the master: stops reporting a secret as lost. Returns whether it was. */
   forget?(app: string, name: string): Promise<boolean>;
+  /**
+   * On the master: calls `stage` while no deploy can start, and tells it which secrets must stay.
+   *
+   * @throws {ClusterError} if the application is another project's, or is in a rollout.
+   */
+  admit?<Result>(
+    staging: Staging,
+    stage: (isNeeded: (name: string) => boolean) => Promise<Result>,
+  ): Promise<Result>;
   /** On the master: throws if a value that needs isolation could not be rolled out. */
   checkIsolated?(): Promise<void>;
 }
@@ -54,6 +85,8 @@ export interface AppSecrets {
   readonly onChange: Signal<[app: string]>;
   /** The latest version of each secret, from the local copy. Some may be deletions. */
   latest(app: string): SecretVersions;
+  /** The secrets of one application or of all, from the local copy, without deletions. */
+  origins(app?: string): readonly SecretOrigin[];
   /** Whether a version is a deletion, which is rolled out as a value is, and sets no variable. */
   isDeletion(app: string, name: string, version: number): boolean;
   /** Whether the local copy has these versions. Those of a release in a backup are gone. */

@@ -12,6 +12,8 @@ export const APP_SECRETS = SECRETS / 4;
 export const APP_SECRETS_BYTES = SECRETS_BYTES / 4;
 /** Further bytes for versions that are being replaced: the largest fits, and all fit a frame. */
 export const SECRETS_RESERVE_BYTES = 131_072;
+/** Bytes that encryption adds to a value: the nonce and the tag of AES-GCM. */
+export const SEAL_OVERHEAD_BYTES = 28;
 /** Ids of replaced keys that are remembered, for a voter that missed that many rotations. */
 export const RETIRED_KEYS = 16;
 /** Milliseconds that an unused version is kept: a rollout that is starting may yet name it. */

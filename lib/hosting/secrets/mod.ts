@@ -13,6 +13,7 @@
  * | the interface to deploys                   | `app_secrets.ts`    |
  * | the part: services, and handing out values | `secrets.ts`        |
  * | the master's writes, and key rotation      | `secrets_writer.ts` |
+ * | values that wait for a project's deploy    | `staging.ts`        |
  * | the replicated table                       | `secrets_table.ts`  |
  * | requests, replies and their validation     | `requests.ts`       |
  * | warnings about a secret of `basicAuth`     | `login_warnings.ts` |

@@ -1,6 +1,7 @@
 import { ClusterError, isInteger, isJsonObject, utf8Bytes } from "../../base/core/mod.ts";
 import {
   boolean,
+  integer,
   matching,
   object,
   type Shape,
@@ -40,6 +41,8 @@ export interface SecretView {
   readonly isEmpty?: true;
   /** Set if the latest version was set without `admin`. Only members that isolate get it. */
   readonly needsIsolation?: true;
+  /** Set while the latest version waits for a deploy of its project to replace `liveVersion`. */
+  readonly isStaged?: true;
   /** Set if it has been deleted, but programs still get `liveVersion`. */
   readonly isDeleted?: true;
   /** Set if the application takes it through `"*"`, but no version of it is live yet. */
@@ -64,7 +67,7 @@ export interface SecretsSet {
 export interface SecretsGrowth {
   /** The number of new secrets. */
   readonly count: number;
-  /** The size of the new versions, encrypted. */
+  /** By how much the latest values grow, encrypted. */
   readonly bytes: number;
 }
 
@@ -119,18 +122,25 @@ const app: Shape<string> = matching(
   /^[a-z0-9][a-z0-9_-]{0,62}$/,
 );
 const name: Shape<string> = shape({ type: "string" }, checkSecretName);
+const values: Shape<SecretValues> = byName(checkValue);
 const versions: Shape<SecretVersions> = byName(checkVersion);
 
 /** An admin's request. */
 export type SecretsRequest =
   | { op: "set"; app: string; values: SecretValues; keep?: boolean }
+  | { op: "stage"; app: string; project: string; values: SecretValues }
+  | { op: "compare"; app: string; project: string; values: SecretValues; alongside?: SecretsGrowth }
   | { op: "delete"; app: string; name: string }
   | { op: "list"; app?: string }
   | { op: "rolled"; app: string; versions: SecretVersions };
 
 /** Validates an admin's request. No error quotes a value. */
 export const SECRETS_REQUEST: Shape<SecretsRequest> = tagged("op", {
-  set: object({ app, values: byName<SecretValues>(checkValue) }, { keep: boolean }),
+  set: object({ app, values }, { keep: boolean }),
+  stage: object({ app, project: app, values }),
+  compare: object({ app, project: app, values }, {
+    alongside: object({ count: integer(0), bytes: integer(0) }),
+  }),
   delete: object({ app, name }),
   list: object({}, { app }),
   rolled: object({ app, versions }),

@@ -13,7 +13,13 @@ import type { NodeContext, Part, SystemServices } from "../../base/part/mod.ts";
 import type { MemberCalls, ServedCall } from "../../base/rpc/mod.ts";
 import type { SealedData, SealRecord, VoterKeys } from "../../cluster/security/mod.ts";
 import type { AgreedTable, SharedState } from "../../cluster/state/mod.ts";
-import type { AppSecrets, SecretUsers, SecretValues, SecretVersions } from "./app_secrets.ts";
+import type {
+  AppSecrets,
+  SecretOrigin,
+  SecretUsers,
+  SecretValues,
+  SecretVersions,
+} from "./app_secrets.ts";
 import { HOLDER_TIMEOUT_MS, ROLL_POLL_MS, SECRET_REQUEST_MS, UPKEEP_MS } from "./limits.ts";
 import { loginWarnings } from "./login_warnings.ts";
 import {
@@ -23,6 +29,7 @@ import {
   SECRETS_REQUEST,
   SECRETS_SERVICE,
   type SecretsRequest,
+  type SecretsStaged,
   type SecretView,
   VALUES_REQUEST,
 } from "./requests.ts";
@@ -142,6 +149,11 @@ export class Secrets implements Part, AppSecrets, SealedData {
   latest(app: string): SecretVersions {
     const rows = this.#table.copy.latest(app);
     return Object.fromEntries(rows.map(({ name, version }) => [name, version]));
+  }
+
+  /** See {@linkcode AppSecrets.origins}. */
+  origins(app?: string): readonly SecretOrigin[] {
+    return this.#table.copy.latest(app).filter(({ isDeleted }) => !isDeleted);
   }
 
   /** See {@linkcode AppSecrets.isDeletion}. */
@@ -279,9 +291,10 @@ export class Secrets implements Part, AppSecrets, SealedData {
   /** Passes on a client's request. */
   async #relay(body: Json, { rights, signal }: ServedCall): Promise<Json> {
     const { op } = checked(SECRETS_REQUEST, body);
-    const isRepeatable = op === "list" || op === "rolled";
+    const isRead = op === "list" || op === "rolled";
+    const isRepeatable = isRead || op === "stage" || op === "compare";
     // An older master refuses the field, and so stores nothing without its mark.
-    const isRestricted = !isRepeatable && lacksAdmin(rights);
+    const isRestricted = !isRead && lacksAdmin(rights);
     const relayed = { ...body as JsonObject, ...isRestricted && { isRestricted } };
     const { leaderCalls } = this.#below.state;
     return await leaderCalls
@@ -296,9 +309,9 @@ export class Secrets implements Part, AppSecrets, SealedData {
     const { isRestricted, ...given } = { ...body as JsonObject };
     const needsIsolation = isRestricted === true;
     const request = checked(SECRETS_REQUEST, given);
-    // Only `set` can be the table's first write, so only it needs the version check. That check can
-    // fail just because a replica is down, which must not block the other operations.
-    if (request.op === "set") await this.#checkVersions();
+    // Only these can be the table's first write, so only they need the version check. That check
+    // can fail just because a replica is down, which must not block the other operations.
+    if (request.op === "set" || request.op === "stage") await this.#checkVersions();
     if (needsIsolation) await this.#users.checkIsolated?.();
     switch (request.op) {
       case "set": {
@@ -317,6 +330,9 @@ export class Secrets implements Part, AppSecrets, SealedData {
           ...set.rolling.length === 0 && await this.#behind(request.app, set.versions),
         };
       }
+      case "stage":
+      case "compare":
+        return await this.#stage(request, needsIsolation);
       case "delete": {
         const wasLost = await this.#users.forget?.(request.app, request.name);
         const deletion = wasLost
@@ -333,6 +349,17 @@ export class Secrets implements Part, AppSecrets, SealedData {
       case "rolled":
         return await this.#rolled(request, signal);
     }
+  }
+
+  #stage(
+    request: Extract<SecretsRequest, { op: "stage" | "compare" }>,
+    needsIsolation: boolean,
+  ): Promise<SecretsStaged> {
+    const staging = { ...request, isDryRun: request.op === "compare", needsIsolation };
+    if (this.#users.admit === undefined) {
+      throw new ClusterError("NOT_SUPPORTED", "This node has no projects");
+    }
+    return this.#users.admit(staging, (isNeeded) => this.#writer.stage({ ...staging, isNeeded }));
   }
 
   /** Throws `NOT_READY` while a member that may vote has a version without secrets. */
@@ -368,6 +395,8 @@ export class Secrets implements Part, AppSecrets, SealedData {
       if (!isApp(app) || (isDeleted && liveVersion === null)) return [];
       const isWanted = !isDeleted && liveVersion === null && inUse?.isOptional?.(name) === true;
       const isRolling = liveVersion !== version && versionIn(rolling, name) === version;
+      const isStaged = row.stagedBy !== undefined && liveVersion !== null &&
+        liveVersion !== version && !isRolling;
       return {
         app,
         name,
@@ -379,6 +408,7 @@ export class Secrets implements Part, AppSecrets, SealedData {
         ...isEmpty && { isEmpty },
         ...isDeleted && { isDeleted },
         ...row.needsIsolation && { needsIsolation: true },
+        ...isStaged && { isStaged },
         ...isWanted && { isWanted },
       };
     }).sort((a, b) => `${a.app} ${a.name}` < `${b.app} ${b.name}` ? -1 : 1);

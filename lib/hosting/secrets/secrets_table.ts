@@ -45,6 +45,8 @@ export interface SecretRow extends SecretId {
   readonly isDeleted?: boolean;
   /** Marks a change without `admin`, since a variable can run code. Needs the same gate. */
   readonly needsIsolation?: boolean;
+  /** The project that staged it: see `staging.ts`. Needs the gate of version 0.7.0's fields. */
+  readonly stagedBy?: string;
 }
 
 /** @internal A version with its value, as a backup repository holds it. */
@@ -86,6 +88,7 @@ const WRITE = object({
       isExposed: boolean,
       isDeleted: boolean,
       needsIsolation: boolean,
+      stagedBy: string,
     }),
     SECRETS_BYTES,
   ),

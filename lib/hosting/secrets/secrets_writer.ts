@@ -1,8 +1,8 @@
-import { type Clock, ClusterError, sleep } from "../../base/core/mod.ts";
+import { type Clock, ClusterError, sleep, utf8Bytes } from "../../base/core/mod.ts";
 import type { VoterKeys } from "../../cluster/security/mod.ts";
 import type { AgreedTable, MasterLog } from "../../cluster/state/mod.ts";
 import { CommandError } from "../../cluster/state/store/mod.ts";
-import type { SecretsInUse, SecretValues, SecretVersions } from "./app_secrets.ts";
+import type { SecretsInUse, SecretValues, SecretVersions, Staging } from "./app_secrets.ts";
 import {
   APP_SECRETS,
   APP_SECRETS_BYTES,
@@ -12,7 +12,7 @@ import {
   SECRETS_BYTES,
   WRITES_WAITING,
 } from "./limits.ts";
-import type { SecretsSet } from "./requests.ts";
+import type { SecretsGrowth, SecretsSet, SecretsStaged } from "./requests.ts";
 import {
   bindingOf,
   bytesOf,
@@ -26,10 +26,16 @@ import {
   type SecretsTable,
   type SecretsWrite,
 } from "./secrets_table.ts";
+import { checkedGrowth, planStaging, sealedPlaceholder } from "./staging.ts";
 
 /** A secret's version in a set, if it has one. A name may be `constructor`. */
 export function versionIn(versions: SecretVersions | undefined, name: string): number | undefined {
   return versions !== undefined && Object.hasOwn(versions, name) ? versions[name] : undefined;
+}
+
+/** After a restore, the live release names versions that this table never had. */
+function nextVersion({ revision }: SecretsTable, live: SecretVersions): number {
+  return Math.max(revision, ...Object.values(live)) + 1;
 }
 
 /** What a {@linkcode SecretsWriter} works with. */
@@ -40,6 +46,16 @@ export interface WriterParts {
   readonly log: Pick<MasterLog, "enable"> | undefined;
   readonly keys: VoterKeys;
   inUse(app: string): SecretsInUse | undefined;
+}
+
+/** The values that a project stages for one application. */
+export interface StagedValues extends Staging {
+  readonly values: SecretValues;
+  readonly needsIsolation: boolean;
+  /** In a dry run: the growth of the project's other applications. */
+  readonly alongside?: SecretsGrowth;
+  /** Whether a secret that was staged earlier must stay, although `values` lacks it. */
+  isNeeded(name: string): boolean;
 }
 
 /** Makes the master's changes to the table, one at a time. */
@@ -73,6 +89,11 @@ export class SecretsWriter {
     keeps = false,
   ): Promise<SecretsSet> {
     return this.#inTurn(() => this.#set(app, values, needsIsolation, keeps));
+  }
+
+  /** Stores all of these values or none, for the next deploy. Repeating it changes nothing. */
+  stage(staged: StagedValues): Promise<SecretsStaged> {
+    return this.#inTurn(() => this.#stage(staged));
   }
 
   /**
@@ -173,8 +194,7 @@ export class SecretsWriter {
     const table = await this.#readWithKey();
     const inUse = this.#inUse(app);
     const { live: pinned = {}, rolling } = inUse ?? {};
-    // After a restore, the live release names versions that this table never had.
-    const version = Math.max(table.revision, ...Object.values(pinned)) + 1;
+    const version = nextVersion(table, pinned);
     const live = table.has(app, pinned) ? pinned : undefined;
     const latest = new Map(table.latest(app).map((row) => [row.name, row]));
     for (const [name, value] of keeps ? Object.entries(values) : []) {
@@ -219,11 +239,48 @@ export class SecretsWriter {
     return { versions: Object.fromEntries(versions), changed, rolling: names };
   }
 
+  async #stage(staged: StagedValues): Promise<SecretsStaged> {
+    const { app, project, needsIsolation, isDryRun } = staged;
+    const table = await this.#readWithKey();
+    const all = [...table.rows.values()];
+    const { live = {} } = this.#inUse(app) ?? {};
+    const { changed, added, dropped } = planStaging({
+      rows: all.filter((row) => row.app === app),
+      valueOf: (row) => row.isDeleted ? undefined : this.#open(table, row),
+      isLive: ({ name, version }) => versionIn(live, name) === version,
+      isNeeded: staged.isNeeded,
+    }, staged.values);
+    const encrypts = !isDryRun && added.length > 0;
+    const key = encrypts ? this.#currentKey(table) ?? await this.#newKey() : undefined;
+    const version = nextVersion(table, live);
+    const setAt = Math.floor(this.#clock.wallTime());
+    const put = added.map(([name, value]): SecretRow => {
+      const id = { app, name, version, ...needsIsolation && { needsIsolation } };
+      const sealed = key === undefined
+        ? sealedPlaceholder(utf8Bytes(value))
+        : this.#keys.encrypt(key, value, bindingOf(id));
+      return { ...id, sealed, setAt, stagedBy: project };
+    });
+    const drop = dropped.map(idOf);
+    if (needsIsolation) this.#checkShare(table, app, put, drop);
+    const kept = all.filter((row) => !dropped.includes(row));
+    const growth = checkedGrowth(all, [...kept, ...put], staged.alongside);
+    if (!isDryRun && put.length + drop.length > 0) {
+      await this.#write(table, key, { revision: version, put, drop });
+    }
+    return { changed, growth };
+  }
+
   /**
    * Holds growth without `admin` to a share of the table. Applications that are not deployed have
    * one share together, since a rule such as `deploy:shop-*` covers any number of them.
    */
-  #checkShare(table: SecretsTable, app: string, put: readonly SecretRow[]): void {
+  #checkShare(
+    table: SecretsTable,
+    app: string,
+    put: readonly SecretRow[],
+    drop: readonly string[] = [],
+  ): void {
     const ownerOf = (app: string) => this.#inUse(app) ? app : "applications that are not deployed";
     const owner = ownerOf(app);
     const usageOf = (rows: readonly SecretRow[]) => {
@@ -237,7 +294,7 @@ export class SecretsWriter {
     };
     const own = [...table.rows.values()].filter(({ app }) => isApp(app) && ownerOf(app) === owner);
     const before = usageOf(own);
-    const after = usageOf([...own, ...put]);
+    const after = usageOf([...own.filter((row) => !drop.includes(idOf(row))), ...put]);
     const fits = after.count <= Math.max(APP_SECRETS, before.count) &&
       after.bytes <= Math.max(APP_SECRETS_BYTES, before.bytes);
     if (fits) return;

@@ -29,6 +29,7 @@ const OPERATIONS: Record<AppOp, "shop" | "shop,blog" | ""> = {
   leftovers: "",
   "link-users": "",
   purge: "",
+  project: "shop,blog",
 };
 
 function allows(needs: readonly Need[], rules: readonly string[] = ["deploy:shop"]): boolean {

@@ -15,7 +15,7 @@ import { maintenancePages, staticDirectories, type StoredRelease } from "../file
 import { DEPLOY_RETRY_MS, HOOK_MS, KEPT_INSTALLS, TRANSIENT_MS } from "../limits.ts";
 import { notIsolated } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
-import type { Built, Deployment } from "../rollout/mod.ts";
+import { type Built, type Deployment, type OnceRun, onceRuns } from "../rollout/mod.ts";
 import { hookSecrets } from "../secret_scope.ts";
 import { syncFiles } from "../volumes/mod.ts";
 import { commandIn } from "./app_images.ts";
@@ -275,7 +275,10 @@ export class AppInstaller {
     return { app: this.#name, release: number, files };
   }
 
-  /** Runs `migrate` with the secrets of all programs, and returns its last lines. */
+  /**
+   * Runs `migrate` with the secrets of all programs, and then the programs with `once`. Returns
+   * their last lines.
+   */
   async migrate(deployment: Deployment, signal: AbortSignal): Promise<string[]> {
     const { application } = deployment.release;
     const directory = await this.install(deployment, signal);
@@ -285,7 +288,33 @@ export class AppInstaller {
       await this.#plans.images.prepare(deployment.release, signal);
       await this.#plans.images.seed(deployment.release, signal, this.#state.running?.release);
     }
-    return await this.#runHook("migrate", deployment, programsOf(application), directory, signal);
+    const programs = programsOf(application);
+    const lines = await this.#runHook("migrate", deployment, programs, directory, signal);
+    for (const run of onceRuns(application)) {
+      lines.push(...await this.#runOnce(run, deployment, directory, signal));
+    }
+    return lines;
+  }
+
+  /** Runs a program as a hook, but with its own variables, secrets and sandbox. */
+  async #runOnce(
+    { program, limitMs, graceMs }: OnceRun,
+    deployment: Deployment,
+    directory: string,
+    signal: AbortSignal,
+  ): Promise<string[]> {
+    const { node: { ports: { clock } }, processes } = this.#dependencies;
+    const { release } = deployment;
+    using _relays = await this.#relays.hold(release);
+    using setting = await this.#retry(
+      signal,
+      () => this.#plans.command(program, deployment, directory, signal, () => {}),
+    );
+    const { name, command, stopSignal } = setting.plan ?? program.plan;
+    const print = (text: string) =>
+      this.#dependencies.log({ app: this.#name, release: release.number, source: name, text });
+    const hook = { name, command, setting, limitMs, graceMs, stopSignal, print };
+    return (await runHook(clock, processes, hook, signal)).map((line) => `${name}: ${line}`);
   }
 
   /**

@@ -11,10 +11,11 @@ import {
   type Timer,
 } from "../../../base/core/mod.ts";
 import { HOOK_GRACE_MS, OUTPUT_LINES } from "../limits.ts";
+import type { ProgramPlan } from "../../workers/mod.ts";
 
 /** One run of a hook. */
 export interface Hook {
-  /** Its field in `services.json`. */
+  /** Its field in `services.json`, or the name of a program with `once`. */
   readonly name: string;
   /** The executable and its arguments. */
   readonly command: readonly string[];
@@ -22,6 +23,10 @@ export interface Hook {
   readonly setting: ProcessSetting;
   /** How long it may run. */
   readonly limitMs: Millis;
+  /** How long it may take to stop, if not `HOOK_GRACE_MS`. */
+  readonly graceMs?: Millis;
+  /** The signal that stops it, if not SIGTERM. */
+  readonly stopSignal?: ProgramPlan["stopSignal"];
   /** Gets each line of its output. */
   readonly print?: (line: string) => void;
 }
@@ -46,7 +51,7 @@ export async function runHook(
   hook: Hook,
   signal: AbortSignal,
 ): Promise<string[]> {
-  const { name, setting, limitMs, print } = hook;
+  const { name, setting, limitMs, graceMs = HOOK_GRACE_MS, stopSignal, print } = hook;
   signal.throwIfAborted();
   const log: string[] = [];
   const keep = (line: string) => {
@@ -61,7 +66,13 @@ export async function runHook(
     : ["sh", "-c", 'exec "$@" </dev/null', "sh", ...hook.command];
   const process = processes.spawn(
     // If the node dies, the hook is killed at once, before it can be run again.
-    startIn(setting, { command, isDaemon: true, stopTimeoutMs: 0, priority: "background" }),
+    startIn(setting, {
+      command,
+      isDaemon: true,
+      stopTimeoutMs: 0,
+      stopSignal,
+      priority: "background",
+    }),
     { line: keep, errorLine: keep, tooLong: () => {}, writable: () => {}, ended },
   );
   if (isInImage) process.end();
@@ -70,7 +81,7 @@ export async function runHook(
   const stop = (why: string) => {
     stopped ??= why;
     process.kill("TERM");
-    killing ??= clock.setTimer(HOOK_GRACE_MS, () => process.kill("KILL"));
+    killing ??= clock.setTimer(graceMs, () => process.kill("KILL"));
   };
   const limit = setAwakeTimer(
     clock,

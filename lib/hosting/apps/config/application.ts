@@ -57,6 +57,8 @@ export interface Application extends ImageFields {
   readonly environmentOf?: string;
   /** The group of applications that it belongs to. */
   readonly project?: string;
+  /** The project that an admin's deploy may move it from; empty for none. */
+  readonly formerProject?: string;
   /** Variables for the hooks and all programs; absent if there are none. */
   readonly env?: Readonly<Record<string, string>>;
   /** The secrets of all programs, hooks and commands; absent if there are none. */
@@ -178,6 +180,7 @@ export function readApplication(given: unknown): Application {
     ...Object.fromEntries(used.map((field) => [field, file[field]])),
     ...Object.fromEntries(hooks),
     ...file.ephemeral?.length && { ephemeral: file.ephemeral },
+    ...file.formerProject !== undefined && { formerProject: file.formerProject },
     ...hookTimeoutMs !== undefined && { hookTimeoutMs },
     programs: marked(
       withPortableSizes(file.standby ? withForwarding(programs) : programs),

@@ -49,6 +49,7 @@ export async function readEnvironment(given: ApplicationFile, name: string): Pro
   const patch = patchOf(given, name);
   // In its sibling's project, its `names` would lead to the sibling's data.
   if (base.project !== undefined) base.project = `${base.project}-${name}`;
+  if (base.formerProject) base.formerProject = `${base.formerProject}-${name}`;
   const fields = merged(base, patch, place) as JsonObject;
   const file = { name: `${app}-${name}`, environmentOf: app, ...fields };
   const patched = new Map(valuesIn(patch));

@@ -89,6 +89,8 @@ export interface ApplicationFile extends ServicesFile, ImageFields {
   name: string;
   /** The group of applications that it belongs to. */
   project?: string;
+  /** The project that an admin's deploy may move it from; empty for none. */
+  formerProject?: string;
   /** The secrets of all programs, hooks and commands; `"*"` for all that it has. */
   secrets?: readonly string[] | "*";
   /** The programs of other applications whose private ports it needs, as `APP/PROGRAM`. */
@@ -369,6 +371,15 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     ...APP_NAME,
     description: "Groups applications. A deploy never replaces one of another project.",
     whenAbsent: "none",
+    isApplicationOnly: true,
+    since: "0.7.0",
+  },
+  formerProject: {
+    ...string('the name of a project, or "" for none', {
+      pattern: "^[a-z0-9_-]{0,63}$",
+      minLength: 0,
+    }),
+    description: "Lets an admin's deploy move the application out of that project, with its data.",
     isApplicationOnly: true,
     since: "0.7.0",
   },

@@ -29,7 +29,7 @@ export type {
 } from "./members/mod.ts";
 export { type Declaration, declare } from "./declarations.ts";
 export { Driver, type MasterDependencies } from "./driver.ts";
-export { type Operator, OperatorRequest } from "./requests/mod.ts";
+export { admitStaging, type Operator, OperatorRequest } from "./requests/mod.ts";
 export type { StandbyDriver, StandbyKeeper } from "./standby/mod.ts";
 export type { DeclaredQueues } from "./declared_queues.ts";
 export { type RestoreTarget, VolumeRestores } from "./volumes/mod.ts";

@@ -19,9 +19,10 @@ export interface PinnedSecrets {
 
 /**
  * A deploy takes the latest versions. A rollback prefers the live ones, which have proven
- * themselves, and under `"*"` adds no secret whose rollout has failed.
+ * themselves, and under `"*"` adds no secret that is staged, or whose rollout has failed.
  *
  * @param secrets absent in an open cluster.
+ * @param assumed the secrets that a plan takes as set, and as equal to the live ones.
  * @throws {ClusterError} if a secret that the file names is not set.
  */
 export async function pinSecrets(
@@ -29,6 +30,7 @@ export async function pinSecrets(
   record: AppRecord,
   application: Application,
   kind: "deploy" | "rollback",
+  assumed: readonly string[] = [],
 ): Promise<PinnedSecrets> {
   const { name: app } = application;
   const named = namedSecrets(application);
@@ -48,10 +50,16 @@ export async function pinSecrets(
   const withValues = (versions: SecretVersions) =>
     Object.entries(versions).filter(([name, at]) => !secrets.isDeletion(app, name, at));
   const [latest, live] = [withValues(secrets.latest(app)), withValues(record.live?.secrets ?? {})];
-  const candidates = kind === "deploy" ? latest : [
-    ...latest.filter(([name, at]) => named.includes(name) || at !== record.failedSecrets[name]),
-    ...live.filter(([name, at]) => secrets.has(app, { [name]: at })),
-  ];
+  const kept = live.filter(([name, at]) => secrets.has(app, { [name]: at }));
+  const staged = stagedSecrets(secrets, app);
+  const mayReturnWith = ([name, at]: [string, number]) =>
+    named.includes(name) || (at !== record.failedSecrets[name] && !staged.has(name));
+  // No secret has the version 0, so an assumed one that is not live counts as a change.
+  const keptVersions = new Map(kept);
+  const coming = assumed.map((name) => [name, keptVersions.get(name) ?? 0] as const);
+  const candidates = kind === "deploy"
+    ? [...latest, ...coming]
+    : [...latest.filter(mayReturnWith), ...kept];
   const isUsed = (name: string) => named.includes(name) || isSharedSecret(application, name);
   const versions = new Map(candidates.filter(([name]) => isUsed(name)));
   const missing = named.filter((name) => !versions.has(name));
@@ -106,7 +114,9 @@ export function pendingSecrets(secrets: AppSecrets, record: AppRecord): [string,
   const { name: app, live } = record;
   const application = releaseOf(record, live)?.application;
   if (live === null || application === undefined) return [];
+  const staged = stagedSecrets(secrets, app);
   return Object.entries(secrets.latest(app)).filter(([name, at]) => {
+    if (staged.has(name)) return false;
     const isDeletion = secrets.isDeletion(app, name, at);
     if (!Object.hasOwn(live.secrets, name)) return !isDeletion && isSharedSecret(application, name);
     const pinned = live.secrets[name] as number;
@@ -114,6 +124,11 @@ export function pendingSecrets(secrets: AppSecrets, record: AppRecord): [string,
     // A release that names the secret may have gone live since it was deleted.
     return !secrets.isDeletion(app, name, pinned) && !namedSecrets(application).includes(name);
   });
+}
+
+/** The secrets whose latest version only a deploy may roll out. */
+function stagedSecrets(secrets: AppSecrets, app: string): Set<string> {
+  return new Set(secrets.origins(app).filter(({ stagedBy }) => stagedBy).map(({ name }) => name));
 }
 
 /** The pending versions whose rollout has not failed before. */

@@ -14,6 +14,7 @@ import {
 import { movingVolume } from "../volumes/mod.ts";
 import { isEligible, unitOf } from "../placement/mod.ts";
 import type { Host } from "./members/mod.ts";
+import { mayMigrate } from "../rollout/mod.ts";
 
 /** What differs between rollouts as they start. */
 export type Start = Pick<
@@ -132,6 +133,15 @@ export function checkHosts(
     const reason = `No member matches the "on" of the program ${names}: ${advice}`;
     throw new ClusterError("BAD_REQUEST", reason);
   }
+}
+
+/** Throws unless one member can run all programs with `once`. */
+export function checkMigrator(application: Application, hosts: readonly Host[]): void {
+  if (hosts.some(({ isTrusted, tags }) => isTrusted && mayMigrate(application, tags))) return;
+  throw new ClusterError(
+    "BAD_REQUEST",
+    'Programs with "once" run on one member that may vote, but none matches the "on" of them all',
+  );
 }
 
 /**

@@ -28,7 +28,7 @@ export type * from "./leftovers.ts";
 export * from "./limits.ts";
 export * from "./operations.ts";
 export type * from "./placement_views.ts";
-export type * from "./project_views.ts";
+export * from "./project_views.ts";
 export * from "./standby_views.ts";
 export * from "./tunnel.ts";
 export type * from "./variable_views.ts";

@@ -42,3 +42,13 @@ export interface ProjectView {
   /** How many more applications fit. One that is deployed or has volumes has its place. */
   readonly freeApps: number;
 }
+
+/** People put passwords in `env`, so only those who may deploy an application get its file. */
+export function withFilesOf(view: ProjectView, mayDeploy: (app: string) => boolean): ProjectView {
+  const apps = view.apps.map((app) =>
+    app.live === undefined || mayDeploy(app.name)
+      ? app
+      : { ...app, live: { release: app.live.release } }
+  );
+  return { ...view, apps };
+}

@@ -1,8 +1,7 @@
 import { invariant, type Millis, type NodeId } from "../../../base/core/mod.ts";
-import { needsIsolation, outputsOf, programsOf } from "../config/mod.ts";
+import { hasMigration, needsIsolation, outputsOf, programsOf } from "../config/mod.ts";
 import {
   FAILURE_CHARACTERS,
-  HOOK_GRACE_MS,
   HOOK_MS,
   KEPT_RELEASES,
   MEMBER_SILENT_MS,
@@ -15,6 +14,7 @@ import type { MemberProgress, RolloutMember, RolloutStep } from "../protocol/mod
 import {
   afterFailure,
   type AppRecord,
+  inProjectOf,
   type Release,
   releaseOf,
   type Rollout,
@@ -25,6 +25,7 @@ import { type AppReport, type Outcome, strayTask, taskKey } from "./assignments.
 import { copiesTurn, withStaggeredRevert } from "./copies.ts";
 import { groupObstacle, type GroupsObserved, namingUntried } from "./groups.ts";
 import { nextToSwitch, replicaObstacle } from "./replicas.ts";
+import { mayMigrate, migrationMs } from "./migration.ts";
 
 /** What the master knows of a member. */
 export interface MemberStatus {
@@ -172,7 +173,7 @@ function withStrayMigration(record: AppRecord, rollout: Rollout, observed: Obser
     name: member.name,
     release: release.number,
     rollout: rollout.id,
-    endsBy: observed.wallTime + (release.application.hookTimeoutMs ?? HOOK_MS) + HOOK_GRACE_MS,
+    endsBy: observed.wallTime + migrationMs(release.application),
     isCanceled: rollout.canceledBy !== undefined,
   };
   return { ...record, strayMigration };
@@ -214,13 +215,14 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     const advice = step === "migrate" ? ": check the data before you deploy again" : "";
     return fail(rollout, `The rollout was canceled by ${who} at the step ${step}${advice}`);
   }
-  const { hookTimeoutMs = HOOK_MS, programs = {} } = releaseOf(record, rollout.to)?.application ??
-    {};
+  const application = releaseOf(record, rollout.to)?.application;
+  const { hookTimeoutMs = HOOK_MS, programs = {} } = application ?? {};
   const trialMs = Object.values(programs)
     .reduce((sum, { minHealthyMs }) => sum + Number(minHealthyMs ?? 0), 0);
   const startMs = Object.values(programs)
     .reduce((sum, { startTimeoutMs }) => sum + Number(startTimeoutMs ?? 0), 0);
-  const workMs = step === "switch" ? Math.max(startMs, hookTimeoutMs) : hookTimeoutMs;
+  const hooksMs = application && step === "migrate" ? migrationMs(application) : hookTimeoutMs;
+  const workMs = step === "switch" ? Math.max(startMs, hooksMs) : hooksMs;
   let failed: { name: string; message: string; output?: readonly string[] | undefined } | undefined;
   let { hooks } = rollout;
   let withOutputs: Pick<Rollout, "pending" | "source"> | undefined;
@@ -347,10 +349,18 @@ function afterInstall(record: AppRecord, rollout: Rollout, observed: Observed): 
   if (ready.length === 0) return fail(rollout, "No member that has installed the release is up");
   const unsafe = obstacleToEndingStandby(record, rollout, ready);
   if (unsafe !== undefined) return fail(rollout, unsafe);
-  const hook = releaseOf(record, rollout.to)?.application.migrate;
-  if (rollout.kind !== "deploy" || hook === undefined) return { ...rollout, step: "declare" };
-  const able = ready.filter(({ id }) => rollout.migrateOn?.includes(id) ?? true);
-  if (able.length === 0) return fail(rollout, "No member that has the volumes is up for migrate");
+  const application = releaseOf(record, rollout.to)?.application;
+  const migrates = rollout.kind === "deploy" && application !== undefined &&
+    hasMigration(application);
+  if (!migrates) return { ...rollout, step: "declare" };
+  const holders = ready.filter(({ id }) => rollout.migrateOn?.includes(id) ?? true);
+  if (holders.length === 0) {
+    return fail(rollout, "No member that has the volumes is up for migrate");
+  }
+  const able = holders.filter(({ id }) => mayMigrate(application, observed.member(id)?.tags));
+  if (able.length === 0) {
+    return fail(rollout, 'No member that is up matches the "on" of the programs with "once"');
+  }
   for (const { id } of able) {
     const boot = observed.member(id)?.boot;
     if (boot === undefined) continue;
@@ -436,7 +446,8 @@ function end(record: AppRecord, rollout: Rollout, { wallTime }: Observed): AppRe
   }
   if (kind !== "deploy") return replace({ ...record, live: to }, done);
   const releases = keptAfter(record.releases, rollout);
-  return replace({ ...record, live: to, releases, failedSecrets: {} }, done);
+  const owned = inProjectOf(record, releaseOf(record, to)?.application);
+  return replace({ ...owned, live: to, releases, failedSecrets: {} }, done);
 }
 
 /** The latest deploy of an admin that has succeeded. What it claims is the application's grant. */

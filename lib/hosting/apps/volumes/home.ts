@@ -2,16 +2,18 @@
 import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
 import { type Application, defaultVolumesOf, programsOf } from "../config/mod.ts";
 import { hasCopies, isEligible, usedPrograms } from "../placement/mod.ts";
-import { type AppRecord, holdersOf, isAdmitted, releaseOf } from "../records.ts";
+import { type AppRecord, holdersOf, isAdmitted, releaseOf, rolloutOf } from "../records.ts";
 import { kindOf, named } from "./rules.ts";
 import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
 
-/** A default volume of another application, which this one depends on through `uses`. */
+/** A default volume of another application, which this one `uses`, or which is in its project. */
 export interface UsedVolume {
   /** As `APP/NAME`. */
   readonly title: string;
   /** Its member. */
   readonly holder: NodeId;
+  /** Set if only the project ties them. */
+  readonly isOfProject?: true;
 }
 
 /** What the choice depends on. */
@@ -86,13 +88,29 @@ export function usedVolumes(
     return record && releaseOf(record, record.live)?.application;
   };
   const rank = (app: string) => fileOf(app)?.standby ? 1 : 0;
-  return usedPrograms(application.name, (app) => fileOf(app)?.uses ?? [])
+  const used = usedPrograms(application.name, (app) => fileOf(app)?.uses ?? [])
     .sort((one, other) => rank(one.app) - rank(other.app))
     .flatMap(({ app }) => {
       const [name = ""] = defaultVolumesOf(fileOf(app));
       const holder = named(apps.get(app)?.volumes, name)?.holder?.id;
       return holder === undefined ? [] : { title: `${app}/${name}`, holder };
     });
+  const inProject = [...apps.values()]
+    .filter(({ name, project }) =>
+      project && project === application.project && name !== application.name
+    )
+    .sort((one, other) => rank(one.name) - rank(other.name));
+  return [...used, ...inProject.flatMap(projectVolumeOf)];
+}
+
+/** A project's applications deploy side by side, so a release that is not live yet counts too. */
+function projectVolumeOf(record: AppRecord): UsedVolume[] {
+  const release = releaseOf(record, rolloutOf(record)?.to ?? record.live);
+  const [name = ""] = defaultVolumesOf(release?.application);
+  const holder = named(record.volumes, name)?.holder?.id;
+  return holder === undefined
+    ? []
+    : [{ title: `${record.name}/${name}`, holder, isOfProject: true }];
 }
 
 /** A program that could not follow its volumes to a member, because of its `on`. */

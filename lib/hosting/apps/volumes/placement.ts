@@ -1,7 +1,7 @@
 /** Decides, before a rollout, whether its programs would find their data. */
 import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
 import { copiedVolume, newGeneration } from "../copies/mod.ts";
-import type { VolumeOptions } from "../config/mod.ts";
+import { hasMigration, type VolumeOptions } from "../config/mod.ts";
 import type { StandbyView } from "../protocol/mod.ts";
 import {
   type CopySet,
@@ -70,8 +70,9 @@ export function planVolumes(rollout: VolumeRollout): VolumePlan {
   if (isChosen && rollout.wanted === undefined && holdersOf(record, application).length === 0) {
     const neighbor = rollout.used.find(({ holder }) => holder === home.id);
     if (neighbor !== undefined) {
+      const tie = neighbor.isOfProject ? "shares a project with" : "already depends on";
       notes.push(
-        `${record.name} already depends on ${neighbor.title} on ${home.name}, so its volumes go ` +
+        `${record.name} ${tie} ${neighbor.title} on ${home.name}, so its volumes go ` +
           "there too: fewer hosts can then take it down",
       );
     }
@@ -82,12 +83,15 @@ export function planVolumes(rollout: VolumeRollout): VolumePlan {
   }
   const plan = { volumes, requests, notes, ...isChosen && { chosen: home.id } };
   const isBound = declared.some(([, volume]) => volume.kind !== "perMember");
-  if (kind === "rollback" || application.migrate === undefined || !isBound) return plan;
+  if (kind === "rollback" || !hasMigration(application) || !isBound) return plan;
   if (copied?.holder) return { ...plan, migrateOn: [copied.holder.id] };
   const migrateOn = placed.filter(({ isTrusted }) => isTrusted).map(({ id }) => id);
   if (migrateOn.length > 0) return { ...plan, migrateOn };
+  const field = application.migrate === undefined ? "once" : "migrate";
   throw refusal(
-    `"migrate" needs the volumes on ${namesOf(placed)}, but runs only on a member that may vote: ` +
+    `"${field}" needs the volumes on ${
+      namesOf(placed)
+    }, but runs only on a member that may vote: ` +
       "migrate when the program starts, or with muster exec",
   );
 }

@@ -46,6 +46,7 @@ const READS: readonly AppRequest["op"][] = [
   "list",
   "show",
   "variables",
+  "project",
   "follow",
   "volumes",
   "drain-status",

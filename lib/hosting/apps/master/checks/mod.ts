@@ -13,6 +13,7 @@
  * | sites that would lose `basicAuth`              | `protected_sites.ts` |
  * | sites that two rollouts open at once           | `site_races.ts`      |
  * | keeping environments apart                     | `siblings.ts`        |
+ * | keeping projects apart                         | `projects.ts`        |
  * | what a file claims beyond its sandbox          | `claims.ts`          |
  * | what a token without `admin` may deploy        | `grant.ts`           |
  * | whether a file fits its image                  | `image_use.ts`       |
@@ -28,6 +29,7 @@ export { checkNameTargets } from "./name_targets.ts";
 export { checkNeighbors, declaredByOthers, sharedHosts } from "./neighbors.ts";
 export { checkPorts, usedPorts } from "./port_owners.ts";
 export { bindWarnings, checkPrefixes } from "./prefixes.ts";
+export { checkProject, ownerOf } from "./projects.ts";
 export { checkStaysProtected, passwordNotes, publicPathWarnings } from "./protected_sites.ts";
 export {
   checkSameEnvironment,

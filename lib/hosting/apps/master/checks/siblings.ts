@@ -38,11 +38,12 @@ export function checkSameEnvironment(record: AppRecord, application: Application
  * @throws {ClusterError} `BAD_REQUEST`, naming the sibling and what they would share.
  */
 export function checkSiblings(application: Application, all: Iterable<AppRecord>): void {
-  const { name: app } = application;
+  const { name: app, project } = application;
   for (const other of declaredByOthers(app, all)) {
     if (baseNameOf(other) !== baseNameOf(application)) continue;
     const shared = [
       ...sharedNames(application, other),
+      ...project !== undefined && project === other.project ? [`the project ${project}`] : [],
       ...portsUsed(application, other),
       ...portsUsed(other, application),
     ];

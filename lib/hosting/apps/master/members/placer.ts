@@ -188,9 +188,11 @@ export class Placer {
     return load;
   }
 
+  /** Leaves out those with `once`: between deploys, nothing of them can fail or has to move. */
   #programsOf(application: Application | undefined): AppProgram[] {
     if (application === undefined) return [];
-    const programs = this.#programs.get(application) ?? programsOf(application);
+    const programs = this.#programs.get(application) ??
+      programsOf(application).filter(({ isOnce }) => !isOnce);
     this.#programs.set(application, programs);
     return programs;
   }

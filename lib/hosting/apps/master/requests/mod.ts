@@ -7,10 +7,12 @@
  * | the one list of checks for a deploy or rollback | `release_checks.ts` |
  * | a release's image, and what a pull needs        | `release_image.ts`  |
  * | requests to drain a member                      | `drains.ts`         |
+ * | reading a project, and staging its secrets      | `projects.ts`       |
  * | listing and deleting what outlasts an undeploy  | `purge.ts`          |
  * | what other applications use of that             | `references.ts`     |
  * | ending the hold of a restored cluster           | `resume.ts`         |
  *
  * @module
  */
+export { admitStaging } from "./projects.ts";
 export { type Operator, OperatorRequest } from "./requests.ts";

@@ -3,13 +3,12 @@ import { ClusterError, sleep } from "../../../../base/core/mod.ts";
 import { copiedVolume } from "../../copies/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS } from "../../limits.ts";
 import type { AppRequest, Leftovers, LinkUsers } from "../../protocol/mod.ts";
-import { type AppRecord, releaseOf } from "../../records.ts";
+import { type AppRecord, isDeployed, releaseOf } from "../../records.ts";
 import { askMember } from "../../volumes/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { newRecord } from "../starts.ts";
 import { checkQuiet, VolumeRequests } from "../volumes/mod.ts";
 import { addressesOf, References } from "./references.ts";
-import { isDeployed } from "./release_checks.ts";
 
 type Records = ReadonlyMap<string, AppRecord>;
 type Certificates = Leftovers["certificates"];

@@ -10,6 +10,7 @@ import { APP_STORE_TABLE } from "../../patroni_store/mod.ts";
 import {
   type Application,
   foreignSyntaxFaults,
+  hasMigration,
   needsIsolation,
   usesEtcd,
   withIsolationMark,
@@ -20,6 +21,7 @@ import {
   type AppRecord,
   hasVolumes,
   holdersOf,
+  isDeployed,
   type NamedMember,
   releaseOf,
   rolloutOf,
@@ -33,18 +35,27 @@ import {
   checkNeighbors,
   checkPorts,
   checkPrefixes,
+  checkProject,
   checkSameEnvironment,
   checkSiblings,
   checkSiteRaces,
   makeRoom,
   type MemberVersions,
+  ownerOf,
   passwordNotes,
   type Room,
 } from "../checks/mod.ts";
 import { checkDeclarations } from "../declarations.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { type PinnedSecrets, pinSecrets } from "../secret_versions.ts";
-import { checkHosts, checkIdle, majorityOf, strayNote, withApproved } from "../starts.ts";
+import {
+  checkHosts,
+  checkIdle,
+  checkMigrator,
+  majorityOf,
+  strayNote,
+  withApproved,
+} from "../starts.ts";
 import { VolumeRequests } from "../volumes/mod.ts";
 
 type Records = ReadonlyMap<string, AppRecord>;
@@ -65,6 +76,8 @@ export interface Proposal {
   readonly approve?: readonly string[] | undefined;
   /** The member that a deploy wants its new volumes on. */
   readonly volumeOn?: string | undefined;
+  /** In a plan: the secrets that will be staged before the deploy. */
+  readonly assumedSecrets?: readonly string[] | undefined;
 }
 
 /** A proposal that the records and the members allow. */
@@ -115,10 +128,12 @@ export class ReleaseChecks {
   check(apps: Records, proposal: Proposal): Checked {
     const { kind, before, application, approve = [] } = proposal;
     const isDeploy = kind === "deploy";
+    const owner = ownerOf(before, this.#dependencies.secrets);
+    checkProject(owner, application, isDeploy && !this.#isRestricted);
     this.checkReady(before);
     checkSameEnvironment(before, application);
     if (this.#isRestricted) this.#checkDeployToken(apps, proposal);
-    const migrationConflict = isDeploy && application.migrate !== undefined && strayNote(before);
+    const migrationConflict = isDeploy && hasMigration(application) && strayNote(before);
     if (migrationConflict) throw new ClusterError("ROLLOUT_CONFLICT", migrationConflict);
     const approved = this.#withApproved(before, approve);
     this.#checkClusterSupport(proposal, approved);
@@ -132,6 +147,7 @@ export class ReleaseChecks {
     const hosts = this.#driver.roster.hosts();
     checkHosts(record, application, hosts, isDeploy ? majorityOf(record, hosts) : 1);
     const live = releaseOf(record, record.live)?.application;
+    if (isDeploy) checkMigrator(application, hosts);
     if (isDeploy) checkForeignSyntax(application, live);
     checkForwarded(application, apps.values());
     checkSiteRaces(application, live, apps.values(), hosts);
@@ -147,12 +163,20 @@ export class ReleaseChecks {
 
   /** Runs `check`, then picks the secrets' versions, plans the volumes and checks the queues. */
   async plan(apps: Records, proposal: Proposal): Promise<Planned> {
-    const { kind, application, volumeOn } = proposal;
+    const { kind, application, volumeOn, assumedSecrets } = proposal;
     const dependencies = this.#dependencies;
+    // Secrets can hold the name of an application that is not deployed.
+    if (!isDeployed(proposal.before)) await dependencies.secrets?.refresh();
     const checked = this.check(apps, proposal);
     const { record } = checked;
     if (this.#isRestricted) await this.#driver.queues.checkRoom(application);
-    const secrets = await pinSecrets(dependencies.secrets, record, application, kind);
+    const secrets = await pinSecrets(
+      dependencies.secrets,
+      record,
+      application,
+      kind,
+      assumedSecrets,
+    );
     const secret = dependencies.secrets?.needingIsolation(record.name, secrets.versions);
     if (secret !== undefined) this.#checkIsolated(`The secret ${secret}, until an admin sets it,`);
     const volumes = await new VolumeRequests(dependencies, this.#driver, apps)
@@ -266,11 +290,6 @@ export class ReleaseChecks {
     if (next.maintenance && nodes.length > 0) this.#versions.checkMaintenance(next);
     return next;
   }
-}
-
-/** Whether an application has had a rollout, and has not been undeployed since. */
-export function isDeployed({ rollouts: [latest] }: AppRecord): boolean {
-  return latest !== undefined && (latest.kind !== "undeploy" || latest.step !== "done");
 }
 
 /** Whether a record counts toward the limit of `APPS` applications. */

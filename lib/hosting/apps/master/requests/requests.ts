@@ -9,14 +9,23 @@ import {
   readApplication,
 } from "../../config/mod.ts";
 import { APPS, CANCEL_WAIT_MS } from "../../limits.ts";
-import type {
-  AppReply,
-  AppRequest,
-  DeployPlan,
-  RolloutView,
-  VolumeView,
+import {
+  type AppReply,
+  type AppRequest,
+  type DeployPlan,
+  type RolloutView,
+  type VolumeView,
+  withFilesOf,
 } from "../../protocol/mod.ts";
-import { type AppRecord, holdersOf, releaseOf, type Rollout, rolloutOf } from "../../records.ts";
+import {
+  type AppRecord,
+  holdersOf,
+  inProjectOf,
+  isDeployed,
+  releaseOf,
+  type Rollout,
+  rolloutOf,
+} from "../../records.ts";
 import { onHolders, place } from "../../placement/mod.ts";
 import { loginSecrets } from "../../secret_scope.ts";
 import {
@@ -30,7 +39,7 @@ import {
 import { allExist, redirections } from "../declarations.ts";
 import { serveDrain } from "./drains.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
-import { countsTowardLimit, isDeployed, type Proposal, ReleaseChecks } from "./release_checks.ts";
+import { countsTowardLimit, type Proposal, ReleaseChecks } from "./release_checks.ts";
 import { checkLatestRollout, PurgeRequests } from "./purge.ts";
 import { withFormerAddresses } from "./references.ts";
 import { Resumption } from "./resume.ts";
@@ -46,6 +55,7 @@ import {
 } from "../status/mod.ts";
 import { VolumeRequests, VolumeRestores } from "../volumes/mod.ts";
 import { checkRequestedImage, imagePlan } from "./release_image.ts";
+import { projectView } from "./projects.ts";
 
 /** Who makes a request. */
 export interface Operator {
@@ -55,6 +65,8 @@ export interface Operator {
   readonly seesOutput: boolean;
   /** Whether it has `deploy` but not `admin`, and so is held to the application's grant. */
   readonly isRestricted?: boolean;
+  /** Whether a member that may vote has relayed it, and so is trusted to enforce its rights. */
+  readonly isViaVoter?: boolean;
   /** Aborted when it stops waiting. */
   readonly signal: AbortSignal;
 }
@@ -193,6 +205,10 @@ export class OperatorRequest {
           ...drained[0] && { drained },
           ...hold.isHeld && { isHeld: true },
         };
+      }
+      case "project": {
+        const found = await projectView(request.project, apps, this.#dependencies.secrets);
+        return withFilesOf(found, () => this.#operator.isViaVoter === true);
       }
       case "resume": {
         if (request.app !== undefined) find(apps, request.app);
@@ -342,7 +358,9 @@ export class OperatorRequest {
       // A new volume must not inherit the keys that a deleted one has left in the Patroni store.
       await this.#driver.stores?.prune();
       const next = { ...checked.record, ...volumes && { volumes: volumes.volumes } };
-      return started(next, start, this.#driver.roster.hosts());
+      // A live application changes its project only if the rollout succeeds.
+      const owned = next.live === null ? inProjectOf(next, application) : next;
+      return started(owned, start, this.#driver.roster.hosts());
     });
   }
 
@@ -473,6 +491,7 @@ async function proposalOf(
     image,
     approve,
     volumeOn,
+    ...request.op === "plan" && { assumedSecrets: request.assumedSecrets },
   };
 }
 

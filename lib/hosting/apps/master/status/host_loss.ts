@@ -30,6 +30,8 @@ export function hostLossOf(
   cluster: ClusterTraits,
 ): HostLossView {
   const needed = neededPrograms(app, assess);
+  // It has only programs with `once`.
+  if (assess(app).programs.length === 0) return { risks: [], effects: [], advice: [] };
   const risks = risksOf(app, assess).map((risk) => ({
     ...risk,
     text: riskText(app, risk, assess),

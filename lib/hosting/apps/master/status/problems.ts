@@ -9,7 +9,7 @@ import {
   standbyText,
   type VolumeView,
 } from "../../protocol/mod.ts";
-import { type AppRecord, type Rollout, rolloutOf } from "../../records.ts";
+import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../../records.ts";
 
 const ROLLOUT_NAMES: Record<RolloutKind, string> = {
   deploy: "The deploy of release",
@@ -27,7 +27,7 @@ export function problemsOf(
     ...failedRollouts(record).map((rollout) => rolloutProblem(record, rollout)),
     ...faultsOf(members),
     ...members.flatMap((member) => lagOf(record, member) ?? []),
-    ...strandedPrograms(members).map((program): AppProblem => ({
+    ...strandedPrograms(record, members).map((program): AppProblem => ({
       kind: "member",
       level: "bad",
       message: `Every member that runs ${program} is down or silent`,
@@ -110,9 +110,11 @@ function certificateProblems({ host, state, problem }: CertificateView): AppProb
   return [{ kind: "certificate", level: isValid ? "doubtful" : "bad", message }];
 }
 
-function strandedPrograms(members: readonly AppMemberView[]): string[] {
+function strandedPrograms(record: AppRecord, members: readonly AppMemberView[]): string[] {
+  const { programs = {} } = releaseOf(record, record.live)?.application ?? {};
   const placed = (some: readonly AppMemberView[]) => new Set(some.flatMap((each) => each.programs));
-  return [...placed(members).difference(placed(members.filter(({ state }) => state !== "away")))];
+  return [...placed(members).difference(placed(members.filter(({ state }) => state !== "away")))]
+    .filter((name) => !programs[name]?.["once"]);
 }
 
 /** What goes wrong on members that are not behind, such as a crash loop: one line for them all. */

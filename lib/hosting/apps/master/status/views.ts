@@ -137,6 +137,7 @@ export function appView(
     .map(({ id, name }) => ({ id, name }));
   const view: AppView = {
     name,
+    ...record.project && { project: record.project },
     ...siblingsView(record, all),
     live: live?.number ?? null,
     releases: record.releases.map((release) => releaseView(record, release)),

@@ -66,7 +66,9 @@ export class VolumeRequests {
   }
 
   #viewsOf(record: AppRecord, hosts: readonly VolumeHost[]): VolumeView[] {
-    return volumeViews(record, hosts, this.#driver.standbys.view(record));
+    const { project } = record;
+    const views = volumeViews(record, hosts, this.#driver.standbys.view(record));
+    return project ? views.map((view) => ({ ...view, project })) : views;
   }
 
   /** See `planVolumes`. An application that has never had a volume needs no plan. */
@@ -79,7 +81,9 @@ export class VolumeRequests {
     if ((application.volumes ?? node) === undefined && !hasVolumes(record)) return undefined;
     const hosts = await this.survey([application]);
     const newId = () => this.#dependencies.node.ports.ids.next();
-    const candidates = holderCandidates(this.#driver.placer.nextInput(record, application));
+    // Programs with `once` are not placed, but have to run beside the volumes too.
+    const input = this.#driver.placer.nextInput(record, application);
+    const candidates = holderCandidates({ ...input, programs: programsOf(application) });
     const wanted = node === undefined ? undefined : this.hostIn(hosts, node);
     const { drains } = this.#dependencies.table.copy;
     const used = usedVolumes(application, this.#apps).filter(({ holder }) => !drains.has(holder));

@@ -1,0 +1,65 @@
+/**
+ * Keeps projects apart. Names cannot: the service `b-c` of the project `a` and the service `c` of
+ * `a-b` are both the application `a-b-c`.
+ */
+import { ClusterError } from "../../../../base/core/mod.ts";
+import type { AppSecrets } from "../../../secrets/mod.ts";
+import type { Application } from "../../config/mod.ts";
+import { type AppRecord, isDeployed } from "../../records.ts";
+
+/** Whose an application's name is. */
+export interface Owner {
+  /** `null` for an application that is in no project. */
+  readonly project: string | null;
+  /** What holds the name. */
+  readonly through: "releases" | "volumes" | "secrets";
+}
+
+/**
+ * Returns `undefined` if any project may take the name. Volumes and secrets that an operator has
+ * prepared for a coming deploy belong to none yet.
+ */
+export function ownerOf(record: AppRecord, secrets: AppSecrets | undefined): Owner | undefined {
+  const { name, project = null, volumes = {}, rollouts: [latest] } = record;
+  if (isDeployed(record)) return { project, through: "releases" };
+  // A volume gets its path in a deploy, so one that was only restored or adopted has none.
+  if (Object.values(volumes).some(({ path }) => path !== "")) {
+    return { project, through: "volumes" };
+  }
+  const origins = secrets?.origins(name) ?? [];
+  const undeployedAt = latest?.endedAt ?? -Infinity;
+  if (origins.some(({ setAt }) => setAt <= undeployedAt)) return { project, through: "secrets" };
+  const stagedBy = origins.find((each) => each.stagedBy !== undefined)?.stagedBy;
+  return stagedBy === undefined ? undefined : { project: stagedBy, through: "secrets" };
+}
+
+/**
+ * Refuses to replace an application of another project, or to inherit what it has left.
+ *
+ * @param mayMove whether `formerProject` counts, as it does in an admin's deploy.
+ * @throws {ClusterError} `BAD_REQUEST`, with the owner as `details.project`.
+ */
+export function checkProject(
+  owner: Owner | undefined,
+  wanted: Pick<Application, "name" | "project" | "formerProject">,
+  mayMove = false,
+): void {
+  const { name: app, project = null, formerProject } = wanted;
+  if (owner === undefined || owner.project === project) return;
+  const former = owner.project ?? "";
+  if (mayMove && formerProject === former) return;
+  const held = owner.through === "releases"
+    ? `${app} belongs`
+    : `The ${owner.through} of ${app} belong`;
+  throw new ClusterError(
+    "BAD_REQUEST",
+    `${held} to ${titleOf(owner.project)}, and this release to ${titleOf(project)}: choose ` +
+      `another name, or delete it and its data with muster undeploy ${app} --purge. To move it, ` +
+      `an admin deploys its services.json with "formerProject": "${former}"`,
+    { details: { app, project: owner.project } },
+  );
+}
+
+function titleOf(project: string | null): string {
+  return project === null ? "no project" : `the project ${project}`;
+}

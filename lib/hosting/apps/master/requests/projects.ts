@@ -1,0 +1,90 @@
+/** What a project's deploy asks of the master before it deploys each application. */
+import type { JsonObject } from "../../../../base/core/mod.ts";
+import type { AppSecrets, Staging } from "../../../secrets/mod.ts";
+import { APP_FIELDS_0_7_GATE } from "../../app_table.ts";
+import { APPS } from "../../limits.ts";
+import type { ProjectApp, ProjectView } from "../../protocol/mod.ts";
+import { type AppRecord, hasVolumes, isDeployed, releaseOf, rolloutOf } from "../../records.ts";
+import { isSharedSecret, namedSecrets } from "../../secret_scope.ts";
+import { named, pathOf } from "../../volumes/mod.ts";
+import { checkProject, MemberVersions, ownerOf } from "../checks/mod.ts";
+import type { Driver, MasterDependencies } from "../driver.ts";
+import { checkIdle, newRecord } from "../starts.ts";
+import { rolloutView } from "../status/mod.ts";
+import { countsTowardLimit } from "./release_checks.ts";
+
+type Records = ReadonlyMap<string, AppRecord>;
+
+/**
+ * Describes a project with all its files. `withFilesOf` removes those that a caller may not see.
+ */
+export async function projectView(
+  project: string,
+  apps: Records,
+  secrets: AppSecrets | undefined,
+): Promise<ProjectView> {
+  await secrets?.refresh();
+  // A first deploy that was interrupted may have left secrets, but no record.
+  const staged = secrets?.origins().filter(({ stagedBy }) => stagedBy === project) ?? [];
+  const names = new Set([...apps.keys(), ...staged.map(({ app }) => app)]);
+  const own = [...names].sort().map((name) => apps.get(name) ?? newRecord(name))
+    .filter((record) => ownerOf(record, secrets)?.project === project);
+  return {
+    apps: own.map(projectApp),
+    canStoreSecrets: secrets !== undefined,
+    freeApps: Math.max(0, APPS - [...apps.values()].filter(countsTowardLimit).length),
+  };
+}
+
+function projectApp(record: AppRecord): ProjectApp {
+  const release = releaseOf(record, record.live);
+  const rollout = rolloutOf(record);
+  const volumes = Object.entries(record.volumes ?? {}).sort().map(([name, { path }]) => {
+    // The record has the path of the latest deploy, even if that has failed.
+    const declared = named(release?.application.volumes, name);
+    return { name, path: declared ? pathOf(declared) : path, isDeclared: declared !== undefined };
+  });
+  const live = release && {
+    release: release.number,
+    application: release.application as unknown as JsonObject,
+    ...release.image && { image: release.image },
+  };
+  return {
+    name: record.name,
+    isDeployed: isDeployed(record),
+    volumes,
+    ...live && { live },
+    ...rollout && { rollout: rolloutView(record, rollout, false) },
+  };
+}
+
+/**
+ * See `SecretUsers.admit`. The driver's lock keeps another project from taking the name meanwhile.
+ */
+export function admitStaging<Result>(
+  { secrets, membership, state: { log } }: MasterDependencies,
+  driver: Driver,
+  { app, project, isDryRun }: Staging,
+  stage: (isNeeded: (name: string) => boolean) => Promise<Result>,
+): Promise<Result> {
+  return driver.inTurn(async (apps) => {
+    await secrets?.refresh();
+    const record = apps.get(app) ?? newRecord(app);
+    checkProject(ownerOf(record, secrets), { name: app, project });
+    new MemberVersions(membership, driver.roster).check("apps-0.7", "A project needs");
+    if (!isDryRun) {
+      checkIdle(record);
+      // An older replica would refuse a staged row, and so diverge.
+      await log?.enable(APP_FIELDS_0_7_GATE);
+    }
+    return await stage((name) => needsSecret(record, name));
+  });
+}
+
+function needsSecret(record: AppRecord, name: string): boolean {
+  // No release says which secrets open the data that has outlasted an undeploy.
+  if (record.live === null && hasVolumes(record)) return true;
+  return record.releases.some(({ application }) =>
+    namedSecrets(application).includes(name) || isSharedSecret(application, name)
+  );
+}
