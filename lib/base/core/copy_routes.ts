@@ -21,3 +21,8 @@ export function programOfRoute(route: string): string {
 export function portRoute(program: string, project: string | undefined, port: number): string {
   return `${program} ${project ?? ""}:${port}`;
 }
+
+/** Whether a route is a {@linkcode portRoute}. */
+export function isPortRoute(route: string): boolean {
+  return / \S*:\d+$/.test(route);
+}

@@ -148,3 +148,21 @@ export const PRIMARY_CLAIM_MS = 10_000;
 
 /** Logins in the secret of `basicAuth`, because each request is compared with all of them. */
 export const BASIC_AUTH_LOGINS = 256;
+/** Milliseconds of silence after which a retiring worker's connection is idle, as in a pool. */
+export const RELAY_QUIET_MS = 1_000;
+/** Milliseconds that busy sessions may delay a stop while new clients have no worker to go to. */
+export const RELAY_SESSION_MS = 3_000;
+/** Bytes of an HTTP head up to which a relay follows the messages: twice what nginx accepts. */
+export const RELAY_HEAD_BYTES = 65_536;
+/** Unanswered requests on a connection up to which it does so: pipelining clients send a few. */
+export const RELAY_PIPELINED = 64;
+/** Ports inside images that a member announces: they must fit in `PEER_ANNOUNCEMENT_BYTES`. */
+export const ANNOUNCED_PORTS = 512;
+/** Outside clients of all published ports of a member: a fifth of its streams to one peer. */
+export const PUBLIC_CONNECTIONS = 2_000;
+/** Outside clients of one published port, so that a flood leaves room for the other ports. */
+export const PUBLIC_PORT_CONNECTIONS = 1_000;
+/** Clients of one published port from one IP address, so that one host cannot fill the port. */
+export const PUBLIC_ADDRESS_CONNECTIONS = 250;
+/** Outside clients that are being connected at once: a quarter of `PEER_DIALS`. */
+export const PUBLIC_DIALS = 8;

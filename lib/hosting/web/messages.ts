@@ -67,6 +67,7 @@ export type Command =
   | { type: "close"; route: number; timeoutMs: number }
   | { type: "peers"; plan: PeerPlan | null }
   | { type: "relays" } & RelayState
+  | { type: "relays-drained"; ports: readonly number[] }
   | { type: "member"; facts: MemberFacts }
   | { type: "phase"; phase: ProxyPhase; timeoutMs: number };
 

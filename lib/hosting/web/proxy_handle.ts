@@ -235,7 +235,7 @@ class ProxyHandle implements WebProxy {
     // No port may accept before all of its routes are back.
     void process.ask({ type: "phase", phase: "closed", timeoutMs: 0 });
     void process.ask({ type: "member", facts: this.#facts });
-    if (this.relays.isNeeded) void this.relays.send();
+    if (this.relays.hasState) void this.relays.send();
     for (const { state, stage } of this.#routes.values()) {
       if (stage === "open") void process.ask({ type: "restore", state });
     }

@@ -19,6 +19,7 @@ export class RelayHandle implements Relays {
   readonly #holds = new Set<readonly Relay[]>();
   /** By program and port. */
   readonly #workers = new Map<string, TcpWorker>();
+  readonly #expected = new Set<{ readonly program: string }>();
   #failures = new Map<string, string>();
 
   constructor(host: RelayHost) {
@@ -27,6 +28,11 @@ export class RelayHandle implements Relays {
 
   get isNeeded(): boolean {
     return this.#holds.size > 0;
+  }
+
+  /** Whether a new proxy process has to be told anything. */
+  get hasState(): boolean {
+    return this.#holds.size + this.#workers.size + this.#expected.size > 0;
   }
 
   async hold(given: readonly Relay[]): Promise<RelayHold> {
@@ -66,11 +72,28 @@ export class RelayHandle implements Relays {
     void this.send();
   }
 
+  async drained(ports: readonly number[]): Promise<void> {
+    await this.#host.ask({ type: "relays-drained", ports });
+  }
+
+  expect(program: string): Disposable {
+    const entry = { program };
+    this.#expected.add(entry);
+    void this.send();
+    return {
+      [Symbol.dispose]: () => {
+        this.#expected.delete(entry);
+        void this.send();
+      },
+    };
+  }
+
   /** Sends the state. The report that has the reply also has the failures. */
   send(): Promise<Reply> {
     const relays = [...this.#holds].flat();
     const workers = [...this.#workers.values()];
-    return this.#host.ask({ type: "relays", relays, workers });
+    const expected = [...this.#expected].map(({ program }) => program);
+    return this.#host.ask({ type: "relays", relays, workers, expected });
   }
 
   /** Takes the failures from a report, and warns of new ones. */

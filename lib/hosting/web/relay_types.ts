@@ -4,11 +4,13 @@ export interface Relay {
   readonly host: string;
   /** The port to listen on. */
   readonly port: number;
-  /** The program that gets its connections, as `APP/NAME`, or a `copyRoute`. */
+  /** The program that gets its connections, as `APP/NAME`, a `copyRoute` or a `portRoute`. */
   readonly program: string;
+  /** A wildcard address to listen on instead, which publishes the port. */
+  readonly bind?: string;
 }
 
-/** A ready worker of a program with `tcp`. */
+/** A ready worker of a program with `tcp` or `ports`. */
 export interface TcpWorker {
   /** As in {@linkcode Relay}. */
   readonly program: string;
@@ -16,6 +18,8 @@ export interface TcpWorker {
   readonly port: number;
   /** The id of its copy. Under the program's own name, it claims to be the primary. */
   readonly copy?: string;
+  /** Set if its version has been replaced. It gets clients only while the new one has no worker. */
+  readonly isStandby?: boolean;
 }
 
 /** All that the proxy knows of private ports. */
@@ -24,6 +28,8 @@ export interface RelayState {
   readonly relays: readonly Relay[];
   /** The workers on this member. */
   readonly workers: readonly TcpWorker[];
+  /** The programs that are being replaced on this member: see {@linkcode Relays.expect}. */
+  readonly expected?: readonly string[];
 }
 
 /** The addresses that cannot be bound, each with a message that says why. */
@@ -49,4 +55,10 @@ export interface Relays {
   hold(relays: readonly Relay[]): Promise<RelayHold>;
   /** Adds or removes a worker. Its established connections stay open. */
   setReady(worker: TcpWorker, isReady: boolean): void;
+  /** Resolves when the removed workers on these ports have no request of a `portRoute` left. */
+  drained(ports: readonly number[]): Promise<void>;
+  /**
+   * Makes the clients of a program's `portRoute`s wait on every member, until it is disposed of.
+   */
+  expect(program: string): Disposable;
 }

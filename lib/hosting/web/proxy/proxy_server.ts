@@ -167,6 +167,7 @@ export class ProxyServer implements ExchangeContext {
       await this.#relays.apply(command);
       return {};
     }
+    if (command.type === "relays-drained") return { done: this.#relays.drain(command.ports) };
     if (command.type === "phase") return await this.#enter(command.phase, command.timeoutMs);
     if (command.type === "member") {
       this.#facts = command.facts;

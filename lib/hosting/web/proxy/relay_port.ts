@@ -1,6 +1,14 @@
-import { type Address, formatAddress, messageOf, programOfRoute } from "../../../base/core/mod.ts";
+import {
+  type Address,
+  formatAddress,
+  isPortRoute,
+  messageOf,
+  programOfRoute,
+} from "../../../base/core/mod.ts";
 import { RELAY_CONNECTIONS, RELAY_OUTAGE_MS, RELAY_WAIT_MS } from "../limits.ts";
+import type { Relay } from "../relay_types.ts";
 import type { Move } from "../types.ts";
+import type { PublicClients } from "./public_clients.ts";
 import { LocalEnd, splice } from "./splice.ts";
 import type { TcpCopies } from "./tcp_copies.ts";
 
@@ -10,16 +18,29 @@ const REASONS: Readonly<Record<string, string>> = {
   EADDRNOTAVAIL: "this machine does not have that address; check --tcp-host",
   EACCES: "permission denied; ports below 1024 need root or CAP_NET_BIND_SERVICE",
 };
+const PUBLISHED_REASONS: Readonly<Record<string, string>> = {
+  EADDRINUSE: "the port is in use; stop that process, or publish another port",
+  EAFNOSUPPORT: 'this machine has no IPv6; use "bind": "0.0.0.0"',
+  EACCES: "permission denied; publish a port from 1024, or give the node CAP_NET_BIND_SERVICE",
+};
+const SSH_PORT = 22;
 
-/** One private port: its listening socket, and its clients. */
+/** One private or published port: its listening socket, and its clients. */
 export class RelayPort {
   /** Where it leads. There are two while a deploy renames the program. */
-  programs: readonly string[] = [];
+  #programs: readonly string[] = [];
+  /** Those of them that outside clients may reach. */
+  #published: readonly string[] = [];
+  /** The wildcard address at which it listens, if it is published. */
+  #wildcard: string | undefined;
   /** Why it is not bound. */
   failure: string | undefined;
   readonly #address: Address;
   readonly #copies: TcpCopies;
+  readonly #publicClients: PublicClients;
   readonly #clients = new Set<LocalEnd>();
+  /** The outside clients among them, with their admissions. */
+  readonly #outsiders = new Map<LocalEnd, Disposable>();
   /** The clients for which no copy was ready, with the time at which each connected. */
   readonly #waiting = new Map<LocalEnd, number>();
   /** Since when its programs have had no ready worker, on hosts that are up. */
@@ -28,9 +49,24 @@ export class RelayPort {
   #listener: Deno.TcpListener | undefined;
   #accepting: Promise<void> | undefined;
 
-  constructor(address: Address, copies: TcpCopies) {
+  constructor(address: Address, copies: TcpCopies, publicClients: PublicClients) {
     this.#address = address;
     this.#copies = copies;
+    this.#publicClients = publicClients;
+  }
+
+  /** Takes the relays that have its address. Private clients outlast a change of `bind`. */
+  async follow(relays: readonly Relay[]): Promise<void> {
+    const published = relays.filter(({ bind }) => bind !== undefined);
+    this.#programs = [...new Set(relays.map(({ program }) => program))];
+    this.#published = [...new Set(published.map(({ program }) => program))];
+    const wildcard = published.at(-1)?.bind;
+    if (wildcard === this.#wildcard) return;
+    this.#wildcard = wildcard;
+    if (wildcard === undefined) this.#outsiders.forEach((_, client) => this.#drop(client));
+    this.#listener?.close();
+    await this.#accepting;
+    this.#listener = undefined;
   }
 
   /** Binds it if necessary, tries again for the clients that wait, and closes the late ones. */
@@ -39,12 +75,15 @@ export class RelayPort {
     if (this.#listener !== undefined) {
       this.#accepting ??= this.#accept(this.#listener).finally(() => this.#accepting = undefined);
     }
-    const move = moves.find(({ app }) => this.programs[0]?.startsWith(`${app}/`));
+    const move = moves.find(({ app }) => this.#programs[0]?.startsWith(`${app}/`));
     const waitMs = Math.max(RELAY_WAIT_MS, move?.holdMs ?? 0);
-    this.#reviewOutage(now, move !== undefined);
+    const isReplacing = this.#programs.some((route) => this.#copies.isExpected(route));
+    this.#reviewOutage(now, isReplacing || move !== undefined);
     for (const [client, since] of [...this.#waiting]) {
       this.#waiting.delete(client);
-      if (now >= since + waitMs) this.#drop(client);
+      // The time limits of a replacement bound this wait, and the usual one begins after it.
+      if (isReplacing) void this.#relay(client, now);
+      else if (now >= since + waitMs) this.#drop(client);
       else void this.#relay(client, since);
     }
   }
@@ -57,7 +96,7 @@ export class RelayPort {
   }
 
   #reviewOutage(now: number, isMoving: boolean): void {
-    const outages = this.programs.map((program) => this.#copies.outageOf(program));
+    const outages = this.#programs.map((program) => this.#copies.outageOf(program));
     const isUnready = !isMoving && outages.every((outage) => outage === "unready");
     this.#unreadySince = isUnready ? this.#unreadySince ?? now : undefined;
     const hasLasted = now - (this.#unreadySince ?? now) >= RELAY_OUTAGE_MS;
@@ -66,26 +105,34 @@ export class RelayPort {
 
   /** Without `SO_REUSEPORT`, so no other process can share it. */
   #bind(): Deno.TcpListener | undefined {
-    const { host: hostname, port } = this.#address;
+    const { port } = this.#address;
+    const hostname = this.#wildcard ?? this.#address.host;
     try {
       this.failure = undefined;
       return Deno.listen({ hostname, port, tcpBacklog: RELAY_CONNECTIONS });
     } catch (error) {
-      const why = REASONS[(error as { code?: string }).code ?? ""] ?? messageOf(error);
-      const place = formatAddress(this.#address);
-      this.failure = `Cannot listen on ${place} for ${this.programs.join(" and ")}: ${why}`;
+      const why = this.#adviceOn((error as { code?: string }).code ?? "") ?? messageOf(error);
+      const place = formatAddress({ host: hostname, port });
+      const owners = [...new Set(this.#programs.map(programOfRoute))].join(" and ");
+      this.failure = `Cannot listen on ${place} for ${owners}: ${why}`;
       return undefined;
     }
+  }
+
+  #adviceOn(code: string): string | undefined {
+    if (this.#address.port === SSH_PORT && (code === "EADDRINUSE" || code === "EACCES")) {
+      return "that is the port of the host's own SSH server; use another, such as 2222";
+    }
+    if (this.#wildcard !== undefined) return PUBLISHED_REASONS[code];
+    const hasTcp = !this.#programs.every(isPortRoute);
+    return code === "EADDRINUSE" && !hasTcp ? "another process has the port" : REASONS[code];
   }
 
   /** After a failure, such as a lack of file descriptors, `retry` resumes it. */
   async #accept(listener: Deno.TcpListener): Promise<void> {
     while (true) {
       try {
-        const client = new LocalEnd(await listener.accept());
-        this.#clients.add(client);
-        if (this.#clients.size > RELAY_CONNECTIONS) this.#drop(client);
-        else void this.#relay(client, performance.now());
+        this.#admit(await listener.accept());
       } catch (error) {
         // A client that left the backlog is no reason to pause.
         if (!(error instanceof Deno.errors.NotConnected)) return;
@@ -93,23 +140,46 @@ export class RelayPort {
     }
   }
 
+  #admit(connection: Deno.TcpConn): void {
+    const { host, port } = this.#address;
+    const isOutsider = this.#wildcard !== undefined &&
+      connection.localAddr.hostname.replace(/^::ffff:/, "") !== host;
+    const client = new LocalEnd(connection, isOutsider);
+    if (this.#clients.size >= RELAY_CONNECTIONS) return client.close();
+    if (isOutsider) {
+      const admission = this.#publicClients.admit(port, connection.remoteAddr.hostname);
+      if (admission === undefined) return client.close();
+      this.#outsiders.set(client, admission);
+    }
+    this.#clients.add(client);
+    void this.#relay(client, performance.now());
+  }
+
   #drop(client: LocalEnd): void {
+    this.#outsiders.get(client)?.[Symbol.dispose]();
+    this.#outsiders.delete(client);
+    this.#waiting.delete(client);
     this.#clients.delete(client);
     client.close();
   }
 
   async #relay(client: LocalEnd, since: number): Promise<void> {
     // A member that is catching up may still have the port's previous owner too. It must not guess.
-    const owners = new Set(this.programs.map((program) => program.split("/")[0]));
-    for (const program of owners.size === 1 ? this.programs : []) {
-      const server = await this.#copies.connect(program);
+    const owners = new Set(this.#programs.map((program) => program.split("/")[0]));
+    const isOutsider = this.#outsiders.has(client);
+    const programs = isOutsider ? this.#published : this.#programs;
+    for (const program of owners.size === 1 ? programs : []) {
+      const connect = () => this.#copies.connect(program);
+      const server = await (isOutsider ? this.#publicClients.dials.run(connect) : connect());
       if (server === undefined) continue;
       await splice(client, server);
       this.#copies.primaries.release(server);
       return this.#drop(client);
     }
     // A failover asks the other copies how far they are, and must not wait for a dead one.
-    const isForOneCopy = this.programs.some((each) => each !== programOfRoute(each));
+    const isForOneCopy = this.#programs.some((each) =>
+      each !== programOfRoute(each) && !isPortRoute(each)
+    );
     if (isForOneCopy || !this.#isWorkerExpected) this.#drop(client);
     else this.#waiting.set(client, since);
   }

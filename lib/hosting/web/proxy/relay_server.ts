@@ -2,6 +2,7 @@ import { formatAddress } from "../../../base/core/mod.ts";
 import type { Peers } from "../peers/mod.ts";
 import type { RelayFailures, RelayState } from "../relay_types.ts";
 import type { Move } from "../types.ts";
+import { PublicClients } from "./public_clients.ts";
 import { RelayPort } from "./relay_port.ts";
 import { TcpCopies } from "./tcp_copies.ts";
 
@@ -10,6 +11,7 @@ export class RelayServer {
   /** The applications whose clients wait longer. */
   moves: readonly Move[] = [];
   readonly #copies: TcpCopies;
+  readonly #publicClients = new PublicClients();
   /** By address. */
   readonly #ports = new Map<string, RelayPort>();
 
@@ -25,8 +27,9 @@ export class RelayServer {
   }
 
   /** Opens and closes ports to match the node's state. Calls must not overlap. */
-  async apply({ relays, workers }: RelayState): Promise<void> {
+  async apply({ relays, workers, expected = [] }: RelayState): Promise<void> {
     this.#copies.workers = workers;
+    this.#copies.expected = expected;
     this.#copies.confirmedAt = performance.now();
     const wanted = Map.groupBy(relays, (relay) => formatAddress(relay));
     for (const [address, port] of this.#ports) {
@@ -35,16 +38,23 @@ export class RelayServer {
       await port.close();
     }
     for (const [address, same] of wanted) {
-      const port = this.#ports.get(address) ?? new RelayPort(same[0]!, this.#copies);
-      port.programs = [...new Set(same.map(({ program }) => program))];
+      const port = this.#ports.get(address) ??
+        new RelayPort(same[0]!, this.#copies, this.#publicClients);
+      await port.follow(same);
       this.#ports.set(address, port);
     }
     this.retry();
   }
 
+  /** See `WorkerConnections.drain`. */
+  drain(ports: readonly number[]): Promise<void> {
+    return this.#copies.connections.drain(ports);
+  }
+
   /** See `RelayPort.retry`. */
   retry(now: number = performance.now()): void {
     this.#copies.primaries.review();
+    this.#copies.connections.sweep(now, (route) => this.#copies.isReady(route));
     for (const port of this.#ports.values()) port.retry(now, this.moves);
   }
 }

@@ -1,15 +1,29 @@
-import { type JsonObject, type NodeId, programOfRoute } from "../../../base/core/mod.ts";
-import { PRIMARY_CLAIM_MS, RELAY_CONNECT_MS, RELAY_CONNECTIONS } from "../limits.ts";
+import {
+  isPortRoute,
+  type JsonObject,
+  type NodeId,
+  programOfRoute,
+} from "../../../base/core/mod.ts";
+import {
+  ANNOUNCED_PORTS,
+  PRIMARY_CLAIM_MS,
+  RELAY_CONNECT_MS,
+  RELAY_CONNECTIONS,
+} from "../limits.ts";
 import type { IncomingStream, Peers, StreamService } from "../peers/mod.ts";
 import type { TcpWorker } from "../relay_types.ts";
 import { FramedStream } from "./framed_stream.ts";
 import { type Claim, PrimaryRoutes } from "./primary_routes.ts";
 import { LocalEnd, type RelayEnd, splice } from "./splice.ts";
+import { WorkerConnections } from "./worker_connections.ts";
 
-/** Connects to the ready copies of programs with `tcp`, for this member's relays and its peers. */
+/** Connects to the ready copies of programs, for this member's relays and its peers. */
 export class TcpCopies implements StreamService {
   /** The ready workers on this member. */
   workers: readonly TcpWorker[] = [];
+  /** The programs that are being replaced on this member. */
+  expected: readonly string[] = [];
+  readonly connections: WorkerConnections = new WorkerConnections();
   /** When the node last confirmed `workers`, by `performance.now()`. */
   confirmedAt = 0;
   readonly primaries: PrimaryRoutes = new PrimaryRoutes((program) => this.#claimsOf(program));
@@ -24,11 +38,13 @@ export class TcpCopies implements StreamService {
 
   ready(): Iterable<readonly [string, JsonObject]> {
     const isStale = this.#isStale;
-    return new Map(
-      this.workers.map((
-        { program, copy },
-      ): [string, JsonObject] => [program, copy ? { copy, isStale } : {}]),
-    );
+    const ready = new Map<string, JsonObject>();
+    for (const { program, copy } of this.workers) ready.set(program, copy ? { copy, isStale } : {});
+    for (const route of [...ready.keys()].filter(isPortRoute).slice(ANNOUNCED_PORTS)) {
+      ready.delete(route);
+    }
+    for (const program of this.expected) ready.set(expectationOf(program), {});
+    return ready;
   }
 
   async receive(incoming: IncomingStream): Promise<void> {
@@ -57,12 +73,24 @@ export class TcpCopies implements StreamService {
    * that are up. A replicated program is never `unready`, since a failover may end at any moment.
    */
   outageOf(program: string): "down" | "unready" | undefined {
-    const isReady = this.workers.some((each) => each.program === program) ||
-      this.#peers.copiesOf("tcp", program).length > 0;
-    if (isReady) return undefined;
-    const { isDown, copies } = this.#peers.planOf("tcp", program) ?? {};
+    if (this.isReady(program)) return undefined;
+    const { isDown, copies } = this.#peers.planOf("tcp", programOfRoute(program)) ?? {};
     if (isDown) return "down";
     return copies === undefined ? "unready" : undefined;
+  }
+
+  /** Whether a route has a ready worker on any member. */
+  isReady(route: string): boolean {
+    return this.workers.some(({ program }) => program === route) ||
+      this.#peers.copiesOf("tcp", route).length > 0;
+  }
+
+  /** Whether any member is replacing the program of a `portRoute`. */
+  isExpected(route: string): boolean {
+    if (!isPortRoute(route)) return false;
+    const program = programOfRoute(route);
+    return this.expected.includes(program) ||
+      this.#peers.copiesOf("tcp", expectationOf(program)).length > 0;
   }
 
   get #isStale(): boolean {
@@ -87,8 +115,21 @@ export class TcpCopies implements StreamService {
     return new FramedStream(await this.#peers.connect(id, "tcp", program));
   }
 
-  #connectHere(program: string): Promise<RelayEnd | undefined> {
-    return firstOf(this.workers.filter((each) => each.program === program), connectWorker);
+  async #connectHere(program: string): Promise<RelayEnd | undefined> {
+    const workers = this.workers.filter((each) => each.program === program);
+    if (!isPortRoute(program)) return await firstOf(workers, connectWorker);
+    const open = (worker: TcpWorker) => this.#connectWatched(worker);
+    return await firstOf(workers.filter(({ isStandby }) => !isStandby), open) ??
+      await firstOf(workers.filter(({ isStandby }) => isStandby), open);
+  }
+
+  async #connectWatched(worker: TcpWorker): Promise<RelayEnd> {
+    const end = await connectWorker(worker);
+    const isRouted = this.workers.some(({ port }) => port === worker.port);
+    if (isRouted) return this.connections.watch(worker, end);
+    // Its drain has begun meanwhile, and would not wait for this connection.
+    end.close();
+    throw new Error("The worker is stopping");
   }
 
   #count(program: string, change: number): number {
@@ -97,6 +138,11 @@ export class TcpCopies implements StreamService {
     else this.#incoming.set(program, count);
     return count;
   }
+}
+
+/** The route that a member announces while it replaces a program. Nothing connects to it. */
+function expectationOf(program: string): string {
+  return `${program} expected`;
 }
 
 /** Begins at a random copy, which spreads the connections. */
