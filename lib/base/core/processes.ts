@@ -119,6 +119,21 @@ export interface ImageRoot {
   readonly hostname?: string;
   /** Its own network. Default: the host's. */
   readonly network?: OwnNetwork;
+  /** Where the process's secrets go, other than into variables of their own names. */
+  readonly substitution?: {
+    /** The secrets that replace `${NAME}`. */
+    readonly names: readonly string[];
+    /** The words of the command in which they do. Those of the image or an operator stay. */
+    readonly words: readonly string[];
+    /** The names of the variables in whose values they do. */
+    readonly variables: readonly string[];
+    /** The secrets that are not variables themselves. */
+    readonly hidden: readonly string[];
+  };
+  /** What {@linkcode RunningProcess.startCheck} runs. A string is for the image's shell. */
+  readonly healthcheck?: string | readonly string[];
+  /** Whether `kill("TERM")` spares each process for as long as its parent runs. */
+  readonly stopsTopDown?: boolean;
   /**
    * If set, the command is a script and its arguments. The host's shell runs it inside the image,
    * where it can call these programs of the host.
@@ -223,6 +238,8 @@ export interface RunningProcess {
   end(): void;
   /** Signals it and its descendants, as far as permissions allow. `TERM` is its `stopSignal`. */
   kill(signal: "TERM" | "KILL"): void;
+  /** Runs its image's `healthcheck` inside its sandbox, one at a time. Absent if there is none. */
+  readonly startCheck?: (handler: ProcessHandler) => RunningProcess;
 }
 
 /** A terminal for a command. */

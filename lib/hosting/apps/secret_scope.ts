@@ -1,7 +1,8 @@
 /** Which of an application's secrets its programs, hooks and commands get. */
 import type { SecretVersions } from "../secrets/mod.ts";
+import type { ProgramEntry } from "../workers/configuration/mod.ts";
 import { type ProgramPlan, proxySecretsOf } from "../workers/mod.ts";
-import type { Application, AppProgram } from "./config/mod.ts";
+import { type Application, type AppProgram, indirectSecrets } from "./config/mod.ts";
 
 /** The variables that Muster sets or reads itself. A `.env` file often has some of them. */
 const RESERVED = /^(PORT$|MUSTER_)/;
@@ -26,16 +27,24 @@ export function proxySecrets({ programs }: Application): string[] {
   return Object.values(programs).flatMap(({ http }) => proxySecretsOf(http as ProgramPlan["http"]));
 }
 
+/** The secrets that a program's entry names for its processes, as variables or otherwise. */
+export function ownSecrets(
+  entry: Pick<ProgramEntry, "secrets" | "substitute" | "mounts"> = {},
+): string[] {
+  return [...entry.secrets ?? [], ...indirectSecrets(entry)];
+}
+
 /** The secrets that the file lists by name, at the top or in a program. They must all be set. */
 export function namedSecrets(application: Application): string[] {
   const { secrets = [], programs } = application;
-  const own = Object.values(programs).flatMap(({ secrets }) => (secrets ?? []) as string[]);
+  const own = Object.values(programs).flatMap(ownSecrets);
   return [...new Set([...secrets === "*" ? [] : secrets, ...own, ...proxySecrets(application)])];
 }
 
 /** Whether a program or its proxy gets a secret. Its own `env` wins over a top-level secret. */
 export function getsSecret(application: Application, program: AppProgram, name: string): boolean {
-  return program.secrets.includes(name) || proxySecretsOf(program.plan.http).includes(name) ||
+  return ownSecrets(application.programs[program.plan.name]).includes(name) ||
+    proxySecretsOf(program.plan.http).includes(name) ||
     (isSharedSecret(application, name) && !Object.hasOwn(program.plan.env, name));
 }
 
@@ -54,7 +63,7 @@ export function hookSecrets<Value extends string | number>(
   programs: readonly AppProgram[],
   all: Readonly<Record<string, Value>>,
 ): Record<string, Value> {
-  const own = new Set(programs.flatMap(({ secrets }) => secrets));
+  const own = new Set(programs.flatMap(({ plan }) => ownSecrets(application.programs[plan.name])));
   return picked(all, (name) => own.has(name) || isSharedSecret(application, name));
 }
 

@@ -5,7 +5,7 @@ import type { Application } from "./config/mod.ts";
 import type { AppDependencies } from "./dependencies.ts";
 import { isEligible } from "./placement/mod.ts";
 import { type AppRecord, isAdmitted, releaseOf, rolloutOf, type Target } from "./records.ts";
-import { isSharedSecret, loginSecrets, namedSecrets } from "./secret_scope.ts";
+import { isSharedSecret, loginSecrets, namedSecrets, ownSecrets } from "./secret_scope.ts";
 
 /** The fields of a validated program that decide where its secrets go. */
 export interface Placement {
@@ -39,7 +39,7 @@ export function secretUsers(
         (Object.hasOwn(target.secrets, name) && isSharedSecret(application, name)) ||
         Object.values(application.programs)
           .some((program: Placement) =>
-            [...program.secrets ?? [], ...proxySecretsOf(program.http)].includes(name) &&
+            [...ownSecrets(program), ...proxySecretsOf(program.http)].includes(name) &&
             isHere(program)
           )
       );

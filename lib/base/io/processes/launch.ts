@@ -4,6 +4,8 @@ export interface Launch {
   readonly options: { cwd?: string; env: Record<string, string>; clearEnv?: true };
   /** The program runs only once this is written to its input, with a line break. */
   readonly preamble?: string;
+  /** The host's command that runs its `healthcheck`, given its process id. */
+  readonly checkCommand?: (pid: number) => readonly string[];
   /** Frees what the node holds for it, once its group is gone. */
   readonly release?: () => Promise<void>;
 }

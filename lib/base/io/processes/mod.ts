@@ -26,6 +26,7 @@
  * | the links from `/etc` out of a sandbox     | `sandbox_links.ts`                         |
  * | a sandbox whose root is a container image  | `images/`                                  |
  * | telling its program from its own processes | `sandbox_processes.ts`                     |
+ * | signalling only its first process          | `top_down_stop.ts`                         |
  * | a one-off command, and its terminal        | `command_process.ts`, `pseudo_terminal.ts` |
  * | reading a pipe at a log's rate             | `output_pipe.ts`                           |
  * | splitting output into lines                | `line_splitter.ts`, `log_lines.ts`         |

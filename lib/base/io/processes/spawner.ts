@@ -25,6 +25,8 @@ export interface Spawned {
   readonly guard: Guard | undefined;
   /** Its input, once it is on record and may run. Never rejects. */
   readonly input: Promise<WritableStreamDefaultWriter<Uint8Array>>;
+  /** See `Launch.checkCommand`. */
+  readonly checkCommand: readonly string[] | undefined;
   /** Takes it off the record, when its group is gone. */
   forget(): Promise<void>;
 }
@@ -91,7 +93,7 @@ export class Spawner {
         removed && atMost(RECORD_WAIT_MS, removed),
       ]);
     };
-    return { child, guard, input, forget };
+    return { child, guard, input, forget, checkCommand: launch.checkCommand?.(child.pid) };
   }
 
   #launchOf(start: ProgramStart, window?: TerminalWindow): Launch {

@@ -30,6 +30,7 @@ import { readEnvFile } from "./read_env_file.ts";
 import { processesWithoutInit, programIn } from "./sandbox_processes.ts";
 import { type Spawned, Spawner } from "./spawner.ts";
 import { takenPortNote } from "./taken_ports.ts";
+import { TopDownStop } from "./top_down_stop.ts";
 import { windowsScriptNote } from "./windows_scripts.ts";
 
 /** Milliseconds within which even a busy machine has set up a sandbox. */
@@ -120,11 +121,27 @@ export class SystemProcesses implements Processes {
     const unsubscribe = lease?.onRenewed.subscribe(() => void spawned.guard?.renew());
     const { pid } = spawned.child;
     if (start.isolation !== undefined) this.#sandboxes.add(pid);
-    return new SystemProcess(spawned, handler, start, () => {
+    const process = new SystemProcess(spawned, handler, start, () => {
       this.#sandboxes.delete(pid);
       unsubscribe?.();
       return spawned.forget();
     });
+    const { checkCommand } = spawned;
+    if (checkCommand !== undefined) {
+      process.startCheck = (handler) => this.#startCheck(checkCommand, start, handler);
+    }
+    return process;
+  }
+
+  /** The command runs on the host, so the worker's secrets mask its output but never reach it. */
+  #startCheck(
+    command: readonly string[],
+    { secrets = {} }: ProgramStart,
+    handler: ProcessHandler,
+  ): RunningProcess {
+    const start = { command, isDaemon: true, isProbe: true };
+    const spawned = this.#spawner.spawn(start, { signal: "SIGKILL", stopTimeoutMs: 0 });
+    return new SystemProcess(spawned, handler, { ...start, secrets }, spawned.forget);
   }
 
   /** Measures the memory and CPU usage of groups. */
@@ -134,12 +151,15 @@ export class SystemProcesses implements Processes {
 }
 
 class SystemProcess implements RunningProcess {
+  startCheck?: (handler: ProcessHandler) => RunningProcess;
   readonly #child: Deno.ChildProcess;
   readonly #group: GroupSignals | undefined = groupSignals();
   readonly #input: InputPipe;
   readonly #forget: () => Promise<void>;
   readonly #isIsolated: boolean;
   readonly #stopSignal: StopSignal | undefined;
+  readonly #stopsTopDown: boolean;
+  #topDown: TopDownStop | undefined;
   #startedAt = Infinity;
   #terminating: Promise<void> | undefined;
   #isGone = false;
@@ -157,6 +177,7 @@ class SystemProcess implements RunningProcess {
     this.#child = child;
     this.#forget = forget;
     this.#stopSignal = stopSignal;
+    this.#stopsTopDown = isolation?.image?.stopsTopDown === true;
     this.#isIsolated = isolation !== undefined;
     void input.then(() => this.#startedAt = performance.now());
     this.#input = new InputPipe(input, () => handler.writable());
@@ -198,12 +219,23 @@ class SystemProcess implements RunningProcess {
     if (signal === "TERM" && this.#wasTerminated) return;
     if (signal === "TERM") this.#wasTerminated = true;
     else this.#killedAt = Math.min(this.#killedAt, performance.now());
+    if (signal === "TERM" && this.#stopsTopDown && !this.#hasLeaderEnded) {
+      return this.#stopTopDown();
+    }
     const mayBeStarting = this.#isIsolated && !this.#hasLeaderEnded &&
       performance.now() - this.#startedAt < SANDBOX_SETUP_MS;
     if (signal === "KILL" || !mayBeStarting) return this.#signal(signal);
     // A sandbox that is being set up would miss SIGTERM, and start its program afterwards.
     this.#terminating = programIn(this.pid).catch(() => this.pid)
       .then((program) => this.#signal(program === undefined ? "KILL" : "TERM"));
+  }
+
+  #stopTopDown(): void {
+    this.#topDown = new TopDownStop(this.pid, this.#stopSignal ?? "SIGTERM");
+    this.#terminating = this.#topDown.begin().then(
+      (hasProgram) => this.#send(hasProgram ? "SIGCONT" : "SIGKILL"),
+      () => this.#signal("TERM"),
+    );
   }
 
   #signal(signal: "TERM" | "KILL"): void {
@@ -238,7 +270,11 @@ class SystemProcess implements RunningProcess {
       else handler.leaderEnded(how);
       const deadline = () => this.#killedAt + KILL_WAIT_MS;
       if (this.#isIsolated) {
-        await groupExit(this.#group, this.pid, deadline, processesWithoutInit);
+        await groupExit(this.#group, this.pid, deadline, async () => {
+          const rows = await processesWithoutInit();
+          this.#topDown?.signalOrphans(rows);
+          return rows;
+        });
         this.kill("KILL");
       }
       await groupExit(this.#group, this.pid, deadline);

@@ -26,6 +26,7 @@ import { pathOf, syncFiles } from "../volumes/mod.ts";
 import type { AppRelays } from "./app_relays.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import { copyFromImage, inspectImage } from "./image_files.ts";
+import { processOptionsOf } from "./image_process.ts";
 import { chooseUser, type ImageAccounts } from "./image_user.ts";
 
 interface InspectedImage extends ImageAccounts {
@@ -127,7 +128,8 @@ export class AppImages {
     const mounts = base.volumes.map((from, at) => ({ from, to: String(inspected.resolved[at]) }));
     // The host name is the same on every member, since some programs name their data after it.
     const hostname = application.name.replaceAll("_", "-");
-    return { ...base, mounts, image: { ...root, cwd, hostname, network } };
+    const options = processOptionsOf(application, { program, isWorker, listen });
+    return { ...base, mounts, image: { ...root, ...options, cwd, hostname, network } };
   }
 
   /**
@@ -247,7 +249,8 @@ export function commandIn(
 export function withImageConfig(release: ReleaseContents, plan: ProgramPlan): ProgramPlan {
   if (!release.image || !release.application.image || plan.static) return plan;
   const stopSignal = plan.stopSignal ?? stopSignalOf(release.image.config);
-  return { ...plan, command: commandIn(release, plan.command), ...stopSignal && { stopSignal } };
+  const command = throughEntrypoint(release.image.config, plan.command, plan.entrypoint);
+  return { ...plan, command, ...stopSignal && { stopSignal } };
 }
 
 /**

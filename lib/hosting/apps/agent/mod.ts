@@ -14,6 +14,7 @@
  * | their first start on a volume                   | `app_setup.ts`       |
  * | reading an image's files                        | `image_files.ts`     |
  * | choosing the user in an image                   | `image_user.ts`      |
+ * | a sandbox's secrets, health check and stop      | `image_process.ts`   |
  * | the private ports that it has or uses           | `app_relays.ts`      |
  * | the member's relays for `names`                 | `name_relays.ts`     |
  * | its maintenance page                            | `app_maintenance.ts` |

@@ -37,10 +37,15 @@ import {
   type BuildOptions,
   type VolumeOptions,
 } from "./fields.ts";
-import { checkImageFields, splitCommand, withImageCommands } from "./image_programs.ts";
+import {
+  checkImageFields,
+  indirectSecrets,
+  splitCommand,
+  withImageCommands,
+} from "./image_programs.ts";
 import { checkImageSource, type ImageFields } from "./image_source.ts";
 import { APPLICATION_BYTES, IMAGE_DAEMON_START_MS, NOTED_VARIABLES } from "./limits.ts";
-import { checkMounts, mountedSecrets } from "./mount_rules.ts";
+import { checkMounts } from "./mount_rules.ts";
 import { checkNames, type Names } from "./names.ts";
 import { checkPrivatePorts } from "./private_ports.ts";
 import { checkOnceFields, checkOnceOrder } from "./once_programs.ts";
@@ -227,11 +232,11 @@ export function readApplication(given: unknown): Application {
   checkStandby(application);
   checkReplicas(programsOf(application), application.volumes);
   checkPlacement(programsOf(application));
-  checkProxySecrets(programsOf(application), shared ?? []);
+  const indirect = Object.values(file.programs).flatMap(indirectSecrets);
+  checkProxySecrets(programsOf(application), [...shared ?? [], ...indirect]);
   const ownSecrets = programsOf(application)
     .flatMap(({ secrets, plan }) => [...secrets, ...proxySecretsOf(plan.http)]);
-  const mounted = Object.keys(programs).flatMap((name) => mountedSecrets(application, name));
-  checkImageSource(application, [...shared ?? [], ...ownSecrets, ...mounted]);
+  checkImageSource(application, [...shared ?? [], ...ownSecrets, ...indirect]);
   const bytes = utf8Bytes(JSON.stringify(application));
   if (bytes <= APPLICATION_BYTES) return application;
   throw new TypeError(`The file has ${bytes} bytes of JSON; the limit is ${APPLICATION_BYTES}`);

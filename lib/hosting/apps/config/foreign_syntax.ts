@@ -3,7 +3,7 @@
  * takes literally, such as `$HOME` in a path. This is separate from validation, because stored
  * releases may have such values and must stay readable.
  */
-import { adviceFor, type Mistake } from "../../../base/core/mod.ts";
+import { adviceFor, isJsonObject, type Mistake } from "../../../base/core/mod.ts";
 import type { ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { Application } from "./application.ts";
 
@@ -37,16 +37,20 @@ export function foreignSyntaxWarnings(application: Application): string[] {
   const programs = application.programs as unknown as Record<string, ProgramEntry>;
   const portVariables = Object.values(programs).flatMap(({ tcp }) => Object.keys(tcp?.each ?? {}));
   const expanded = ["PORT", "MUSTER_TCP_HOST", ...portVariables];
+  const substituted = Object.values(programs).flatMap(({ substitute = [] }) => substitute);
   return [
     ...foreignSyntaxFaults(application),
     ...buildWarnings(build),
-    ...variableWarnings("env", env, expanded),
+    ...variableWarnings("env", env, [...expanded, ...substituted]),
     ...Object.entries(volumes).flatMap(([name, { path, source }]) => [
       ...pathWarnings(`volumes.${name}.path`, path, PATH_MISTAKES),
       ...pathWarnings(`volumes.${name}.source`, source, PATH_MISTAKES),
     ]),
     ...Object.entries(programs).flatMap(([name, program]) => [
-      ...variableWarnings(`programs.${name}.env`, program.env, expanded),
+      ...variableWarnings(`programs.${name}.env`, program.env, [
+        ...expanded,
+        ...program.substitute ?? [],
+      ]),
       ...programWarnings(`programs.${name}`, program),
     ]),
   ];
@@ -61,10 +65,16 @@ export function foreignSyntaxFaults({ volumes = {}, programs }: Application): st
     ...Object.entries(volumes).flatMap(([name, { path }]) =>
       pathWarnings(`volumes.${name}.path`, path, VOLUME_MISTAKES)
     ),
-    ...Object.entries(programs)
-      .filter(([, { check }]) => /^CMD(-SHELL)?( |$)/.test([check].flat().join(" ")))
-      .map(([name]) => `programs.${name}.check starts with Docker's CMD: give only the command`),
+    ...Object.entries(programs).flatMap(([name, program]) =>
+      ["check", "healthcheck"].filter((field) => startsWithCmd(program[field]))
+        .map((field) => `programs.${name}.${field} starts with Docker's CMD: give only the command`)
+    ),
   ];
+}
+
+function startsWithCmd(check: unknown): boolean {
+  const command = isJsonObject(check) ? check["command"] : check;
+  return /^CMD(-SHELL)?( |$)/.test([command].flat().join(" "));
 }
 
 /**

@@ -80,3 +80,4 @@ export {
 } from "./private_ports.ts";
 export * from "./image_reference.ts";
 export * from "./image_source.ts";
+export { indirectSecrets } from "./image_programs.ts";

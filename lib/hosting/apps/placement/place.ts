@@ -48,7 +48,10 @@ export function place(input: PlacementInput): Placement | undefined {
 
 /** Whether a program makes members report on all programs of its application. */
 export function isReported({ plan, replicas }: Placeable): boolean {
-  return Boolean(replicas || plan.isSingleton || plan.check || plan.tcp || plan.http?.forward);
+  return Boolean(
+    replicas || plan.isSingleton || plan.check || plan.healthcheck || plan.tcp ||
+      plan.http?.forward,
+  );
 }
 
 /** How many of these programs run all the time on a member. */

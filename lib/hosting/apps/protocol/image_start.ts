@@ -17,11 +17,14 @@ const SIGNAL_NUMBERS: Readonly<Record<StopSignal, number>> = {
 
 /**
  * The command line, as in Docker: `ENTRYPOINT`, followed by `command` or, if that is empty, `CMD`.
+ * A program's `own` entrypoint replaces both of the image's.
  */
 export function throughEntrypoint(
   { entrypoint, cmd }: ImageConfig,
   command: readonly string[],
+  own?: readonly string[],
 ): string[] {
+  if (own !== undefined) return [...own, ...command];
   return [...entrypoint, ...command.length > 0 ? command : cmd];
 }
 

@@ -11,10 +11,17 @@ import {
 import { CHECK_OUTPUT_LINES, CHECK_TIMEOUT_MS } from "../limits.ts";
 import { describeEnd } from "../supervision/mod.ts";
 
+/** A worker's `check` or `healthcheck`. */
+export type WorkerCheck = Pick<CheckCommand, "run" | "close">;
+
+/** What starts the command. */
+export type Starter = Pick<Processes, "spawn" | "pausedMs">;
+
 /** Runs one worker's `check`. The supervision machine decides when, and never asks for two. */
 export class CheckCommand {
   readonly #clock: Clock;
-  readonly #processes: Processes;
+  readonly #processes: Starter;
+  readonly #timeoutMs: Millis;
   readonly #start: ProgramStart;
   readonly #log: (line: string) => void;
   #running: { readonly process: RunningProcess; readonly ended: Promise<unknown> } | undefined;
@@ -24,14 +31,16 @@ export class CheckCommand {
   /** `start` is the worker's own, with the check's command. */
   constructor(
     clock: Clock,
-    processes: Processes,
+    processes: Starter,
     start: ProgramStart,
     log: (line: string) => void,
+    timeoutMs: Millis = CHECK_TIMEOUT_MS,
   ) {
     this.#clock = clock;
     this.#processes = processes;
     this.#start = { ...start, stopTimeoutMs: 0, isProbe: true };
     this.#log = log;
+    this.#timeoutMs = timeoutMs;
   }
 
   /**
@@ -74,8 +83,8 @@ export class CheckCommand {
     });
     process.end();
     this.#running = { process, ended };
-    const timer = this.#setRunningTimer(CHECK_TIMEOUT_MS, () => {
-      timeout = `its check did not end within ${CHECK_TIMEOUT_MS / 1_000} s`;
+    const timer = this.#setRunningTimer(this.#timeoutMs, () => {
+      timeout = `its check did not end within ${this.#timeoutMs / 1_000} s`;
       process.kill("KILL");
     });
     const failure = await ended;

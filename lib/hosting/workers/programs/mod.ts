@@ -26,6 +26,7 @@
  * | health checks over HTTP/2           | `http2_check.ts`                             |
  * | the network of a worker in an image | `own_network.ts`                             |
  * | a daemon's `check`                  | `check_command.ts`                           |
+ * | the schedule of a `healthcheck`     | `healthcheck.ts`                             |
  * | singleton groups                    | `program_group.ts`                           |
  * | memory checks                       | `memory_watch.ts`                            |
  * | operator requests                   | `serving_requests.ts`                        |

@@ -22,6 +22,7 @@ import { CheckCommand } from "./check_command.ts";
 import { startOf } from "./check_program.ts";
 import type { Codec } from "./codec.ts";
 import type { CopyWorkers } from "./copy_workers.ts";
+import { healthcheckOf } from "./healthcheck.ts";
 import type { MemoryWatch } from "./memory_watch.ts";
 import { MessageCodec } from "./message_codec.ts";
 import { networkOf, withNetwork } from "./own_network.ts";
@@ -143,21 +144,26 @@ export class ProgramWorkers implements WorkerHandler {
     if (what !== undefined) codec?.call(call, what, isAhead);
   }
 
-  /** Runs a daemon's `check`, and reports the result. */
+  /** Runs a daemon's `check` or `healthcheck`, and reports the result. */
   async check(worker: WorkerNumber): Promise<void> {
-    const unreachable = networkOf(this.#owner.plan()) && await this.checkListening(worker);
-    const failure = unreachable ??
-      await (this.#workers.get(worker)?.check?.run() ?? "it has not started yet");
+    const plan = this.#owner.plan();
+    const unready = networkOf(plan) && await this.checkListening(worker);
+    const failure = unready ?? (plan.check && await this.#runCheck(worker));
     this.input({ type: "checked", worker, failure });
   }
 
-  /** Returns a message if a worker in its own network namespace cannot be reached on its port. */
+  /** Returns a message if a worker in an image does not listen, or fails its `healthcheck`. */
   async checkListening(worker: WorkerNumber): Promise<string | undefined> {
     const network = networkOf(this.#owner.plan());
     if (network === undefined) return undefined;
     const pid = this.#workers.get(worker)?.pid;
     if (pid === undefined) return "it has not started yet";
-    return await this.#host.processes.checkListening?.(pid, network).catch(messageOf);
+    const unreachable = await this.#host.processes.checkListening?.(pid, network).catch(messageOf);
+    return unreachable ?? (this.#owner.plan().healthcheck && await this.#runCheck(worker));
+  }
+
+  #runCheck(worker: WorkerNumber): Promise<string | undefined> | string {
+    return this.#workers.get(worker)?.check?.run() ?? "it has not started yet";
   }
 
   codecOf(worker: WorkerNumber): Codec | undefined {
@@ -200,12 +206,16 @@ export class ProgramWorkers implements WorkerHandler {
       const running = (command: readonly string[]) => {
         if (port === undefined) return { ...start, command };
         const published = withNetwork({ ...start, command }, { published: port });
+        if (plan.setPort === false) return published;
         const own = networkOf(plan)?.listen ?? port;
         return withPort(published, plan.env, own, this.#owner.ports?.variables);
       };
       const process = processes.spawn(running(plan.command), worker, this.#owner.lease());
       const check = plan.check && withNetwork(running(plan.check), { sharedWith: process.pid });
-      worker.check = check && new CheckCommand(clock, processes, check, (line) => worker.log(line));
+      const log = (line: string) => worker.log(line);
+      worker.check = check
+        ? new CheckCommand(clock, processes, check, log)
+        : healthcheckOf({ clock, processes }, plan, process, start, log);
       worker.began(process, this.#codecFor(worker));
       const { maxMemoryBytes } = plan.supervision;
       if (maxMemoryBytes !== undefined) this.#host.memory.add(this, maxMemoryBytes);

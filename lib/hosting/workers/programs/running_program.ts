@@ -402,8 +402,8 @@ export class RunningProgram {
       case "ping":
         return this.workers.codecOf(effect.worker)?.ping();
       case "check":
-        if (this.plan.check !== undefined) return void this.workers.check(effect.worker);
-        return void this.#ports?.check(effect.worker);
+        if (this.plan.check || !this.#ports) return void this.workers.check(effect.worker);
+        return void this.#ports.check(effect.worker);
       case "route":
         return this.#ports?.setRouted(effect.worker, effect.isRouted);
       case "drain":

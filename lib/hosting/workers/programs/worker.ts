@@ -8,7 +8,7 @@ import {
 } from "../../../base/core/mod.ts";
 import { FLOOD_LINE_CHARACTERS, FLOOD_LINES, WORKER_INPUT_CHARACTERS } from "../limits.ts";
 import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
-import type { CheckCommand } from "./check_command.ts";
+import type { WorkerCheck } from "./check_command.ts";
 import type { Codec, Listener, ReadyWorker, TicketListener, WorkerAbout } from "./codec.ts";
 import type { WorkerIdentity } from "./worker_identity.ts";
 
@@ -77,8 +77,8 @@ export class Worker implements ProcessHandler, Listener {
   concurrency: number | undefined;
   /** Set if its program has `allow`. */
   identity: WorkerIdentity | undefined;
-  /** Set once it has a process, if its program has `check`. */
-  check: CheckCommand | undefined;
+  /** Set once it has a process, if its program has `check` or `healthcheck`. */
+  check: WorkerCheck | undefined;
   direct: ReadyWorker["direct"];
   /** The last reason that its log gave for a slow start. */
   slowStart: string | undefined;

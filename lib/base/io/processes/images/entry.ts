@@ -11,7 +11,9 @@ import {
 import { environmentOf } from "../environment.ts";
 import { behindShell, innerScript, startScript } from "../sandbox_scripts.ts";
 import { shellLine, shellQuoted } from "../shell_words.ts";
+import { checkerScript, fifoMount, STOP_CHECKER } from "./checker.ts";
 import { type HostTools, type ToolName, TOOLS } from "./host_tools.ts";
+import { checkInvocation, withSubstitution } from "./substitution.ts";
 
 const NOT_FOUND = "muster: this program runs in an image, and has only the commands of that " +
   "image. In a script, check the #! line for a missing interpreter or CRLF";
@@ -42,9 +44,11 @@ export function entryOf(
   image: ImageRoot,
   tools: HostTools,
   window: TerminalWindow | undefined,
+  scratch: string,
 ): Entry {
-  const { env } = environmentOf(start, { PATH, ...image.env });
-  const command = image.tools ? toolScript(start.command, image.tools, tools) : start.command;
+  const substituted = withSubstitution(start, image);
+  const { env } = environmentOf(substituted, { PATH, ...image.env });
+  const command = image.tools ? toolScript(start.command, image.tools, tools) : substituted.command;
   const run = startScript(command, start.cwd, env, tools.command("env"));
   const accounts = accountScripts(image, tools);
   const pausable = start.isolation?.fence === undefined ? run : behindShell(run);
@@ -56,13 +60,22 @@ export function entryOf(
   const createCwd = image.cwd
     ? [`[ -e ${cwd} ] || ${shellLine(tools.command("mkdir"))} -p ${cwd}`]
     : [];
-  const preamble = `{ ${[...accounts, ...createCwd, runProgram].join("\n")}; }`;
+  const check = image.healthcheck && checkInvocation(image.healthcheck, start, image);
+  const runCheck = check &&
+    startScript(check.command, start.cwd, { ...env, ...check.env }, tools.command("env"));
+  const checker = runCheck ? [checkerScript(runCheck, tools)] : [];
+  const preamble = `{ ${[...accounts, ...createCwd, ...checker, runProgram].join("\n")}; }`;
   const names: ToolName[] = ["sh", "dd", "env", "mkdir", ...image.tools ?? []];
+  if (check) names.push("setsid");
   if (window) names.push("script", "stty", "tty", "chmod");
   // The shell first reads the preamble from stdin. `$1` is its size, with the final line break.
-  const inner = innerScript(shellLine(tools.command("dd")), NOT_FOUND);
+  const inner = innerScript(shellLine(tools.command("dd")), NOT_FOUND) +
+    (check ? `\n${STOP_CHECKER}` : "");
   const shell = [...tools.command("sh"), "-c", inner, "sh", String(utf8Bytes(preamble) + 1)];
-  return { words: [...tools.mounts(names), ...shell], preamble };
+  return {
+    words: [...tools.mounts(names), ...check ? fifoMount(scratch) : [], ...shell],
+    preamble,
+  };
 }
 
 /** Commands that put the image's user first in `/etc/passwd` and `/etc/group`. */

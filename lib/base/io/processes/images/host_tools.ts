@@ -18,6 +18,7 @@ const NAMES = [
   "tty",
   "chmod",
   "mkdir",
+  "setsid",
 ] as const;
 /** A program of the host that can run inside an image. */
 export type ToolName = typeof NAMES[number];

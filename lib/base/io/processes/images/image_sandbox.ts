@@ -17,6 +17,7 @@ import { HOME, NAMESPACES } from "../sandbox_mounts.ts";
 import { OUTER } from "../sandbox_scripts.ts";
 import { shellQuoted } from "../shell_words.ts";
 import { Bridges, LOOPBACK } from "./bridges.ts";
+import { clientCommand, CREATE_FIFOS } from "./checker.ts";
 import { entryOf } from "./entry.ts";
 import { hostsScript, translationScript } from "./host_names.ts";
 import { hostShell, HostTools, SYSTEM_PATH } from "./host_tools.ts";
@@ -121,11 +122,15 @@ export class ImageSandbox {
     const isRuntime = image.cwd === undefined;
     const env = { ...TZ && { TZ }, ...image.env, ...isRuntime && { HOME } };
     const inside = { ...start, cwd, env: withNodeAddress(start.env, network) };
-    const { words, preamble } = entryOf(inside, { ...image, env }, this.#tools, window);
+    const { words, preamble } = entryOf(inside, { ...image, env }, this.#tools, window, scratch);
     const bridges = new Bridges();
     // With a terminal, stderr is reserved for telling the node the terminal's device name.
     const note = window ? "" : `echo ${shellQuoted(MEMORY_NOTE)} >&2`;
-    const prepare = layer.isInMemory ? [MOUNT_MEMORY, note, root.prepare].join("\n") : root.prepare;
+    const prepare = [
+      ...layer.isInMemory ? [MOUNT_MEMORY, note] : [],
+      ...image.healthcheck ? [CREATE_FIFOS] : [],
+      root.prepare,
+    ].join("\n");
     const scripts = this.#scripts({ ...root, prepare }, network, openForwards(network, bridges));
     const shell = ["/bin/sh", "-c", 'eval "$MUSTER_PREPARE"', "muster-isolate"];
     const command = [...shell, String(facts.bwrap), ...bwrapOptions(image, root), ...words];
@@ -142,7 +147,8 @@ export class ImageSandbox {
       bridges.close();
       return this.layers.release(layer);
     };
-    return { command, options, preamble, release };
+    const checkCommand = (pid: number) => clientCommand(pid, scratch);
+    return { command, options, preamble, release, ...image.healthcheck && { checkCommand } };
   }
 
   /**

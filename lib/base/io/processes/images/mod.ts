@@ -10,6 +10,8 @@
  * | where writable layers are, and whose they are      | `writable_layers.ts` |
  * | the host's shell and tools inside an image         | `host_tools.ts`      |
  * | the variables, the terminal and the command        | `entry.ts`           |
+ * | secrets in arguments and variables                 | `substitution.ts`    |
+ * | running a `healthcheck` inside a worker            | `checker.ts`         |
  * | faking the success of `chown` and `setuid`         | `seccomp.ts`         |
  * | a private network, through pasta                   | `network.ts`         |
  * | host names that lead to other programs             | `host_names.ts`      |

@@ -26,8 +26,11 @@ export function checkImageUse(application: Application, config: ImageConfig): st
   checkImageVolumes(application, config);
   const plans = programsOf(application).map(({ plan }) => plan).filter((plan) => !plan.static);
   for (const plan of plans) {
-    if (throughEntrypoint(config, plan.command).length === 0) {
-      throw refusal(`programs.${plan.name} needs a "command": the image has no ENTRYPOINT or CMD`);
+    if (throughEntrypoint(config, plan.command, plan.entrypoint).length === 0) {
+      const why = plan.entrypoint
+        ? 'its "entrypoint" is empty'
+        : "the image has no ENTRYPOINT or CMD";
+      throw refusal(`programs.${plan.name} needs a "command": ${why}`);
     }
     if (plan.http || plan.tcp) checkPort(application, plan.name, config);
   }
@@ -70,7 +73,7 @@ function checkPort(application: Application, name: string, config: ImageConfig):
 
 function notesOn(plan: ProgramPlan, config: ImageConfig): string[] {
   const { name, command, http, tcp, check, stopSignal, supervision: { protocol } } = plan;
-  const [first = ""] = throughEntrypoint(config, command);
+  const [first = ""] = throughEntrypoint(config, command, plan.entrypoint);
   const notes: string[] = [];
   if (INIT_SYSTEM.test(first)) {
     notes.push(
@@ -82,7 +85,7 @@ function notesOn(plan: ProgramPlan, config: ImageConfig): string[] {
     notes.push(`${name} is stopped with SIGTERM: STOPSIGNAL ${config.stopSignal} is not supported`);
   }
   const lacksHealthCheck = http ? !http.health : tcp && !check;
-  if (config.hasHealthcheck && lacksHealthCheck) {
+  if (config.hasHealthcheck && lacksHealthCheck && !plan.healthcheck) {
     const field = http ? '"health" in "http"' : 'a "check"';
     notes.push(`The image's HEALTHCHECK is ignored: give ${name} ${field}`);
   }
