@@ -115,6 +115,8 @@ export interface ImageRoot {
   readonly cwd?: string;
   /** The `APP/PROGRAM` or `APP` whose disk usage includes the writable layer. */
   readonly owner?: string;
+  /** Its read-only files. They may be inside the directories in `mounts`, or contain them. */
+  readonly files?: readonly ImageFile[];
   /** Its host name. Default: the host's. */
   readonly hostname?: string;
   /** Its own network. Default: the host's. */
@@ -162,6 +164,20 @@ export interface NamedHost {
     readonly relay: number;
   }[];
 }
+
+/**
+ * What is mounted read-only at the normalized path `to` of an image: a file or directory of the
+ * host that no program can change, or one of the process's `secrets`.
+ */
+export type ImageFile =
+  | { readonly to: string; readonly from: string }
+  | { readonly to: string; readonly secret: string };
+
+/**
+ * The modes of the mount points that a sandbox creates in a volume. The sticky bit has no effect
+ * with one user, and tells them from a program's data.
+ */
+export const MOUNT_POINT_MODES = { directory: 0o1755, file: 0o1644 } as const;
 
 /** The user in an image. */
 export interface ImageUser {

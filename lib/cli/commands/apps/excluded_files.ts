@@ -16,7 +16,10 @@ import { BLANK_ENV_BYTES, CONTEXT_PATHS, LEFT_OUT_NAMES } from "./limits.ts";
 /** The directory of an application that has an image. */
 export interface ImageProject {
   readonly files: FileSystem;
+  /** The build's context, or for an archive the directory of `services.json`. */
   readonly directory: string;
+  /** The directory of `services.json` and `.musterignore`, if that is another. */
+  readonly appDirectory?: string;
   /** The text of its `.musterignore`. */
   readonly ignored: string;
   /** The text of its `.dockerignore`. */
@@ -91,13 +94,19 @@ export async function checkExcludedFiles(
   ];
 }
 
-function describe(exclusions: readonly Exclusion[], { otherIgnoreFile }: ImageProject): string {
+function describe(exclusions: readonly Exclusion[], project: ImageProject): string {
+  const { otherIgnoreFile } = project;
   const names = exclusions.map(({ path }) => path).sort().slice(0, LEFT_OUT_NAMES).join(", ");
   const more = exclusions.length - LEFT_OUT_NAMES;
+  const also = otherIgnoreFile ? ` and in ${otherIgnoreFile}` : "";
   return `contains ${names}${more > 0 ? ` and ${more} more` : ""}, and goes to the members and ` +
-    `into backups: list each in .dockerignore${
-      otherIgnoreFile ? ` and in ${otherIgnoreFile}` : ""
-    }`;
+    `into backups: list each in ${pathInApp(".dockerignore", project)}${also}`;
+}
+
+/** A path of the build's context, relative to `services.json`. */
+function pathInApp(path: string, { directory, appDirectory = directory }: ImageProject): string {
+  if (appDirectory === directory) return path;
+  return posix.relative(appDirectory, `${directory}/${path}`) || ".";
 }
 
 /** Whether a path that is in the image has the user's own values, and got there by accident. */
@@ -106,7 +115,7 @@ async function isLeak(path: string, project: ImageProject): Promise<boolean> {
   if (dockerfile === undefined || copiesByName(dockerfile, path)) return false;
   // Our error tells the user to add `!PATH`. Look for that exact line, because gitignore rules
   // disregard a negation below an ignored directory.
-  const isAllowed = ignored.split(/\r?\n/).includes(`!${path}`);
+  const isAllowed = ignored.split(/\r?\n/).includes(`!${pathInApp(path, project)}`);
   if (isAllowed || IN_DEPENDENCY.test(path)) return false;
   // If the builder never saw the file, then a base image or a `RUN` has made an identical one.
   const isHidden = otherIgnoreFile === undefined && await isHiddenFromBuilder(dockerignore, path);
@@ -148,8 +157,9 @@ function copiesByName(dockerfile: string, path: string): boolean {
  * breadth-first, because secrets are usually near the root.
  */
 async function listExcluded(
-  { files, directory, ignored, signal }: ImageProject,
+  project: ImageProject,
 ): Promise<{ excluded: ExcludedFile[]; isComplete: boolean }> {
+  const { files, directory, ignored, signal } = project;
   const ignoredBy = await ignoreRules(ignored, false);
   // `outer` is the exclusion of the directory that contains `path`, if that has one.
   const exclusionOf = (
@@ -168,7 +178,7 @@ async function listExcluded(
     // directory, only an environment file does.
     if (isEnvFile && TEMPLATE.test(name)) return outer;
     if (!isEnvFile && outer !== undefined) return outer;
-    return ignoredBy(path, isDirectory) && { path, holdsSecrets: isEnvFile };
+    return ignoredBy(pathInApp(path, project), isDirectory) && { path, holdsSecrets: isEnvFile };
   };
   const excluded: ExcludedFile[] = [];
   const pending: { path: string; outer?: Exclusion | undefined }[] = [{ path: "." }];

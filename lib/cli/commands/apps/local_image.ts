@@ -4,7 +4,7 @@ import { appendFile, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
-import { type ImageSource, imageSourceName } from "../../../hosting/apps/config/mod.ts";
+import { imageSourceName, type LocalImageSource } from "../../../hosting/apps/config/mod.ts";
 import { type ArchivedImage, openArchive } from "../../../hosting/apps/images/mod.ts";
 import { runTool, type ToolStreams } from "../../../hosting/apps/volumes/mod.ts";
 import {
@@ -12,11 +12,13 @@ import {
   ClusterError,
   diskMessageOf,
   type FileSystem,
+  Masker,
   type Processes,
 } from "../../../base/core/mod.ts";
 import { processesOf } from "../../../hosting/workers/programs/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import type { AppSession } from "./app_session.ts";
+import { buildArgumentsOf } from "./build_arguments.ts";
 import { checkExcludedFiles, type ImageProject } from "./excluded_files.ts";
 import type { ImageOptions } from "./image_flags.ts";
 import { UNTAG_MS } from "./limits.ts";
@@ -37,7 +39,7 @@ const GZIP_MAGIC = "1f8b";
 
 /** Opens an archive, after building it if the source is a Dockerfile. */
 export async function openLocalImage(
-  source: Exclude<ImageSource, string>,
+  source: LocalImageSource,
   options: LocalImageOptions,
 ): Promise<ArchivedImage> {
   const { context, session, directory, architecture } = options;
@@ -50,7 +52,7 @@ export async function openLocalImage(
     }
     const path = source.dockerfile === undefined
       ? await uncompressed(await Deno.realPath(given), files, options)
-      : await build(given, options);
+      : await build(given, source, options);
     const archive = await openArchive(files, { path, size: statSync(path).size }, {
       source: name,
       architecture,
@@ -71,7 +73,7 @@ export async function openLocalImage(
 
 /** Reads the Dockerfile and the ignore files, for the check of excluded files. */
 async function readProject(
-  source: Exclude<ImageSource, string>,
+  source: LocalImageSource,
   files: FileSystem,
   { context, session: { signal }, directory }: LocalImageOptions,
 ): Promise<ImageProject> {
@@ -79,10 +81,23 @@ async function readProject(
   const ignoreFile = `${directory}/.musterignore`;
   const ignored = files.info(ignoreFile) ? await context.readFile(ignoreFile, () => {}) : "";
   const dockerfile = source.dockerfile && await Deno.readTextFile(resolve(directory, name));
-  const dockerignore = await Deno.readTextFile(`${directory}/.dockerignore`).catch(() => "");
-  const otherIgnoreFile = [`${name}.dockerignore`, `${name}.containerignore`, ".containerignore"]
-    .find((each) => files.info(resolve(directory, each)));
-  return { files, directory, ignored, dockerignore, otherIgnoreFile, dockerfile, signal };
+  const buildContext = resolve(directory, source.context ?? ".");
+  const dockerignore = await Deno.readTextFile(`${buildContext}/.dockerignore`).catch(() => "");
+  const otherIgnoreFile = [
+    `${name}.dockerignore`,
+    `${name}.containerignore`,
+    join(source.context ?? ".", ".containerignore"),
+  ].find((each) => files.info(resolve(directory, each)));
+  return {
+    files,
+    directory: buildContext,
+    appDirectory: directory,
+    ignored,
+    dockerignore,
+    otherIgnoreFile,
+    dockerfile,
+    signal,
+  };
 }
 
 /** Returns `path`, or the path of a decompressed temporary copy if the archive is gzipped. */
@@ -102,18 +117,33 @@ async function uncompressed(
 }
 
 /** Builds a Dockerfile with Docker or Podman, and returns the path of the image's archive. */
-async function build(dockerfile: string, options: LocalImageOptions): Promise<string> {
+async function build(
+  dockerfile: string,
+  source: LocalImageSource,
+  options: LocalImageOptions,
+): Promise<string> {
   const { context, session, app, directory, architecture, refresh } = options;
+  const buildContext = resolve(directory, source.context ?? ".");
+  if (!statSync(buildContext, { throwIfNoEntry: false })?.isDirectory()) {
+    throw new Error(`its context ${buildContext} is not a directory`);
+  }
+  const { flags: argumentFlags, secrets } = buildArgumentsOf(
+    source,
+    options.buildVariables ?? {},
+    (name) => context.environment(name),
+  );
   const processes = await processesOf(context.ports());
   const builder = findBuilder(processes, options.builder);
-  const print = (bytes: Uint8Array) =>
-    context.output.err(new TextDecoder().decode(bytes).trimEnd());
+  // Builders print each step with the values of its arguments.
+  const masker = new Masker(Object.values(secrets));
   const writeFailure = new AbortController();
   const signal = AbortSignal.any([session.signal, writeFailure.signal]);
-  const run = async (args: string[], output: ToolStreams["output"] = print) => {
-    const code = await runTool(processes, { command: [builder, ...args] }, signal, {
-      output,
-      errors: print,
+  const run = async (args: string[], output?: ToolStreams["output"]) => {
+    using stdout = maskedPrinter(masker, context);
+    using stderr = maskedPrinter(masker, context);
+    const code = await runTool(processes, { command: [builder, ...args], env: secrets }, signal, {
+      output: output ?? stdout.print,
+      errors: stderr.print,
     });
     if (code === 0) return;
     throw new ClusterError("HANDLER_FAILED", `${builder} ${args[0]} exited with status ${code}`);
@@ -132,9 +162,11 @@ async function build(dockerfile: string, options: LocalImageOptions): Promise<st
     uniqueTag,
     "-f",
     dockerfile,
+    ...source.target === undefined ? [] : ["--target", source.target],
+    ...argumentFlags,
   ];
   session.say(`Building for linux/${architecture} with ${builder}`);
-  await run(["build", ...flags, ...refresh ? ["--pull"] : [], directory]);
+  await run(["build", ...flags, ...refresh ? ["--pull"] : [], buildContext]);
   try {
     await run(["save", "-o", archive, uniqueTag]);
   } catch {
@@ -156,6 +188,27 @@ async function build(dockerfile: string, options: LocalImageOptions): Promise<st
       .catch(() => {});
   }
   return archive;
+}
+
+/** Shows one stream of a builder. It holds back an unfinished line, which may split a value. */
+function maskedPrinter(
+  masker: Masker,
+  { output }: CommandContext,
+): Disposable & { print: (bytes: Uint8Array) => void } {
+  const decoder = new TextDecoder();
+  let unfinished = "";
+  const show = (text: string) => {
+    if (text !== "") output.err(masker.mask(text).trimEnd());
+  };
+  return {
+    print(bytes) {
+      const text = unfinished + decoder.decode(bytes, { stream: true });
+      const end = Math.max(text.lastIndexOf("\n"), text.lastIndexOf("\r")) + 1;
+      unfinished = text.slice(end);
+      show(text.slice(0, end));
+    },
+    [Symbol.dispose]: () => show(unfinished),
+  };
 }
 
 function findBuilder(processes: Processes, wanted: string | undefined): string {

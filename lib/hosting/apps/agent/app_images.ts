@@ -19,20 +19,32 @@ import {
 } from "../../../base/core/mod.ts";
 import type { ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
+import { isAlwaysMounted, type VolumeOptions } from "../config/mod.ts";
 import { INSPECTED_IMAGES, SEED_ROOM_MS, SPARE_NODE_PORT } from "../limits.ts";
 import { onlyPortOf, type ReleaseImage, stopSignalOf, throughEntrypoint } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
-import { pathOf, syncFiles } from "../volumes/mod.ts";
+import { pathOf, removeMountPoints, syncFiles } from "../volumes/mod.ts";
 import type { AppRelays } from "./app_relays.ts";
 import type { AgentDependencies } from "./dependencies.ts";
-import { copyFromImage, inspectImage } from "./image_files.ts";
+import {
+  copyFromImage,
+  copyFromRelease,
+  type ImageFiles,
+  inspectImage,
+  resolveInImage,
+} from "./image_files.ts";
+import { layoutOf, mountTargetsOf, type RealPaths } from "./image_mounts.ts";
 import { processOptionsOf } from "./image_process.ts";
 import { chooseUser, type ImageAccounts } from "./image_user.ts";
 
 interface InspectedImage extends ImageAccounts {
   /** The paths of volumes at which the image has no files. */
   readonly empty: readonly string[];
+  readonly realPaths: RealPaths;
 }
+
+/** Copies the first files of a volume into a directory. */
+type SeedCopier = (image: ImageFiles, directory: string) => Promise<void>;
 
 /** Puts one application's processes into the images of their releases. */
 export class AppImages {
@@ -92,7 +104,10 @@ export class AppImages {
     const owner = [...volumes, workingDir || "/"]
       .map((path) => images.ownerOf(image, path))
       .find((uid) => uid !== 0);
-    return { ...found, resolved, user, owner };
+    const targets = mountTargetsOf(release.application);
+    const realPaths = await resolveInImage({ processes, layers, signal }, targets);
+    for (const [at, path] of mounted.entries()) realPaths.set(path, resolved[at] ?? path);
+    return { ...found, resolved, realPaths, user, owner };
   }
 
   /**
@@ -125,11 +140,17 @@ export class AppImages {
       ...this.#network(release, [...config.ports, listen], isWorker ? owner : undefined),
       ...listen !== undefined && { listen },
     };
-    const mounts = base.volumes.map((from, at) => ({ from, to: String(inspected.resolved[at]) }));
+    const { volumePaths, files } = layoutOf(
+      application,
+      program,
+      inspected.realPaths,
+      base.release,
+    );
+    const mounts = base.volumes.map((from, at) => ({ from, to: String(volumePaths[at]) }));
     // The host name is the same on every member, since some programs name their data after it.
     const hostname = application.name.replaceAll("_", "-");
     const options = processOptionsOf(application, { program, isWorker, listen });
-    return { ...base, mounts, image: { ...root, ...options, cwd, hostname, network } };
+    return { ...base, mounts, image: { ...root, ...options, cwd, files, hostname, network } };
   }
 
   /**
@@ -163,7 +184,7 @@ export class AppImages {
   }
 
   /**
-   * Fills each new volume with the files that the `image` has at the volume's mount path.
+   * Fills each new volume with its `seed`, or else with what the `image` has at its path.
    *
    * @param running a release that keeps running meanwhile. Seeding replaces a volume's directory,
    * so it throws instead if that release uses the volume.
@@ -190,29 +211,50 @@ export class AppImages {
     const options = application.volumes?.[name];
     if (options === undefined || options.source !== undefined) return;
     const place = { app: application.name, name };
-    const fill = (directory: string) => {
+    const { processes, volumes } = this.#dependencies;
+    if (volumes.disk.isSeeded(place)) return;
+    const copier = await this.#copierOf(release, options);
+    const fill = copier && (async (directory: string) => {
       if (Object.hasOwn(running?.application.volumes ?? {}, name)) {
         throw new Error(
-          `the empty volume "${name}" cannot get the image's files while the live release ` +
+          `the empty volume "${name}" cannot get its first files while the live release ` +
             'uses it: deploy once with the same programs and without "migrate", or run ' +
             "muster undeploy first",
         );
       }
-      return this.#copy(image, pathOf(options), directory, signal);
-    };
-    const isEmpty = this.#inspected.get(cacheKeyOf(release))?.empty.includes(pathOf(options));
-    await this.#seeding.run(() =>
-      this.#dependencies.volumes.seed(place, isEmpty ? undefined : fill)
-    );
+      await this.#copy(image, copier, directory, signal);
+      // The copy can replace only a directory that has no entries at all.
+      const volume = volumes.disk.directoryOf(place);
+      if ((await volumes.disk.files.list(volume)).length === 0) return;
+      await removeMountPoints({ processes, isIsolated: true, directory: volume, signal });
+    });
+    await this.#seeding.run(() => volumes.seed(place, fill));
+  }
+
+  /** How to copy a volume's first files; `undefined` if there are none. */
+  async #copierOf(
+    release: ReleaseContents,
+    volume: VolumeOptions,
+  ): Promise<SeedCopier | undefined> {
+    if (volume.seed === undefined) {
+      const path = pathOf(volume);
+      const isEmpty = this.#inspected.get(cacheKeyOf(release))?.empty.includes(path);
+      return isEmpty ? undefined : (image, directory) => copyFromImage(image, path, directory);
+    }
+    const { store, volumes: { disk } } = this.#dependencies;
+    const stored = { app: release.application.name, release: release.number, files: release.files };
+    const source = posix.join(await store.materialize(stored), volume.seed);
+    const isEmpty = (await disk.files.list(source)).length === 0;
+    return isEmpty ? undefined : (image, directory) => copyFromRelease(image, source, directory);
   }
 
   /**
-   * Copies a directory out of an image, and syncs it. Fails once the copy takes disk space or
-   * inodes that are reserved for the node.
+   * Copies a volume's first files, and syncs them. Fails once the copy takes disk space or inodes
+   * that are reserved for the node.
    */
   async #copy(
     image: ReleaseImage,
-    path: string,
+    copier: SeedCopier,
     directory: string,
     callerSignal: AbortSignal,
   ): Promise<void> {
@@ -225,12 +267,12 @@ export class AppImages {
       while (!signal.aborted && hasRoom()) {
         await sleep(node.ports.clock, SEED_ROOM_MS, signal);
       }
-      stopCopy.abort(new Error(`the disk has no room for the image's files in ${path}`));
+      stopCopy.abort(new Error("the disk has no room for the first files of a volume"));
     };
     const layers = images.layersOf(image);
     await Promise.all([
       abortWhenDiskIsFull(),
-      copyFromImage({ processes, layers, signal }, path, directory).finally(() => stopCopy.abort()),
+      copier({ processes, layers, signal }, directory).finally(() => stopCopy.abort()),
     ]);
     if ((await files.list(directory)).length === 0) return;
     await syncFiles({ processes, isIsolated: true, directory, signal: callerSignal });
@@ -264,11 +306,12 @@ function entryOf({ application }: ReleaseContents, program: string | undefined):
   return user === undefined || others.length > 0 ? {} : { user };
 }
 
-/** The `VOLUME` paths of an `image`, except those that `services.json` declares `ephemeral`. */
+/** The `VOLUME` paths of an `image`, except those that are `ephemeral` or covered by a mount. */
 function persistentPathsOf({ image, application }: ReleaseContents): string[] {
   if (image === undefined || application.image === undefined) return [];
   const ephemeral = application.ephemeral?.map((path) => posix.join(path, ".")) ?? [];
-  return image.config.volumes.filter((path) => !ephemeral.some((top) => isWithin(path, top)));
+  return image.config.volumes.filter((path) => !ephemeral.some((top) => isWithin(path, top)))
+    .filter((path) => !isAlwaysMounted(application, path));
 }
 
 /** The paths of an `image` at which volumes are mounted, in the order of `volumes`. */
@@ -277,5 +320,11 @@ function mountPathsOf({ application: { image, volumes = {} } }: ReleaseContents)
 }
 
 function cacheKeyOf(release: ReleaseContents): string {
-  return JSON.stringify([release.image, mountPathsOf(release), persistentPathsOf(release)]);
+  const targets = mountTargetsOf(release.application);
+  return JSON.stringify([
+    release.image,
+    mountPathsOf(release),
+    persistentPathsOf(release),
+    targets,
+  ]);
 }

@@ -23,6 +23,8 @@ for file in /etc/passwd /etc/group; do
   [ ! -f $file ] || head -c ${ACCOUNT_FILE_BYTES} $file
   printf '\\0'
 done`;
+/** Where a release's directory that is copied is mounted in the sandbox. */
+const SOURCE_MOUNT = "/.muster-source";
 /** Where the host's directory that receives a copy is mounted in the sandbox. */
 const TARGET_MOUNT = "/.muster-seed";
 const COPY_SCRIPT =
@@ -58,6 +60,28 @@ export async function copyFromImage(
   target: string,
 ): Promise<void> {
   await runScript(image, [COPY_SCRIPT, path], [{ from: target, to: TARGET_MOUNT }]);
+}
+
+/** Like `copyFromImage`, for the directory `source` of a release on the host. */
+export async function copyFromRelease(
+  image: ImageFiles,
+  source: string,
+  target: string,
+): Promise<void> {
+  await runScript(image, [COPY_SCRIPT, SOURCE_MOUNT], [
+    { from: source, to: SOURCE_MOUNT, isReadOnly: true },
+    { from: target, to: TARGET_MOUNT },
+  ]);
+}
+
+/** Follows the image's symbolic links on paths, which need not exist. */
+export async function resolveInImage(
+  image: ImageFiles,
+  paths: readonly string[],
+): Promise<Map<string, string>> {
+  if (paths.length === 0) return new Map();
+  const parts = (await runScript(image, ['realpath -mz -- "$@"', ...paths])).split("\0");
+  return new Map(paths.map((given, at) => [given, posix.resolve("/", parts[at] ?? given)]));
 }
 
 async function runScript(

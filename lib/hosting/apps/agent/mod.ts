@@ -13,6 +13,7 @@
  * | running them in an image                        | `app_images.ts`      |
  * | their first start on a volume                   | `app_setup.ts`       |
  * | reading an image's files                        | `image_files.ts`     |
+ * | where volumes and mounts are in an image        | `image_mounts.ts`    |
  * | choosing the user in an image                   | `image_user.ts`      |
  * | a sandbox's secrets, health check and stop      | `image_process.ts`   |
  * | the private ports that it has or uses           | `app_relays.ts`      |

@@ -48,6 +48,7 @@ export { NAMED_PORTS, NAMES } from "./limits.ts";
 export { canForward } from "./domain.ts";
 export {
   imagePrograms,
+  isAlwaysMounted,
   type Mount,
   mountedSecrets,
   type MountFields,

@@ -39,6 +39,15 @@ export function mountedSecrets(application: MountFields, program?: string): stri
     .flatMap(({ source }) => typeof source === "string" ? [] : source.secret);
 }
 
+/** Whether a mount covers a path of the image for every program, so that none can write there. */
+export function isAlwaysMounted(application: MountFields, path: string): boolean {
+  const programs = imagePrograms(application);
+  return programs.length > 0 &&
+    programs.every((name) =>
+      mountsOf(application, name).some(({ target }) => isWithin(path, target))
+    );
+}
+
 /** The names of the programs that run in the image, unlike a static site. */
 export function imagePrograms({ programs }: MountFields): string[] {
   return Object.keys(programs).filter((name) => programs[name]?.["static"] === undefined);

@@ -62,3 +62,5 @@ export const PACK_TURN_MS = 100;
 export const ASSET_FILES = 50_000;
 /** Bytes of a maintenance page, which the node and its proxy hold: room for an inline logo. */
 export const MAINTENANCE_PAGE_BYTES = 131_072;
+/** Symbolic links on the way to a mount's source: as many as Linux follows. */
+export const SOURCE_LINKS = 40;

@@ -15,6 +15,7 @@
  * | the manifest's format, and what it may contain     | `manifest.ts`      |
  * | listing and hashing a directory; `.musterignore`   | `pack.ts`          |
  * | what is uploaded beside an image                   | `named_files.ts`   |
+ * | the sources of `mounts` and `seed`                 | `mounted_files.ts` |
  * | adding a build's outputs to a manifest             | `outputs.ts`       |
  * | what the proxy may serve from other releases       | `asset_index.ts`   |
  * | the files of static sites and maintenance pages    | `site_files.ts`    |

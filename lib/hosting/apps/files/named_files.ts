@@ -1,26 +1,35 @@
 import { posix } from "node:path";
-import { type Application, assetDirectories, overlaps, programsOf } from "../config/mod.ts";
+import {
+  type Application,
+  assetDirectories,
+  imageSourceOf,
+  overlaps,
+  programsOf,
+} from "../config/mod.ts";
+import { type LocalProject, mountedFilter } from "./mounted_files.ts";
 import { maintenancePages, staticDirectories } from "./site_files.ts";
 
 /**
  * Returns a predicate for the paths in a project's directory that a deploy may upload.
  *
  * With `image`, the code is in the container image, so only the files that `services.json` names
- * are uploaded. Otherwise every path passes, except the archive of a `runtime` image, whose layers
- * are sent separately.
+ * are uploaded. Otherwise every path passes. An image's archive never does, since its layers are
+ * sent separately.
  */
-export function uploadFilter(
-  application: Application,
-  directory: string,
-): (path: string) => boolean {
-  const { image, runtime } = application;
-  if (image !== undefined) {
-    const named = namedPaths(application).map((path) => posix.join(path, "."));
-    return (path) => named.some((each) => each === "." || overlaps(each, path));
-  }
-  if (typeof runtime !== "object" || runtime.archive === undefined) return () => true;
-  const archive = posix.relative(directory, posix.resolve(directory, runtime.archive));
-  return (path) => path !== archive;
+export function uploadFilter(project: LocalProject): (path: string) => boolean {
+  const { application } = project;
+  const archive = archivePathOf(project);
+  if (application.image === undefined) return (path) => path !== archive;
+  const named = namedPaths(application).map((path) => posix.join(path, "."));
+  const isNamed = (path: string) => named.some((each) => each === "." || overlaps(each, path));
+  const isMounted = mountedFilter(project);
+  return (path) => path !== archive && (isNamed(path) || isMounted(path));
+}
+
+function archivePathOf({ application, directory }: LocalProject): string | undefined {
+  const source = imageSourceOf(application);
+  if (typeof source !== "object" || source.archive === undefined) return undefined;
+  return posix.relative(directory, posix.resolve(directory, source.archive));
 }
 
 /** The env files, TLS files, static sites, maintenance pages and assets in `services.json`. */

@@ -26,6 +26,7 @@ import {
 import { FileTasks, pacer } from "./pacing.ts";
 import { checkSiteFiles, indexNotes } from "./site_files.ts";
 import { verified, type Wanted } from "./transfer.ts";
+import { checkMountedFiles } from "./mounted_files.ts";
 import { uploadFilter } from "./named_files.ts";
 
 /** For each path, the file's size, times and inode, and its hash when it had those. */
@@ -177,6 +178,7 @@ export async function pack(options: PackOptions): Promise<Packed> {
   await tasks.finish();
   const manifest = encodeManifest(entries);
   checkReferences(options, entries);
+  checkMountedFiles(options, entries);
   checkSiteFiles(options.application, entries, outputsOf(options.application));
   return {
     ...manifest,
@@ -225,7 +227,7 @@ async function walk(
   { files, clock, directory, application, ignored, signal }: PackOptions,
 ): Promise<{ found: [string, FileInfo][]; notes: string[]; leftOut: string[]; bytes: number }> {
   const ignoredBy = await ignoreRules(ignored, application.install !== undefined);
-  const isUploaded = uploadFilter(application, directory);
+  const isUploaded = uploadFilter({ files, directory, application });
   const pace = pacer(clock, PACK_TURN_MS);
   const found: [string, FileInfo][] = [];
   const notes: string[] = [];

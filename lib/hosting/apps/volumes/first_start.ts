@@ -10,6 +10,7 @@ import { createHash } from "node:crypto";
 import type { Application } from "../config/mod.ts";
 import { FINGERPRINT_ENTRIES } from "./limits.ts";
 import type { VolumePlace } from "./messages.ts";
+import { isMountPoint } from "./mount_points.ts";
 import type { VolumeDisk } from "./volume_disk.ts";
 
 /** A volume is `new` until a first start changes its files, and `done` once a start succeeds. */
@@ -70,24 +71,33 @@ export function unfinishedWarning({ app, name }: VolumePlace, member: string): s
     `muster volume delete ${app}/${name}`;
 }
 
-/** A digest of the names, sizes and times of a volume's files, the shallowest first. */
+/**
+ * A digest of the names, sizes and times of a volume's files, the shallowest first. Mount points
+ * are left out.
+ */
 async function fingerprintOf(disk: VolumeDisk, place: VolumePlace): Promise<string> {
   const root = disk.directoryOf(place);
   const hash = createHash("sha256");
   const paths = [""];
+  let count = 0;
   // The walk is breadth-first: the loop also visits the paths that it appends.
   for (const path of paths) {
-    hash.update(`${path}\0`);
+    let entry = `${path}\0`;
     try {
       const info = disk.files.info(root + path);
       if (info?.kind === "directory") {
         const names = (await disk.files.list(root + path)).toSorted();
-        const room = FINGERPRINT_ENTRIES - paths.length;
+        // With room to spare, mount points do not change which entries are compared.
+        const room = 2 * FINGERPRINT_ENTRIES - paths.length;
         paths.push(...names.slice(0, room).map((name) => `${path}/${name}`));
-      } else hash.update(`${info?.size} ${info?.modifiedAt}\0`);
+      } else entry += `${info?.size} ${info?.modifiedAt}\0`;
+      if (isMountPoint(info)) continue;
     } catch {
       // An entry that a program has made unreadable counts by its name alone.
     }
+    hash.update(entry);
+    count++;
+    if (count === FINGERPRINT_ENTRIES) break;
   }
   return hash.digest("hex");
 }

@@ -99,7 +99,7 @@ export class MemberVolumes {
         await disk.replaceIfEmpty(place, seed.path);
         await markSetupPending(disk, place);
       }
-      if (!await isNew()) await disk.markSeeded(place);
+      if (hasFiles || !await isNew()) await disk.markSeeded(place);
     });
   }
 

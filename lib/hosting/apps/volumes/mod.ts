@@ -22,6 +22,7 @@
  * | the sources that isolated programs may get   | `source_guard.ts`         |
  * | the check before every start                 | `member_volumes.ts`       |
  * | a first start that did not succeed           | `first_start.ts`          |
+ * | what a mount leaves in a volume              | `mount_points.ts`         |
  * | a member's answers to the master             | `service.ts`              |
  * | `tar` and `du`                               | `tools.ts`                |
  * | asking the members what they have            | `survey.ts`               |
@@ -53,6 +54,7 @@ export * from "./survey.ts";
 export {
   diskUsage,
   linkFiles,
+  removeMountPoints,
   runTool,
   syncFiles,
   type ToolSetting,

@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import {
   isJsonObject,
   type Json,
+  MOUNT_POINT_MODES,
   onAbort,
   type Processes,
   type ProgramStart,
@@ -82,6 +83,13 @@ export async function receiveArchive(
 /** Makes all files in a directory durable. */
 export function syncFiles(setting: ToolSetting): Promise<void> {
   return run(setting, ["sync", "-f", "."], {});
+}
+
+/** Deletes the empty mount points in a volume: see `mount_points.ts`. */
+export function removeMountPoints(setting: ToolSetting): Promise<void> {
+  // A directory's mode has all the bits of a file's.
+  const mode = `-${MOUNT_POINT_MODES.file.toString(8)}`;
+  return run(setting, ["find", ".", "-mindepth", "1", "-perm", mode, "-empty", "-delete"], {});
 }
 
 /** Hard-links files into the directory `target`. A symbolic link is not followed. */

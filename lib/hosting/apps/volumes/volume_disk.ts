@@ -9,6 +9,7 @@ import type { NodeContext } from "../../../base/part/mod.ts";
 import { isAppName } from "../config/mod.ts";
 import { LISTED_COPIES, MARKER_BYTES, OWNER_SAMPLES, VOLUME_CALL_MS } from "./limits.ts";
 import { markerText, parseMarker, type PreviousPlace, type VolumePlace } from "./messages.ts";
+import { hasOnlyMountPoints } from "./mount_points.ts";
 import { nextPreviousId, previousAmong, previousOf } from "./previous.ts";
 import type { Marker } from "./rules.ts";
 import { SourceGuard } from "./source_guard.ts";
@@ -284,9 +285,9 @@ export class VolumeDisk {
     await this.files.syncDirectory(this.homeOf(place));
   }
 
-  /** Whether a copy has no files. */
+  /** Whether a copy has no files, apart from mount points. */
   async isEmpty(place: VolumePlace): Promise<boolean> {
-    return (await this.files.list(this.directoryOf(place))).length === 0;
+    return await hasOnlyMountPoints(this.files, this.directoryOf(place));
   }
 
   /** Deletes a copy in the data directory: at once by its name, and its files in the background. */

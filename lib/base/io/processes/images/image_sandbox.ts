@@ -115,7 +115,7 @@ export class ImageSandbox {
     // The layer of a probe (a brief check) does not count towards the application's disk usage.
     const layer = this.layers.place(start.isProbe ? undefined : image.owner);
     const { scratch } = layer;
-    const root = rootOf(this.#host, isolation, image, scratch);
+    const root = rootOf(this.#host, isolation, image, scratch, start.secrets);
     const cwd = image.cwd ?? start.cwd ?? isolation.release;
     // `image.cwd` is unset if the application has "runtime" instead of "image" in `services.json`.
     // The image then supplies only the system, and the code comes from the release.
@@ -148,7 +148,13 @@ export class ImageSandbox {
       return this.layers.release(layer);
     };
     const checkCommand = (pid: number) => clientCommand(pid, scratch);
-    return { command, options, preamble, release, ...image.healthcheck && { checkCommand } };
+    return {
+      command,
+      options,
+      preamble: root.input + preamble,
+      release,
+      ...image.healthcheck && { checkCommand },
+    };
   }
 
   /**

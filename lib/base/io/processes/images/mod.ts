@@ -7,6 +7,7 @@
  * |----------------------------------------------------|----------------------|
  * | starting a sandbox; checking the host's support    | `image_sandbox.ts`   |
  * | the overlay, its mount points and its removal      | `root.ts`            |
+ * | mounted files and secrets; nested mounts           | `mount_tree.ts`      |
  * | where writable layers are, and whose they are      | `writable_layers.ts` |
  * | the host's shell and tools inside an image         | `host_tools.ts`      |
  * | the variables, the terminal and the command        | `entry.ts`           |

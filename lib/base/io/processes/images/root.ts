@@ -9,6 +9,7 @@ import { HIDE, HOME, outermost, OWN_PROCESSES } from "../sandbox_mounts.ts";
 import { CREATE } from "../sandbox_scripts.ts";
 import { shellLine, shellQuoted } from "../shell_words.ts";
 import { TOOLS } from "./host_tools.ts";
+import { type MountTree, mountTreeOf } from "./mount_tree.ts";
 
 /**
  * A prefix that runs a command as root of a user namespace, which bypasses permission checks on the
@@ -31,6 +32,8 @@ const NO_PRELOAD = ": >upper/etc/ld.so.preload";
 export interface Root {
   /** The script that creates the writable layer. */
   readonly prepare: string;
+  /** What `prepare` reads from its input. */
+  readonly input: string;
   /** The script that mounts the overlay. It must run in the sandbox's mount namespace. */
   readonly mount: string;
   /** The options of `bwrap`. */
@@ -48,6 +51,7 @@ export function rootOf(
   isolation: Isolation,
   image: ImageRoot,
   scratch: string,
+  secrets: Readonly<Record<string, string>> = {},
 ): Root {
   const { release, home, volumes, mounts = [] } = isolation;
   // `image.cwd` is unset if the application has "runtime" instead of "image" in `services.json`.
@@ -60,6 +64,9 @@ export function rootOf(
     : mounts;
   const targets = writable.map(({ to }) => to);
   checkTargets(targets);
+  const { files = [] } = image;
+  for (const { to } of files) checkTargets([to]);
+  const tree = files.length > 0 ? mountTreeOf(writable, files, secrets, scratch) : flat(writable);
   // The host's paths that the program may read. `host.visible` maps each `--isolate-path` to its
   // real path, and both are mounted.
   const visible = isRuntime ? outermost([...RESOLVER_FILES, ...[...host.visible].flat()]) : [];
@@ -77,9 +84,6 @@ export function rootOf(
     "upperdir=/proc/self/fd/8/upper,workdir=/proc/self/fd/8/work";
   const rootMount = ["--bind", `${scratch}/root`, "/"];
   const deviceMounts = ["--dev", "/dev", "--ro-bind-try", "/sys", "/sys"];
-  const bindMounts = writable.flatMap(({ from, to, isReadOnly }) => {
-    return [isReadOnly ? "--ro-bind" : "--bind", from, to];
-  });
   const layersDirectory = shellQuoted(image.layers.directory);
   return {
     prepare: `mkdir -p -m 1777 upper/tmp
@@ -87,7 +91,9 @@ mkdir -p root work ${shellLine(inUpper)}
 ${image.tools ? NO_PRELOAD : ""}
 for path in ${shellLine(visible)}; do
   if [ -d "$path" ]; then mkdir -p "upper$path"; else : >"upper$path"; fi
-done`,
+done
+${tree.prepare}`,
+    input: tree.input,
     // The old mount(2) is forced, since the newer API limits the list of layers to 256 bytes.
     mount: `(exec 8<.; cd ${layersDirectory}; export LIBMOUNT_FORCE_MOUNT2=always
 exec mount -n -t overlay -o ${shellLine([overlay, "overlay", `${scratch}/root`])})`,
@@ -97,9 +103,17 @@ exec mount -n -t overlay -o ${shellLine([overlay, "overlay", `${scratch}/root`])
       // A PID namespace with its own `/proc`, so that the host's processes are invisible.
       ...OWN_PROCESSES,
       ...visible.flatMap((path) => visibleMount(host, path)),
-      ...bindMounts,
+      ...tree.options,
     ],
   };
+}
+
+/** Mounts that do not contain each other, and so need no preparation. */
+function flat(mounts: NonNullable<Isolation["mounts"]>): MountTree {
+  const options = mounts.flatMap(({ from, to, isReadOnly }) => {
+    return [isReadOnly ? "--ro-bind" : "--bind", from, to];
+  });
+  return { prepare: "", input: "", options };
 }
 
 /** Refuses nested mounts: a program could redirect the inner one with a symbolic link. */

@@ -5,7 +5,7 @@
 import { posix } from "node:path";
 import { ClusterError, isWithin } from "../../../../base/core/mod.ts";
 import type { ProgramPlan } from "../../../workers/mod.ts";
-import { type Application, privatePortsOf, programsOf } from "../../config/mod.ts";
+import { type Application, isAlwaysMounted, privatePortsOf, programsOf } from "../../config/mod.ts";
 import {
   type ImageConfig,
   onlyPortOf,
@@ -37,14 +37,16 @@ export function checkImageUse(application: Application, config: ImageConfig): st
   return plans.flatMap((plan) => notesOn(plan, config));
 }
 
-/** Requires each `VOLUME` of the image to be in a volume, or to be declared `ephemeral`. */
+/** Requires each `VOLUME` of the image to be in a volume or a mount, or to be declared `ephemeral`. */
 function checkImageVolumes(
-  { volumes = {}, ephemeral = [] }: Application,
+  application: Application,
   config: ImageConfig,
 ): void {
+  const { volumes = {}, ephemeral = [] } = application;
   const covered = [...Object.values(volumes).map(({ path }) => path), ...ephemeral]
     .map((path) => posix.join(path, "."));
-  const lost = config.volumes.filter((path) => !covered.some((top) => isWithin(path, top)));
+  const lost = config.volumes.filter((path) => !covered.some((top) => isWithin(path, top)))
+    .filter((path) => !isAlwaysMounted(application, path));
   if (lost.length === 0) return;
   const first = JSON.stringify(lost[0]);
   throw refusal(
