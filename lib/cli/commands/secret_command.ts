@@ -160,13 +160,14 @@ const deleteCommand: Command = {
 
 function statusOf(secret: SecretView): string {
   const { version, liveVersion, isRolling, isExposed, isEmpty, isDeleted, isWanted } = secret;
+  const lag = secret.isStaged ? "waits for a deploy" : "not rolled out";
   const use = isRolling
     ? "rolling out"
     : liveVersion === null
     ? isWanted ? "not rolled out: programs do not get it" : "unused"
     : liveVersion === version
     ? "live"
-    : `not rolled out: programs get version ${liveVersion}`;
+    : `${lag}: programs get version ${liveVersion}`;
   return (isDeleted ? "deleted; " : "") + use + (isEmpty ? "; empty" : "") +
     (isExposed ? "; exposed by the stolen CA key: change it" : "");
 }

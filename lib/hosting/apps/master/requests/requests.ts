@@ -353,6 +353,10 @@ export class OperatorRequest {
     const to = { release: number, secrets: secrets.versions };
     const start: Start = { ...origin, kind, to, adopted, migrateOn: volumes?.migrateOn };
     return await this.#start(before, async (current) => {
+      // Staging deletes versions without writing the record.
+      if (this.#dependencies.secrets?.has(before.name, to.secrets) === false) {
+        throw new ClusterError("COMPARE_FAILED", `The secrets of ${before.name} have changed`);
+      }
       const checked = this.#checks.check(current, proposal);
       if (kind === "deploy") await this.#freeRoom(current, before.name, checked);
       // A new volume must not inherit the keys that a deleted one has left in the Patroni store.
