@@ -158,3 +158,7 @@ export const SLOW_START_MS = 10_000;
 export const HANDOVER_CONNECTIONS_MS = 500;
 /** Entries in a program's `ports`: each takes a port of the host for every worker. */
 export const PORTS_PER_PROGRAM = 32;
+/** Milliseconds between the first looks for a ready worker's `ports`: most open together. */
+export const PORT_POLL_SHORTEST_MS = 100;
+/** Milliseconds between the later ones: each starts a process, and a client waits for 15 s. */
+export const PORT_POLL_LONGEST_MS = 10_000;

@@ -17,7 +17,7 @@ import {
   Semaphore,
   sleep,
 } from "../../../base/core/mod.ts";
-import type { ProgramEntry } from "../../workers/configuration/mod.ts";
+import { portsPlanOf, type ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import { isAlwaysMounted, type VolumeOptions } from "../config/mod.ts";
 import { INSPECTED_IMAGES, SEED_ROOM_MS, SPARE_NODE_PORT } from "../limits.ts";
@@ -134,10 +134,11 @@ export class AppImages {
     const root: ImageRoot = { layers, user, owner, env: { HOME: home, ...config.env } };
     if (application.image === undefined) return { ...base, image: root };
     const cwd = posix.resolve("/", config.workingDir, entry.cwd ?? ".");
-    const listens = isWorker && (entry.http ?? entry.tcp) !== undefined;
+    const listens = isWorker && (entry.http ?? entry.tcp ?? entry.listen) !== undefined;
     const listen = listens ? entry.listen ?? onlyPortOf(config) : undefined;
+    const ownPorts = [...config.ports, listen, ...portsPlanOf(entry)?.numbers ?? []];
     const network = {
-      ...this.#network(release, [...config.ports, listen], isWorker ? owner : undefined),
+      ...this.#network(release, ownPorts, isWorker ? owner : undefined),
       ...listen !== undefined && { listen },
     };
     const { volumePaths, files } = layoutOf(

@@ -193,6 +193,7 @@ export class AppPlans {
   #plan(program: AppProgram, deployment: Deployment, directory: string): ProgramPlan {
     const { release, secrets: pinned } = deployment;
     const { plan, plan: { cwd } } = program;
+    const { project } = release.application;
     const versions = programSecrets(release.application, program, pinned);
     const fetch = (signal: AbortSignal) => this.secretValues(versions, signal);
     const beforeStart = async (signal: AbortSignal) => {
@@ -207,7 +208,8 @@ export class AppPlans {
     return {
       ...withImageConfig(release, plan),
       supervision: this.setup.supervisionOf(release, plan),
-      ...plan.tcp && { onHealthy: () => this.setup.noteReady(release, plan.name) },
+      ...plan.ports && project !== undefined && { ports: { ...plan.ports, project } },
+      ...(plan.tcp ?? plan.ports) && { onHealthy: () => this.setup.noteReady(release, plan.name) },
       ...plan.tcp?.primary !== undefined && this.#localCopy(),
       ...override && { override },
       ...plan.static &&

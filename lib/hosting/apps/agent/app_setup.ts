@@ -5,7 +5,7 @@
  */
 import { ClusterError } from "../../../base/core/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
-import { maySetUp } from "../config/mod.ts";
+import { isTcpServer, maySetUp } from "../config/mod.ts";
 import { FIRST_START_MS } from "../limits.ts";
 import type { ReleaseContents } from "../records.ts";
 import {
@@ -31,7 +31,7 @@ export class AppSetup {
    * the longer timeout away would change the programs' options, and so restart their workers.
    */
   #setupReleaseId: string | undefined;
-  /** That release's programs with `tcp`, such as databases, that have not been ready yet. */
+  /** That release's TCP servers, such as databases, that have not been ready yet. */
   #unreadyPrograms = new Set<string>();
 
   constructor(dependencies: AgentDependencies, images: AppImages) {
@@ -58,7 +58,7 @@ export class AppSetup {
       const { programs } = release.application;
       this.#setupReleaseId = release.id;
       this.#unreadyPrograms = new Set(
-        Object.keys(programs).filter((name) => programs[name]?.["tcp"]),
+        Object.keys(programs).filter((name) => isTcpServer(programs[name] ?? {})),
       );
       const state = await setupStateOf(disk, place);
       if (state === "new") {
@@ -80,7 +80,7 @@ export class AppSetup {
   }
 
   /**
-   * Ends the setup as soon as all programs with `tcp` are ready. From then on a database may hold
+   * Ends the setup as soon as all TCP servers are ready. From then on a database may hold
    * clients' data, so its volume must count as set up even if the rollout fails later.
    */
   noteReady(release: ReleaseContents, program: string): void {

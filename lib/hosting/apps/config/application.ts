@@ -47,7 +47,7 @@ import { checkImageSource, type ImageFields } from "./image_source.ts";
 import { APPLICATION_BYTES, IMAGE_DAEMON_START_MS, NOTED_VARIABLES } from "./limits.ts";
 import { checkMounts } from "./mount_rules.ts";
 import { checkNames, type Names } from "./names.ts";
-import { checkPrivatePorts } from "./private_ports.ts";
+import { checkPrivatePorts, isTcpServer } from "./private_ports.ts";
 import { checkOnceFields, checkOnceOrder } from "./once_programs.ts";
 import { releasePath } from "./release_paths.ts";
 import { checkReplicas } from "./replica_rules.ts";
@@ -346,7 +346,7 @@ export function maySetUp({ programs, image }: Application, name: string): boolea
 }
 
 function isCheckedDaemon(entry: JsonObject): boolean {
-  return "tcp" in entry || "check" in entry || "healthcheck" in entry;
+  return isTcpServer(entry) || "check" in entry || "healthcheck" in entry;
 }
 
 /** Whether the named program, or by default any, has `etcd`. */

@@ -72,11 +72,14 @@ export {
 export {
   copyPortsOf,
   DEFAULT_TCP_HOST,
+  isTcpServer,
   needsRelays,
   type PortFields,
   type PrivatePort,
   privatePortsOf,
   publicPortsOf,
+  publishedPortsOf,
+  type PublishedRoute,
   withTcpHost,
 } from "./private_ports.ts";
 export * from "./image_reference.ts";

@@ -1,5 +1,6 @@
-/** The rules for `tcp` and `uses` within one file. */
-import { copyRoute, type JsonObject, programOfRoute } from "../../../base/core/mod.ts";
+/** The rules for `tcp`, `ports` and `uses` within one file. */
+import { copyRoute, type JsonObject, portRoute, programOfRoute } from "../../../base/core/mod.ts";
+import type { ProgramEntry } from "../../workers/configuration/mod.ts";
 import { type TcpOptions, VOLUME_COPIES } from "../../workers/mod.ts";
 
 /** The fields of a validated application that decide its ports. */
@@ -10,6 +11,10 @@ export interface PortFields {
   readonly programs: Readonly<Record<string, JsonObject>>;
   /** The programs of others that it uses. */
   readonly uses?: readonly string[];
+  /** Its project. */
+  readonly project?: string;
+  /** The host names that lead to programs of that project. */
+  readonly names?: object;
 }
 
 /** A port at which members relay to a program. */
@@ -25,6 +30,34 @@ export function privatePortsOf({ name: app, programs }: PortFields): PrivatePort
   return Object.entries(programs).flatMap(([name, { tcp }]) =>
     tcp ? { program: `${app}/${name}`, port: (tcp as unknown as TcpOptions).port } : []
   );
+}
+
+/** A port that every host publishes. */
+export interface PublishedRoute extends PrivatePort {
+  /** The address at which the hosts listen. */
+  readonly bind: string;
+  /** Where it leads: the program's own name for `tcp.bind`, and otherwise a `portRoute`. */
+  readonly route: string;
+}
+
+/** The ports that an application publishes with `tcp.bind`, or with an object in `ports`. */
+export function publishedPortsOf({ name: app, project, programs }: PortFields): PublishedRoute[] {
+  return Object.entries(programs).flatMap(([name, entry]) => {
+    const { tcp, ports = [] } = entry as ProgramEntry;
+    const program = `${app}/${name}`;
+    const listed = ports.filter((each) => typeof each === "object").map((
+      { listen, port, bind },
+    ) => (
+      { program, port, bind, route: portRoute(program, project, listen) }
+    ));
+    if (tcp?.bind === undefined) return listed;
+    return [{ program, port: tcp.port, bind: tcp.bind, route: program }, ...listed];
+  });
+}
+
+/** Whether a program is a daemon that gets connections once it is found ready, like a database. */
+export function isTcpServer({ tcp, http, ports, listen, check, healthcheck }: JsonObject): boolean {
+  return Boolean(tcp ?? (ports && !http && (listen ?? check ?? healthcheck)));
 }
 
 /** The ports of `tcp.each`, for as many copies as there can be. Each has its `copyRoute`. */
@@ -69,6 +102,15 @@ export function checkPrivatePorts(application: PortFields): void {
     }
     taken.push({ program, port });
   }
+  for (const { program, port, route } of publishedPortsOf(application)) {
+    if (route === program) continue;
+    const other = taken.find((each) => each.port === port);
+    if (other !== undefined) {
+      const place = `programs.${program.slice(prefix.length)}.ports`;
+      throw new TypeError(`${place} publishes port ${port}: ${other.program} has that port`);
+    }
+    taken.push({ program, port });
+  }
   const own = application.uses?.find((program) => program.startsWith(prefix));
   if (own === undefined) return;
   throw new TypeError(`uses has "${own}": an application always has its own ports, so remove it`);
@@ -79,7 +121,8 @@ export const DEFAULT_TCP_HOST = "127.0.0.1";
 
 /** Whether its processes need relays. */
 export function needsRelays(application: PortFields): boolean {
-  return application.uses !== undefined || privatePortsOf(application).length > 0;
+  return (application.uses ?? application.names) !== undefined ||
+    privatePortsOf(application).length > 0;
 }
 
 /** Adds `MUSTER_TCP_HOST` if the application needs relays, and expands it in the other values. */

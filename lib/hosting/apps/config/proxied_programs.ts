@@ -6,16 +6,18 @@ import type { Application } from "./application.ts";
 export function proxiedPrograms(
   { name: app, programs }: Application,
 ): (Pick<SharedProgram, "kind" | "program"> & { hasCopies?: true })[] {
-  return Object.entries(programs)
-    .filter(([, { tcp, http }]) => tcp || (isJsonObject(http) && http["forward"] === true))
-    .map(([name, { tcp }]) => ({
-      kind: tcp ? "tcp" : "http",
-      program: `${app}/${name}`,
-      ...isJsonObject(tcp) && "primary" in tcp && { hasCopies: true },
-    }));
+  return Object.entries(programs).flatMap(([name, { tcp, ports, http }]) => {
+    const program = `${app}/${name}`;
+    const kinds: SharedProgram["kind"][] = [];
+    if (tcp ?? ports) kinds.push("tcp");
+    if (isJsonObject(http) && http["forward"] === true) kinds.push("http");
+    const hasCopies = isJsonObject(tcp) && "primary" in tcp;
+    return kinds.map((kind) => ({ kind, program, ...hasCopies && { hasCopies } }));
+  });
 }
 
-/** Whether an application has such programs, or uses one. */
+/** Whether an application has such programs, or uses or names one. */
 export function needsProxyPort(application: Application): boolean {
-  return proxiedPrograms(application).length + (application.uses?.length ?? 0) > 0;
+  const { uses = [], names = {} } = application;
+  return proxiedPrograms(application).length + uses.length + Object.keys(names).length > 0;
 }

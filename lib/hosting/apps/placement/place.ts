@@ -49,7 +49,7 @@ export function place(input: PlacementInput): Placement | undefined {
 /** Whether a program makes members report on all programs of its application. */
 export function isReported({ plan, replicas }: Placeable): boolean {
   return Boolean(
-    replicas || plan.isSingleton || plan.check || plan.healthcheck || plan.tcp ||
+    replicas || plan.isSingleton || plan.check || plan.healthcheck || plan.tcp || plan.ports ||
       plan.http?.forward,
   );
 }

@@ -13,6 +13,7 @@ export interface Placeable {
     readonly isSingleton?: boolean;
     readonly minHealthyMs?: number;
     readonly check?: unknown;
+    readonly ports?: unknown;
     readonly healthcheck?: unknown;
     readonly tcp?: { readonly port: number; readonly primary?: string } | undefined;
     readonly http?: { readonly forward?: boolean } | undefined;

@@ -7,7 +7,7 @@
  * contents have changed, the setup was interrupted.
  */
 import { createHash } from "node:crypto";
-import type { Application } from "../config/mod.ts";
+import { type Application, isTcpServer } from "../config/mod.ts";
 import { FINGERPRINT_ENTRIES } from "./limits.ts";
 import type { VolumePlace } from "./messages.ts";
 import { isMountPoint } from "./mount_points.ts";
@@ -54,7 +54,7 @@ export async function beginSetup(disk: VolumeDisk, place: VolumePlace): Promise<
  * scripts repeat their setup on every start.
  */
 export function requiresFinishedSetup({ image, programs }: Application): boolean {
-  return image !== undefined && Object.values(programs).some(({ tcp }) => tcp !== undefined);
+  return image !== undefined && Object.values(programs).some(isTcpServer);
 }
 
 /** The message that refuses an unfinished volume. */

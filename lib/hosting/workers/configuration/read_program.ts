@@ -110,6 +110,7 @@ function supervisionOf(fields: FieldReader<ProgramEntry>, kind?: ProgramKind): S
   return {
     protocol,
     ...kind === "web" && { isWeb: true },
+    ...fields.given.ports && !fields.given.tcp && { isRelayed: true },
     workers: workerRange(fields.value("workers", kind)) as [number, number],
     concurrency: fields.value("concurrency", kind),
     queue: fields.value("queue", kind),

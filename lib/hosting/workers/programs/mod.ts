@@ -20,6 +20,7 @@
  * | worker logs                         | `worker_logs.ts`                             |
  * | a web program's ports and route     | `web_workers.ts`, `web_host.ts`              |
  * | the ports of a program with `tcp`   | `tcp_workers.ts`                             |
+ * | those of one with `ports`           | `relayed_workers.ts`                         |
  * | the role of one with `tcp.primary`  | `copy_workers.ts`, `copy_probe.ts`           |
  * | routes to programs on other members | `sites.ts`                                   |
  * | free ports and health checks        | `loopback.ts`                                |

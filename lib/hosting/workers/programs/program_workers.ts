@@ -30,7 +30,8 @@ import { DaemonCodec, PlainCodec } from "./plain_codec.ts";
 import type { ProgramCalls } from "./program_calls.ts";
 import type { HeldGroup } from "./program_group.ts";
 import type { ProgramOffers } from "./program_offers.ts";
-import { type WebWorkers, withPort } from "./web_workers.ts";
+import type { RelayedWorkers } from "./relayed_workers.ts";
+import { withPort } from "./web_workers.ts";
 import { withoutProcess, Worker, type WorkerHandler } from "./worker.ts";
 import { type CallForWorker, WorkerCalls } from "./worker_calls.ts";
 import { type IdentityHost, WorkerIdentity } from "./worker_identity.ts";
@@ -53,7 +54,9 @@ export interface WorkersOwner {
   readonly offers: ProgramOffers;
   /** Set if each worker gets a port of its own. */
   readonly ports:
-    | Pick<WebWorkers, "prepare" | "ended"> & Partial<Pick<CopyWorkers, "variables">>
+    | Pick<RelayedWorkers, "prepare" | "ended">
+      & Partial<Pick<RelayedWorkers, "inboundOf">>
+      & Partial<Pick<CopyWorkers, "variables">>
     | undefined;
   plan(): ProgramPlan;
   /** The plan with the variables of its `envFile`. Throws if that cannot be read. */
@@ -166,6 +169,16 @@ export class ProgramWorkers implements WorkerHandler {
     return this.#workers.get(worker)?.check?.run() ?? "it has not started yet";
   }
 
+  /** The ports that a worker in its own network namespace listens on, if that can be told. */
+  async listeningPorts(worker: WorkerNumber): Promise<ReadonlySet<number> | undefined> {
+    const network = networkOf(this.#owner.plan());
+    const pid = this.#workers.get(worker)?.pid;
+    if (network === undefined || pid === undefined) return undefined;
+    const inbound = this.#owner.ports?.inboundOf?.(worker) ?? [];
+    return await this.#host.processes.listeningPorts?.(pid, { ...network, inbound })
+      .catch(() => undefined);
+  }
+
   codecOf(worker: WorkerNumber): Codec | undefined {
     return this.#workers.get(worker)?.codec;
   }
@@ -203,9 +216,11 @@ export class ProgramWorkers implements WorkerHandler {
       const start = startOf(plan, this.#owner.held()?.token, allow && worker.identity?.env, added);
       if (start.secrets !== undefined) worker.hide(Object.values(start.secrets));
       if (worker.identity) worker.identity.onRefusal = (reason) => worker.log(reason, "warn");
+      const inbound = this.#owner.ports?.inboundOf?.(number) ?? [];
       const running = (command: readonly string[]) => {
-        if (port === undefined) return { ...start, command };
-        const published = withNetwork({ ...start, command }, { published: port });
+        const forwarded = withNetwork({ ...start, command }, { inbound });
+        if (port === undefined) return forwarded;
+        const published = withNetwork(forwarded, { published: port });
         if (plan.setPort === false) return published;
         const own = networkOf(plan)?.listen ?? port;
         return withPort(published, plan.env, own, this.#owner.ports?.variables);

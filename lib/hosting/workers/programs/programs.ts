@@ -32,7 +32,7 @@ import { WorkerLogs } from "./worker_logs.ts";
 import { MemoryWatch } from "./memory_watch.ts";
 import { changesBetween, type ProgramChanges } from "./program_changes.ts";
 import { errorOf, runSwitch } from "./switch_driver.ts";
-import { immediate, leaving, rolling, withTrial } from "../switching/mod.ts";
+import { immediate, isRelayedServer, leaving, rolling, withTrial } from "../switching/mod.ts";
 import { type AcquireLock, ProgramGroup } from "./program_group.ts";
 import { type ProgramHost, RunningProgram } from "./running_program.ts";
 import { answerServing, type OperatedProgram, type OperatedPrograms } from "./serving_requests.ts";
@@ -220,7 +220,8 @@ export class Programs implements OperatedPrograms {
     const isReload = order === "reload";
     const isUp = ["running", "crash-looping"].includes(program.view().state);
     // A trial could overlap with `becomeAtOnce`, which does not wait for its turn.
-    const isWhole = (replace ?? (group === undefined && http)) && !supervision.isDevelopment;
+    const isServer = http !== undefined || isRelayedServer(program);
+    const isWhole = (replace ?? (group === undefined && isServer)) && !supervision.isDevelopment;
     if (isWhole && !hasTurn) {
       return await this.#inTurn(app?.name, () => this.#replace(name, order, true));
     }
@@ -585,8 +586,9 @@ export class Programs implements OperatedPrograms {
   }
 
   /**
-   * Sends SIGTERM without draining, and SIGKILL after `graceMs`. A program with `stopSignal` or
-   * `tcp` needs to stop cleanly, and keeps its own timeout. Resolves when all have ended.
+   * Sends SIGTERM without draining, and SIGKILL after `graceMs`. A program with `stopSignal`,
+   * `tcp` or `ports` needs to stop cleanly, and keeps its own timeout. Resolves when all have
+   * ended.
    */
   async kill(graceMs: number): Promise<void> {
     this.#leaving.abort();
@@ -596,8 +598,8 @@ export class Programs implements OperatedPrograms {
     const gone = Promise.all(programs.map((program) => program.leave()));
     for (const program of programs) program.kill("TERM");
     const killing = programs.map((program) => {
-      const { stopSignal, tcp, supervision: { stopTimeoutMs } } = program.plan;
-      const afterMs = (stopSignal ?? tcp) === undefined ? graceMs : stopTimeoutMs;
+      const { stopSignal, tcp, ports, supervision: { stopTimeoutMs } } = program.plan;
+      const afterMs = (stopSignal ?? tcp ?? ports) === undefined ? graceMs : stopTimeoutMs;
       return this.#host.node.ports.clock.setTimer(afterMs, () => program.kill("KILL"));
     });
     const { node, web: { proxy } } = this.#host;

@@ -3,6 +3,7 @@ import {
   type ErrorCode,
   MachineRunner,
   messageOf,
+  type Millis,
   type UsageOfGroups,
 } from "../../../base/core/mod.ts";
 import { SLOW_START_MS } from "../limits.ts";
@@ -27,6 +28,7 @@ import { ProgramCalls } from "./program_calls.ts";
 import { type OffersHost, ProgramOffers } from "./program_offers.ts";
 import { messageOfNews, viewOf } from "./program_view.ts";
 import { ProgramWorkers, type WorkersHost } from "./program_workers.ts";
+import { RelayedWorkers } from "./relayed_workers.ts";
 import { TcpWorkers } from "./tcp_workers.ts";
 import type { WebHost } from "./web_host.ts";
 import { WebWorkers } from "./web_workers.ts";
@@ -72,6 +74,8 @@ export class RunningProgram {
   #range: SupervisionOptions["workers"];
   /** Set if each worker listens on a port of its own. */
   readonly #ports: WebWorkers | TcpWorkers | undefined;
+  /** Set if names can lead to its ports. It then stands in front of `#ports`. */
+  readonly #relayed: RelayedWorkers | undefined;
   readonly #host: ProgramHost;
   readonly #machine: MachineRunner<ProgramInput, ProgramEffect>;
   readonly #secretsWait: SecretsWait;
@@ -136,6 +140,11 @@ export class RunningProgram {
     const tcp = { name: plan.name, plan, input, warn, workerOf, checkListening };
     if (plan.tcp?.primary !== undefined) this.#ports = new CopyWorkers(host.web, ports.clock, tcp);
     else this.#ports = plan.tcp ? new TcpWorkers(host.web, tcp) : this.web;
+    this.#relayed = plan.ports && new RelayedWorkers(host.web, ports.clock, {
+      plan,
+      main: this.#ports,
+      listeningPorts: (worker) => this.workers.listeningPorts(worker),
+    }, isAside ? "unused" : "active");
     this.calls = new ProgramCalls(ports.clock, input);
     this.#offers = new ProgramOffers(host, {
       plan: () => this.plan,
@@ -150,7 +159,7 @@ export class RunningProgram {
       lease: () => group?.lease(),
       calls: this.calls,
       offers: this.#offers,
-      ports: this.#ports,
+      ports: this.#relayed ?? this.#ports,
       input,
       offer: () => this.#offer(),
       renew: (worker) => this.#renew(worker),
@@ -242,7 +251,18 @@ export class RunningProgram {
   setActive(isActive: boolean): void {
     this.#isAside = !isActive;
     this.web?.setActive(isActive);
+    this.#relayed?.setActive(isActive);
     this.#offer();
+  }
+
+  /** Keeps its clients waiting for a worker of any version, until the result is called. */
+  hold(ms: Millis): () => Promise<void> {
+    const releaseWeb = this.web?.hold(ms);
+    const relayed = this.#relayed?.hold();
+    return async () => {
+      relayed?.[Symbol.dispose]();
+      await releaseWeb?.();
+    };
   }
 
   /** Resolves when it is ready, or is not to run here. Supervision retries a start that fails. */
@@ -283,6 +303,7 @@ export class RunningProgram {
     this.#secretsWait.cancel();
     await this.calls.handedOut();
     if (this.#isHandedOver && this.#ports instanceof TcpWorkers) {
+      for (const worker of this.workers.all.keys()) this.#relayed?.setRouted(worker, false);
       await this.#ports.quiesce(this.#host.node.ports.clock);
     }
     await this.group?.unwant(this);
@@ -405,8 +426,9 @@ export class RunningProgram {
         if (this.plan.check || !this.#ports) return void this.workers.check(effect.worker);
         return void this.#ports.check(effect.worker);
       case "route":
-        return this.#ports?.setRouted(effect.worker, effect.isRouted);
+        return (this.#relayed ?? this.#ports)?.setRouted(effect.worker, effect.isRouted);
       case "drain":
+        if (this.plan.supervision.isRelayed) return void this.#drainRelayed(effect.worker);
         if (this.web !== undefined) return void this.web.drain(effect.worker);
         return this.workers.drain(effect.worker);
       case "end-input":
@@ -422,6 +444,12 @@ export class RunningProgram {
       case "tell":
         return this.#tell(effect.news);
     }
+  }
+
+  async #drainRelayed(worker: WorkerNumber): Promise<void> {
+    await this.#relayed?.drained(worker);
+    if (this.web !== undefined) await this.web.drain(worker);
+    else this.#machine.input({ type: "drained", worker });
   }
 
   /** Reloads, because a worker's token no longer trusts this node's certificate. */

@@ -21,7 +21,7 @@ export async function runSwitch(
   const { fresh, outgoing } = procedure;
   const verdict = Promise.withResolvers<Outcome>();
   const holdMs = holdMsFor([...outgoing, ...fresh].map(({ plan }) => plan));
-  let holds: ((() => Promise<void>) | undefined)[] = [];
+  let holds: (() => Promise<void>)[] = [];
   async function perform(step: Step<RunningProgram>): Promise<unknown> {
     if (step.type === "take-over") return host?.takeOver(step.from, step.to);
     if (step.type === "commit") return host?.commit();
@@ -29,8 +29,8 @@ export async function runSwitch(
     if (step.type === "open") return await step.version.web?.open();
     if (step.type === "replace" || step.type === "restart") return await step.version.replace(step);
     if (step.type !== "hold") return await step.version[step.type]();
-    const released = Promise.all(holds.map((release) => release?.()));
-    holds = step.versions.map(({ web }) => web?.hold(holdMs));
+    const released = Promise.all(holds.map((release) => release()));
+    holds = step.versions.map((version) => version.hold(holdMs));
     return await released;
   }
   function begin(step: Step<RunningProgram>): void {

@@ -15,6 +15,8 @@ export interface SupervisionOptions {
    * through the proxy, and may overlap because each has a port of its own.
    */
   readonly isWeb?: boolean;
+  /** Whether the proxy relays connections to its `ports`, and drains them before a stop. */
+  readonly isRelayed?: boolean;
   /**
    * Set for a daemon that is checked. After one failed check it is `failing`, and out of the
    * rotation until one passes. It is replaced once it has been failing for this long.

@@ -93,7 +93,7 @@ export class WorkerProcess {
     this.concurrency = concurrency;
     this.#since = now;
     this.#startDeadline = now + options.startTimeoutMs;
-    this.hasRequests = options.isWeb === true;
+    this.hasRequests = options.isWeb === true || options.isRelayed === true;
     const isChecked = options.isWeb || options.checkRestartMs !== undefined;
     this.#checks = isChecked ? new HealthChecks(now, options) : undefined;
     context.emit({ type: "spawn", worker: id, slot: number });
@@ -436,7 +436,8 @@ export class WorkerProcess {
 
   #enter(state: WorkerProcess["state"]): void {
     this.#wasHealthy = this.isHealthy;
-    if (this.#checks !== undefined && (state === "ready" || this.#state === "ready")) {
+    const hasRoutes = this.#checks !== undefined || this.#context.options.isRelayed;
+    if (hasRoutes && (state === "ready" || this.#state === "ready")) {
       this.#context.emit({ type: "route", worker: this.id, isRouted: state === "ready" });
     }
     this.#state = state;

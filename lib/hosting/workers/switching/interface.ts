@@ -12,7 +12,7 @@ export interface Version {
     readonly minHealthyMs?: Millis;
     readonly http?: { readonly port: number };
     readonly tcp?: { readonly port: number };
-    readonly supervision: Pick<SupervisionOptions, "protocol">;
+    readonly supervision: Pick<SupervisionOptions, "protocol" | "isRelayed" | "checkRestartMs">;
   };
   /** Why it would not run here: an operator has stopped it, or another member holds its group. */
   readonly idle: "stopped" | "waiting" | undefined;

@@ -10,5 +10,12 @@
  * @module
  */
 export type * from "./interface.ts";
-export { immediate, isExclusive, leaving, rolling, withTrial } from "./policies.ts";
+export {
+  immediate,
+  isExclusive,
+  isRelayedServer,
+  leaving,
+  rolling,
+  withTrial,
+} from "./policies.ts";
 export { Switch } from "./switch.ts";

@@ -79,22 +79,38 @@ export function leaving<V extends Version>(outgoing: readonly V[]): Procedure<V>
   return { stages, fresh: [], outgoing, isTried: false };
 }
 
-/** Two stages that stop all these versions. Others may need one with `tcp` until they end. */
+/**
+ * The stages that stop all these versions. Programs may need a server until they end, and that may
+ * need a database: a program with `tcp`, or a server that locks its files.
+ */
 function tcpLast<V extends Version>(type: "retire" | "leave", outgoing: readonly V[]): Task<V>[][] {
-  const last = new Set(outgoing.filter(({ plan }) => plan.tcp !== undefined));
-  for (const { plan: { after } } of last) {
-    for (const needed of outgoing) if (after.includes(needed.plan.name)) last.add(needed);
-  }
+  const withNeeded = (versions: readonly V[]): Set<V> => {
+    const all = new Set(versions);
+    for (const { plan: { after } } of all) {
+      for (const needed of outgoing) if (after.includes(needed.plan.name)) all.add(needed);
+    }
+    return all;
+  };
+  const servers = outgoing.filter((version) => version.plan.tcp || isRelayedServer(version));
+  const late = withNeeded(servers);
+  const last = withNeeded(servers.filter(({ plan }) => plan.tcp ?? plan.replace));
   return [
-    dependentsFirst(type, outgoing.filter((version) => !last.has(version))),
-    dependentsFirst(type, outgoing.filter((version) => last.has(version))),
-  ];
+    outgoing.filter((version) => !late.has(version)),
+    outgoing.filter((version) => late.has(version) && !last.has(version)),
+    outgoing.filter((version) => last.has(version)),
+  ].map((versions) => dependentsFirst(type, versions));
+}
+
+/** Whether it is a daemon with `ports` whose readiness is checked, so that it can take over. */
+export function isRelayedServer({ plan: { supervision } }: Pick<Version, "plan">): boolean {
+  return supervision.isRelayed === true && supervision.checkRestartMs !== undefined;
 }
 
 /** Whether two versions of a program must not overlap. A daemon may hold a port. */
 export function isExclusive(version: Version): boolean {
   const { replace, group, http } = version.plan;
-  return replace !== undefined || group !== undefined || (!servesCalls(version) && !http);
+  const canOverlap = servesCalls(version) || http !== undefined || isRelayedServer(version);
+  return replace !== undefined || group !== undefined || !canOverlap;
 }
 
 function servesCalls({ plan }: Version): boolean {
@@ -116,10 +132,13 @@ function compare<V extends Version>(old: readonly V[], next: readonly V[]) {
   const versions = outgoing.filter((before) =>
     isIn(sites, before) || sites.some(({ plan }) => plan.http?.port === before.plan.http?.port)
   );
+  const relayed = fresh.filter((one) => one.plan.supervision.isRelayed && one.idle === undefined);
+  const held = outgoing.filter((before) => isIn(relayed, before) && !versions.includes(before));
+  const hold = { type: "hold", versions: [...versions, ...held] } as const;
   // A port is opened ahead of the start, unless a daemon may still have it.
   const opened = sites.filter((one) => blockersOf(one).every(({ plan }) => plan.http));
   const opens = oneByOne("open", opened).flat();
-  return { fresh, outgoing, blockersOf, hold: { type: "hold", versions } as const, opens };
+  return { fresh, outgoing, blockersOf, hold, opens };
 }
 
 function success<V extends Version>(fresh: readonly V[]): Task<V> {
