@@ -190,24 +190,19 @@ async function build(
   return archive;
 }
 
-/** Shows one stream of a builder. It holds back an unfinished line, which may split a value. */
+/** Shows one stream of a builder's output. */
 function maskedPrinter(
   masker: Masker,
   { output }: CommandContext,
 ): Disposable & { print: (bytes: Uint8Array) => void } {
   const decoder = new TextDecoder();
-  let unfinished = "";
+  const stream = masker.stream();
   const show = (text: string) => {
-    if (text !== "") output.err(masker.mask(text).trimEnd());
+    if (text !== "") output.err(text.trimEnd());
   };
   return {
-    print(bytes) {
-      const text = unfinished + decoder.decode(bytes, { stream: true });
-      const end = Math.max(text.lastIndexOf("\n"), text.lastIndexOf("\r")) + 1;
-      unfinished = text.slice(end);
-      show(text.slice(0, end));
-    },
-    [Symbol.dispose]: () => show(unfinished),
+    print: (bytes) => show(stream.push(decoder.decode(bytes, { stream: true }))),
+    [Symbol.dispose]: () => show(stream.end()),
   };
 }
 
