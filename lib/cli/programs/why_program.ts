@@ -24,7 +24,7 @@ export async function explainProgram(
 ): Promise<ProgramExplanation> {
   const [app = ""] = name.split("/");
   const reply = await client.call({ service: APPS_SERVICE, body: { op: "show", app }, timeoutMs });
-  const { live, placement, risks = [] } = reply as unknown as AppView;
+  const { live, members, placement, risks = [] } = reply as unknown as AppView;
   if (placement === undefined) {
     const reason = "The master's version is too old to explain a placement: upgrade it, or see " +
       `muster releases ${app}`;
@@ -39,6 +39,11 @@ export async function explainProgram(
   const names = placement.map(({ program }) => `${app}/${program}`);
   const found = placement[names.indexOf(name)];
   if (found === undefined) {
+    // Only programs with `once` are among the members' programs without having a placement.
+    if (members.some(({ programs }) => programs.includes(name.slice(app.length + 1)))) {
+      const reason = `${name} has "once", so it runs only in a deploy: see muster logs ${name}`;
+      throw new ClusterError("BAD_REQUEST", reason);
+    }
     const hint = suggestion(name, names) || `; ${app} has ${names.join(", ") || "none"}`;
     throw new ClusterError("APP_NOT_FOUND", `There is no program ${name}${hint}`);
   }

@@ -18,9 +18,9 @@ export interface OnceRun {
 export function onceRuns(application: Application): OnceRun[] {
   const { programs, hookTimeoutMs = HOOK_MS } = application;
   return programsOf(application).filter(({ isOnce }) => isOnce).map((program) => {
-    const { timeoutMs, stopTimeoutMs } = programs[program.plan.name] ?? {};
-    const limitMs = Number(timeoutMs ?? hookTimeoutMs);
-    return { program, limitMs, graceMs: Number(stopTimeoutMs ?? HOOK_GRACE_MS) };
+    const { name, supervision } = program.plan;
+    const limitMs = Number(programs[name]?.["timeoutMs"] ?? hookTimeoutMs);
+    return { program, limitMs, graceMs: supervision.stopTimeoutMs };
   });
 }
 
