@@ -18,9 +18,12 @@ export function failureText(stderr: string, values: readonly string[]): string {
   const [, path, line = "a line"] = ENV_FILE_ERROR.exec(text) ?? [];
   const quotesFile = path !== undefined && !/^[^\n]*: (open|stat) \//.test(text);
   if (quotesFile) return `${line} of ${path} is not NAME=VALUE, or has an unfinished quote or \${`;
+  // After this advice, the parser quotes the whole value, which may be a password with a `$`.
+  const unquoted = text.replace(/(?<=escape any \$ with another \$)[^]*/, "");
   // The parser splits a port or a volume at its colons before it complains of one part.
   const parts = values.flatMap((value) => [value, ...value.split(":")]);
-  return new Masker(parts).mask(text).replaceAll(/\s*\n\s*/g, " ") || "Docker Compose has failed";
+  return new Masker(parts).mask(unquoted).replaceAll(/\s*\n\s*/g, " ") ||
+    "Docker Compose has failed";
 }
 
 /** The texts in which a variable can be used. */

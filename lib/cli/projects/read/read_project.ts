@@ -90,6 +90,7 @@ async function parseDeclaringVolumes(
   }
   const { isSuccess, stdout } = await parser([...flags, ...AS_JSON, "--no-consistency"]);
   const undeclared = [...new Set(mountSourcesOf(isSuccess ? parseModel(stdout) : {}, "volume"))];
+  if (!undeclared.every((name) => /^[\w.-]+$/.test(name))) return { run, undeclared: [] };
   const volumes = Object.fromEntries(undeclared.map((name) => [name, {}]));
   const discovered = files.fileFlags.length === 0 ? files.composeFiles : [];
   const more = [...discovered, "-"].map((file) => `--file=${file}`);

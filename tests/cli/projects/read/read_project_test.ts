@@ -1,0 +1,159 @@
+/** Tests reading a project with the Docker Compose that is on the PATH. */
+import fc from "fast-check";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { dirname } from "node:path";
+import { systemPorts } from "../../../../lib/base/io/mod.ts";
+import { UsageError } from "../../../../lib/cli/exit_code.ts";
+import { type ProjectOptions, readProject } from "../../../../lib/cli/projects/read/mod.ts";
+import { objectOf } from "../../../../lib/cli/projects/read/model.ts";
+import { variableUseOf, withDefaults } from "../../../../lib/cli/projects/read/variables.ts";
+import { inFolder } from "../../../support/in_folder.ts";
+import { isInstalled } from "../../../support/is_installed.ts";
+
+const ignore = !isInstalled("docker-compose");
+
+function read(folder: string, files: Record<string, string>, more: Partial<ProjectOptions> = {}) {
+  for (const [path, text] of Object.entries(files)) {
+    Deno.mkdirSync(dirname(`${folder}/${path}`), { recursive: true });
+    Deno.writeTextFileSync(`${folder}/${path}`, text);
+  }
+  const options = { path: folder, name: "shop", overrides: [], profiles: [], envFiles: [] };
+  return readProject({ ...options, ...more }, { ports: systemPorts });
+}
+
+const FILES = {
+  "compose.yaml": `
+include: [part/cache.yaml]
+x-muster: { db: false }
+services:
+  web:
+    image: web
+    x-muster: {}
+    command: run --password \${PW} "a b" $$HOME \${MODE:-fast}
+    env_file: settings
+    environment: ["A=\${PW}", "B=$$x", PW, "C=\${NOT_SET:-plain}"]
+    healthcheck: { test: "ping \${PW}" }
+    volumes: ["./conf:/conf", "./data:/data", "./new:/new", "./link/x:/x", "undeclared:/u"]
+    secrets: [key]
+  db: { image: db, environment: ["A=\${ONLY_FOR_DB}"] }
+  debug: { image: debug, profiles: [debug], environment: ["A=\${ONLY_FOR_DEBUG}"] }
+secrets: { key: { environment: PW } }
+`,
+  "part/cache.yaml": 'services: { cache: { image: cache, environment: ["A=${OWN}"] } }',
+  "part/.env": "OWN=included",
+  ".env": "PW='hun ter$$2'",
+  "settings": "D=from a file",
+  "conf/sites/a.conf": "proxy_pass http://web:80;",
+  "data/.gitkeep": "",
+};
+
+Deno.test(
+  "a project says which values came from variables, and what it mounts",
+  { ignore },
+  () =>
+    inFolder(async (folder) => {
+      Deno.symlinkSync("..", `${folder}/link`);
+      const project = await read(folder, FILES);
+      assertEquals(objectOf(objectOf(project.model["services"])["web"])["environment"], {
+        A: "hun ter$$2",
+        B: "$x",
+        C: "plain",
+        D: "from a file",
+        PW: "hun ter$$2",
+      });
+      assertEquals(project.fromVariables["web"], {
+        environment: ["A", "D", "PW"],
+        buildArgs: [],
+        command: [2, 3],
+        entrypoint: [],
+        healthcheck: [1],
+      });
+      assertEquals(project.fromVariables["cache"]?.environment, ["A"]);
+      assertEquals(objectOf(objectOf(project.model["secrets"])["key"])["content"], "hun ter$$2");
+      assertEquals([project.misplacedOptions, project.disabledServices], [["web"], ["debug"]]);
+      assertEquals(project.envFiles, [`${folder}/.env`, `${folder}/settings`]);
+      assertMatch(String(project.notes), /under "volumes": undeclared$/);
+      assertEquals(Object.values(project.paths), [
+        {
+          kind: "directory",
+          relative: "conf",
+          files: { "sites/a.conf": FILES["conf/sites/a.conf"] },
+        },
+        { kind: "empty", relative: "data" },
+        { kind: "absent", relative: "new" },
+        { kind: "absent" },
+      ]);
+    }),
+);
+
+Deno.test(
+  "secrets are found in a file that cannot be read without its variables",
+  { ignore },
+  () =>
+    inFolder(async (folder) => {
+      const project = await read(folder, {
+        "compose.yaml": 'include: ["${PART}"]\nservices:\n' +
+          '  web: { image: web, x-muster: {}, command: [run, "${PW}"], environment: ["A=${PW}"] }',
+        "part.yaml": "services: { debug: { image: debug, profiles: [debug] } }",
+        "compose.override.yaml": "services: { development: { image: tools } }",
+        ".env": "PART=part.yaml\nPW=hunter2",
+      }, { path: `${folder}/compose.yaml` });
+      const { web, ...others } = project.fromVariables;
+      assertEquals([web?.command, web?.environment, others], [[1], ["A"], {}]);
+      assertEquals([project.misplacedOptions, project.disabledServices], [["web"], ["debug"]]);
+      assertMatch(String(project.notes), /compose.override.yaml is not read/);
+    }),
+);
+
+Deno.test("an error names its cause, and never a secret", { ignore }, async () => {
+  const cases = [
+    { setting: 'command: "${TWO} $ONE"', env: "", error: /not set: ONE, TWO\./ },
+    { setting: 'command: "${PW}"', env: "PW=ab$hunter2", error: /put it in single quotes/ },
+    { setting: 'command: "${PW}"', env: 'PW="hunter2', error: /\.env is not NAME=VALUE/ },
+    { setting: "env_file: bad.env", env: "", error: /line 1 of \S+bad\.env is not/ },
+    { setting: "env_file: gone.env", env: "", error: /gone\.env not found/ },
+    { setting: 'ports: ["${PW}:80"]', env: "PW=hunter2", error: /port/i },
+    { setting: 'command: "hunter2${"', env: "", error: /services\.web\.command/ },
+  ];
+  for (const { setting, env, error } of cases) {
+    await inFolder(async (folder) => {
+      const compose = `services: { web: { image: web, ${setting} } }`;
+      const files = { "compose.yaml": compose, ".env": env, "bad.env": "hunter2/+=\n" };
+      const { message } = await assertRejects(() => read(folder, files), UsageError);
+      assertMatch(message, error);
+      assert(!message.includes("hunter2"), message);
+    });
+  }
+});
+
+Deno.test("a value is written exactly if no variable has changed it", () => {
+  const secret = "SECRET";
+  /** Pieces of a template, with what each gives if no variable is set, and if `SET` is. */
+  const { text } = fc.letrec<Record<"text" | "piece", Record<"raw" | "bare" | "full", string>>>(
+    (tie) => ({
+      text: fc.array(tie("piece"), { maxLength: 4 }).map((pieces) => ({
+        raw: pieces.map(({ raw }) => raw).join(""),
+        bare: pieces.map(({ bare }) => bare).join(""),
+        full: pieces.map(({ full }) => full).join(""),
+      })),
+      piece: fc.oneof(
+        { maxDepth: 3 },
+        fc.constantFrom("a", " ", "{x}", "-", '"', "\n").map((raw) => (
+          { raw, bare: raw, full: raw }
+        )),
+        fc.constant({ raw: "$$", bare: "$", full: "$" }),
+        fc.constant({ raw: "$SET.", bare: ".", full: `${secret}.` }),
+        tie("text").map((inner) => ({ ...inner, raw: `\${UNSET:-${inner.raw}}` })),
+        tie("text").map(({ raw, bare }) => ({ raw: `\${SET-${raw}}`, bare, full: secret })),
+        tie("text").map(({ raw }) => ({ raw: `\${SET:?${raw}}`, bare: "", full: secret })),
+      ),
+    }),
+  );
+  const property = fc.property(text, ({ raw, bare, full }) => {
+    assertEquals(withDefaults(raw), bare);
+    const serviceWith = (value: string) => ({ environment: { A: value }, command: ["run", value] });
+    const { environment, command } = variableUseOf(serviceWith(full), serviceWith(raw));
+    assertEquals([environment, command], full.includes(secret) ? [["A"], [1]] : [[], []]);
+  });
+  fc.assert(property, { seed: 1, numRuns: 500 });
+});
