@@ -17,6 +17,7 @@ export const CRON_FIELDS: readonly string[] = [
     "allow",
     "on",
     "user",
+    "mounts",
     "entrypoint",
     "substitute",
     "setPort",
