@@ -4,7 +4,7 @@ import {
   type TunnelChunk,
   type TunnelResult,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { ClusterError, messageOf, onAbort, sleep } from "../../../base/core/mod.ts";
+import { ClusterError, isInteger, messageOf, onAbort, sleep } from "../../../base/core/mod.ts";
 import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import { withClient } from "../../access/with_client.ts";
 import { CLUSTER_FLAG, JSON_FLAG } from "../../arguments/flag_values.ts";
@@ -24,20 +24,22 @@ type TunnelStream = Stream<TunnelChunk, TunnelResult>;
 export const tunnelCommand: Command = {
   name: "tunnel",
   summary: "bring a program's private port to this machine",
-  usage: ["tunnel APP/PROGRAM [PORT] [--node NODE]"],
+  usage: ["tunnel APP/PROGRAM [PORT] [--to PORT] [--node NODE]"],
   flags: [
+    { name: "to", value: "PORT", summary: "which of an image's ports to reach (listen)" },
     { name: "node", value: "NODE", summary: "go through this member, which needs no quorum" },
     CLUSTER_FLAG,
     { ...JSON_FLAG, summary: "print the address, and errors, as JSON" },
   ],
   details: `Listens on ${HOST} until it is interrupted, and passes each connection to a program ` +
-    'with "tcp". PORT is the local port: by default the program\'s tcp.port, and with 0 a free ' +
-    "one. Any user of this machine can connect.\n" +
+    'with "tcp" or "ports". PORT is the local port: by default the program\'s own, and with 0 ' +
+    "a free one. Any user of this machine can connect.\n" +
     "The data travels over this command's connection to the cluster. Each connection is logged. " +
     "A secured cluster needs the right deploy:APP, as for muster exec.",
   examples: [
     ["muster tunnel db/postgres", "then use psql -h 127.0.0.1 -p 15432"],
     ["muster tunnel db/postgres 5433", "listen on another port"],
+    ["muster tunnel git/web 2222 --to 22", "reach port 22 inside an image"],
   ],
   arguments: [1, 2],
   async run(args, context) {
@@ -49,13 +51,24 @@ export const tunnelCommand: Command = {
     if (given !== undefined && !(/^\d+$/.test(given) && Number(given) <= 65_535)) {
       throw new UsageError(`Expected a port from 0 to 65535, not "${sanitize(given)}"`);
     }
+    const to = hasFlag(args, "to") ? Number(args.text("to")) : undefined;
+    if (to !== undefined && !isInteger(to, 1, 65_535)) {
+      throw new UsageError("--to takes a port from 1 to 65535");
+    }
     // `muster run` sets MUSTER_NODE for its program, with another meaning.
     const member = hasFlag(args, "node") ? args.text("node") : undefined;
     const isJson = args.isOn("json");
     return await withClient(args, context, async ({ client }) => {
       const over = new AbortController();
       const open = (tunnel: "find" | "connect"): TunnelStream => {
-        const body = { app, program, command: [], tunnel, ...member && { member } };
+        const body = {
+          app,
+          program,
+          command: [],
+          tunnel,
+          ...member && { member },
+          ...to && { to },
+        };
         return openStream(
           { idleMs: 0, signal: over.signal },
           (options) => client.call({ service: EXEC_SERVICE, body, ...options }),

@@ -196,7 +196,7 @@ export async function acceptDeploys(
   });
   const saved = await agent.load();
   const commands = new Commands(node, processes, {
-    relayOf: (app, program) => agent.relaysOf(app).find(program),
+    relayOf: (app, program, to) => agent.relaysOf(app).enter(program, to),
     isDeployed: (app) => agent.applications().some(({ application }) => application.name === app),
     command: (...wanted) => agent.command(...wanted),
     log: (line) => logs.add(line),

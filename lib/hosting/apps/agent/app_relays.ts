@@ -1,7 +1,16 @@
-import { ClusterError } from "../../../base/core/mod.ts";
+import { ClusterError, isLoopback } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
+import { portsPlanOf } from "../../workers/configuration/mod.ts";
 import type { Relay, RelayHold } from "../../workers/mod.ts";
-import { copyPortsOf, type PrivatePort, privatePortsOf, publicPortsOf } from "../config/mod.ts";
+import {
+  copyPortsOf,
+  DEFAULT_TCP_HOST,
+  type PrivatePort,
+  privatePortsOf,
+  publicPortsOf,
+  publishedPortsOf,
+} from "../config/mod.ts";
+import type { TunnelEntrance } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 
@@ -9,6 +18,8 @@ import type { AgentDependencies } from "./dependencies.ts";
 export interface SavedPorts {
   readonly running: { readonly release: ReleaseContents } | null;
   usedPorts?: readonly PrivatePort[];
+  /** Set on a member that may not vote, which forwards no outside clients. */
+  readonly isUntrusted?: boolean | undefined;
 }
 
 /**
@@ -27,7 +38,10 @@ export class AppRelays {
     // At boot, another application's names must not take these ports first.
     const release = state.running?.release;
     if (release === undefined) return;
-    dependencies.nameRelays.reserve([...this.of(release), ...publicPortsOf(release.application)]);
+    dependencies.nameRelays.reserve([
+      ...this.#withPublished(release),
+      ...publicPortsOf(release.application),
+    ]);
   }
 
   /** Names a port of the running release that is not bound. */
@@ -53,14 +67,18 @@ export class AppRelays {
     return hold?.bound();
   }
 
-  /** Throws as `hold`. */
+  /**
+   * Throws as `hold`. Without a `program`, as in a deploy, the published ports must be free too.
+   */
   async check(release: ReleaseContents, program?: string): Promise<void> {
-    using _ = await this.hold(release, program);
+    using _ = program === undefined
+      ? (await this.#open(release, this.#withPublished(release)))?.bound()
+      : await this.hold(release, program);
   }
 
   /** Holds both releases' ports during a switch, and then those of the one that runs. */
   async during(next: ReleaseContents | undefined, change: () => Promise<void>): Promise<void> {
-    let hold = next && await this.#open(next, this.of(next));
+    let hold = next && await this.#open(next, this.#withPublished(next));
     try {
       await change();
       [this.#running, hold] = [hold, this.#running];
@@ -69,18 +87,47 @@ export class AppRelays {
     }
   }
 
-  /** The bound relay of one of the running release's own programs, given as `APP/NAME`. */
-  async find(program: string): Promise<Relay & { readonly release: number }> {
+  /**
+   * Holds a relay to one of the running release's own programs, given as `APP/NAME`.
+   *
+   * @param inside a port in its image. The default is its `tcp` port, or else its first.
+   */
+  async enter(program: string, inside?: number): Promise<TunnelEntrance> {
     const release = this.#state.running?.release;
     const all = release === undefined ? [] : privatePortsOf(release.application);
     const found = all.find((each) => each.program === program);
-    if (release === undefined || found === undefined) {
+    const entry = release?.application.programs[program.slice(program.indexOf("/") + 1)];
+    const numbers = portsPlanOf(entry ?? {})?.numbers ?? [];
+    const port = inside ?? found?.port ?? numbers[0];
+    if (release === undefined || port === undefined) {
       const hint = suggestion(program, all.map((each) => each.program));
-      throw new ClusterError("BAD_REQUEST", `${program} is not a program with "tcp"${hint}`);
+      const reason = `${program} is not a program with "tcp" or "ports"${hint}`;
+      throw new ClusterError("BAD_REQUEST", reason);
     }
-    const relay = { ...found, host: this.#dependencies.tcpHost };
-    using _ = (await this.#open(release, [relay]))?.bound();
-    return { ...relay, release: release.number };
+    if (found !== undefined && inside === undefined) {
+      const relay = { ...found, host: this.#dependencies.tcpHost };
+      const hold = (await this.#open(release, [relay]))?.bound();
+      return { relay, port, release: release.number, hold };
+    }
+    if (numbers.includes(port)) return await this.#enterImage(release, program, port);
+    const reason = `${program} has no port ${port} in "ports": it has ${
+      numbers.join(", ") || "none"
+    }`;
+    throw new ClusterError("BAD_REQUEST", reason);
+  }
+
+  /** A port inside an image has no fixed relay, so a tunnel takes the one that a name would. */
+  async #enterImage(
+    release: ReleaseContents,
+    program: string,
+    port: number,
+  ): Promise<TunnelEntrance> {
+    const { nameRelays } = this.#dependencies;
+    const application = { ...release.application, names: { tunnel: { program, ports: [port] } } };
+    const hold = (await nameRelays.hold(application, [])).bound();
+    const [named] = nameRelays.hostsOf(application, undefined, new Set());
+    const relay = { host: DEFAULT_TCP_HOST, port: named!.ports[0]!.relay };
+    return { relay, port, release: release.number, hold };
   }
 
   /** The ports that a release has or uses. */
@@ -90,6 +137,16 @@ export class AppRelays {
     );
     return [...privatePortsOf(application), ...copyPortsOf(application), ...used ?? []]
       .map((port) => ({ ...port, host: this.#dependencies.tcpHost }));
+  }
+
+  /** Adds the ports that this member publishes. */
+  #withPublished(release: ReleaseContents): Relay[] {
+    const host = this.#dependencies.tcpHost;
+    const published = publishedPortsOf(release.application).map(({ port, bind, route }) => {
+      const isPublic = !isLoopback(bind) && !this.#state.isUntrusted;
+      return { host, port, program: route, ...isPublic && { bind } };
+    });
+    return [...this.of(release), ...published];
   }
 
   /** Holds these relays, and those of the release's `names`. */

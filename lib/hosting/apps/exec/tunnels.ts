@@ -18,14 +18,15 @@ export class Tunnels {
   }
 
   /** Serves a caller that is authorized. */
-  async serve({ app, program, tunnel }: ExecRequest, call: ServedCall): Promise<TunnelResult> {
+  async serve({ app, program, tunnel, to }: ExecRequest, call: ServedCall): Promise<TunnelResult> {
     const { pipe, principal = "anonymous" } = call;
     if (pipe === undefined) throw new ClusterError("BAD_REQUEST", "A tunnel needs a stream");
     if (this.#source.relayOf === undefined) {
       throw new ClusterError("NOT_SUPPORTED", "muster dev has its ports on this machine already");
     }
     const name = `${app}/${program}`;
-    const { host, port, release } = await this.#source.relayOf(app, name);
+    const { relay, port, release, hold } = await this.#source.relayOf(app, name, to);
+    using _ = hold;
     if (tunnel === "find") return { port };
     if (this.#open >= TUNNELS_PER_MEMBER) {
       throw new ClusterError("OVERLOADED", `That member has ${this.#open} tunnel connections`);
@@ -39,7 +40,7 @@ export class Tunnels {
     const writer = new ChunkWriter(pipe, pipe.output);
     this.#open++;
     try {
-      using connection = await Deno.connect({ hostname: host, port });
+      using connection = await Deno.connect({ hostname: relay.host, port: relay.port });
       const carried = carry(connection, call.incoming, (chunk) => writer.write(chunk));
       await Promise.race([carried, aborted.promise]);
       signal.throwIfAborted();

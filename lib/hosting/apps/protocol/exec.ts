@@ -36,6 +36,8 @@ export interface ExecRequest {
    * connection to it.
    */
   readonly tunnel?: "find" | "connect" | undefined;
+  /** With `tunnel`: which of the program's `ports` it leads to. */
+  readonly to?: number | undefined;
   /** The name that the client gives itself. Nothing verifies it. */
   readonly user?: string | undefined;
 }
@@ -88,6 +90,7 @@ const request = object({ app: name, command: words }, {
   detach: boolean,
   stop: name,
   tunnel: matching('"find" or "connect"', /^(find|connect)$/),
+  to: integer(1, 65_535),
   user: name,
 });
 const program = text("the name of a program", /./s);

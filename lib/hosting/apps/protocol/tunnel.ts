@@ -1,4 +1,4 @@
-import { ClusterError } from "../../../base/core/mod.ts";
+import { type Address, ClusterError } from "../../../base/core/mod.ts";
 import { EXEC_CHUNK_BYTES } from "./limits.ts";
 
 /** A chunk of a tunnel, either way: bytes in base64, or `null` at the end of that direction. */
@@ -6,8 +6,18 @@ export type TunnelChunk = string | null;
 
 /** The result of a tunnel's stream. */
 export interface TunnelResult {
-  /** The program's `tcp.port`. */
+  /** The program's `tcp.port`, or the port inside its image. */
   readonly port: number;
+}
+
+/** Where a tunnel's connections enter a member's proxy. */
+export interface TunnelEntrance extends TunnelResult {
+  /** The address to connect to. */
+  readonly relay: Address;
+  /** The number of the release that runs. */
+  readonly release: number;
+  /** Keeps the relay open until it is disposed of. */
+  readonly hold: Disposable | undefined;
 }
 
 /** Carries a connection over a stream, until both directions have ended or one fails. */

@@ -1,6 +1,7 @@
 /** What an application file takes from the cluster and its machines, beyond its own sandbox. */
 import { posix } from "node:path";
 import { siteHosts, sitePrefix } from "../../../../base/core/mod.ts";
+import type { ProgramEntry } from "../../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../../workers/mod.ts";
 import {
   type Application,
@@ -37,6 +38,7 @@ export function* claimsOf(
   for (const { plan, on } of programsOf(application)) {
     yield* rightsOf(plan);
     if (plan.tcp) yield { text: `the private port ${plan.tcp.port} for ${quoted(plan.name)}` };
+    yield* imagePortsOf(plan, application.programs[plan.name] as ProgramEntry);
     for (const port of Object.values(plan.tcp?.each ?? {})) {
       yield { text: `the private ports after ${port} for ${quoted(plan.name)}` };
     }
@@ -87,6 +89,16 @@ export function* claimsOf(
     const text = `the schedule ${quoted(name)}`;
     yield { text: `${text} into the queue ${quoted(queue)}` };
     if (!ownQueues.includes(queue)) yield* optionsOf(text, { body: null, ...jobs });
+  }
+}
+
+/** The numbers of private `ports` are no claims: they exist only in the program's own network. */
+function* imagePortsOf({ name, tcp }: ProgramPlan, { ports }: ProgramEntry): Generator<Claim> {
+  const published = (port: number, bind: string) => `the published port ${port} of ${quoted(bind)}`;
+  if (tcp?.bind) yield { text: `${published(tcp.port, tcp.bind)} for ${quoted(name)}` };
+  if (ports !== undefined) yield { text: `"ports" for ${quoted(name)}` };
+  for (const { listen, port, bind } of ports?.filter((each) => typeof each === "object") ?? []) {
+    yield { text: `${published(port, bind)} for port ${listen} of ${quoted(name)}` };
   }
 }
 

@@ -3,9 +3,15 @@
  * `VOLUME`, `EXPOSE` and `ENTRYPOINT`.
  */
 import { posix } from "node:path";
-import { ClusterError, isWithin } from "../../../../base/core/mod.ts";
+import { ClusterError, isLoopback, isWithin } from "../../../../base/core/mod.ts";
 import type { ProgramPlan } from "../../../workers/mod.ts";
-import { type Application, isAlwaysMounted, privatePortsOf, programsOf } from "../../config/mod.ts";
+import {
+  type Application,
+  isAlwaysMounted,
+  privatePortsOf,
+  programsOf,
+  publishedPortsOf,
+} from "../../config/mod.ts";
 import {
   type ImageConfig,
   onlyPortOf,
@@ -33,11 +39,18 @@ export function checkImageUse(application: Application, config: ImageConfig): st
       throw refusal(`programs.${plan.name} needs a "command": ${why}`);
     }
     if (plan.http || plan.tcp) checkPort(application, plan.name, config);
+    for (const port of plan.ports?.numbers ?? []) checkUnshadowed(application, plan.name, port);
   }
-  return plans.flatMap((plan) => notesOn(plan, config));
+  const published = publishedPortsOf(application).filter(({ bind }) => !isLoopback(bind))
+    .map(({ program, port }) =>
+      `${program} is published on port ${port} of every host, for anyone who can reach it`
+    );
+  return [...plans.flatMap((plan) => notesOn(plan, config)), ...published];
 }
 
-/** Requires each `VOLUME` of the image to be in a volume or a mount, or to be declared `ephemeral`. */
+/**
+ * Requires each `VOLUME` of the image to be in a volume or a mount, or to be declared `ephemeral`.
+ */
 function checkImageVolumes(
   application: Application,
   config: ImageConfig,
@@ -64,6 +77,10 @@ function checkPort(application: Application, name: string, config: ImageConfig):
       `programs.${name} needs "listen", the port that it listens on: the image exposes ${exposed}`,
     );
   }
+  checkUnshadowed(application, name, Number(listen));
+}
+
+function checkUnshadowed(application: Application, name: string, listen: number): void {
   const shadowed = privatePortsOf(application)
     .find(({ program, port }) => port === listen && program !== `${application.name}/${name}`);
   if (shadowed === undefined) return;

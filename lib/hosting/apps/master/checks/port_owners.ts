@@ -1,4 +1,6 @@
-/** A private port has one owner in the cluster, and stays for as long as it is used. */
+/**
+ * A private or published port has one owner in the cluster, and stays for as long as it is used.
+ */
 import { ClusterError, programOfRoute } from "../../../../base/core/mod.ts";
 import { suggestion } from "../../../../base/core/shapes/mod.ts";
 import {
@@ -7,6 +9,7 @@ import {
   type PrivatePort,
   privatePortsOf,
   publicPortsOf,
+  publishedPortsOf,
 } from "../../config/mod.ts";
 import { type AppRecord, releaseOf, rolloutOf, type Target } from "../../records.ts";
 import type { Assignment } from "../../rollout/mod.ts";
@@ -35,11 +38,9 @@ export function checkPorts(app: string, application: Application | undefined, ap
     );
   }
   if (application === undefined) return;
-  checkFree(
-    [...boundPorts(application), ...publicPortsOf(application)],
-    others.flatMap(boundPorts),
-    "private",
-  );
+  const wanted = [...boundPorts(application), ...publicPortsOf(application)];
+  checkFree(wanted, others.flatMap(publishedPortsOf), "published");
+  checkFree(wanted, others.flatMap(boundPorts), "private");
   checkFree(boundPorts(application), others.flatMap(publicPortsOf), "HTTP");
   for (const program of application.uses ?? []) checkUsable(program, apps);
 }
@@ -53,7 +54,11 @@ export function usedPorts(record: AppRecord, apps: Records): Pick<Assignment, "u
 }
 
 function boundPorts(application: Application): PrivatePort[] {
-  return [...privatePortsOf(application), ...copyPortsOf(application)]
+  return [
+    ...privatePortsOf(application),
+    ...copyPortsOf(application),
+    ...publishedPortsOf(application),
+  ]
     .map(({ program, port }) => ({ program: programOfRoute(program), port }));
 }
 
