@@ -13,7 +13,7 @@
  * check. A worker can write to the FIFOs, and so forge its own health, but cannot replace them.
  */
 import { shellLine, shellQuoted } from "../shell_words.ts";
-import { type HostTools, TOOLS } from "./host_tools.ts";
+import { type HostTools, SYSTEM_PATH, TOOLS } from "./host_tools.ts";
 
 const FIFOS = `${TOOLS}/checks`;
 const PID_FILE = `${TOOLS}/checker.pid`;
@@ -25,16 +25,18 @@ export const CREATE_FIFOS = "mkdir checks; mkfifo checks/requests checks/output 
 export const STOP_CHECKER = `{ read -r pid <${PID_FILE} && kill "$pid"; } 2>/dev/null`;
 
 /**
- * Asks for one run, named by its own process id. It reads the result with `dd`, because `read`
+ * Asks for one run, named by its own process id. The previous run may still be dying, so the client
+ * skips its result, and holds `output` open until its own. A result has 32 bytes, because `read`
  * would take a line of any length. Only a failed check's output is worth waiting for.
  */
-const CLIENT = `set -f
+const CLIENT = `set -f; PATH=${SYSTEM_PATH}
 cd "$1" 2>/dev/null && [ -p results ] || { echo 'the sandbox is not set up yet'; exit 1; }
-command -p cat output &
+exec 5<>output 6<output
+cat <&6 5>&- &
 exec 3<>requests 4<>results
 echo $$ >&3
-set -- $(command -p dd bs=32 count=1 <&4 2>/dev/null)
-[ "$1" = $$ ] || exit 1
+until [ "$1" = $$ ]; do set -- $(dd bs=32 count=1 <&4 2>/dev/null); done
+exec 5>&-
 [ "$2" != 0 ] || kill $! 2>/dev/null
 wait
 exit "$2"`;
@@ -61,7 +63,7 @@ export function checkerScript(check: string, tools: HostTools): string {
   const shell = shellLine([...tools.command("setsid"), ...tools.command("sh"), "-s"]);
   const inNewSession = (script: string) => `printf %s ${shellQuoted(`{ ${script}; }`)} | ${shell}`;
   const run = `(${check}) </dev/null >${FIFOS}/output 2>&1
-echo "$1 $?" >${FIFOS}/results
+printf '%16s%16s' "$1" $? >${FIFOS}/results
 kill -KILL 0`;
   // `requests` ends when the client does. If the next client comes first, its request ends the run.
   const checker = `stop() { [ -z "$run" ] || kill -KILL "$run" "-$run"; wait; run=; }

@@ -1,0 +1,167 @@
+/** Tests `entrypoint`, `substitute`, `setPort` and `healthcheck`, from the file to a real node. */
+import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
+import { foreignSyntaxWarnings } from "../../../../lib/hosting/apps/config/foreign_syntax.ts";
+import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
+import { freePort } from "../../../support/free_ports.ts";
+import { busyboxLayer, layer, ociArchive } from "../../../support/images.ts";
+import { Host } from "../host.ts";
+import { NEEDS_IMAGES } from "./needs.ts";
+
+const OWN_TUN = 'mount -t tmpfs none /dev/net && mknod -m 666 /dev/net/tun c 10 200 && exec "$@"';
+const SECRET = "s3cret-$PORT-$&";
+/** Records what it has got in the file that its first argument names, and logs it. */
+const REPORT = `#!/bin/sh
+name=$1; shift; echo "$*|$URL|$PW|$PORT" | tee /data/$name; echo reported $name; touch /up
+case $name in web | db) exec httpd -f -p 80;; worker) exec sleep 999;; esac`;
+
+Deno.test("process fields that cannot work are refused, with the reason", () => {
+  const cases = [
+    {
+      program: { command: "a", setPort: false },
+      file: { image: undefined },
+      error: 'only with "image"',
+    },
+    { program: { entrypoint: "a ${B}", substitute: ["A"] }, error: "no shell runs it" },
+    { program: { healthcheck: "a", check: "b" }, error: "either" },
+    { program: { healthcheck: "a", protocol: "plain" }, error: "a daemon or a web program" },
+    { program: { healthcheck: { retries: 1 } }, error: "healthcheck.command is missing" },
+    { program: { healthcheck: "a", cron: "* * * * *" }, error: "runs to completion" },
+    { program: { substitute: ["MUSTER_REGISTRY_LOGIN"] }, error: "No program gets" },
+    {
+      program: { substitute: ["A"], http: { port: 80, basicAuth: "A" } },
+      error: "no program gets",
+    },
+  ];
+  for (const { program, file, error } of cases) {
+    const given = JSON.stringify({ name: "a", image: "a", programs: { program }, ...file });
+    assertThrows(() => readApplication(JSON.parse(given)), TypeError, error);
+  }
+});
+
+Deno.test("only references that nothing substitutes, and Docker's CMD, are warned of", () => {
+  const web = {
+    env: { A: "${A}", B: "${B}" },
+    substitute: ["A"],
+    healthcheck: { command: ["CMD", "a"] },
+  };
+  const application = readApplication({
+    name: "a",
+    image: "a",
+    env: { C: "${A}" },
+    programs: { web },
+  });
+  assertMatch(
+    foreignSyntaxWarnings(application).join("\n"),
+    /^.*healthcheck starts with.*\n.* in B, which.*$/,
+  );
+});
+
+Deno.test(
+  "programs start and are checked as in Docker",
+  NEEDS_IMAGES,
+  (t) =>
+    Host.with(async (host) => {
+      if (Deno.uid() === 0) {
+        host.cluster.prefixes.set("ada", [
+          "unshare",
+          "--mount",
+          "sh",
+          "-c",
+          OWN_TUN,
+          "sh",
+          ...host.cluster.prefixes.get("ada")!,
+        ]);
+      }
+      await host.start("--isolate");
+      const layers = [busyboxLayer(), layer([{ path: "bin/report", contents: REPORT }])];
+      const config = { Entrypoint: ["false"], Cmd: ["dropped"], Env: ["PORT=own"] };
+      host.write("shop/image.tar", "");
+      Deno.writeFileSync(`${host.folder}/shop/image.tar`, ociArchive({ layers, config }));
+      const volume = `${host.folder}/data/volumes/shop/data/data`;
+      const reportOf = (name: string) => Deno.readTextFileSync(`${volume}/${name}`).trim();
+      const logged = (pattern: RegExp) => host.shown("logs shop/ --lines 999", pattern);
+      const program = (name: string) => ({
+        entrypoint: `report ${name} \${PW}`,
+        substitute: ["PW"],
+      });
+      const checked = (name: string) => ({
+        ...program(name),
+        minHealthyMs: 0,
+        stopGroup: false,
+        healthcheck: {
+          command:
+            `echo 'sick: \${PW}'; cat /up && ! grep s3cret /proc/$$/cmdline && ! ls /data/${name}-sick`,
+          intervalMs: 1,
+          timeoutMs: 60_000,
+          retries: 1,
+        },
+      });
+      const shop = {
+        image: { archive: "image.tar" },
+        env: { URL: "db:${PW}" },
+        volumes: { data: { path: "/data" } },
+        programs: {
+          web: {
+            ...checked("web"),
+            command: "A=b $PORT",
+            setPort: false,
+            listen: 80,
+            http: { port: freePort(), bind: "127.0.0.1" },
+          },
+          db: { ...checked("db"), command: "${PW}:$PORT", listen: 80, ports: [80] },
+          worker: checked("worker"),
+          setup: { ...program("setup"), once: true },
+          nightly: {
+            entrypoint: [],
+            command: "report nightly ${PW}",
+            substitute: ["PW"],
+            cron: "0 0 29 2 *",
+          },
+        },
+      };
+
+      await t.step("a deploy needs the substituted secret", async () => {
+        await assertRejects(() => host.deploy("shop", shop), Error, "PW");
+        await host.muster("secret set shop PW", SECRET);
+        await host.deploy("shop", shop);
+      });
+
+      await t.step("every kind of process gets it, but not as a variable", async () => {
+        await host.muster("schedule run shop/nightly");
+        await logged(/(reported nightly)/);
+        assertEquals(reportOf("web"), `${SECRET} A=b $PORT|db:${SECRET}||own`);
+        assertEquals(reportOf("db"), `${SECRET} ${SECRET}:80|db:${SECRET}||80`);
+        for (const name of ["worker", "setup", "nightly"]) {
+          assertEquals(reportOf(name), `${SECRET}|db:${SECRET}||own`);
+        }
+        await host.shell("shop", "report exec '${PW}'");
+        assertEquals(reportOf("exec"), `\${PW}|db:${SECRET}||own`);
+      });
+
+      await t.step(
+        "an unhealthy daemon is failing until it recovers; a web worker is replaced",
+        async () => {
+          const files = ["web", "db", "worker"].map((name) => `${volume}/${name}-sick`);
+          for (const file of files) Deno.writeTextFileSync(file, "");
+          await host.shown("ps", /shop\/db#1 .*failing/);
+          await host.shown("ps", /shop\/worker#1 .*failing/);
+          await logged(/check: sick: .*(reported web)/s);
+          for (const file of files) Deno.removeSync(file);
+          await host.shown("ps", /^(?!.*(failing|starting))/s);
+        },
+      );
+
+      await t.step("no view has the secret", async () => {
+        for (
+          const words of [
+            "ps --json",
+            "status --json",
+            "releases shop --json",
+            "logs shop/ --lines 999",
+          ]
+        ) {
+          assert(!(await host.muster(words)).includes("s3cret"), words);
+        }
+      });
+    }),
+);
