@@ -11,7 +11,7 @@ import { isSharedSecret, loginSecrets, namedSecrets, ownSecrets } from "./secret
 export interface Placement {
   readonly on?: Readonly<Record<string, string>> | null;
   readonly http?: ProgramPlan["http"];
-  readonly secrets?: readonly string[] | null;
+  readonly secrets?: readonly string[];
 }
 
 /**

@@ -105,8 +105,7 @@ function notesOn(plan: ProgramPlan, config: ImageConfig): string[] {
   }
   const lacksHealthCheck = http ? !http.health : tcp && !check;
   if (config.hasHealthcheck && lacksHealthCheck && !plan.healthcheck) {
-    const field = http ? '"health" in "http"' : 'a "check"';
-    notes.push(`The image's HEALTHCHECK is ignored: give ${name} ${field}`);
+    notes.push(`The image's HEALTHCHECK is ignored: give ${name} a "healthcheck"`);
   }
   if (protocol === "messages" && command.length === 0 && config.ports.length > 0) {
     notes.push(`${name} must speak the worker protocol: if it is a server, add "http" or "tcp"`);
