@@ -1,6 +1,6 @@
 /** What goes into the conversion of a Compose project, and what comes out. */
 import type { JsonObject } from "../../../base/core/mod.ts";
-import type { ImageConfig } from "../../../hosting/apps/mod.ts";
+import type { ImageConfig } from "../../../hosting/apps/protocol/mod.ts";
 
 /** What the conversion knows besides the project's files. */
 export interface ConvertOptions {

@@ -1,6 +1,25 @@
 /**
- * Converts a Compose project to applications.
+ * Converts a Compose project to applications, without any I/O. Start at `convert_project.ts`.
+ *
+ * | Job                                        | Files                                     |
+ * | ------------------------------------------ | ----------------------------------------- |
+ * | the stages, and their result               | `convert_project.ts`, `conversion.ts`     |
+ * | reading the services and `x-muster`        | `services.ts`, `service_options.ts`       |
+ * | what happens to each key                   | `settings.ts`                             |
+ * | gathering the facts about each service     | `drafts.ts`                               |
+ * | its image                                  | `image_sources.ts`, `data_stores.ts`      |
+ * | its volumes and files                      | `storage.ts`, `mounted_files.ts`          |
+ * | the host names that it uses                | `mentions.ts`, `host_names.ts`            |
+ * | its ports, and whether it runs once        | `roles.ts`, `addresses.ts`                |
+ * | grouping and ordering the services         | `groups.ts`, `deploy_order.ts`            |
+ * | writing an application                     | `applications.ts`, `secret_values.ts`     |
+ * | writing its programs                       | `programs.ts`, `supervision.ts`           |
+ * | backing up databases                       | `database_backups.ts`, `backup_scripts/`  |
+ * | the findings                               | `report.ts`                               |
+ * | Docker's values, and bounds                | `values.ts`, `limits.ts`                  |
  *
  * @module
  */
 export type * from "./conversion.ts";
+export { convertProject } from "./convert_project.ts";
+export { reportLines } from "./report.ts";

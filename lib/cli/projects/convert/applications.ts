@@ -1,0 +1,169 @@
+/** Writes and validates the `services.json` of one group of services. */
+import { type JsonObject, messageOf } from "../../../base/core/mod.ts";
+import { foreignSyntaxFaults, readApplication } from "../../../hosting/apps/config/mod.ts";
+import type { ConvertedApplication } from "./conversion.ts";
+import { backupCommandFor, type DatabaseBackup } from "./database_backups.ts";
+import type { Draft } from "./drafts.ts";
+import { type Group, isPinned } from "./groups.ts";
+import { type Program, programOf } from "./programs.ts";
+import { optionLine } from "./report.ts";
+import { type Secrets, SecretValues } from "./secret_values.ts";
+import { APPLICATION_OPTIONS } from "./service_options.ts";
+import { conditionOf, ownWordsOf, type Service, type Stack } from "./services.ts";
+import { entriesOf, stringOf, withoutEmpty } from "./values.ts";
+
+/** The variables from which a backup command logs in. */
+const LOGIN_VARIABLE = /^(POSTGRES_(USER|PASSWORD)|(MYSQL|MARIADB)_ROOT_PASSWORD)(_FILE)?$/;
+
+/** Converts one of `groups`, and refuses it if a node would. */
+export function applicationOf(
+  group: Group,
+  groups: readonly Group[],
+  stack: Stack,
+): Omit<ConvertedApplication, "needs"> {
+  const { name, main, drafts } = group;
+  const userSecrets = sortedSet(drafts.flatMap(userSecretsOf));
+  const secrets: Secrets = new Map(userSecrets.map((name) => [name, undefined]));
+  const programs = drafts.map((draft) =>
+    programOf(draft, group, new SecretValues(draft.service, secrets, stack.canStoreSecrets))
+  );
+  const file = withoutEmpty({
+    name,
+    project: stack.project.name,
+    image: main.image.field,
+    names: namesOf(group, groups),
+    uses: sortedSet(drafts.flatMap(({ service }) => service.options.uses ?? [])),
+    volumes: volumesOf(group),
+    ephemeral: sortedSet(drafts.flatMap(({ ephemeral }) => ephemeral)),
+    ...applicationOptionsOf(group),
+    ...withSharedVariables(programs),
+  });
+  for (const fault of faultsOf(file)) main.service.report("refused", "services.json", fault);
+  const stored = [...secrets].filter((entry): entry is [string, string] => entry[1] !== undefined);
+  return {
+    name,
+    file,
+    services: programs.map(({ name }) => name),
+    secrets: Object.fromEntries(stored),
+    userSecrets,
+    buildVariables: main.image.buildVariables,
+  };
+}
+
+function faultsOf(file: JsonObject): string[] {
+  try {
+    return foreignSyntaxFaults(readApplication(file));
+  } catch (error) {
+    return [messageOf(error)];
+  }
+}
+
+function userSecretsOf({ service, mounts }: Draft): string[] {
+  const mounted = mounts.flatMap((mount) => mount.type === "external" ? mount.secret : []);
+  return [...service.options.secrets ?? [], ...mounted];
+}
+
+/** Moves what all programs have to the top level, where `exec` and `backup` get it too. */
+function withSharedVariables(programs: readonly Program[]): JsonObject {
+  const isSharedValue = ([name, value]: [string, unknown]) =>
+    programs.every(({ env }) => env[name] === value);
+  const isSharedSecret = (name: string) => programs.every(({ secrets }) => secrets.includes(name));
+  const entries = programs.map(({ name, env, secrets, fields }) => {
+    const own = withoutEmpty({
+      env: Object.fromEntries(entriesOf(env).filter((entry) => !isSharedValue(entry))),
+      secrets: sortedSet(secrets.filter((name) => !isSharedSecret(name))),
+    });
+    return [name, { ...fields, ...own }];
+  });
+  return {
+    env: Object.fromEntries(entriesOf(programs[0]?.env).filter(isSharedValue)),
+    secrets: sortedSet(programs.flatMap(({ secrets }) => secrets).filter(isSharedSecret)),
+    programs: Object.fromEntries(entries),
+  };
+}
+
+function applicationOptionsOf(group: Group): JsonObject {
+  const chosen: JsonObject = {};
+  for (const { service: { options, report } } of group.drafts) {
+    for (const name of APPLICATION_OPTIONS.filter((name) => name in options)) {
+      if (name === "standby" && !isPinned(group)) {
+        report("ignored", "x-muster.standby", "without a volume, it is rescheduled anyway");
+        continue;
+      }
+      // `standby: {}` asks for the defaults.
+      const value = JSON.stringify(options[name]) === "{}" ? true : options[name];
+      chosen[name] ??= value;
+      if (JSON.stringify(chosen[name]) === JSON.stringify(value)) continue;
+      report("refused", `x-muster.${name}`, `the services of ${group.name} must agree on it`);
+    }
+  }
+  return chosen;
+}
+
+function namesOf(group: Group, groups: readonly Group[]): JsonObject {
+  const targets = new Map(
+    groups.flatMap(({ name, drafts }) =>
+      drafts.filter(({ runs }) => runs === "always")
+        .map(({ service, ports }) => [service, { program: `${name}/${service.name}`, ports }])
+    ),
+  );
+  const names = group.drafts.flatMap((draft) =>
+    [...draft.hosts].filter(([, other]) => targets.has(other) && needsName(draft, other))
+      .map(([host, other]) => [host, targets.get(other)])
+  );
+  return Object.fromEntries(entriesOf(Object.fromEntries(names)));
+}
+
+/** A change of `names` restarts a program, so a data store gets only those that it may use. */
+function needsName({ service, mentioned, isDataStore }: Draft, other: Service): boolean {
+  if (other === service || mentioned.has(other) || conditionOf(service, other)) return true;
+  return service.options.names?.includes(other.name) ?? !isDataStore;
+}
+
+function volumesOf(group: Group): JsonObject {
+  const commands = new Map<string, string[]>();
+  for (const draft of group.drafts.filter(({ runs }) => runs === "always")) {
+    const backup = backupOf(draft, group);
+    if (backup === undefined) continue;
+    if ("command" in backup) commands.set(backup.path, backup.command);
+    else noteMissingBackup(draft, backup.reason);
+  }
+  return Object.fromEntries(group.volumes.map(({ name, path, fields }) => {
+    const backup = fields["perMember"] || fields["source"] ? undefined : commands.get(path);
+    return [name, { path, ...backup && { backup }, ...fields }];
+  }));
+}
+
+function backupOf(
+  { service, ports }: Draft,
+  { drafts, volumes }: Group,
+): DatabaseBackup | undefined {
+  const backup = backupCommandFor({
+    host: service.name,
+    image: service.settings["build"] ? undefined : stringOf(service.settings["image"]),
+    config: service.config,
+    environment: Object.fromEntries(service.environment),
+    command: ownWordsOf(service),
+    volumes: volumes.map(({ path }) => path),
+  });
+  if (backup === undefined || "reason" in backup) return backup;
+  const missed = (cause: string) => ({
+    reason: `backups will miss its database, because ${cause}`,
+  });
+  if (!ports.includes(backup.port)) return missed("expose does not list its port");
+  const login = [...service.environment].filter(([name]) => LOGIN_VARIABLE.test(name));
+  const other = drafts.map(({ service }) => service)
+    .find(({ environment }) => login.some(([name, value]) => environment.get(name) !== value));
+  return other ? missed(`${other.name} shares its volume but not its login variables`) : backup;
+}
+
+function noteMissingBackup({ service, volumes }: Draft, reason: string): void {
+  if (volumes.some(({ fields }) => "backup" in fields)) return;
+  const key = volumes.length === 1 ? volumes[0]?.source : "VOLUME";
+  const line = optionLine(service.name, `volumes: {${key}: {backup: COMMAND}}`);
+  service.report("note", "volumes", `${reason}: add ${line}`);
+}
+
+function sortedSet(items: readonly string[]): string[] {
+  return [...new Set(items)].sort();
+}

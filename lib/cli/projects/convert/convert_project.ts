@@ -1,0 +1,53 @@
+/** The stages of the conversion, in order. */
+import { isWithin } from "../../../base/core/mod.ts";
+import type { ComposeProject } from "../read/mod.ts";
+import { addressesOf, checkAddresses } from "./addresses.ts";
+import { applicationOf } from "./applications.ts";
+import type { Conversion, ConvertedService, ConvertOptions, Finding } from "./conversion.ts";
+import { deployOrder } from "./deploy_order.ts";
+import { type Draft, draftServices } from "./drafts.ts";
+import { type Group, groupServices } from "./groups.ts";
+import { readStack } from "./services.ts";
+import { classify, PROJECT_RULES } from "./settings.ts";
+
+/**
+ * Converts a project to applications. It does no I/O, and reports every problem as a finding.
+ * While a service's image is unknown, nothing is refused that its `EXPOSE` or `VOLUME` could
+ * settle.
+ */
+export function convertProject(project: ComposeProject, options: ConvertOptions): Conversion {
+  const findings: Finding[] = [];
+  const stack = readStack(project, options, findings);
+  classify(project.model, PROJECT_RULES, stack.report);
+  const drafts = draftServices(stack);
+  checkAddresses(drafts);
+  const groups = groupServices(drafts, stack);
+  const order = [...deployOrder(groups)];
+  const applications = order.map(([group, needs]) => ({
+    ...applicationOf(group, groups, stack),
+    needs: [...needs].map(({ name }) => name),
+  }));
+  return {
+    project: project.name,
+    applications,
+    services: order.flatMap(([group]) => group.drafts.map((draft) => summaryOf(draft, group))),
+    leftOut: stack.absent.filter(({ state }) => state === "left-out").map(({ name }) => name),
+    findings,
+  };
+}
+
+function summaryOf(draft: Draft, group: Group): ConvertedService {
+  const volumes = group.volumes
+    .filter((volume) => draft.volumes.some(({ path }) => isWithin(path, volume.path)));
+  return {
+    name: draft.service.name,
+    application: group.name,
+    program: draft.service.name,
+    image: draft.image.label,
+    runsOnce: draft.runs === "once",
+    addresses: addressesOf(draft),
+    volumes: volumes.map(({ name, path, kind, source, fields }) => (
+      { name, path, kind, source, isSeeded: "seed" in fields }
+    )),
+  };
+}

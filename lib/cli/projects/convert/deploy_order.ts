@@ -1,0 +1,49 @@
+/** Orders the applications, so that each is deployed after those that it needs to start. */
+import type { Draft } from "./drafts.ts";
+import type { Group } from "./groups.ts";
+import { conditionOf } from "./services.ts";
+
+type Needs = Map<Group, Set<Group>>;
+
+/** The reasons for which one service goes after another, strongest first. */
+const REASONS: readonly ((draft: Draft, other: Draft) => boolean)[] = [
+  dependsOn,
+  // An image may have its database's name as a default, which no setting then mentions.
+  (draft, other) => other.isDataStore && !draft.isDataStore,
+  (draft, other) => draft.mentioned.has(other.service),
+];
+
+/** Returns what each group needs, in deploy order. A need that would close a cycle is dropped. */
+export function deployOrder(groups: readonly Group[]): Needs {
+  const needs: Needs = new Map(groups.map((group) => [group, new Set()]));
+  const pairs = groups.flatMap((group) =>
+    groups.filter((other) => other !== group).map((other) => ({ group, other }))
+  );
+  for (const reason of REASONS) {
+    for (const { group, other } of pairs) {
+      const draft = group.drafts.find((one) => other.drafts.some((each) => reason(one, each)));
+      if (draft === undefined) continue;
+      if (!withNeeds([other], needs).has(group)) needs.get(group)?.add(other);
+      else if (reason === dependsOn) {
+        const text = `${group.name} and ${other.name} depend on each other, so it does not wait`;
+        draft.service.report("note", "depends_on", text);
+      }
+    }
+  }
+  return withNeeds(groups, needs);
+}
+
+function dependsOn(draft: Draft, other: Draft): boolean {
+  return conditionOf(draft.service, other.service) !== undefined;
+}
+
+/** The groups and all that they need, directly or not, each after its own needs. */
+function withNeeds(groups: Iterable<Group>, needs: Needs, found: Needs = new Map()): Needs {
+  for (const group of groups) {
+    if (found.has(group)) continue;
+    const own = needs.get(group) ?? new Set();
+    withNeeds(own, needs, found);
+    found.set(group, own);
+  }
+  return found;
+}

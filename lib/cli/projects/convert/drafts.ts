@@ -1,0 +1,53 @@
+/** Gathers what is known about each service, before the services are grouped into applications. */
+import {
+  checkNamedServices,
+  checkResolution,
+  projectHosts,
+  referencesOf,
+  withLinks,
+} from "./host_names.ts";
+import { checkFirstProcess, imageOf, type ServiceImage } from "./image_sources.ts";
+import { textsOf } from "./mentions.ts";
+import { type Role, roleOf } from "./roles.ts";
+import type { Service, Stack } from "./services.ts";
+import { classify, SERVICE_RULES } from "./settings.ts";
+import { type Storage, storageOf } from "./storage.ts";
+
+/** A service with its image, storage and role. */
+export interface Draft extends Storage, Role {
+  /** The service. */
+  readonly service: Service;
+  /** Its image. */
+  readonly image: ServiceImage;
+  /** The names that Docker would resolve for it. */
+  readonly hosts: ReadonlyMap<string, Service>;
+  /** The services that its settings use as hosts. */
+  readonly mentioned: ReadonlySet<Service>;
+}
+
+/** Drafts the deployed services. Roles come last, since they depend on the others' settings. */
+export function draftServices(stack: Stack): Draft[] {
+  const sharedHosts = projectHosts(stack);
+  const read = stack.services.map((service) => {
+    classify(service.settings, SERVICE_RULES, service.report);
+    checkFirstProcess(service);
+    checkNamedServices(service, stack);
+    const storage = storageOf(service, stack);
+    const texts = textsOf(service, [
+      ...storage.mounts,
+      ...storage.volumes.flatMap(({ seeded }) => seeded ?? []),
+    ]);
+    checkResolution(service, texts);
+    const hosts = withLinks(sharedHosts, service);
+    return { service, storage, texts, hosts, references: referencesOf(service, texts, hosts) };
+  });
+  const inbound = Map.groupBy(read.flatMap(({ references }) => references), ({ to }) => to);
+  return read.map(({ service, storage, texts, hosts, references }) => ({
+    ...storage,
+    ...roleOf(service, texts, inbound.get(service) ?? [], stack),
+    service,
+    image: imageOf(service, stack),
+    hosts,
+    mentioned: new Set(references.map(({ to }) => to)),
+  }));
+}

@@ -1,0 +1,183 @@
+/** Groups the services that share a volume into one application, and names it. */
+import { isWithin } from "../../../base/core/mod.ts";
+import { overlaps } from "../../../hosting/apps/config/mod.ts";
+import type { Draft } from "./drafts.ts";
+import { optionLine } from "./report.ts";
+import { conditionOf, ownWordsOf, type Stack } from "./services.ts";
+import type { VolumeUse } from "./storage.ts";
+import { isSet, safeName } from "./values.ts";
+
+/** The services of one application. */
+export interface Group {
+  /** The application's name. */
+  readonly name: string;
+  /** The service that it is named after. */
+  readonly main: Draft;
+  /** All of its services, `main` first. */
+  readonly drafts: readonly Draft[];
+  /** Its volumes, which do not overlap. Every program has all of them. */
+  readonly volumes: readonly VolumeUse[];
+}
+
+/** Groups the services, and refuses volumes that cannot be shared as the file says. */
+export function groupServices(drafts: readonly Draft[], stack: Stack): Group[] {
+  let sets: Draft[][] = [];
+  for (const draft of drafts) {
+    for (const other of sets.flat()) checkSharing(draft, other);
+    const joined = sets.filter((set) => set.some((other) => belongTogether(draft, other)));
+    sets = [...sets.filter((set) => !joined.includes(set)), [...joined.flat(), draft]];
+  }
+  const groups = sets.map((set) => groupOf(set, stack));
+  for (const group of groups) {
+    const first = groups.find(({ name }) => name === group.name) ?? group;
+    if (first === group) continue;
+    const text = `${first.main.service.name} is also the application ${group.name}: choose another`;
+    group.main.service.report("refused", "x-muster.application", text);
+  }
+  return groups;
+}
+
+/** The pairs of volumes with common files. Any application can mount a `source`. */
+function sharedVolumes(one: Draft, other: Draft): [VolumeUse, VolumeUse][] {
+  return one.volumes.flatMap((mine) =>
+    other.volumes.filter(({ identity }) => overlaps(identity, mine.identity))
+      .filter(({ fields }) => !fields["source"] || !mine.fields["source"])
+      .map((theirs): [VolumeUse, VolumeUse] => [mine, theirs])
+  );
+}
+
+function belongTogether(one: Draft, other: Draft): boolean {
+  return one.image.identity === other.image.identity && sharedVolumes(one, other).length > 0;
+}
+
+function checkSharing(draft: Draft, other: Draft): void {
+  const { report } = draft.service;
+  for (const [mine, theirs] of sharedVolumes(draft, other)) {
+    const shared = `it shares ${mine.source} with ${other.service.name}`;
+    if (draft.image.identity !== other.image.identity) {
+      const advice = 'use one image for both, or give both a network file system as its "source"';
+      report("refused", "volumes", `${shared}, which has another image: ${advice}`);
+    } else if (
+      !other.volumes.some((each) => each.identity === mine.identity) && !isAligned(mine, theirs)
+    ) {
+      report(
+        "refused",
+        "volumes",
+        `${shared}, which mounts ${theirs.source}: mount the same in both`,
+      );
+    }
+  }
+}
+
+/** Whether one volume is a subdirectory of the other, and is mounted just where that has it. */
+function isAligned(one: VolumeUse, other: VolumeUse): boolean {
+  if (one.identity.length > other.identity.length) return isAligned(other, one);
+  return other.path === one.path + other.identity.slice(one.identity.length);
+}
+
+function groupOf(set: readonly Draft[], stack: Stack): Group {
+  const volumes = mergedVolumes(set);
+  const ownName = ({ service }: Draft) => safeName(`${stack.project.name}-${service.name}`);
+  const owners = stack.existingVolumes
+    .filter(({ name }) => volumes.some((volume) => volume.name === name))
+    .map(({ application }) => application);
+  const preferences: ((draft: Draft) => unknown)[] = [
+    ({ service }) => service.options.application,
+    (draft) => owners.includes(ownName(draft)),
+    ({ service }) => isSet(service.settings["ports"]),
+    ({ service, runs }) => runs === "always" && ownWordsOf(service).length === 0,
+    ({ runs }) => runs === "always",
+  ];
+  const main = preferences.map((test) => set.find(test)).find(Boolean) ?? set[0] as Draft;
+  const name = main.service.options.application ?? ownName(main);
+  const group = { name, main, drafts: [...new Set([main, ...set])], volumes };
+  for (const draft of set) checkMember(draft, group);
+  return group;
+}
+
+function checkMember(draft: Draft, { name, main, drafts, volumes }: Group): void {
+  const { service, service: { options, report } } = draft;
+  if (draft !== main) {
+    report(
+      "note",
+      "volumes",
+      `it shares a volume with ${main.service.name}, so it runs in ${name}`,
+    );
+  }
+  if ((options.application ?? name) !== name) {
+    report("refused", "x-muster.application", `its volume is in ${name}, so it must be too`);
+  }
+  for (const volume of volumes) {
+    if (draft.volumes.some(({ identity }) => identity === volume.identity)) continue;
+    const isSecondWriter = draft.isDataStore &&
+      drafts.some((other) => other.isDataStore && other.service === volume.service);
+    const text = `it also shares ${volume.path} with ${volume.service.name}, unlike in Docker`;
+    report(isSecondWriter ? "refused" : "note", "volumes", text);
+  }
+  const awaited = drafts.find((other) =>
+    other.runs === "always" && conditionOf(service, other.service)
+  );
+  if (draft.runs !== "once" || awaited === undefined) return;
+  const text =
+    `it shares a volume with ${awaited.service.name}, so it would run before that starts`;
+  report("refused", "depends_on", `${text}: leave it out, and run its command with muster exec`);
+}
+
+/** The volumes of all the services, without duplicates and those inside another. */
+function mergedVolumes(drafts: readonly Draft[]): VolumeUse[] {
+  const uses = drafts.flatMap(({ volumes }) => volumes).sort((one, other) => {
+    if (one.path === other.path) return Number(isUnnamed(one)) - Number(isUnnamed(other));
+    return one.path < other.path ? -1 : 1;
+  });
+  const merged = new Map<string, VolumeUse>();
+  for (const use of uses) {
+    const outer = [...merged.values()].find(({ path }) => isWithin(use.path, path));
+    const fault = volumeConflict(use, uses);
+    if (fault !== undefined) use.service.report("refused", "volumes", `${use.source} ${fault}`);
+    else if (outer === undefined) merged.set(use.path, use);
+    else if (outer.path !== use.path) reportNested(use, outer, drafts);
+    else merged.set(use.path, { ...outer, fields: { ...use.fields, ...outer.fields } });
+  }
+  return [...merged.values()];
+}
+
+/** Why a volume cannot be in one application with those before it. */
+function volumeConflict(use: VolumeUse, uses: readonly VolumeUse[]): string | undefined {
+  for (const other of uses.slice(0, uses.indexOf(use))) {
+    const isSame = other.identity === use.identity;
+    if (isSame && other.path !== use.path) {
+      return `is mounted at ${other.path} and at ${use.path}, but a volume has one path`;
+    }
+    if (isSame && other.name !== use.name) {
+      return `has another "name" in x-muster for ${other.service.name}: give both the same`;
+    }
+    if (!isSame && other.path === use.path && !isUnnamed(use)) {
+      return `is at ${use.path}, where ${other.service.name} has ${other.source}, but services ` +
+        "that share one volume share all";
+    }
+    if (other.name === use.name && other.path !== use.path) {
+      const line = optionLine(use.service.name, `volumes: {${use.source}: {name: NAME}}`);
+      return `would have the same name as ${other.source}: add ${line}`;
+    }
+  }
+  return undefined;
+}
+
+function reportNested(inner: VolumeUse, outer: VolumeUse, drafts: readonly Draft[]): void {
+  const { report } = inner.service;
+  const text = `${inner.source} becomes part of the volume at ${outer.path}`;
+  const between = drafts.flatMap(({ mounts }) => mounts)
+    .find(({ target }) => isWithin(inner.path, target) && isWithin(target, outer.path));
+  if (between) report("refused", "volumes", `${text}, so the mount at ${between.target} hides it`);
+  else if (isSet(inner.fields)) report("refused", "volumes", `${text}, so it cannot have options`);
+  else if (!isUnnamed(inner)) report("note", "volumes", text);
+}
+
+function isUnnamed({ kind }: VolumeUse): boolean {
+  return kind === "anonymous" || kind === "image";
+}
+
+/** Whether a volume keeps all of the application's programs on one member. */
+export function isPinned({ volumes }: Group): boolean {
+  return volumes.some(({ fields }) => !fields["perMember"] && !fields["source"]);
+}

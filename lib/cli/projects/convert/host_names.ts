@@ -1,0 +1,133 @@
+/** Decides which service each host name stands for, and refuses names that would not resolve. */
+import { isJsonObject } from "../../../base/core/mod.ts";
+import { suggestion } from "../../../base/core/shapes/mod.ts";
+import { type Mention, mentionsIn, type SettingText } from "./mentions.ts";
+import { optionLine } from "./report.ts";
+import { conditionOf, type Service, type Stack } from "./services.ts";
+import { entriesOf, objectOf, stringsOf, valueAt } from "./values.ts";
+
+/** A setting of one service that refers to another, or to itself. */
+export interface Reference extends Mention {
+  /** The service that has the setting. */
+  readonly from: Service;
+  /** The service that it names. */
+  readonly to: Service;
+}
+
+const DOCKER_HOST = "host.docker.internal";
+const DOCKER_RESOLVER = /\b(resolver|nameserver)\b.{0,64}\b127\.0\.0\.11\b/;
+
+/** The names that Docker resolves for every service. A service's own name wins over an alias. */
+export function projectHosts({ services, absent, report }: Stack): Map<string, Service> {
+  const hosts = new Map<string, Service>();
+  const claims = [services, absent].flatMap((group) => [
+    ...group.map((service) => ({ name: service.name, service })),
+    ...group.flatMap((service) => aliasesOf(service).map((name) => ({ name, service }))),
+  ]);
+  for (const { name, service } of claims) {
+    const owner = hosts.get(name.toLowerCase()) ?? service;
+    hosts.set(name.toLowerCase(), owner);
+    if (owner === service || service.state !== "deployed") continue;
+    service.report("note", "networks.aliases", `the name ${name} leads only to ${owner.name}`);
+  }
+  const networks = services.map(({ settings }) => Object.keys(objectOf(settings["networks"])));
+  if (new Set(networks.flat()).size > 1 && services.length > 1) {
+    report("note", "networks", "they do not separate the services, which can all reach each other");
+  }
+  return hosts;
+}
+
+function aliasesOf({ settings }: Service): string[] {
+  return [
+    settings["container_name"],
+    settings["hostname"],
+    ...entriesOf(settings["networks"]).map(([, network]) => valueAt(network, "aliases")),
+  ].flatMap(stringsOf).filter((name) => !/^(localhost|[\d.]*)$/i.test(name));
+}
+
+/** The project's names with the aliases in one service's `links`. */
+export function withLinks(
+  hosts: ReadonlyMap<string, Service>,
+  { settings }: Service,
+): Map<string, Service> {
+  const all = new Map(hosts);
+  for (const link of stringsOf(settings["links"])) {
+    const [name = "", alias = name] = link.toLowerCase().split(":");
+    const service = hosts.get(name);
+    if (service !== undefined) all.set(alias, service);
+  }
+  return all;
+}
+
+/** Finds a service's references to deployed services, and reports those to the others. */
+export function referencesOf(
+  from: Service,
+  texts: readonly SettingText[],
+  hosts: ReadonlyMap<string, Service>,
+): Reference[] {
+  const names = new Set(hosts.keys());
+  const references = texts.flatMap((text) => mentionsIn(text, names))
+    .map((mention) => ({ ...mention, from, to: hosts.get(mention.host) as Service }));
+  for (const { to, setting, isUsed } of references) {
+    if (to.state === "deployed") continue;
+    const variable = /^environment\.(\w+)$/.exec(setting)?.[1];
+    const line = optionLine(from.name, `secrets: [${variable}]`);
+    from.report(
+      to.state === "left-out" && isUsed ? "refused" : "note",
+      setting,
+      `it uses ${to.name} as a host, but that service is not deployed: change it` +
+        (variable === undefined ? "" : `, or replace it with a secret by ${line}`),
+    );
+  }
+  return references.filter(({ to }) => to.state === "deployed");
+}
+
+/** Reports what relies on Docker's DNS server or on `extra_hosts`. */
+export function checkResolution(
+  { settings, report }: Service,
+  texts: readonly SettingText[],
+): void {
+  const given = settings["extra_hosts"];
+  const extra = (isJsonObject(given) ? Object.keys(given) : stringsOf(given))
+    .map((entry) => entry.toLowerCase().split(/[=:]/)[0] ?? "");
+  if (extra.length > 0) report("note", "extra_hosts", "only the member's own /etc/hosts is used");
+  for (const text of texts) {
+    const kind = text.isUsed ? "refused" : "note";
+    if (DOCKER_RESOLVER.test(text.text)) {
+      const advice = "remove the resolver, and write the services' names without variables";
+      report(kind, text.setting, `Docker's DNS server does not exist here: ${advice}`);
+    }
+    for (const { host } of mentionsIn(text, new Set([DOCKER_HOST, ...extra]))) {
+      if (host === "localhost") continue;
+      // Without `extra_hosts`, Docker on Linux does not resolve its name for the host either.
+      const isExtra = extra.includes(host);
+      const name = isExtra ? "a name from extra_hosts" : "Docker's name for the host";
+      report(
+        isExtra ? kind : "note",
+        text.setting,
+        `${name} does not resolve here: use an address`,
+      );
+    }
+  }
+}
+
+/** Reports the services in `depends_on` and in the option `names` that are not deployed. */
+export function checkNamedServices(service: Service, { services, absent }: Stack): void {
+  for (const other of absent.filter((other) => conditionOf(service, other))) {
+    const kind = service.options.uses ? "ignored" : "note";
+    service.report(
+      kind,
+      "depends_on",
+      `${other.name} is not deployed, so its name does not resolve`,
+    );
+  }
+  const known = [...services, ...absent].map(({ name }) => name);
+  for (const name of service.options.names ?? []) {
+    if (known.includes(name)) continue;
+    service.report(
+      "refused",
+      "x-muster.names",
+      `${name} is not a service${suggestion(name, known)}`,
+    );
+  }
+}

@@ -1,0 +1,148 @@
+/** Converts what a service only reads: the project's files, `configs` and `secrets`. */
+import { posix } from "node:path";
+import { isWithin } from "../../../base/core/mod.ts";
+import type { LocalPath } from "../read/mod.ts";
+import { pathInProject } from "./image_sources.ts";
+import { secretNameFor } from "./secret_values.ts";
+import type { Service, Stack } from "./services.ts";
+import { entriesOf, fieldOf, itemsOf, objectOf, stringOf, valueAt } from "./values.ts";
+
+/** Something that is read-only at `target`. An implied secret is part of a mounted directory. */
+export type Mount =
+  | { readonly type: "upload"; readonly target: string; readonly local: LocalPath }
+  | {
+    readonly type: "secret";
+    readonly target: string;
+    readonly content: string;
+    readonly isImplied?: true;
+  }
+  | { readonly type: "external"; readonly target: string; readonly secret: string };
+
+/** The files that a deploy never uploads. */
+const ENV_FILE = /(^|\/)\.env[^/]*$|\.env$/;
+const TEMPLATE = /example|sample|template|dist/;
+
+/** The usual names of Compose files. */
+export const COMPOSE_FILE: RegExp = /^(docker-)?compose[^/]*\.ya?ml$/;
+
+/** What is at a path of the model. */
+export function localPathOf({ project }: Stack, source: string): LocalPath {
+  return fieldOf(project.paths, source) ?? { kind: "absent" };
+}
+
+/** A path of the model as the user would write it. */
+export function shownPath(stack: Stack, source: string): string {
+  const path = pathInProject(stack, source);
+  if (isWithin(path, "..")) return isWithin(path, "../..") ? source : path;
+  return path === "." ? path : `./${path}`;
+}
+
+/** Converts a service's `secrets` or `configs`. */
+export function declaredMounts(
+  service: Service,
+  setting: "secrets" | "configs",
+  stack: Stack,
+): Mount[] {
+  return itemsOf(service.settings[setting]).flatMap((entry): Mount[] => {
+    const name = stringOf(valueAt(entry, "source") ?? entry);
+    const directory = setting === "secrets" ? "/run/secrets" : "/";
+    const target = posix.resolve(directory, stringOf(valueAt(entry, "target")) || name);
+    const declared = fieldOf(objectOf(stack.project.model[setting]), name);
+    const { content, external, file } = objectOf(declared);
+    if (typeof content === "string") return [{ type: "secret", target, content }];
+    if (external === true) {
+      const secret = secretNameFor(name);
+      service.report(
+        "note",
+        setting,
+        `${name} is external: muster secret set must store ${secret}`,
+      );
+      return [{ type: "external", target, secret }];
+    }
+    if (file) return pathMounts(service, { setting, source: stringOf(file), target }, stack);
+    service.report("refused", setting, `${name} has no value`);
+    return [];
+  });
+}
+
+/** Mounts a local file or directory. A file with secrets becomes a secret, and is not uploaded. */
+export function pathMounts(
+  service: Service,
+  { setting, source, target }: Record<"setting" | "source" | "target", string>,
+  stack: Stack,
+): Mount[] {
+  const local = localPathOf(stack, source);
+  const { kind, text } = local;
+  const isSecret = setting === "secrets" || (kind === "file" && holdsSecrets(local, stack));
+  if (isSecret && text !== undefined) return [{ type: "secret", target, content: text }];
+  const fault = mountFault(local, isSecret);
+  if (fault !== undefined) {
+    service.report("refused", setting, `${shownPath(stack, source)} ${fault}`);
+    return [];
+  }
+  return [{ type: "upload", target, local }, ...coveringMounts(service, local, target, stack)];
+}
+
+function mountFault({ kind, relative }: LocalPath, isSecret: boolean): string | undefined {
+  if (relative === undefined && !isSecret) return "is outside the project: copy it there";
+  if (kind === "absent") return "does not exist: create the file";
+  if (kind === "unreadable") return "cannot be read";
+  if (kind === "other") return "is a socket or device";
+  return isSecret ? "must be a short text file to be stored as a secret" : undefined;
+}
+
+function holdsSecrets({ relative = "", text = "" }: LocalPath, stack: Stack): boolean {
+  return ENV_FILE.test(relative) || secretFilesOf(stack).has(relative) ||
+    (stack.canStoreSecrets && text.includes("PRIVATE KEY-----"));
+}
+
+/**
+ * Mounts a secret over each file of an uploaded directory that has secrets. What a mount covers is
+ * not uploaded.
+ */
+export function coveringMounts(
+  { report }: Service,
+  { relative = ".", files = {} }: LocalPath,
+  target: string,
+  stack: Stack,
+): Mount[] {
+  const covered = new Map<string, string>();
+  for (const [path, text] of Object.entries(files)) {
+    // It may have credentials, and the program has no use for it.
+    if (COMPOSE_FILE.test(path) && relative === "." && stack.canStoreSecrets) {
+      covered.set(path, "\n");
+    }
+    if (path === ".env" && text) covered.set(path, text);
+  }
+  for (const [file, known] of secretFilesOf(stack)) {
+    if (relative === "." ? isWithin(file, "..") : !file.startsWith(`${relative}/`)) continue;
+    const path = relative === "." ? file : file.slice(relative.length + 1);
+    const text = known ?? fieldOf(files, path);
+    if (typeof text === "string") covered.set(path, text);
+    else if (!ENV_FILE.test(path)) {
+      report("refused", "volumes", `./${file} has secrets: move it out of the mounted directory`);
+    }
+  }
+  const lost = Object.keys(files)
+    .filter((path) => ENV_FILE.test(path) && !covered.has(path) && !TEMPLATE.test(path));
+  if (lost.length > 0) {
+    report(
+      "note",
+      "volumes",
+      `${target} lacks ${lost.join(", ")}, unless you mount each by itself`,
+    );
+  }
+  return [...covered].map(([path, content]) => (
+    { type: "secret", target: posix.join(target, path), content, isImplied: true }
+  ));
+}
+
+/** Each `env_file` and secret's file by its path in the project, with its text if that is known. */
+function secretFilesOf(stack: Stack): Map<string, string | undefined> {
+  const { envFiles, model } = stack.project;
+  const files = entriesOf(model["secrets"]).map(([, secret]) => stringOf(valueAt(secret, "file")));
+  return new Map([...envFiles, ...files.filter(Boolean)].map((file) => {
+    const { relative = pathInProject(stack, file), text } = localPathOf(stack, file);
+    return [relative, text];
+  }));
+}

@@ -1,0 +1,233 @@
+/** Decides whether a service keeps running, which ports it has, and which one shows it is ready. */
+import { dataStoreOf, isDataPort } from "./data_stores.ts";
+import type { Reference } from "./host_names.ts";
+import { RANGE_PORTS } from "./limits.ts";
+import { mentionsIn, type SettingText } from "./mentions.ts";
+import { optionLine } from "./report.ts";
+import { isWeb, publishedPortsOf } from "./service_options.ts";
+import { conditionOf, healthTestOf, ownWordsOf, type Service, type Stack } from "./services.ts";
+import { itemsOf, objectOf, portsAmong, stringOf, stringsOf, valueAt } from "./values.ts";
+
+/** How a service runs. */
+export interface Role {
+  /** When it runs. */
+  readonly runs: "always" | "once" | "cron";
+  /** Every port that its name leads to. Some may never open. */
+  readonly ports: readonly number[];
+  /** The port that must open before it is ready. */
+  readonly listen: number | undefined;
+  /** Whether it is a private database, cache or broker, which other changes must not restart. */
+  readonly isDataStore: boolean;
+}
+
+/** A service's ports, by what suggests them. */
+interface Evidence {
+  /** The targets of `ports`. */
+  readonly mapped: number[];
+  readonly exposed: number[];
+  readonly image: readonly number[];
+  /** Its variable `PORT`. */
+  readonly variable: number[];
+  /** Those that its health check connects to. They may be open on loopback only. */
+  readonly checked: number[];
+  /** Those that other services' settings give with its name. */
+  readonly written: number[];
+  /** Those, and the defaults of URLs' schemes, also in its own settings. */
+  readonly mentioned: number[];
+  /** The standard port of a data store that does not configure another. */
+  readonly standard: number[];
+}
+
+const LOOPBACK: ReadonlySet<string> = new Set(["localhost", "127.0.0.1", "0.0.0.0"]);
+const HTTP_PORTS: readonly number[] = [80, 3000, 5000, 8000, 8080];
+/** SSH, TLS and debuggers: they are often declared but not open, and none speaks plain HTTP. */
+const OPTIONAL_PORTS: readonly number[] = [22, 443, 2222, 2345, 5005, 8443, 9229, 9230];
+const PORT_SETTING = /(?:(?:\b|pg|_)port(?:_number)?|(?:^| )-p)[\s=:>"']+(\d+)/gi;
+const JOB_NAME = /(^|[-_])(init|migrat(e|ions?|or)|setup|bootstrap|create-?buckets?)($|[-_])/i;
+
+/** Decides a service's role. `references` are the settings of any service that name it. */
+export function roleOf(
+  service: Service,
+  texts: readonly SettingText[],
+  references: readonly Reference[],
+  stack: Stack,
+): Role {
+  const { options } = service;
+  const evidence = evidenceOf(service, texts, references);
+  const clients = references.filter(({ from, isUsed }) => from !== service && isUsed);
+  const runs = scheduleOf(service, evidence, clients.length > 0, stack);
+  if (runs !== "always") return { runs, ports: [], listen: undefined, isDataStore: false };
+  const isProxied = isWeb(options) || options.tcp !== undefined;
+  const listen = isProxied
+    ? options.listen || proxiedPort(service, evidence)
+    : (options.listen ?? certainPort(evidence)) || undefined;
+  const store = dataStoreOf(service);
+  const ports = portsAmong([
+    ...Object.values(evidence).flat(),
+    ...publishedPortsOf(options).map(({ listen }) => listen),
+    store?.port,
+    listen,
+  ]);
+  if (ports.length === 0 && clients.length > 0 && service.config) {
+    service.report("note", "expose", "others use its name, but it has no known port: add expose");
+  }
+  const { mapped, exposed, image } = evidence;
+  const isStore = store !== undefined || [...mapped, ...exposed, ...image].some(isDataPort);
+  const isDataStore = isStore && !isWeb(options);
+  notePrivatePorts(service, isDataStore);
+  return { runs, ports, listen, isDataStore };
+}
+
+function evidenceOf(
+  service: Service,
+  texts: readonly SettingText[],
+  references: readonly Reference[],
+): Evidence {
+  const { settings, config, environment } = service;
+  const mapped = itemsOf(settings["ports"]).map(objectOf)
+    .map(({ target, protocol }) => `${stringOf(target)}/${stringOf(protocol) || "tcp"}`);
+  const checks = texts.filter(({ setting }) => setting === "healthcheck")
+    .flatMap((text) => mentionsIn(text, LOOPBACK));
+  const written = references
+    .filter(({ from, isExplicit, isUsed }) => from !== service && isExplicit && isUsed);
+  return {
+    mapped: tcpPorts(service, "ports", mapped),
+    exposed: tcpPorts(service, "expose", stringsOf(settings["expose"])),
+    image: config?.ports ?? [],
+    variable: portsAmong([environment.get("PORT")]),
+    checked: portsAmong(checks.map(({ port }) => port)),
+    written: portsAmong(written.map(({ port }) => port)),
+    mentioned: portsAmong(references.map(({ port }) => port)),
+    standard: standardPorts(service, texts),
+  };
+}
+
+/** Expands entries like `80` and `8000-8010/tcp`, and refuses other protocols. */
+function tcpPorts({ report }: Service, setting: string, entries: readonly string[]): number[] {
+  const tcp = entries.filter((entry) => !/\/(?!tcp$)/i.test(entry));
+  const ports = portsAmong(tcp.flatMap((entry) => {
+    const [first = 0, last = first] = entry.split("-").map((each) => parseInt(each));
+    return Array.from({ length: Math.min(last - first + 1, RANGE_PORTS) }, (_, at) => first + at);
+  }));
+  const others = entries.filter((entry) => /\/(?!tcp$)/i.test(entry));
+  if (others.join() === "443/udp" && ports.includes(443)) {
+    report("note", setting, "443/udp is not forwarded, so there is no HTTP/3");
+  } else if (others.length > 0) {
+    const more = others.length > 1 ? ` and ${others.length - 1} more` : "";
+    report("refused", setting, `only TCP reaches a sandbox, but it has ${others[0]}${more}`);
+  }
+  return ports;
+}
+
+function standardPorts(service: Service, texts: readonly SettingText[]): number[] {
+  const port = dataStoreOf(service)?.port;
+  // A shared `env_file` also has the ports of other services.
+  const own = texts.filter(({ setting }) =>
+    !setting.startsWith("environment.") ||
+    /PGPORT|_TCP_PORT|_NUMBER|_ARGS|_FLAGS|NODE_PORT|\.port/.test(setting)
+  );
+  const isChanged = own.some(({ text }) =>
+    /sentinel|skip.networking|--(config|shard)svr/.test(text) ||
+    [...text.matchAll(PORT_SETTING)].some(([, other]) => Number(other) !== port)
+  );
+  return port === undefined || isChanged ? [] : [port];
+}
+
+function scheduleOf(
+  service: Service,
+  evidence: Evidence,
+  hasClients: boolean,
+  { services }: Stack,
+): Role["runs"] {
+  const { name, settings, options, report } = service;
+  if (options["cron"] !== undefined) return "cron";
+  if (options.once !== undefined) return options.once ? "once" : "always";
+  const conditions = services.map((other) => conditionOf(other, service));
+  const isJob = stringOf(valueAt(settings, "deploy.mode")).endsWith("-job");
+  if (isJob || conditions.includes("service_completed_successfully")) return "once";
+  const policy = stringOf(
+    valueAt(settings, "deploy.restart_policy.condition") ?? settings["restart"],
+  );
+  const mayEnd = /^(no|none|false)$/.test(policy) ||
+    (JOB_NAME.test(name) && /^(on-failure|$)/.test(policy));
+  const isNeeded = hasClients || conditions.includes("service_healthy");
+  if (mayEnd && !isNeeded && !isServer(service, evidence)) {
+    const line = optionLine(name, "once: false");
+    report(
+      "note",
+      "restart",
+      `it runs once in each deploy: if it should keep running, add ${line}`,
+    );
+    return "once";
+  }
+  if (/^(no|false|on-failure)/.test(policy)) {
+    report("note", "restart", 'it restarts whenever it exits, unless x-muster gives it "once"');
+  }
+  return "always";
+}
+
+function isServer(service: Service, { mapped, exposed, image }: Evidence): boolean {
+  const { name, options } = service;
+  if (isWeb(options) || options.tcp || options.publish || options.listen) return true;
+  if (mapped.length + exposed.length > 0 || dataStoreOf(service)) return true;
+  // A migration inherits its web image's EXPOSE, and by a YAML anchor often its health check.
+  if (JOB_NAME.test(name)) return false;
+  return healthTestOf(service).length > 0 || (image.length > 0 && ownWordsOf(service).length === 0);
+}
+
+/** A port that is sure to open. `EXPOSE` alone proves nothing: a worker has its web image's. */
+function certainPort(evidence: Evidence): number | undefined {
+  const { mapped, exposed, image, checked, written, mentioned, standard } = evidence;
+  const declared = [...mapped, ...exposed, ...image];
+  return firstSingle([
+    standard,
+    checked.filter((port) => declared.includes(port) || written.includes(port)),
+    written.filter((port) => declared.includes(port)),
+    written,
+    mapped,
+    mentioned.filter((port) => declared.includes(port)),
+  ], OPTIONAL_PORTS);
+}
+
+/** The port behind `domain`, `http` or `tcp`. */
+function proxiedPort(
+  { name, options, config, report }: Service,
+  evidence: Evidence,
+): number | undefined {
+  const { mapped, exposed, image, variable, checked, written, standard } = evidence;
+  const published = publishedPortsOf(options).map(({ listen }) => listen);
+  const candidates = [standard, mapped, exposed, variable, checked, written, image]
+    .flatMap((
+      ports,
+    ) => [ports, ports.filter((port) => isWeb(options) && HTTP_PORTS.includes(port))]);
+  const excluded = isWeb(options) ? OPTIONAL_PORTS : [];
+  const port = firstSingle(candidates, [...excluded, ...published]) ??
+    firstSingle(candidates, excluded);
+  if (port !== undefined) return port;
+  const known = portsAmong(candidates.flat());
+  if (config !== undefined || known.length > 0) {
+    const why = known.length > 0 ? `it has the ports ${known.join(", ")}` : "it has no known port";
+    const advice = `say which to serve with ${optionLine(name, "listen: PORT")}`;
+    report(config ? "refused" : "note", "x-muster.listen", `${why}: ${advice}`);
+  }
+  return undefined;
+}
+
+/** The port of the first list that has exactly one, besides those `excluded`. */
+function firstSingle(
+  lists: readonly (readonly number[])[],
+  excluded: readonly number[],
+): number | undefined {
+  return lists.map((ports) => ports.filter((port) => !excluded.includes(port)))
+    .find((ports) => ports.length === 1)?.[0];
+}
+
+function notePrivatePorts({ settings, options, report }: Service, isDataStore: boolean): void {
+  const served = Number(isWeb(options) || options.tcp !== undefined) +
+    (options.publish?.length ?? 0);
+  if (itemsOf(settings["ports"]).length <= served) return;
+  const text = isDataStore
+    ? "they are private here: muster tunnel reaches them"
+    : 'they are private here, except as "domain", "http" or "publish" in x-muster says';
+  report("note", "ports", text);
+}

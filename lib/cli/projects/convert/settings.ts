@@ -1,0 +1,187 @@
+/** Classifies every key of the Compose specification, so that none is dropped silently. */
+import type { JsonObject } from "../../../base/core/mod.ts";
+import type { Finding } from "./conversion.ts";
+import type { Report } from "./report.ts";
+import { entriesOf, isSet, itemsOf, objectOf, stringOf, stringsOf } from "./values.ts";
+
+type Verdict = Pick<Finding, "kind" | "text">;
+
+/**
+ * Another stage reads a key that is `converted`. The keys inside a `nested` one have their own
+ * rules, as do those inside each value of a `named` one.
+ */
+type Rule = "converted" | "nested" | "named" | Verdict | ((value: unknown) => Verdict);
+
+const METADATA = ignored("only Docker's tools read it");
+const SANDBOXED = ignored("every process has its own sandbox, without privileges");
+const ONE_USER = ignored("a process has one user, who owns every file");
+const ONE_NETWORK = ignored("all services of a project can reach each other");
+const NO_DEVICES = refused("a sandbox has no access to the host's devices");
+const NO_LIMIT = note("this limit is not enforced");
+const UNKNOWN = refused("Muster does not know this setting: remove it");
+
+/** What these capabilities allow works without them, or succeeds and does nothing. */
+const NEEDLESS_CAPABILITY = /^(CHOWN|DAC_\w+|FOWNER|FSETID|KILL|NET_BIND_SERVICE|SET[UG]ID)$/;
+const HOST_CAPABILITY = /^(ALL|BPF|NET_ADMIN|SYS_(ADMIN|BOOT|MODULE|RAWIO|TIME))$/;
+
+/** The rule for each key of a service, by its dotted path. */
+export const SERVICE_RULES: ReadonlyMap<string, Rule> = rulesOf([
+  ["nested", "build configs deploy healthcheck ports secrets volumes"],
+  ["nested", "deploy.resources deploy.resources.{limits,reservations} volumes.volume"],
+  ["named", "depends_on networks"],
+  ["converted", "command container_name entrypoint env_file environment expose extends image"],
+  ["converted", "extra_hosts links mem_limit profiles restart scale stop_grace_period stop_signal"],
+  ["converted", "tmpfs user working_dir networks.aliases depends_on.{condition,required}"],
+  ["converted", "build.{args,context,dockerfile,tags,target} ports.{mode,protocol,target}"],
+  ["converted", "configs.{source,target} secrets.{source,target}"],
+  ["converted", "deploy.{mode,replicas,resources.limits.memory,restart_policy}"],
+  ["converted", "healthcheck.{disable,interval,retries,start_period,test,timeout}"],
+  ["converted", "volumes.{bind,image,read_only,source,target,tmpfs,type,volume.subpath}"],
+  ["converted", "ports.{host_ip,published}"],
+  [METADATA, "annotations attach develop label_file build.{labels,provenance,sbom} deploy.labels"],
+  [METADATA, "ports.{app_protocol,name} volumes.{consistency,volume.labels}"],
+  [SANDBOXED, "cap_drop cgroup_parent init isolation userns_mode"],
+  [ONE_USER, "group_add configs.{gid,uid} secrets.{gid,mode,uid}"],
+  [ONE_NETWORK, "networks.{driver_opts,gw_priority,interface_name,priority} deploy.endpoint_mode"],
+  [ignored("muster logs has the output"), "logging"],
+  [ignored("/dev/shm has no limit of its own"), "shm_size"],
+  [ignored("a starting service is checked every second"), "healthcheck.start_interval"],
+  [ignored("a name still leads to a service that has restarted"), "depends_on.restart"],
+  [ignored("the builder uses its own cache"), "build.{cache_from,cache_to}"],
+  [ignored("nothing is reserved"), "mem_reservation deploy.resources.reservations.{cpus,memory}"],
+  [NO_LIMIT, "blkio_config cpus cpuset cpu_{count,percent,period,quota,rt_period,rt_runtime}"],
+  [NO_LIMIT, "cpu_shares mem_swappiness memswap_limit oom_{kill_disable,score_adj} pids_limit"],
+  [NO_LIMIT, "storage_opt deploy.resources.limits.{cpus,pids}"],
+  [note("the node's own limits apply"), "ulimits"],
+  [note("kernel parameters are not set"), "sysctls"],
+  [note("the host's resolver is used"), "dns dns_opt dns_search domainname"],
+  [note("the name resolves, but the process's host name is its application's"), "hostname"],
+  [note("the image for the members' architecture is used"), "platform build.platforms"],
+  [note("the root is writable, and every restart discards the changes"), "read_only"],
+  [note("there is no terminal or input, so a program that needs one exits"), "stdin_open tty"],
+  [note("the mode is not set, so an inline config is not executable"), "configs.mode"],
+  [note("a new volume always starts with the image's files"), "volumes.volume.nocopy"],
+  [note("this hook does not run"), "pre_stop"],
+  [note("Swarm's settings do not apply"), "deploy.{placement,rollback_config,update_config}"],
+  [note("the builder does not get it"), "build.{extra_hosts,isolation,network,shm_size,ulimits}"],
+  [
+    note("the builder uses its cache, except as --pull says"),
+    "build.{no_cache,no_cache_filter,pull}",
+  ],
+  [
+    note("a service has no fixed address, so others must use its name"),
+    "mac_address networks.{ipv4_address,ipv6_address,link_local_ips,mac_address}",
+  ],
+  [NO_DEVICES, "device_cgroup_rules devices gpus"],
+  [NO_DEVICES, "deploy.resources.reservations.{devices,generic_resources}"],
+  [refused("a sandbox never has privileges"), "privileged"],
+  [refused("it needs Docker itself"), "credential_spec models provider use_api_socket"],
+  [refused('names lead only to this project: reach others with "uses"'), "external_links"],
+  [refused("hooks do not run: use the command, or a service that runs once"), "{post,pre}_start"],
+  [refused("list named volumes in each service instead"), "volumes_from"],
+  [refused("put it in a Dockerfile"), "build.dockerfile_inline"],
+  [
+    refused("the builder does not get it: push the image to a registry, and remove build"),
+    "build.{additional_contexts,entitlements,privileged,secrets,ssh}",
+  ],
+  [judgeCapabilities, "cap_add"],
+  [judgeNamespace, "cgroup ipc network_mode pid uts"],
+  [judgeLabels, "labels"],
+  [judgeSecurityOptions, "security_opt"],
+  [judgePullPolicy, "pull_policy pull_refresh_after"],
+  [(value) => value === "runc" ? SANDBOXED : refused("there is no other runtime"), "runtime"],
+]);
+
+/** The rule for each key outside the services. */
+export const PROJECT_RULES: ReadonlyMap<string, Rule> = rulesOf([
+  ["named", "configs networks secrets volumes"],
+  ["converted", "include name services version {configs,networks,secrets,volumes}.name"],
+  [
+    "converted",
+    "configs.{content,environment,external,file} volumes.{driver,driver_opts,external}",
+  ],
+  ["converted", "secrets.{content,environment,external,file}"],
+  [METADATA, "models {configs,networks,secrets,volumes}.labels"],
+  [ONE_NETWORK, "networks.{attachable,driver,driver_opts,enable_ipv4,ipam}"],
+  [note("a sandbox has only IPv4"), "networks.enable_ipv6"],
+  [note("names lead only to this project's services"), "networks.external"],
+  [note("every service can reach whatever its host can"), "networks.internal"],
+  [refused("it needs Swarm"), "{configs,secrets}.template_driver secrets.{driver,driver_opts}"],
+]);
+
+/** Reports each key of `settings` that no other stage converts. */
+export function classify(
+  settings: JsonObject,
+  rules: ReadonlyMap<string, Rule>,
+  report: Report,
+  prefix: string = "",
+): void {
+  for (const [key, value] of entriesOf(settings)) {
+    const path = prefix + key;
+    const rule = rules.get(path) ?? UNKNOWN;
+    if (key.startsWith("x-") || rule === "converted") continue;
+    if (rule === "nested" || rule === "named") {
+      const parts = rule === "named" ? Object.values(objectOf(value)) : itemsOf(value);
+      for (const part of parts) classify(objectOf(part), rules, report, `${path}.`);
+    } else if (isSet(value) || (rule === UNKNOWN && typeof value !== "object")) {
+      const { kind, text } = typeof rule === "function" ? rule(value) : rule;
+      report(kind, path, text);
+    }
+  }
+}
+
+function judgeCapabilities(value: unknown): Verdict {
+  const names = stringsOf(value).map((name) => name.toUpperCase().replace(/^CAP_/, ""))
+    .filter((name) => !NEEDLESS_CAPABILITY.test(name));
+  if (names.length === 0) return ONE_USER;
+  const text = `a sandbox cannot have ${names.join(", ")}`;
+  return names.some((name) => HOST_CAPABILITY.test(name)) ? refused(text) : note(text);
+}
+
+function judgeNamespace(value: unknown): Verdict {
+  if (value === "none") return refused("a sandbox cannot turn it off");
+  if (!/^(host$|service:|container:)/.test(stringOf(value))) return SANDBOXED;
+  return refused(
+    `a sandbox cannot share ${value === "host" ? "the host's" : "another's"} namespace`,
+  );
+}
+
+function judgeLabels(value: unknown): Verdict {
+  if (!Object.keys(objectOf(value)).some((name) => /^(traefik|caddy)/.test(name))) return METADATA;
+  return note('no proxy reads its routes or access rules: use "domain" and "http" in x-muster');
+}
+
+function judgeSecurityOptions(value: unknown): Verdict {
+  const isDefault = stringsOf(value).every((option) => option.startsWith("no-new-privileges"));
+  return isDefault ? SANDBOXED : note("the sandbox's own restrictions apply");
+}
+
+function judgePullPolicy(value: unknown): Verdict {
+  if (value === "never") return note("an image without build always comes from its registry");
+  if (/^(build|missing|if_not_present)$/.test(stringOf(value))) return METADATA;
+  return note("a service with a volume keeps its image until you deploy with --pull");
+}
+
+/** Each row lists keys between spaces, where `a.{b,c}` stands for `a.b` and `a.c`. */
+function rulesOf(rows: readonly [Rule, string][]): Map<string, Rule> {
+  const rules = new Map<string, Rule>();
+  for (const [rule, keys] of rows) {
+    for (const key of keys.split(" ")) {
+      const [before, choices = "", after = ""] = key.split(/[{}]/);
+      for (const choice of choices.split(",")) rules.set(before + choice + after, rule);
+    }
+  }
+  return rules;
+}
+
+function ignored(text: string): Verdict {
+  return { kind: "ignored", text };
+}
+
+function note(text: string): Verdict {
+  return { kind: "note", text };
+}
+
+function refused(text: string): Verdict {
+  return { kind: "refused", text };
+}

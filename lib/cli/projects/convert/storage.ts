@@ -1,0 +1,302 @@
+/**
+ * Decides whether each entry of a service's `volumes` is a volume, a read-only mount or neither.
+ */
+import { posix } from "node:path";
+import { isWithin, type JsonObject } from "../../../base/core/mod.ts";
+import { suggestion } from "../../../base/core/shapes/mod.ts";
+import type { LocalPath } from "../read/mod.ts";
+import type { ServiceVolume } from "./conversion.ts";
+import { dataStoreOf } from "./data_stores.ts";
+import {
+  coveringMounts,
+  declaredMounts,
+  localPathOf,
+  type Mount,
+  pathMounts,
+  shownPath,
+} from "./mounted_files.ts";
+import { optionLine } from "./report.ts";
+import { volumeOptionsOf } from "./service_options.ts";
+import type { Service, Stack } from "./services.ts";
+import {
+  fieldOf,
+  isSet,
+  itemsOf,
+  objectOf,
+  safeName,
+  stringOf,
+  stringsOf,
+  valueAt,
+} from "./values.ts";
+
+/** A volume as one service mounts it. */
+export interface VolumeUse extends Omit<ServiceVolume, "isSeeded"> {
+  /** Tells it from a mount. */
+  readonly type: "volume";
+  /** That service. */
+  readonly service: Service;
+  /** A path that identifies the data, so that uses which overlap here share files in Docker. */
+  readonly identity: string;
+  /** Its fields in `services.json`, besides `path`. */
+  readonly fields: JsonObject;
+  /** The files that it starts with. */
+  readonly seeded?: Mount;
+}
+
+/** All that is mounted in one service. */
+export interface Storage {
+  /** What it can write to and keep. */
+  readonly volumes: readonly VolumeUse[];
+  /** What it can only read. */
+  readonly mounts: readonly Mount[];
+  /** The paths whose files may be lost. */
+  readonly ephemeral: readonly string[];
+}
+
+/** An entry of `volumes`, or a `VOLUME` of the image. */
+interface Entry {
+  readonly service: Service;
+  readonly type: string;
+  /** A volume's name, a local path, or empty. */
+  readonly source: string;
+  /** The source as the user would write it, or else the target. */
+  readonly label: string;
+  readonly target: string;
+  readonly isReadOnly: boolean;
+}
+
+const TIME_ZONE = /^\/(etc\/(localtime|timezone)$|usr\/share\/zoneinfo)/;
+const ENGINE_SOCKET = /(docker|podman|containerd)\.sock$|docker_engine$/;
+const SYSTEM_PATH = /^\/($|(dev|proc|sys|run|etc|lib|usr|var\/(run|log|lib\/docker))(\/|$))/;
+/** Docker would create a directory for a missing path, but these names are meant as files. */
+const FILE_NAME =
+  /\.env$|[^/]\.(c?js|cfg|co?nf|crt|db|html|ini|json|key|pem|php|properties|py|sh|sql|sqlite3?|template|toml|ts|txt|xml|ya?ml)$|\/[A-Z][a-z]+file$/;
+const DATABASE_FILE =
+  /(^|\/)(PG_VERSION|ibdata1|aria_log_control|WiredTiger)$|(?<!Thumbs)\.(aof|db|duckdb|mdb|rdb|sqlite3?)$/;
+
+/** Converts a service's `volumes`, `tmpfs`, `secrets` and `configs`, and its image's `VOLUME`s. */
+export function storageOf(service: Service, stack: Stack): Storage {
+  const written = writtenEntries(service, stack);
+  const ephemeral = [
+    ...service.options.ephemeral ?? [],
+    ...stringsOf(service.settings["tmpfs"]).map((entry) => entry.split(":")[0] ?? ""),
+    ...written.filter(({ type }) => type === "tmpfs").map(({ target }) => target),
+  ].map((path) => posix.resolve("/", path));
+  const parts = written.filter(({ target }) => !ephemeral.includes(target))
+    .flatMap((entry) => convertEntry(entry, stack));
+  const volumes = parts.filter((part) => part.type === "volume");
+  const mounts = withoutReplaced([
+    ...parts.filter((part) => part.type !== "volume"),
+    ...declaredMounts(service, "configs", stack),
+    ...declaredMounts(service, "secrets", stack),
+  ]);
+  const implied = imageEntries(service, { volumes, mounts, ephemeral });
+  checkOptionKeys(service, [...written, ...implied]);
+  for (const path of ephemeral) {
+    if (!mounts.some(({ target }) => isWithin(path, target))) continue;
+    service.report("refused", "tmpfs", `${path} is inside a read-only mount: make it a volume`);
+  }
+  volumes.push(...implied.map((entry) => volumeOf(entry, "image")));
+  return { volumes, mounts, ephemeral };
+}
+
+/** The file's own mount wins over one that a directory implies at the same path. */
+function withoutReplaced(mounts: readonly Mount[]): Mount[] {
+  const written = mounts.filter((mount) => !("isImplied" in mount));
+  return mounts.filter((mount) =>
+    written.includes(mount) || !written.some(({ target }) => target === mount.target)
+  );
+}
+
+function writtenEntries(service: Service, stack: Stack): Entry[] {
+  return itemsOf(service.settings["volumes"]).map(objectOf).map((entry) => {
+    const type = stringOf(entry["type"]);
+    const source = stringOf(entry["source"]);
+    const target = posix.resolve("/", stringOf(entry["target"]));
+    const name = source && posix.join(source, stringOf(valueAt(entry, "volume.subpath")), ".");
+    const label = type === "bind" ? shownPath(stack, source) : name || target;
+    return { service, type, source, label, target, isReadOnly: entry["read_only"] === true };
+  });
+}
+
+/** The image's `VOLUME`s that the file does not cover. */
+function imageEntries(service: Service, { volumes, mounts, ephemeral }: Storage): Entry[] {
+  const covered = [...ephemeral, ...volumes.map(({ path }) => path)];
+  return (service.config?.volumes ?? [])
+    .filter((path) => !covered.some((top) => isWithin(path, top)))
+    .filter((path) => !mounts.some(({ target }) => target === path))
+    .map((target) => ({
+      service,
+      type: "volume",
+      source: "",
+      label: target,
+      target,
+      isReadOnly: false,
+    }));
+}
+
+function convertEntry(entry: Entry, stack: Stack): (VolumeUse | Mount)[] {
+  const { service, type, source, target } = entry;
+  if (TIME_ZONE.test(target) || target === "/dev/shm") {
+    const text = "a sandbox has its own, and TZ sets the time zone";
+    service.report("ignored", `the mount at ${target}`, text);
+    return [];
+  }
+  if (type === "bind") return convertBind(entry, stack);
+  if (type !== "volume") return refuse(entry, `has the type ${type}, which needs Docker`);
+  return source === "" ? [volumeOf(entry, "anonymous")] : convertNamed(entry, stack);
+}
+
+function convertNamed(entry: Entry, stack: Stack): VolumeUse[] {
+  const declared = objectOf(fieldOf(objectOf(stack.project.model["volumes"]), entry.source));
+  const hasDriver = (declared["driver"] ?? "local") !== "local" || isSet(declared["driver_opts"]);
+  const volume = volumeOf(entry, "named");
+  if (!hasDriver && !isSet(declared["external"])) return [volume];
+  if (optionsOf(entry) || isInCluster(volume, stack)) return [volume];
+  const why = hasDriver ? "has a driver or driver_opts" : "is external";
+  return refuse(entry, `${why}, so its data is elsewhere: ${emptyVolumeAdvice(entry)}`);
+}
+
+function convertBind(entry: Entry, stack: Stack): (VolumeUse | Mount)[] {
+  const { source, target } = entry;
+  const local = localPathOf(stack, source);
+  if (ENGINE_SOCKET.test(source) || ENGINE_SOCKET.test(target)) {
+    return refuse(entry, "is Docker's socket, and the members run no Docker");
+  }
+  const uses = stack.services.flatMap((service) => writtenEntries(service, stack))
+    .filter((other) => other.source === source);
+  // A directory that is a volume for one service is one for all, or they would see different files.
+  const options = [entry, ...uses].map(optionsOf).find(Boolean);
+  if (options !== undefined) return requestedVolume(entry, options, stack);
+  if (local.relative === undefined && SYSTEM_PATH.test(source)) {
+    return refuse(entry, "belongs to the host's system, which a sandbox cannot see");
+  }
+  const isFile = local.kind === "absent"
+    ? FILE_NAME.test(source) || FILE_NAME.test(target)
+    : local.kind === "file" || local.kind === "other";
+  if (isFile) return readOnlyMounts(entry, stack);
+  return convertDirectory(entry, uses.some(({ isReadOnly }) => !isReadOnly), stack);
+}
+
+function convertDirectory(entry: Entry, hasWriter: boolean, stack: Stack): (VolumeUse | Mount)[] {
+  const { service: { report }, source, label } = entry;
+  const { kind, relative } = localPathOf(stack, source);
+  const hasFiles = kind !== "absent" && kind !== "empty";
+  const volume = volumeOf(entry, "directory");
+  if (isInCluster(volume, stack)) {
+    const text = `${label} is a volume in the cluster, so its files here are not uploaded`;
+    if (hasFiles) report("note", "volumes", text);
+    return [volume];
+  }
+  if (relative === undefined) {
+    return refuse(entry, `is outside the project: move it there, or ${emptyVolumeAdvice(entry)}`);
+  }
+  if (hasFiles) return readOnlyMounts(entry, stack);
+  if (hasWriter) return [volume];
+  report("note", "volumes", `${label} is read-only and has no files, so it is not mounted`);
+  return [];
+}
+
+/** A directory that `x-muster` makes a volume. */
+function requestedVolume(entry: Entry, options: JsonObject, stack: Stack): (VolumeUse | Mount)[] {
+  const local = localPathOf(stack, entry.source);
+  const { kind, relative } = local;
+  const volume = volumeOf(entry, "directory", options);
+  if (kind === "file" || kind === "other") {
+    return refuse(entry, "must be a directory to be a volume");
+  }
+  if (options["seed"] === false || options["source"] || relative === undefined) return [volume];
+  if (holdsDatabase(entry, local)) {
+    return isInCluster(volume, stack) ? [volume] : refuseDatabase(entry, local);
+  }
+  if (kind !== "directory") return [volume];
+  const seeded: Mount = { type: "upload", target: entry.target, local };
+  return [
+    { ...volume, seeded, fields: { ...volume.fields, seed: relative } },
+    ...coveringMounts(entry.service, local, entry.target, stack),
+  ];
+}
+
+function readOnlyMounts(entry: Entry, stack: Stack): Mount[] {
+  const { service, source, label, target, isReadOnly } = entry;
+  const local = localPathOf(stack, source);
+  if (!isReadOnly && holdsDatabase(entry, local)) return refuseDatabase(entry, local);
+  const mounts = pathMounts(service, { setting: "volumes", source, target }, stack);
+  if (isReadOnly || mounts.length === 0 || isWithin(target, "/docker-entrypoint-initdb.d")) {
+    return mounts;
+  }
+  const text = local.kind === "directory"
+    ? `${label} is read-only here: if the program writes to it, add ${
+      optionLine(service.name, `volumes: [${label}]`)
+    }`
+    : "mounted files are read-only here, even without :ro";
+  service.report("note", "volumes", text);
+  return mounts;
+}
+
+/** A directory that cannot be read usually belongs to the user of a database's container. */
+function holdsDatabase({ service, source, target }: Entry, { kind, files }: LocalPath): boolean {
+  if (kind === "file") return DATABASE_FILE.test(source);
+  if (kind !== "directory") return kind === "unreadable";
+  return dataStoreOf(service)?.data.test(target) ||
+    Object.keys(files ?? {}).some((path) => DATABASE_FILE.test(path));
+}
+
+function refuseDatabase(entry: Entry, { kind }: LocalPath): never[] {
+  if (kind === "file") {
+    return refuse(entry, "is a database, but a mounted file is read-only: keep it in a volume");
+  }
+  const why = kind === "unreadable" ? "cannot be read" : "has a database's files";
+  return refuse(entry, `${why}, so it is not uploaded: ${emptyVolumeAdvice(entry)}`);
+}
+
+function volumeOf(
+  entry: Entry,
+  kind: VolumeUse["kind"],
+  { name, seed: _seed, ...fields }: JsonObject = optionsOf(entry) ?? {},
+): VolumeUse {
+  const { service, source, label, target } = entry;
+  const prefix = { named: "", directory: "dir/", anonymous: "at/", image: "at/" }[kind];
+  if (entry.isReadOnly) service.report("note", "volumes", `${label} is writable here, despite :ro`);
+  return {
+    type: "volume",
+    service,
+    kind,
+    name: stringOf(name) || safeName(prefix + label),
+    path: target,
+    source: label,
+    identity: source === "" ? `private:${service.name}:${target}:` : `${kind}:${label}`,
+    fields,
+  };
+}
+
+function isInCluster({ name }: VolumeUse, { existingVolumes }: Stack): boolean {
+  return existingVolumes.some((volume) => volume.name === name);
+}
+
+function optionsOf(entry: Entry): JsonObject | undefined {
+  return [...volumeOptionsOf(entry.service.options)].find(([key]) => isKeyOf(key, entry))?.[1];
+}
+
+function isKeyOf(key: string, { source, label, target }: Entry): boolean {
+  return [source, label, target].includes(key.replace(/(?<=.)\/$/, ""));
+}
+
+function checkOptionKeys({ options, config, report }: Service, entries: readonly Entry[]): void {
+  for (const key of volumeOptionsOf(options).keys()) {
+    const mayBeInImage = config === undefined && key.startsWith("/");
+    if (mayBeInImage || entries.some((entry) => isKeyOf(key, entry))) continue;
+    const known = entries.flatMap(({ label, target }) => [label, target]);
+    report("refused", "x-muster.volumes", `it does not mount ${key}${suggestion(key, known)}`);
+  }
+}
+
+function emptyVolumeAdvice({ service, type, label }: Entry): string {
+  const volumes = type === "bind" ? `{${label}: {seed: false}}` : `[${label}]`;
+  return `start with an empty volume by ${optionLine(service.name, `volumes: ${volumes}`)}`;
+}
+
+function refuse({ service, label }: Entry, why: string): never[] {
+  service.report("refused", "volumes", `${label} ${why}`);
+  return [];
+}
