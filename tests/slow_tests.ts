@@ -16,6 +16,7 @@ export const SLOW_TESTS: readonly string[] = [
   "scripts/",
   "sim/",
   "base/io/processes/fences_test.ts",
+  "cli/projects/deploy/deploy_project_test.ts",
   "cluster/admin/leaving_calls_test.ts",
   "monitoring/alerts/cluster_test.ts",
   "hosting/apps/availability_test.ts",

@@ -60,7 +60,9 @@ export class AppClient implements AsyncDisposable {
    * Like `ask`, for an operation that older versions lack. If a member is too old for it, the error
    * advises an upgrade.
    */
-  async askNew<Request extends AppRequest<"drain" | "leftovers" | "maintenance" | "prune">>(
+  async askNew<
+    Request extends AppRequest<"drain" | "leftovers" | "maintenance" | "project" | "prune">,
+  >(
     request: Request,
     command: string = request.op,
   ): Promise<AppReply<Request["op"]>> {

@@ -36,7 +36,7 @@ export class AppSession extends AppClient {
   readonly facts: JsonObject = {};
   readonly #args: ParsedArguments;
   readonly #context: CommandContext;
-  readonly #warnings: string[] = [];
+  readonly #warnings: string[];
   /** Aborted by Ctrl-C or `--timeout` during `attempt`. */
   readonly #abort: AbortController;
   /** Set in a branch, whose lines start with it. */
@@ -48,12 +48,13 @@ export class AppSession extends AppClient {
     client: FailoverClient,
     args: ParsedArguments,
     context: CommandContext,
-    abort: AbortController = new AbortController(),
-    label?: string,
+    branch?: { readonly parent: AppSession; readonly label: string },
   ) {
+    const abort = branch ? branch.parent.#abort : new AbortController();
     super(client, timeoutOf(args), abort.signal);
     this.#abort = abort;
-    this.#label = label;
+    this.#label = branch?.label;
+    this.#warnings = branch ? branch.parent.#warnings : [];
     this.#args = args;
     this.#context = context;
   }
@@ -70,12 +71,17 @@ export class AppSession extends AppClient {
    * details. It shares this session's connection and signal, so it must not be disposed of.
    */
   branch(label: string): AppSession {
-    return new AppSession(this.client, this.#args, this.#context, this.#abort, label);
+    return new AppSession(this.client, this.#args, this.#context, { parent: this, label });
   }
 
   /** The rollout that this session last followed; `unknown` while its start is unconfirmed. */
   get rollout(): RolloutView | "unknown" | undefined {
     return this.#rollout;
+  }
+
+  /** The warnings so far, including those of branches. */
+  get warnings(): readonly string[] {
+    return this.#warnings;
   }
 
   /** The command's clock. */

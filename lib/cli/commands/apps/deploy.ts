@@ -144,7 +144,7 @@ export async function deployRelease(
 }
 
 /** Whether the cluster already runs exactly this release. */
-export function isUpToDate(
+function isUpToDate(
   { plan: { isCurrent, live }, packed, prepared }: PlannedRelease,
 ): boolean {
   const uploaded = live?.built?.uploaded ?? live?.files.id;

@@ -1,0 +1,58 @@
+/**
+ * The master knows nothing of Compose, so its advice names fields of `services.json`. These tables
+ * reword it. They affect only the output, and a line that they do not know is printed as it is.
+ */
+import { REGISTRY_LOGIN } from "../../../base/core/mod.ts";
+
+interface Rewording {
+  readonly pattern: RegExp;
+  /** An empty string drops what the pattern matches. */
+  readonly text: string;
+}
+
+const ERRORS: readonly Rewording[] = [
+  {
+    pattern: new RegExp(`run muster secret set \\S+ ${REGISTRY_LOGIN} and enter `),
+    text: `deploy with the environment variable ${REGISTRY_LOGIN}=`,
+  },
+  { pattern: /programs\.(\S+) needs "listen"/, text: "x-muster.$1 needs listen" },
+  { pattern: /programs\.(\S+) needs a "command"/, text: "services.$1 needs a command" },
+  { pattern: /and deploy with --image/, text: "and name its image in place of build" },
+];
+
+function notesFor(service: string): Rewording[] {
+  return [
+    {
+      pattern: /^Add "standby": true to [^,]+, for/,
+      text: `Add x-muster: { ${service}: { standby: true } } for`,
+    },
+    {
+      pattern: /^Give \S+ "replicas": 2,/,
+      text: "Add deploy: { replicas: 2 } to avoid the pause,",
+    },
+    {
+      pattern: /^\S+ has no "health" path in "http", so it/,
+      text: "Without a healthcheck, it",
+    },
+    { pattern: /(HEALTHCHECK is ignored): .*/, text: "$1: add a healthcheck to the service" },
+    { pattern: /set "stopSignal": "(\w+)"/, text: "set stop_signal: $1" },
+    { pattern: /(is new: it starts) with the image's files/, text: "$1 without data" },
+    // The note about a new volume names its member, and these would repeat for every service.
+    { pattern: /^The programs follow their volumes.*|.*, so its volumes go there too.*/, text: "" },
+    { pattern: /^(A first start has .* its volume): .*/, text: "$1: see muster logs" },
+  ];
+}
+
+/** Rewords a note, a warning or advice about a service. It is empty if it is not worth a line. */
+export function noteInComposeTerms(note: string, service: string): string {
+  return reworded(note, notesFor(service));
+}
+
+/** Rewords an error's message. */
+export function errorInComposeTerms(message: string): string {
+  return reworded(message, ERRORS);
+}
+
+function reworded(line: string, table: readonly Rewording[]): string {
+  return table.reduce((result, { pattern, text }) => result.replace(pattern, text), line);
+}

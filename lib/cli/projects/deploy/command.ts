@@ -1,0 +1,78 @@
+/** `muster deploy`, which takes either an application's directory or a Compose project. */
+import { statSync } from "node:fs";
+import { type Flag, hasFlag, type ParsedArguments } from "../../arguments/flags.ts";
+import type { Command } from "../../command.ts";
+import { deployCommand as appCommand } from "../../commands/apps/mod.ts";
+import { UsageError } from "../../exit_code.ts";
+
+const PROJECT_FLAGS: readonly Flag[] = [
+  {
+    name: "file",
+    aliases: ["f"],
+    value: "FILE",
+    isRepeatable: true,
+    summary: "a Compose file, which overrides those before it",
+  },
+  { name: "project", value: "NAME", summary: "the Compose project (its name, or its directory's)" },
+  { name: "profile", value: "NAME", isRepeatable: true, summary: "enable this Compose profile" },
+  {
+    name: "env-file",
+    value: "FILE",
+    isRepeatable: true,
+    summary: "the variables of a Compose file (.env)",
+  },
+  { name: "prune", summary: "undeploy services that have left the Compose file" },
+  {
+    name: "allow-empty",
+    value: "NAME",
+    isRepeatable: true,
+    summary: "let this service start without its earlier data",
+  },
+];
+
+/** `muster deploy`: puts a directory or a Compose project on the cluster. */
+export const deployCommand: Command = {
+  ...appCommand,
+  usage: [
+    ...appCommand.usage,
+    "deploy FILE [--file FILE] [--project NAME] [--profile NAME] [--env-file FILE] [--prune]",
+  ],
+  flags: [...appCommand.flags, ...PROJECT_FLAGS],
+  details: `${appCommand.details}\n` +
+    "FILE is a Compose file. A DIR that has one, and no services.json, means the same. Each " +
+    "service becomes the application PROJECT-SERVICE, and only those that have changed are " +
+    "deployed. After a failure or an interruption, run the command again to continue.",
+  examples: [
+    ...appCommand.examples ?? [],
+    ["muster deploy compose.yaml --project shop", "every service of a Compose file"],
+  ],
+  async run(args, context) {
+    if (await namesProject(args)) {
+      return await (await import("./deploy_project.ts")).deployProject(args, context);
+    }
+    const stray = PROJECT_FLAGS.find(({ name }) => hasFlag(args, name));
+    if (stray === undefined) return await appCommand.run(args, context);
+    throw new UsageError(`--${stray.name} is for a Compose file: muster deploy compose.yaml`);
+  },
+};
+
+async function namesProject(args: ParsedArguments): Promise<boolean> {
+  if (args.positionals.length === 0 && hasFlag(args, "file")) return true;
+  const [path = "."] = args.positionals;
+  if (/(^|\/)services\.json$/.test(path) || isFile(`${path}/services.json`)) return false;
+  if (/\.ya?ml$/.test(path)) return true;
+  try {
+    return (await import("../read/mod.ts")).composeFileIn(path) !== undefined;
+  } catch {
+    // The deploy of an application explains why the directory cannot be read.
+    return false;
+  }
+}
+
+function isFile(path: string): boolean {
+  try {
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}

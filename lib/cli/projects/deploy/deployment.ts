@@ -1,0 +1,108 @@
+/** What the stages of a project's deploy share. */
+import { ClusterError, type JsonObject } from "../../../base/core/mod.ts";
+import { type Application, readApplication } from "../../../hosting/apps/config/mod.ts";
+import {
+  SECRET_REQUEST_MS,
+  SECRETS_SERVICE,
+  type SecretsStaged,
+} from "../../../hosting/secrets/mod.ts";
+import type { ParsedArguments } from "../../arguments/flags.ts";
+import type { AppSession, DeploySteps, PlannedRelease } from "../../commands/apps/mod.ts";
+import type { CommandContext } from "../../context.ts";
+import type { ConvertedApplication } from "../convert/mod.ts";
+import type { ComposeProject } from "../read/mod.ts";
+import { errorInComposeTerms } from "./advice.ts";
+import { APPS_AT_ONCE } from "./limits.ts";
+
+/** One run of `muster deploy` for a project. */
+export interface Deployment {
+  readonly args: ParsedArguments;
+  readonly context: CommandContext;
+  readonly session: AppSession;
+  readonly steps: DeploySteps;
+  readonly project: ComposeProject;
+}
+
+/** What the output calls an application: its services. */
+export function labelOf({ services }: ConvertedApplication): string {
+  return services.join(", ");
+}
+
+/** The fields that an application's `plan` and `deploy` requests share. */
+export function requestFor(
+  { args }: Deployment,
+  application: Application,
+): PlannedRelease["request"] {
+  return { application: application as unknown as JsonObject, approve: args.texts("approve") };
+}
+
+/** Lets a `plan` request name the secrets that are stored only just before the rollout. */
+export function assumptionsOf({ secrets }: ConvertedApplication): { assumedSecrets: string[] } {
+  return { assumedSecrets: Object.keys(secrets) };
+}
+
+/** Validates an application's file, with another image if one is given. */
+export function applicationOf({ file }: ConvertedApplication, image?: string): Application {
+  return readApplication({ ...file, ...image && { image } });
+}
+
+/** Sends an application's secrets to the master. Without any, it returns `undefined`. */
+export async function sendSecrets(
+  { session: { client, signal }, project }: Deployment,
+  { name: app, secrets: values }: ConvertedApplication,
+  request: { readonly op: "compare" | "stage" } & JsonObject,
+): Promise<SecretsStaged | undefined> {
+  if (Object.keys(values).length === 0) return undefined;
+  const body = { ...request, app, project: project.name, values };
+  const patience = { timeoutMs: SECRET_REQUEST_MS, tryMs: SECRET_REQUEST_MS, signal };
+  return await client.askTogether(
+    patience,
+    (member, timeoutMs) => member.call({ service: SECRETS_SERVICE, body, timeoutMs, signal }),
+  ) as unknown as SecretsStaged;
+}
+
+/** Makes a cluster's error name the services that it is about. */
+export function errorAbout(app: ConvertedApplication, error: unknown): unknown {
+  if (!(error instanceof ClusterError)) return error;
+  const { code, message, retryable, details, cause } = error;
+  return new ClusterError(
+    code as "BAD_REQUEST",
+    `${labelOf(app)}: ${errorInComposeTerms(message)}`,
+    {
+      cause,
+      retryable,
+      details: { ...details, services: [...app.services] },
+    },
+  );
+}
+
+/**
+ * Does some work for each application, a few at a time. After a failure it starts no more, and
+ * throws that error once the work in progress has ended.
+ *
+ * @param needsOf names the earlier applications whose work must be done first.
+ */
+export async function forEachApp<App extends ConvertedApplication>(
+  apps: readonly App[],
+  work: (app: App) => Promise<void>,
+  needsOf: (app: App) => readonly string[] = () => [],
+): Promise<void> {
+  const unfinished = new Set(apps.map(({ name }) => name));
+  const running = new Map<string, Promise<unknown>>();
+  const errors: unknown[] = [];
+  const canStart = (app: App) =>
+    unfinished.has(app.name) && !running.has(app.name) &&
+    !needsOf(app).some((name) => unfinished.has(name));
+  while (unfinished.size > 0 && errors.length === 0) {
+    for (const app of apps.filter(canStart).slice(0, APPS_AT_ONCE - running.size)) {
+      const ended = work(app).catch((error) => errors.push(errorAbout(app, error))).then(() => {
+        unfinished.delete(app.name);
+        running.delete(app.name);
+      });
+      running.set(app.name, ended);
+    }
+    await Promise.race(running.values());
+  }
+  await Promise.all(running.values());
+  if (errors.length > 0) throw errors[0];
+}

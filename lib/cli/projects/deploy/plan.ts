@@ -1,0 +1,285 @@
+/** Finds out what a project's deploy would do, and refuses one that cannot succeed. */
+import { ClusterError } from "../../../base/core/mod.ts";
+import { suggestion } from "../../../base/core/shapes/mod.ts";
+import { defaultVolumesOf, programsOf } from "../../../hosting/apps/config/mod.ts";
+import type { ImageConfig, ProjectApp, ProjectView } from "../../../hosting/apps/protocol/mod.ts";
+import { counted, type PlannedRelease, type ReleaseSource } from "../../commands/apps/mod.ts";
+import { UsageError } from "../../exit_code.ts";
+import {
+  type Conversion,
+  type ConvertedApplication,
+  convertProject,
+  reportLines,
+} from "../convert/mod.ts";
+import type { ComposeProject } from "../read/mod.ts";
+import { findHazards, type Hazard } from "./data_guard.ts";
+import {
+  assumptionsOf,
+  type Deployment,
+  errorAbout,
+  requestFor,
+  sendSecrets,
+} from "./deployment.ts";
+import type { ProjectImages } from "./images.ts";
+
+/** An application, and what the deploy would do to it. */
+export interface PlannedApp extends ConvertedApplication {
+  /** What the cluster has of it. */
+  readonly before: ProjectApp | undefined;
+  readonly local: ReleaseSource;
+  readonly release: PlannedRelease;
+  /** Why it is deployed, like `new` or `image`; empty if it is left alone. */
+  readonly changes: readonly string[];
+}
+
+/** What a project's deploy would do. */
+export interface ProjectPlan {
+  readonly conversion: Conversion;
+  /** In the order of the deploy. */
+  readonly apps: readonly PlannedApp[];
+  /** The deployed applications whose services have left the file. */
+  readonly orphans: readonly ProjectApp[];
+  /** The hazards that `--allow-empty` has accepted. */
+  readonly allowed: readonly Hazard[];
+  /** For a new project, the others that have the same services. */
+  readonly similarProjects: readonly string[];
+}
+
+type ComparedApp = ConvertedApplication & { readonly changedSecrets: readonly string[] };
+
+/** Converts a project. A `UsageError` lists all that is refused. */
+export function convertOrRefuse(
+  project: ComposeProject,
+  view?: ProjectView,
+  images: Readonly<Record<string, ImageConfig>> = {},
+): Conversion {
+  const existingVolumes = (view?.apps ?? [])
+    .flatMap((app) => app.volumes.map(({ name }) => ({ application: app.name, name })));
+  const canStoreSecrets = view?.canStoreSecrets ?? true;
+  const conversion = convertProject(project, { images, existingVolumes, canStoreSecrets });
+  const refused = conversion.findings.filter(({ kind }) => kind === "refused");
+  if (refused.length === 0) return conversion;
+  throw new UsageError([`Cannot deploy ${project.name}:`, ...reportLines(refused)].join("\n"));
+}
+
+/** Plans every application of a project. It changes nothing in the cluster. */
+export async function planProject(
+  deployment: Deployment,
+  view: ProjectView,
+  images: ProjectImages,
+): Promise<ProjectPlan> {
+  const { project } = deployment;
+  const draft = convertOrRefuse(project, view, liveImages(project, view));
+  checkAllowedNames(deployment, draft);
+  checkRoom(draft, view);
+  // The master would refuse these too when the images are looked up, but with less advice.
+  checkHazards(
+    deployment,
+    findHazards(draft.applications, view.apps).filter((each) => !each.canBeAllowed),
+  );
+  const configs = await images.resolve(draft.applications).catch((error) => {
+    throw withRenameAdvice(error, orphansOf(project, draft, view));
+  });
+  const conversion = convertOrRefuse(project, view, configs);
+  const compared = await compareSecrets(deployment, conversion);
+  const wanted = compared.map((app) => ({ ...app, image: images.imageOf(app).image }));
+  const hazards = findHazards(wanted, view.apps);
+  checkHazards(deployment, hazards);
+  const apps: PlannedApp[] = [];
+  for (const app of compared) {
+    apps.push(
+      await planApp(deployment, app, view, images).catch((error) => {
+        throw errorAbout(app, error);
+      }),
+    );
+  }
+  return {
+    conversion,
+    apps,
+    orphans: orphansOf(project, conversion, view),
+    allowed: hazards,
+    similarProjects: view.apps.length === 0 ? await findSimilar(deployment, conversion) : [],
+  };
+}
+
+/**
+ * The settings of each service's live image. With them, the draft has the volumes that only the
+ * image declares, so that such a service also keeps its image when the tag moves.
+ */
+function liveImages(project: ComposeProject, view: ProjectView): Record<string, ImageConfig> {
+  return Object.fromEntries(
+    convertOrRefuse(project, view).applications.flatMap(({ name, file, services }) => {
+      const live = view.apps.find((app) => app.name === name)?.live;
+      const config = live?.image?.config;
+      const isSameTag = live?.application?.["image"] === file["image"];
+      return config && isSameTag ? services.map((service) => [service, config]) : [];
+    }),
+  );
+}
+
+function checkAllowedNames({ args }: Deployment, { services }: Conversion): void {
+  const names = services.map(({ name }) => name);
+  const unknown = args.texts("allow-empty").find((name) => !names.includes(name));
+  if (unknown === undefined) return;
+  throw new UsageError(
+    `Invalid --allow-empty: there is no service "${unknown}"${suggestion(unknown, names)}`,
+  );
+}
+
+function checkRoom({ project, applications }: Conversion, { apps, freeApps }: ProjectView): void {
+  const placed = apps.filter(({ isDeployed, volumes }) => isDeployed || volumes.length > 0);
+  const added = applications.filter(({ name }) => !placed.some((app) => app.name === name));
+  if (added.length <= freeApps) return;
+  throw new ClusterError(
+    "NO_SPACE",
+    `${project} needs ${counted(added.length, "more application")}, and the cluster has room for ` +
+      `${freeApps}: undeploy others and delete their volumes, or leave services out`,
+  );
+}
+
+function checkHazards({ args, project }: Deployment, hazards: readonly Hazard[]): void {
+  const allowed = args.texts("allow-empty");
+  const refused = hazards.filter(({ services, canBeAllowed }) =>
+    !canBeAllowed || !services.some((service) => allowed.includes(service))
+  );
+  if (refused.length === 0) return;
+  const lines = refused.map(({ services, text }) => `  ${services.join(", ")}: ${text}`);
+  const names = new Set(
+    refused.filter((each) => each.canBeAllowed).map(({ services }) => services[0]),
+  );
+  if (names.size > 0) {
+    lines.push(`If that is intended, add --allow-empty ${[...names].join()}. No volume is deleted`);
+  }
+  const title = `Cannot deploy ${project.name}: a service would start without its data`;
+  throw new UsageError([title, ...lines].join("\n"));
+}
+
+/** Learns which secrets have changed, and checks that all of them fit together. */
+async function compareSecrets(
+  deployment: Deployment,
+  { applications }: Conversion,
+): Promise<ComparedApp[]> {
+  const alongside = { count: 0, bytes: 0 };
+  const compared: ComparedApp[] = [];
+  for (const app of applications) {
+    const reply = await sendSecrets(deployment, app, { op: "compare", alongside }).catch(
+      (error) => {
+        throw errorAbout(app, error);
+      },
+    );
+    alongside.count += reply?.growth.count ?? 0;
+    alongside.bytes += reply?.growth.bytes ?? 0;
+    compared.push({ ...app, changedSecrets: reply?.changed ?? [] });
+  }
+  return compared;
+}
+
+async function planApp(
+  deployment: Deployment,
+  app: ComparedApp,
+  view: ProjectView,
+  images: ProjectImages,
+): Promise<PlannedApp> {
+  const { args, context, project, session, steps } = deployment;
+  const before = view.apps.find(({ name }) => name === app.name);
+  const application = images.applicationOf(app);
+  const prepared = images.imageOf(app);
+  const needsHome = defaultVolumesOf(application).length > 0 && !before?.volumes.length;
+  const volumeOn = needsHome ? args.text("volume-on") : undefined;
+  const request = { ...requestFor(deployment, application), ...volumeOn && { volumeOn } };
+  const plan = await session.ask({
+    op: "plan",
+    ...request,
+    ...assumptionsOf(app),
+    image: prepared.image,
+  });
+  // The data guard has judged `before`. From here on, the master detects a rival by `plan.after`.
+  if (plan.live?.number !== before?.live?.release) {
+    throw new ClusterError("ROLLOUT_CONFLICT", `${app.name} has changed meanwhile: deploy again`);
+  }
+  const local = await steps.LocalFiles.of(application, project.directory, context);
+  const release = {
+    request,
+    plan,
+    packed: prepared.addTo(await local.pack(session.signal)),
+    prepared,
+  };
+  const changes = differences(release, app.changedSecrets);
+  if (changes.length === 0) changes.push(...reasonToRepeat(deployment, local, release));
+  return { ...app, before, local, release, changes };
+}
+
+/** What differs from the live release. */
+function differences(
+  { plan: { live, programs }, packed, prepared }: PlannedRelease,
+  changedSecrets: readonly string[],
+): string[] {
+  if (live === null) return ["new"];
+  const changes: string[] = [];
+  // The files include the image's layers, so they can be compared only under the same image.
+  if (live.image?.digest !== prepared?.image.digest) changes.push("image");
+  else if (live.files.id !== packed.files.id) changes.push("files");
+  if (Object.values(programs).flat().length > 0) changes.push("settings");
+  if (changedSecrets.length > 0) changes.push("secrets");
+  return changes;
+}
+
+/** Why an application is deployed without such a difference, if it is. */
+function reasonToRepeat(
+  { args }: Deployment,
+  { application }: ReleaseSource,
+  { plan }: PlannedRelease,
+): string[] {
+  if (programsOf(application).every(({ isOnce }) => isOnce)) return ["runs again"];
+  // A setting outside the programs has changed, or a member does not run the live ones.
+  if (!plan.isCurrent) return ["settings"];
+  return args.isOn("force") ? ["forced"] : [];
+}
+
+/** A service whose profile is not enabled is still in the file, and so is no orphan. */
+function orphansOf(
+  { disabledServices }: ComposeProject,
+  { project, applications }: Conversion,
+  view: ProjectView,
+): ProjectApp[] {
+  const disabled = disabledServices.map(plainName);
+  const isDisabled = ({ name, live }: ProjectApp) =>
+    [name.slice(project.length), ...Object.keys(live?.application?.["programs"] ?? {})]
+      .some((each) => disabled.includes(plainName(each)));
+  return view.apps.filter((app) =>
+    app.isDeployed && !applications.some(({ name }) => name === app.name) && !isDisabled(app)
+  );
+}
+
+/** A name without the characters that may differ between a service and its program. */
+function plainName(name: string): string {
+  return name.toLowerCase().replace(/[^a-z0-9]/g, "");
+}
+
+/** After a rename, the service's old application still has its domain and its ports. */
+function withRenameAdvice(error: unknown, orphans: readonly ProjectApp[]): unknown {
+  if (!(error instanceof ClusterError)) return error;
+  const words = error.message.split(/[^\w-]+/);
+  const rival = orphans.find(({ name }) => words.includes(name))?.name;
+  if (rival === undefined) return error;
+  return new UsageError(
+    `${error.message}\n${rival} has left the file. After a rename, add application: ${rival} to ` +
+      `the service in x-muster. Otherwise first run muster undeploy ${rival}`,
+  );
+}
+
+/** A project gets a new name when its directory or `name:` changes, perhaps by accident. */
+async function findSimilar(
+  { session }: Deployment,
+  { project, applications }: Conversion,
+): Promise<string[]> {
+  const stateful = applications.filter(({ file }) => file["volumes"] !== undefined);
+  if (stateful.length === 0) return [];
+  const { volumes } = await session.ask({ op: "volumes" });
+  const projects = new Set(volumes.flatMap((volume) => volume.project ?? []));
+  return [...projects].filter((other) =>
+    stateful.every(({ name }) =>
+      volumes.some(({ app }) => app === other + name.slice(project.length))
+    )
+  );
+}

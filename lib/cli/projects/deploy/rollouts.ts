@@ -1,0 +1,118 @@
+/** Carries out a project's plan, and says how far it got. */
+import { messageOf } from "../../../base/core/mod.ts";
+import { type AppSession, isOver } from "../../commands/apps/mod.ts";
+import { type Deployment, forEachApp, labelOf, sendSecrets } from "./deployment.ts";
+import type { ProjectImages } from "./images.ts";
+import type { PlannedApp, ProjectPlan } from "./plan.ts";
+
+/** The outcomes of an application, each with its words in the last line. */
+const OUTCOMES = {
+  deployed: "deployed",
+  unchanged: "unchanged",
+  undeployed: "undeployed",
+  rolling: "still rolling out",
+  unknown: "may be rolling out",
+  failed: "failed",
+  pending: "not started",
+} as const;
+
+type Outcome = keyof typeof OUTCOMES;
+
+/** What has become of one application. */
+export interface AppResult {
+  readonly app: string;
+  /** Empty for an application that `--prune` undeploys. */
+  readonly services: readonly string[];
+  readonly outcome: Outcome;
+  /** The live release; `null` if there is none. */
+  readonly live: number | null;
+}
+
+/** The rollouts of one deploy. */
+export class ProjectRollouts {
+  readonly #deployment: Deployment;
+  readonly #plan: ProjectPlan;
+  /** The session of each application whose turn has come. */
+  readonly #sessions = new Map<string, AppSession>();
+  readonly #failed = new Set<string>();
+
+  constructor(deployment: Deployment, plan: ProjectPlan) {
+    this.#deployment = deployment;
+    this.#plan = plan;
+  }
+
+  /** Pulls all images first, so that a registry's failure leaves every service as it is. */
+  async run(images: ProjectImages, message: string): Promise<void> {
+    const { apps } = this.#plan;
+    await forEachApp(apps.filter(({ changes }) => changes.length > 0), (app) => images.pull(app));
+    // Unchanged applications take part, since one may link two others in the order.
+    await forEachApp(apps, (app) => this.#deploy(app, images, message), ({ needs }) => needs);
+    for (const { name: app } of this.#pruned) {
+      await this.#branch(app, app).rollOut({ op: "undeploy", app });
+    }
+  }
+
+  /** The outcome of each application so far. */
+  get results(): AppResult[] {
+    const deployed = this.#plan.apps.map(({ name, services, changes, before }) => ({
+      ...this.#resultOf(name, before?.live?.release),
+      ...changes.length === 0 && { outcome: "unchanged" as const },
+      services,
+    }));
+    return [
+      ...deployed,
+      ...this.#pruned.map(({ name, live }) => this.#resultOf(name, live?.release)),
+    ];
+  }
+
+  get #pruned(): ProjectPlan["orphans"] {
+    return this.#deployment.args.isOn("prune") ? this.#plan.orphans : [];
+  }
+
+  async #deploy(app: PlannedApp, images: ProjectImages, message: string): Promise<void> {
+    const { context, steps } = this.#deployment;
+    const session = this.#branch(app.name, labelOf(app));
+    if (app.changes.length === 0) return await session.sayOverrides(app.name);
+    const release = { ...app.release, prepared: images.imageOf(app) };
+    steps.sayLeftOut(session, release.packed);
+    try {
+      await sendSecrets(this.#deployment, app, { op: "stage" });
+      await steps.sendRelease(session, context, app.local, release, message);
+    } catch (error) {
+      if (session.signal.aborted) throw error;
+      // The first failure becomes the command's error.
+      if (this.#failed.add(app.name).size > 1) session.say(messageOf(error));
+      throw error;
+    }
+    session.say(`Release ${release.plan.release} is live`);
+  }
+
+  #branch(app: string, label: string): AppSession {
+    const session = this.#deployment.session.branch(label);
+    this.#sessions.set(app, session);
+    return session;
+  }
+
+  #resultOf(app: string, liveBefore: number | null = null): AppResult {
+    const rollout = this.#sessions.get(app)?.rollout;
+    const live = typeof rollout === "object" ? rollout.live : liveBefore;
+    return { app, services: [], outcome: this.#outcomeOf(app, rollout), live };
+  }
+
+  #outcomeOf(app: string, rollout: AppSession["rollout"]): Outcome {
+    if (rollout === undefined) return this.#failed.has(app) ? "failed" : "pending";
+    if (rollout === "unknown") return "unknown";
+    if (!isOver(rollout)) return "rolling";
+    if (rollout.step === "failed") return "failed";
+    return rollout.kind === "undeploy" ? "undeployed" : "deployed";
+  }
+}
+
+/** The services by outcome, like `db, web deployed; cache unchanged`. */
+export function resultsText(results: readonly AppResult[]): string {
+  return Object.entries(OUTCOMES).flatMap(([outcome, words]) => {
+    const names = results.filter((result) => result.outcome === outcome)
+      .flatMap(({ app, services }) => services.length > 0 ? services : app);
+    return names.length === 0 ? [] : `${names.join(", ")} ${words}`;
+  }).join("; ");
+}

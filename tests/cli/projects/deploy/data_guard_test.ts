@@ -1,0 +1,186 @@
+import { assertEquals, assertMatch } from "@std/assert";
+import type { JsonObject } from "../../../../lib/base/core/mod.ts";
+import {
+  findHazards,
+  volumesOf,
+  type WantedApp,
+} from "../../../../lib/cli/projects/deploy/data_guard.ts";
+import type {
+  ImageConfig,
+  ProjectApp,
+  ReleaseImage,
+} from "../../../../lib/hosting/apps/protocol/mod.ts";
+
+/** How an application differs from a database `db` with the volume `data` at `/pg`. */
+interface Edit {
+  readonly services?: string[];
+  readonly name?: string;
+  readonly volumes?: Record<string, string>;
+  readonly fields?: JsonObject;
+  readonly program?: JsonObject;
+  readonly source?: string;
+  readonly config?: Partial<ImageConfig>;
+  readonly secrets?: Record<string, string>;
+  readonly changedSecrets?: string[];
+}
+
+function wanted(edit: Edit = {}): WantedApp {
+  const { services = ["db"], volumes = { data: "/pg" }, source = "localhost:5000/pg:17" } = edit;
+  const config = { cmd: [], env: { PGDATA: "/pg" }, volumes: ["/pg"], ...edit.config };
+  return {
+    name: edit.name ?? `shop-${services[0]}`,
+    services,
+    file: {
+      volumes: Object.fromEntries(Object.entries(volumes).map(([name, path]) => [name, { path }])),
+      programs: Object.fromEntries(services.map((name) => [name, edit.program ?? {}])),
+      ...edit.fields,
+    },
+    image: { source, config: config as ImageConfig },
+    secrets: edit.secrets ?? {},
+    changedSecrets: edit.changedSecrets ?? [],
+  };
+}
+
+function live(edit: Edit = {}): ProjectApp {
+  const { name, file, image } = wanted(edit);
+  const volumes = volumesOf(file).map((volume) => ({ ...volume, isDeclared: true }));
+  return {
+    name,
+    isDeployed: true,
+    volumes,
+    live: { release: 1, application: file, image: image as ReleaseImage },
+  };
+}
+
+const KEPT = [{ name: "data", path: "/pg", isDeclared: false }];
+const UNDEPLOYED: ProjectApp = { name: "shop-db", isDeployed: false, volumes: KEPT };
+const SECRET_PATH: Edit = { fields: { secrets: ["PGDATA"] }, secrets: { PGDATA: "/pg/hunter2" } };
+const CACHE: Edit = { services: ["cache"], volumes: { dump: "/kv" }, source: "localhost:5000/kv" };
+
+const CASES: readonly {
+  edit: string;
+  before?: ProjectApp[];
+  after: Edit[];
+  hazard?: RegExp;
+  isFinal?: true;
+}[] = [
+  { edit: "a first deploy", before: [], after: [{}] },
+  { edit: "no change", after: [{}] },
+  { edit: "a newer image", after: [{ source: "localhost:5000/pg:17.1" }] },
+  { edit: "another variable", after: [{ fields: { env: { TZ: "UTC" } } }] },
+  { edit: "a second volume", after: [{ volumes: { data: "/pg", logs: "/logs" } }] },
+  { edit: "a second database", after: [{}, { services: ["other"] }] },
+  { edit: "a service replaced with an unrelated one", after: [CACHE] },
+  { edit: "a rename that keeps the application", after: [{ services: ["pg"], name: "shop-db" }] },
+  { edit: "a service that joins the volume", after: [{ services: ["db", "cron"] }] },
+  { edit: "a deploy after an undeploy", before: [UNDEPLOYED], after: [{}] },
+  {
+    edit: "a deploy after a restore",
+    before: [{ ...UNDEPLOYED, volumes: [{ ...KEPT[0]!, path: "" }] }],
+    after: [{}],
+  },
+  {
+    edit: "a volume that was dropped earlier",
+    before: [{ ...live({ volumes: {} }), volumes: KEPT }],
+    after: [{ volumes: {} }],
+  },
+  { edit: "PGDATA set to its default", after: [{ fields: { env: { PGDATA: "/pg/" } } }] },
+  { edit: "the same secret PGDATA", before: [live(SECRET_PATH)], after: [SECRET_PATH] },
+  {
+    edit: "PGDATA moved to a variable",
+    after: [{ ...SECRET_PATH, secrets: { PGDATA: "/pg" }, changedSecrets: ["PGDATA"] }],
+  },
+  {
+    edit: "a renamed service",
+    after: [{ services: ["pg"] }],
+    hazard: /shop-db\/data is left behind.*\{ pg: \{ application: shop-db \} \}$/,
+  },
+  {
+    edit: "a service renamed while undeployed",
+    before: [UNDEPLOYED],
+    after: [{ services: ["pg"] }],
+    hazard: /left behind/,
+  },
+  {
+    edit: "a renamed volume",
+    after: [{ volumes: { pg: "/pg" } }],
+    hazard: /volumes: \{ \/pg: \{ name: data \} \}/,
+    isFinal: true,
+  },
+  {
+    edit: "a renamed service and volume",
+    after: [{ services: ["pg"], volumes: { pg: "/pg" }, source: "localhost/fork" }],
+    hazard: /keep the volume data at \/pg/,
+  },
+  {
+    edit: "a renamed service, volume and path",
+    after: [{ services: ["pg"], volumes: { pg: "/x" }, source: "localhost:5000/pg:18" }],
+    hazard: /left behind/,
+  },
+  {
+    edit: "a volume given to a running service",
+    before: [live(), live({ ...CACHE, volumes: {} })],
+    after: [{ ...CACHE, volumes: { data: "/kv" } }],
+    hazard: /left behind/,
+  },
+  {
+    edit: "a renamed volume at another path",
+    after: [{ volumes: { pg: "/x" } }],
+    hazard: /no longer be at \/pg/,
+  },
+  { edit: "another path", after: [{ volumes: { data: "/x" } }], hazard: /from \/pg to \/x/ },
+  { edit: "a removed volume", after: [{ volumes: {} }], hazard: /no longer be at \/pg/ },
+  {
+    edit: "a volume removed while undeployed",
+    before: [UNDEPLOYED],
+    after: [{ volumes: {} }],
+    hazard: /no longer/,
+  },
+  {
+    edit: "a mount in place of a volume",
+    after: [{ volumes: {}, program: { mounts: { "/pg": "pg" } } }],
+    hazard: /no longer/,
+  },
+  {
+    edit: "a service that stops sharing a volume",
+    before: [live({ services: ["db", "cron"] })],
+    after: [{}, { services: ["cron"], volumes: {} }],
+    hazard: /leave shop-db/,
+  },
+  {
+    edit: "another PGDATA",
+    after: [{ program: { env: { PGDATA: "/pg/hunter2" } } }],
+    hazard: /^PGDATA/,
+  },
+  {
+    edit: "another secret PGDATA",
+    before: [live(SECRET_PATH)],
+    after: [{ ...SECRET_PATH, changedSecrets: ["PGDATA"] }],
+    hazard: /^PGDATA/,
+  },
+  {
+    edit: "an image with another PGDATA, after a rename",
+    after: [{ services: ["pg"], name: "shop-db", config: { env: { PGDATA: "/pg/18" } } }],
+    hazard: /^PGDATA/,
+  },
+  {
+    edit: "another --datadir",
+    after: [{ program: { command: ["--datadir", "/pg/hunter2"] } }],
+    hazard: /^--datadir/,
+  },
+  {
+    edit: "an image with another VOLUME",
+    after: [{ volumes: { data: "/pg", x: "/x" }, config: { volumes: ["/x"] } }],
+    hazard: /data in \/x, not in \/pg/,
+  },
+];
+
+for (const { edit, before = [live()], after, hazard, isFinal } of CASES) {
+  Deno.test(`the data guard ${hazard ? "refuses" : "accepts"} ${edit}`, () => {
+    const found = findHazards(after.map(wanted), before);
+    if (hazard === undefined) return assertEquals(found, []);
+    assertEquals(found.map(({ canBeAllowed }) => canBeAllowed), [!isFinal]);
+    assertMatch(found[0]!.text, hazard);
+    assertEquals(found[0]!.text.includes("hunter2"), false);
+  });
+}

@@ -1,0 +1,230 @@
+/** Deploys a small Compose file to a real node, with BusyBox images from a local registry. */
+import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { ProgressLine } from "../../../../lib/cli/terminal/mod.ts";
+import type { AppList } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { Host } from "../../../hosting/apps/host.ts";
+import { NEEDS_IMAGES, succeeds } from "../../../hosting/apps/images/needs.ts";
+import { freePort } from "../../../support/free_ports.ts";
+import { busyboxLayer, hasCommands, layer, type TestImage } from "../../../support/images.ts";
+import { inFolder } from "../../../support/in_folder.ts";
+import { LOGIN, Registry } from "../../../support/registry.ts";
+import { run, type RunningProgram, startProgram } from "../../harness.ts";
+
+/** Gives the node's user a `/dev/net/tun` in a mount namespace of its own. */
+const OWN_TUN = 'mount -t tmpfs none /dev/net && mknod -m 666 /dev/net/tun c 10 200 && exec "$@"';
+const NEEDS_PARSER = { ignore: !succeeds("docker-compose version || docker compose version") };
+const NEEDS = {
+  ignore: NEEDS_PARSER.ignore || NEEDS_IMAGES.ignore ||
+    !hasCommands("skopeo", "docker-registry", "nft") ||
+    (Deno.uid() === 0 && !succeeds(`unshare --mount sh -c '${OWN_TUN}' sh head -c 0 /dev/net/tun`)),
+};
+
+const COMPOSE_FILE = `
+services:
+  db:
+    image: REGISTRY/store:1
+    volumes: [rows:/data]
+    healthcheck: { test: "wget -qO- 127.0.0.1/starts" }
+  migrate:
+    image: REGISTRY/store:1
+    command: wget -qO- http://db/starts
+    depends_on: [db]
+  web:
+    image: REGISTRY/site:1
+    environment: { PASSWORD: "\${PASSWORD}" }
+    depends_on: { migrate: { condition: service_completed_successfully } }
+volumes: { rows: {} }
+x-muster:
+  db: { minHealthyMs: 0 }
+  web: { minHealthyMs: 0, http: { port: PORT, bind: 127.0.0.1 } }
+`;
+
+/** A server whose page shows its version, its secret, and a line for each start of `db`. */
+function image(version: string, script = "exec httpd -f -h /www"): TestImage {
+  const contents = `#!/bin/sh\necho; echo ${version} $PASSWORD $(wget -qO- http://db/starts)`;
+  return {
+    layers: [busyboxLayer(), layer([{ path: "www/cgi-bin/page", contents }])],
+    config: { Cmd: ["sh", "-c", script], ExposedPorts: { "80/tcp": {} } },
+  };
+}
+
+/** The project `shop` on a host. */
+class Shop {
+  readonly #port = freePort();
+  file = COMPOSE_FILE;
+  password = "hunter2-a";
+  token: string;
+
+  constructor(readonly host: Host, readonly registry: Registry) {
+    this.token = host.token;
+  }
+
+  /** `onProgress` learns of each step that has a progress line. */
+  start(flags: string[], onProgress?: (work: string) => void): RunningProgram {
+    const { host, registry: { address } } = this;
+    host.write(
+      "shop/compose.yaml",
+      this.file.replaceAll("REGISTRY", address).replace("PORT", `${this.#port}`),
+    );
+    host.write("shop/.env", `PASSWORD=${this.password}`);
+    const access = ["--clusterip", host.node.address, "--token", this.token];
+    const environment = { MUSTER_REGISTRY_LOGIN: `${LOGIN.user}:${LOGIN.password}@${address}` };
+    const progress = (work: string) => {
+      onProgress?.(work);
+      return new ProgressLine(undefined, performance, work);
+    };
+    return startProgram(["deploy", `${host.folder}/shop`, ...flags, ...access], {
+      environment,
+      machine: { progress },
+    });
+  }
+
+  deploy(code: number, ...flags: string[]): Promise<string> {
+    return outputOf(this.start(flags), code);
+  }
+
+  /** Presses Ctrl-C when a step with that name begins, or such a line is printed. */
+  async interrupt(at: string | RegExp, ...flags: string[]): Promise<string> {
+    const program: RunningProgram = this.start(flags, (work) => work === at && program.signal());
+    if (at instanceof RegExp) await program.line(at).then(() => program.signal());
+    return await outputOf(program, 130);
+  }
+
+  async page(): Promise<string> {
+    const url = `http://127.0.0.1:${this.#port}/cgi-bin/page`;
+    return (await (await fetch(url, { headers: { connection: "close" } })).text()).trim();
+  }
+
+  async liveReleases(): Promise<Record<string, number | null>> {
+    const { apps }: AppList = JSON.parse(await this.host.muster("releases --json"));
+    return Object.fromEntries(apps.map(({ name, live }) => [name.replace("shop-", ""), live]));
+  }
+}
+
+async function outputOf(program: RunningProgram, expectedCode: number): Promise<string> {
+  const { code, out, err } = await program.done;
+  const output = `${err}\n${out}`;
+  assertEquals(code, expectedCode, output);
+  assertNotMatch(output, new RegExp(`hunter2|${LOGIN.password}`));
+  return output;
+}
+
+Deno.test(
+  "a Compose project is deployed, changed and pruned",
+  NEEDS,
+  (t) =>
+    Host.with(async (host) => {
+      if (Deno.uid() === 0) {
+        const prefix = ["unshare", "--mount", "sh", "-c", OWN_TUN, "sh"];
+        host.cluster.prefixes.set("ada", [...prefix, ...host.cluster.prefixes.get("ada")!]);
+      }
+      await host.start("--isolate");
+      await using registry = await Registry.start({ hasLogin: true });
+      registry.push("store:1", image("", "echo started >>/data/starts; exec httpd -f -h /data"));
+      registry.push("site:1", image("one"));
+      const shop = new Shop(host, registry);
+
+      await t.step("a dry run prints the plan, and stores nothing", async () => {
+        const plan = await shop.deploy(0, "--dry-run");
+        assertMatch(plan, /^db +\S+store:1 +db:80 +new +stops$/m);
+        assertMatch(plan, /db: The volume rows is new: it starts without data on ada/);
+        assertMatch(plan, /x-muster: \{ db: \{ standby: true \} \}/);
+        assertEquals(await shop.liveReleases(), {});
+        assertNotMatch(await host.muster("secret list"), /shop/);
+      });
+
+      await t.step("a deploy that is interrupted at each step continues", async () => {
+        assertMatch(await shop.interrupt("pull"), /nothing has changed$/);
+        assertMatch(await shop.interrupt(/Pulled/), /db, migrate, web not started/);
+        assertMatch(await shop.interrupt("upload"), /db, migrate, web not started/);
+        assertMatch(await shop.interrupt(/^db: .* has started/), /db still rolling out/);
+        assertMatch(
+          await shop.interrupt(/^migrate: .* has started/),
+          /db unchanged; migrate still/,
+        );
+        assertMatch(await shop.interrupt(/^web: .* has started/), /migrate deployed.*web still/);
+        assertMatch(await shop.deploy(0), /migrate deployed; db, web unchanged$/);
+        assertEquals(await shop.liveReleases(), { db: 1, migrate: 3, web: 1 });
+        assertEquals(await shop.page(), "one hunter2-a started");
+      });
+
+      await t.step("a failed migration holds back the services that wait for it", async () => {
+        registry.push("site:1", image("two"));
+        shop.file = COMPOSE_FILE.replace("http://db/starts", "http://db/missing");
+        assertMatch(await shop.deploy(1), /404.*db unchanged; migrate failed; web not started/s);
+        assertEquals(await shop.page(), "one hunter2-a started");
+      });
+
+      await t.step("a deploy token takes a moved tag, except one that has a volume", async () => {
+        await host.muster("role ci deploy:shop-*");
+        shop.token = /muster-1-\S+/.exec(await host.muster("token create --role ci"))![0];
+        registry.push("store:1", image("newer"));
+        shop.file = COMPOSE_FILE;
+        const { services: [db, migrate, web] } = JSON.parse(await shop.deploy(0, "--json"));
+        assertEquals([db.changes, web.changes, migrate.digest], [[], ["image"], db.digest]);
+        assertEquals(await shop.page(), "two hunter2-a started");
+      });
+      shop.token = host.token;
+
+      await t.step("a stored secret waits for the repeated deploy, which also prunes", async () => {
+        shop.file = COMPOSE_FILE.replace(/ {2}migrate:\n( {4}.*\n)+|.*completed.*\n/g, "");
+        shop.password = "hunter2-b";
+        assertMatch(await shop.interrupt("upload"), /shop-migrate .* until --prune/);
+        assertEquals(await shop.page(), "two hunter2-a started");
+        assertMatch(
+          await shop.interrupt(/undeploy has started/, "--prune"),
+          /secrets.*web deployed/s,
+        );
+        assertMatch(await shop.deploy(0, "--prune"), /db, web unchanged$/);
+        assertEquals(await shop.liveReleases(), { db: 1, web: 3 });
+        assertEquals(await shop.page(), "two hunter2-b started");
+      });
+
+      await t.step("no rename starts a service on empty data unasked", async () => {
+        const { file } = shop;
+        shop.file = file.replaceAll("rows", "lines");
+        const [, advice] = /add (volumes: .*\}) to the service/.exec(await shop.deploy(2))!;
+        shop.file = shop.file.replace("db: {", `db: { ${advice},`);
+        assertMatch(await shop.deploy(0), /db, web unchanged$/);
+        shop.file = file.replace(/x-muster.*/s, "");
+        assertMatch(await shop.deploy(0, "--dry-run", "--project", "other"), /use --project shop/);
+        shop.file = file.replaceAll("db:", "store:");
+        assertMatch(await shop.deploy(2), /application: shop-db.*--allow-empty store/s);
+        assertMatch(
+          await shop.deploy(0, "--dry-run", "--allow-empty", "store"),
+          /Warning: store: .* empty/,
+        );
+        shop.file = shop.file.replace("store: {", "store: { application: shop-db,");
+        await shop.deploy(0);
+        assertEquals(
+          await host.shell("shop-web", "echo $(wget -qO- http://store/starts)"),
+          "started started\n",
+        );
+      });
+    }),
+);
+
+Deno.test(
+  "refusals and the conversion need no cluster",
+  NEEDS_PARSER,
+  () =>
+    inFolder(async (folder) => {
+      const deploy = (...args: string[]) =>
+        run(["deploy", ...args, "--project", "shop", "--clusterip", nowhere]);
+      const nowhere = `127.0.0.1:${freePort()}`;
+      const file = `${folder}/compose.yaml`;
+      const override = `${folder}/more.yaml`;
+      Deno.writeTextFileSync(file, "services: { db: { image: localhost/db, expose: [5432] } }");
+      Deno.writeTextFileSync(override, "services: { db: { privileged: true } }");
+      const dryRun = await deploy(file, "--dry-run");
+      assertMatch(dryRun.out, /db:5432.*dry run without a cluster/s);
+      assertEquals(dryRun.code, 3);
+      assertMatch(
+        (await deploy("-f", file, "-f", override)).err,
+        /Cannot deploy shop.*privileged/s,
+      );
+      assertMatch((await deploy(file, "--environment", "staging")).err, /use another --project/);
+      Deno.writeTextFileSync(`${folder}/services.json`, "{}");
+      assertMatch((await deploy(folder)).err, /--project is for a Compose file/);
+    }),
+);
