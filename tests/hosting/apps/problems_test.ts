@@ -7,6 +7,7 @@ import type { AppRecord } from "../../../lib/hosting/apps/records.ts";
 function messages(rollouts: string[], view: object = {}): string[] {
   const record = {
     live: { release: 2 },
+    releases: [],
     rollouts: rollouts.map((each) => each.split(" ")).map(([kind, step]) => ({
       kind,
       step,
