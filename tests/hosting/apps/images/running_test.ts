@@ -289,6 +289,36 @@ Deno.test(
         await host.muster("undeploy wiki");
       });
 
+      await t.step("a change to a mounted file or secret replaces the program", async () => {
+        const config = { Volumes: { "/conf": {} } };
+        const mounts = { "/conf": "conf", "/data/key": { secret: "KEY" } };
+        const command = ["sh", "-c", "/conf/show >/data/seen; exec sleep 999"];
+        const site = {
+          image: writeArchive(host, "site", { layers: [busyboxLayer()], config }),
+          volumes: { data: { path: "/data", seed: "first" } },
+          migrate: "cp /conf/text /data/migrated",
+          programs: { site: { command, mounts, protocol: "none", minHealthyMs: 0 } },
+        };
+        const seen = `${host.folder}/data/volumes/site/data/data/seen`;
+        const sees = (text: string) =>
+          eventually(text, () => Deno.readTextFileSync(seen).trim() === text);
+        host.write("site/conf/show", "#!/bin/sh\ncat /conf/text /data/key; echo $KEY");
+        Deno.chmodSync(`${host.folder}/site/conf/show`, 0o755);
+        host.write("site/conf/text", "one ");
+        host.write("site/first/seen", "");
+        await host.muster("secret set site KEY", "old");
+        await host.deploy("site", site);
+        await sees("one old");
+        host.write("site/conf/text", "two ");
+        await host.deploy("site", site);
+        await sees("two old");
+        await host.muster("secret set site KEY", "new");
+        await sees("two new");
+        assertMatch(await host.shell("site", "cat /data/migrated /data/key"), /^two new/);
+        await assertTerminal(host, "site");
+        await host.muster("undeploy site");
+      });
+
       await t.step("a killed node leaves no process; a restart deletes stale layers", async () => {
         const roots = `${host.folder}/data/muster.isolation/roots`;
         // Health checks have short-lived writable layers too, so look for the web worker's.

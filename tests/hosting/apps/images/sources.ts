@@ -58,6 +58,8 @@ async function page(path = ""): Promise<string> {
 class Shop {
   /** More top-level fields for services.json. */
   fields: object = { secrets: "*" };
+  /** The variables of the deploy command. */
+  env: Record<string, string> = {};
   token: string;
 
   constructor(readonly host: Host) {
@@ -79,7 +81,7 @@ class Shop {
       host.node.address,
       "--token",
       this.token,
-    ]);
+    ], { environment: this.env });
   }
 
   async deploy(runtime: unknown, ...flags: string[]): Promise<string> {
@@ -339,6 +341,30 @@ async function withoutRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     await shop.deploy({ dockerfile: "Dockerfile" }, "--builder", podman);
     Deno.writeTextFileSync(podman, script);
     assertEquals(await page(), "built");
+  });
+
+  await t.step("a build gets its context, its target and its arguments", async () => {
+    const args = { PAGES: "pages", PAGE: null };
+    const source = { dockerfile: "web/Dockerfile", context: "web", target: "site", args };
+    const steps = [
+      "FROM scratch AS site",
+      "ARG PAGES PAGE",
+      "ADD base.tar /",
+      "COPY $PAGES/$PAGE/ /www/",
+      "FROM scratch",
+    ];
+    host.write("shop/web/Dockerfile", steps.join("\n"));
+    host.write("shop/web/pages/hidden/index.html", "chosen");
+    host.write("shop/web/pages/hidden/.env", "KEY=other");
+    Deno.writeFileSync(`${host.folder}/shop/web/base.tar`, BASE);
+    shop.env = { PAGE: "absent" };
+    await shop.assertRefused(source, /pages\/\*\*\*/, "--builder", podman);
+    shop.env = { PAGE: "hidden" };
+    await shop.assertRefused(source, /in web\/\.dockerignore/, "--builder", podman);
+    host.write("shop/web/.dockerignore", "**/.env");
+    await shop.deploy(source, "--builder", podman);
+    assertEquals(await page(), "chosen");
+    await shop.sh("rm -r shop/web");
   });
 
   await t.step("only the missing layers of an archive are uploaded", async () => {
