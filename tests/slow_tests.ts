@@ -39,6 +39,7 @@ export const SLOW_TESTS: readonly string[] = [
   "hosting/apps/host_files_test.ts",
   "hosting/apps/images/app_images_test.ts",
   "hosting/apps/images/mishaps_test.ts",
+  "hosting/apps/images/mounts_test.ts",
   "hosting/apps/images/once_test.ts",
   "hosting/apps/images/podman_root_test.ts",
   "hosting/apps/images/unpack_test.ts",

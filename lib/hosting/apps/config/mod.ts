@@ -50,7 +50,6 @@ export {
   imagePrograms,
   isAlwaysMounted,
   type Mount,
-  mountedSecrets,
   type MountFields,
   mountsOf,
 } from "./mount_rules.ts";

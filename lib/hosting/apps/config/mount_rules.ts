@@ -33,12 +33,6 @@ export function mountsOf(application: MountFields, program?: string): Mount[] {
   }));
 }
 
-/** The names of the secrets among {@linkcode mountsOf}. */
-export function mountedSecrets(application: MountFields, program?: string): string[] {
-  return mountsOf(application, program)
-    .flatMap(({ source }) => typeof source === "string" ? [] : source.secret);
-}
-
 /** Whether a mount covers a path of the image for every program, so that none can write there. */
 export function isAlwaysMounted(application: MountFields, path: string): boolean {
   const programs = imagePrograms(application);
