@@ -24,6 +24,7 @@ export const SLOW_TESTS: readonly string[] = [
   "hosting/apps/basic_auth_test.ts",
   "hosting/apps/copies/deployed_test.ts",
   "hosting/postgres/postgres_test.ts",
+  "hosting/apps/images/ports_test.ts",
   "hosting/apps/database_recipes_test.ts",
   "hosting/apps/deploy_processes_test.ts",
   "hosting/apps/patroni_store/deployed_test.ts",

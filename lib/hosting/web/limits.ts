@@ -150,7 +150,7 @@ export const PRIMARY_CLAIM_MS = 10_000;
 export const BASIC_AUTH_LOGINS = 256;
 /** Milliseconds of silence after which a retiring worker's connection is idle, as in a pool. */
 export const RELAY_QUIET_MS = 1_000;
-/** Milliseconds that busy sessions may delay a stop while new clients have no worker to go to. */
+/** Milliseconds that busy sessions may delay a stop while new clients wait: they may never end. */
 export const RELAY_SESSION_MS = 3_000;
 /** Bytes of an HTTP head up to which a relay follows the messages: twice what nginx accepts. */
 export const RELAY_HEAD_BYTES = 65_536;

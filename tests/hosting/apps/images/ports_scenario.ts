@@ -1,0 +1,132 @@
+/**
+ * The body of `ports_test.ts`, which runs it in a network namespace and an empty directory. One
+ * nginx is the front. Another is the program behind it, and cuts its connections on SIGTERM.
+ */
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
+import { startProgram } from "../../../cli/harness.ts";
+import { busyboxLayer, layer, ociArchive } from "../../../support/images.ts";
+import { ProcessCluster, type ProcessNode } from "../../../support/process_cluster.ts";
+
+const NGINX = "/usr/sbin/nginx";
+/** Runs nginx with the servers in `$SERVERS`, and a CGI server that only it can reach. */
+const SERVE = `#!/bin/sh
+paths=$(for each in client_body proxy fastcgi uwsgi scgi; do echo "$each"_temp_path /tmp\\;; done)
+echo "daemon off; pid /tmp/pid; events {} http { access_log off; $paths $SERVERS }" >/tmp/conf
+httpd -p 127.0.0.1:81 -h /www
+exec ${NGINX} -e stderr -c /tmp/conf`;
+/** Pauses in mid-response for longer than a connection takes to count as quiet. */
+const SLOW = "#!/bin/sh\nprintf 'Content-Type: text/plain\\r\\n\\r\\nv'; sleep 1.5; printf 0";
+const FRONT = `upstream pool { server app:8000; keepalive 8; }
+server { listen 80; proxy_next_upstream off;
+  location /fresh/ { proxy_pass http://app:8000/; }
+  location /kept/ { proxy_pass http://pool/; proxy_http_version 1.1; proxy_set_header Connection ""; }
+}`;
+const PATHS = ["fresh/", "kept/", "kept/", "fresh/cgi-bin/slow", "kept/cgi-bin/slow"];
+
+function nginxImage(): Uint8Array {
+  const linked = new TextDecoder().decode(
+    new Deno.Command("ldd", { args: [NGINX] }).outputSync().stdout,
+  );
+  const binaries = [NGINX, ...linked.match(/\/\S+/g) ?? []]
+    .map((path) => ({ path: path.slice(1), contents: Deno.readFileSync(path), mode: 0o755 }));
+  const scripts = [{ path: "bin/serve", contents: SERVE }, {
+    path: "www/cgi-bin/slow",
+    contents: SLOW,
+  }];
+  const layers = [busyboxLayer(), layer([...binaries, ...scripts])];
+  return ociArchive({ layers, config: { Cmd: ["serve"] } });
+}
+
+const image = nginxImage();
+await using cluster = new ProcessCluster(Deno.args[0]);
+const ada = await startNode("ada");
+let version = 0;
+
+function startNode(name: string, through?: ProcessNode): Promise<ProcessNode> {
+  const flags = `--deploys --isolate --host 127.0.0.1 --proxy-listen 0 --tag name=${name}`;
+  return cluster.start(name, through, ...flags.split(" "), "--data", `${Deno.cwd()}/${name}`);
+}
+
+async function muster(...words: string[]): Promise<string> {
+  const { code, out, err } = await startProgram([...words, "--clusterip", ada.address]).done;
+  const text = (out + err).replace(/\s+/g, " ");
+  assert(code === 0, text);
+  return text;
+}
+
+function deploy(name: string, program: object, fields: object = {}): Promise<string> {
+  // A drain that waits for its timeout hangs the test.
+  const main = { minHealthyMs: 0, drainTimeoutMs: 600_000, ...program };
+  const file = { name, project: "shop", image: { archive: "image.tar" }, programs: { main } };
+  Deno.mkdirSync(name, { recursive: true });
+  Deno.writeFileSync(`${name}/image.tar`, image);
+  Deno.writeTextFileSync(`${name}/services.json`, JSON.stringify({ ...file, ...fields }));
+  return muster("deploy", `${Deno.cwd()}/${name}`);
+}
+
+/** Deploys the next version of the program behind nginx. Its port 9 never opens. */
+function deployApp(program: object, fields?: object): Promise<string> {
+  const SERVERS = `server { listen 8000; listen 8001; keepalive_requests 9999999;
+    location / { return 200 v${++version}; }
+    location /peer { return 200 "$remote_addr $server_port"; }
+    location /cgi-bin { proxy_pass http://127.0.0.1:81; proxy_buffering off; } }`;
+  const base = { env: { SERVERS }, listen: 8000, ports: [8000, 9], replicas: 1 };
+  return deploy("app", { ...base, ...program }, fields);
+}
+
+/** Nothing on the way repeats a POST that has failed. */
+async function post(address: string): Promise<string> {
+  return await (await fetch(`http://${address}`, { method: "POST", body: "x" })).text();
+}
+
+async function underRequests(what: string, change: () => Promise<unknown>): Promise<void> {
+  let isOver = false;
+  const answers: string[] = [];
+  const clients = PATHS.map(async (path) => {
+    while (!isOver) answers.push(`${path} ${await post(`127.0.0.1:8080/${path}`).catch(String)}`);
+  });
+  await change().finally(() => isOver = true);
+  await Promise.all(clients);
+  assertEquals(answers.filter((answer) => !/^\S+ v\d+$/.test(answer)).slice(0, 9), [], what);
+  assertEquals(await post("127.0.0.1:8080/kept/"), `v${version}`);
+  console.log(`${what}: ${answers.length} requests`);
+}
+
+async function publishPorts(): Promise<void> {
+  const ports = (port: number) => [{ listen: 8001, port, bind: "0.0.0.0" }];
+  const output = await deployApp({ tcp: { port: 2525, bind: "0.0.0.0" }, ports: ports(2222) });
+  assertStringIncludes(output, "app/main is published on port 2222");
+  assertEquals(await post("127.0.0.9:2525"), "v1");
+  assert(/^10\.\S+ 8001$/.test(await post("127.0.0.9:2222/peer")), "images trust 127.0.0.1");
+  const refusals = { 2222: "published port of app/main", 22: "SSH server", 25: "a port from 1024" };
+  for (const [port, reason] of Object.entries(refusals)) {
+    await assertRejects(() => deploy("other", { ports: ports(Number(port)) }), Error, reason);
+  }
+  await assertRejects(() => muster("tunnel", "app/main", "--to", "81"), Error, "has 8000, 8001");
+  const tunnel = startProgram(["tunnel", "app/main", "--to", "8001", "--clusterip", ada.address]);
+  await tunnel.line(/is at/);
+  assertStringIncludes(await post("127.0.0.1:8001/peer"), " 8001");
+  tunnel.signal();
+  await tunnel.done;
+  await deployApp({});
+  await assertRejects(() => post("127.0.0.9:2222"));
+}
+
+await publishPorts();
+await deploy("front", {
+  env: { SERVERS: FRONT },
+  listen: 80,
+  http: { port: 8080, forward: false },
+  on: { name: "ada" },
+}, { names: { app: { program: "app/main", ports: [8000] } } });
+const healthcheck = "wget -qO- 127.0.0.1:8000";
+await underRequests("side by side", () => deployApp({ listen: undefined, healthcheck }));
+await underRequests("a reload", () => muster("reload", "app/main"));
+await underRequests("to a web program", () => deployApp({ listen: 8001, http: { port: 8081 } }));
+await underRequests("from a web program", () => deployApp({}));
+await startNode("bob", ada);
+const on = { name: "bob" };
+await underRequests("to another member", () => deployApp({ on }));
+await underRequests("across members", () => deployApp({ on }));
+await underRequests("stopping first", () => deployApp({ on, replace: "stop-first" }));
+for (const node of cluster.nodes.toReversed()) await cluster.leave(node);
