@@ -1,5 +1,6 @@
 /** Gathers what is known about each service, before the services are grouped into applications. */
 import {
+  checkFixedAddresses,
   checkNamedServices,
   checkResolution,
   projectHosts,
@@ -38,6 +39,7 @@ export function draftServices(stack: Stack): Draft[] {
       ...storage.volumes.flatMap(({ seeded }) => seeded ?? []),
     ]);
     checkResolution(service, texts);
+    checkFixedAddresses(service, texts, stack);
     const hosts = withLinks(sharedHosts, service);
     return { service, storage, texts, hosts, references: referencesOf(service, texts, hosts) };
   });

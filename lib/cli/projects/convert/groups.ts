@@ -168,9 +168,13 @@ function reportNested(inner: VolumeUse, outer: VolumeUse, drafts: readonly Draft
   const text = `${inner.source} becomes part of the volume at ${outer.path}`;
   const between = drafts.flatMap(({ mounts }) => mounts)
     .find(({ target }) => isWithin(inner.path, target) && isWithin(target, outer.path));
+  const isDisposable = outer.fields["perMember"] || outer.fields["backup"] === false;
   if (between) report("refused", "volumes", `${text}, so the mount at ${between.target} hides it`);
   else if (isSet(inner.fields)) report("refused", "volumes", `${text}, so it cannot have options`);
-  else if (!isUnnamed(inner)) report("note", "volumes", text);
+  else if (isDisposable) report("refused", "volumes", `${text}, which is not backed up`);
+  else if (!isUnnamed(inner)) {
+    report("note", "volumes", `${text}, so its files do not follow a change of its target`);
+  }
 }
 
 function isUnnamed({ kind }: VolumeUse): boolean {

@@ -111,6 +111,29 @@ export function checkResolution(
   }
 }
 
+/** Refuses settings that reach a service by its `ipv4_address`. */
+export function checkFixedAddresses(
+  { settings, report }: Service,
+  texts: readonly SettingText[],
+  { services }: Stack,
+): void {
+  const dns = { setting: "dns", text: stringsOf(settings["dns"]).join(" "), isUsed: true };
+  for (const other of services) {
+    const addresses = entriesOf(other.settings["networks"]).flatMap(([, network]) =>
+      stringsOf(valueAt(network, "ipv4_address"))
+    );
+    if (addresses.length === 0) continue;
+    for (const { setting, text, isUsed } of [dns, ...texts]) {
+      if (!text.split(/[^\d.]+/).some((word) => addresses.includes(word))) continue;
+      report(
+        isUsed ? "refused" : "note",
+        setting,
+        `${other.name} has only a name here, and no fixed address`,
+      );
+    }
+  }
+}
+
 /** Reports the services in `depends_on` and in the option `names` that are not deployed. */
 export function checkNamedServices(service: Service, { services, absent }: Stack): void {
   for (const other of absent.filter((other) => conditionOf(service, other))) {

@@ -97,7 +97,10 @@ function fileText(setting: string, content: unknown, isUsed: boolean): SettingTe
 /** Finds where the text uses one of `hosts` as a host, and not as a user, scheme or database. */
 export function mentionsIn(given: SettingText, hosts: ReadonlySet<string>): Mention[] {
   const { setting, isUsed } = given;
-  const text = given.text.toLowerCase().replaceAll(/:\/\/[^\s/,]*@/g, "://");
+  const text = given.text.toLowerCase().replaceAll(/:\/\/[^\s/,]*@/g, "://").replaceAll(
+    /\/dev\/tcp\/([\w.-]+)\//g,
+    " $1:",
+  );
   const mentions: Mention[] = [];
   for (const { 0: host, index } of text.matchAll(/[\w.-]+/g)) {
     if (!hosts.has(host)) continue;

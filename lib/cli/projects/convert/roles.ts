@@ -43,6 +43,7 @@ const HTTP_PORTS: readonly number[] = [80, 3000, 5000, 8000, 8080];
 /** SSH, TLS and debuggers: they are often declared but not open, and none speaks plain HTTP. */
 const OPTIONAL_PORTS: readonly number[] = [22, 443, 2222, 2345, 5005, 8443, 9229, 9230];
 const PORT_SETTING = /(?:(?:\b|pg|_)port(?:_number)?|(?:^| )-p)[\s=:>"']+(\d+)/gi;
+const WORKER_NAME = /worker|sidekiq|celery|queue|cron|scheduler|beat|processor|consumer/i;
 const JOB_NAME = /(^|[-_])(init|migrat(e|ions?|or)|setup|bootstrap|create-?buckets?)($|[-_])/i;
 
 /** Decides a service's role. `references` are the settings of any service that name it. */
@@ -60,7 +61,7 @@ export function roleOf(
   const isProxied = isWeb(options) || options.tcp !== undefined;
   const listen = isProxied
     ? options.listen || proxiedPort(service, evidence)
-    : (options.listen ?? certainPort(evidence)) || undefined;
+    : (options.listen ?? certainPort(service, evidence)) || undefined;
   const store = dataStoreOf(service);
   const ports = portsAmong([
     ...Object.values(evidence).flat(),
@@ -176,7 +177,7 @@ function isServer(service: Service, { mapped, exposed, image }: Evidence): boole
 }
 
 /** A port that is sure to open. `EXPOSE` alone proves nothing: a worker has its web image's. */
-function certainPort(evidence: Evidence): number | undefined {
+function certainPort({ name }: Service, evidence: Evidence): number | undefined {
   const { mapped, exposed, image, checked, written, mentioned, standard } = evidence;
   const declared = [...mapped, ...exposed, ...image];
   return firstSingle([
@@ -184,7 +185,8 @@ function certainPort(evidence: Evidence): number | undefined {
     checked.filter((port) => declared.includes(port) || written.includes(port)),
     written.filter((port) => declared.includes(port)),
     written,
-    mapped,
+    // A YAML anchor may have given it the web service's `ports`.
+    WORKER_NAME.test(name) ? [] : mapped,
     mentioned.filter((port) => declared.includes(port)),
   ], OPTIONAL_PORTS);
 }
@@ -196,7 +198,9 @@ function proxiedPort(
 ): number | undefined {
   const { mapped, exposed, image, variable, checked, written, standard } = evidence;
   const published = publishedPortsOf(options).map(({ listen }) => listen);
-  const candidates = [standard, mapped, exposed, variable, checked, written, image]
+  // A health check or another service may use an admin port, which must not become public.
+  const hints = image.length > 0 ? [image] : [checked, written];
+  const candidates = [standard, mapped, exposed, variable, ...hints]
     .flatMap((
       ports,
     ) => [ports, ports.filter((port) => isWeb(options) && HTTP_PORTS.includes(port))]);

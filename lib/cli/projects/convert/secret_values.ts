@@ -85,12 +85,13 @@ export class SecretValues {
     });
     return words.map((word, at) => {
       const prefix = visible[at] ?? "";
+      const isScript = SHELL_CALL.test([...before, ...words.slice(0, at)].join(" "));
+      if (isScript) this.#noteCredentialIn(setting, word);
       if (prefix === word) return word;
       // A rollback uses today's secrets. With the other words in the name, an old command cannot
       // get the value of a different argument that now has this position.
       const name = this.#nameFor(`${setting}_${at}`, visible);
-      if (SHELL_CALL.test([...before, ...words.slice(0, at)].join(" "))) {
-        this.#noteCredentialIn(setting, word);
+      if (isScript) {
         this.variables.push(this.#store(name, word));
         return `eval "$${name}"`;
       }
@@ -122,7 +123,9 @@ export class SecretValues {
   }
 
   #noteCredentialIn(setting: string, script: string): void {
-    if (!EMBEDDED_CREDENTIAL.test(script) && !this.#repeatsCredential(script)) return;
+    const hasCredential = EMBEDDED_CREDENTIAL.test(script) || this.#repeatsCredential(script) ||
+      [...script.matchAll(/\$\{?(\w+)/g)].some(([, name = ""]) => CREDENTIAL_NAME.test(name));
+    if (!hasCredential) return;
     const text = "if the script passes its password as an argument, the process list can show it";
     this.#service.report("note", setting, text);
   }

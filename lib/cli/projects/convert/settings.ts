@@ -37,7 +37,7 @@ export const SERVICE_RULES: ReadonlyMap<string, Rule> = rulesOf([
   ["converted", "deploy.{mode,replicas,resources.limits.memory,restart_policy}"],
   ["converted", "healthcheck.{disable,interval,retries,start_period,test,timeout}"],
   ["converted", "volumes.{bind,image,read_only,source,target,tmpfs,type,volume.subpath}"],
-  ["converted", "ports.{host_ip,published}"],
+  ["converted", "ports.{host_ip,published} volumes_from"],
   [METADATA, "annotations attach develop label_file build.{labels,provenance,sbom} deploy.labels"],
   [METADATA, "ports.{app_protocol,name} volumes.{consistency,volume.labels}"],
   [SANDBOXED, "cap_drop cgroup_parent init isolation userns_mode"],
@@ -78,7 +78,7 @@ export const SERVICE_RULES: ReadonlyMap<string, Rule> = rulesOf([
   [refused("it needs Docker itself"), "credential_spec models provider use_api_socket"],
   [refused('names lead only to this project: reach others with "uses"'), "external_links"],
   [refused("hooks do not run: use the command, or a service that runs once"), "{post,pre}_start"],
-  [refused("list named volumes in each service instead"), "volumes_from"],
+
   [refused("put it in a Dockerfile"), "build.dockerfile_inline"],
   [
     refused("the builder does not get it: push the image to a registry, and remove build"),

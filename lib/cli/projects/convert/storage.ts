@@ -66,8 +66,9 @@ interface Entry {
 }
 
 const TIME_ZONE = /^\/(etc\/(localtime|timezone)$|usr\/share\/zoneinfo)/;
+const STANDARD_DEVICE = /^\/dev\/(shm|u?random)$/;
 const ENGINE_SOCKET = /(docker|podman|containerd)\.sock$|docker_engine$/;
-const SYSTEM_PATH = /^\/($|(dev|proc|sys|run|etc|lib|usr|var\/(run|log|lib\/docker))(\/|$))/;
+const SYSTEM_PATH = /^\/($|(dev|proc|sys|run|lib|usr|var\/(run|log|lib\/docker))(\/|$))/;
 /** Docker would create a directory for a missing path, but these names are meant as files. */
 const FILE_NAME =
   /\.env$|[^/]\.(c?js|cfg|co?nf|crt|db|html|ini|json|key|pem|php|properties|py|sh|sql|sqlite3?|template|toml|ts|txt|xml|ya?ml)$|\/[A-Z][a-z]+file$/;
@@ -96,6 +97,10 @@ export function storageOf(service: Service, stack: Stack): Storage {
     if (!mounts.some(({ target }) => isWithin(path, target))) continue;
     service.report("refused", "tmpfs", `${path} is inside a read-only mount: make it a volume`);
   }
+  for (const { label, target, isReadOnly } of written) {
+    if (!isReadOnly || !volumes.some(({ path }) => path === target)) continue;
+    service.report("note", "volumes", `${label} is writable here, despite :ro`);
+  }
   volumes.push(...implied.map((entry) => volumeOf(entry, "image")));
   return { volumes, mounts, ephemeral };
 }
@@ -108,7 +113,26 @@ function withoutReplaced(mounts: readonly Mount[]): Mount[] {
   );
 }
 
+/** A service's own entries, and those that it gets through `volumes_from`. */
 function writtenEntries(service: Service, stack: Stack): Entry[] {
+  const inherited = stringsOf(service.settings["volumes_from"]).flatMap((given) => {
+    const [name, mode] = given.split(":");
+    const other = stack.services.find((each) => each.name === name);
+    const entries = other && !other.settings["volumes_from"] ? ownEntries(other, stack) : [];
+    if (entries.length === 0 || entries.some(({ source }) => source === "")) {
+      service.report("refused", "volumes_from", "list named volumes in both services instead");
+    }
+    return entries.map((entry) => ({
+      ...entry,
+      service,
+      isReadOnly: entry.isReadOnly || mode === "ro",
+    }));
+  });
+  const entries = [...inherited, ...ownEntries(service, stack)];
+  return [...new Map(entries.map((entry) => [entry.target, entry])).values()];
+}
+
+function ownEntries(service: Service, stack: Stack): Entry[] {
   return itemsOf(service.settings["volumes"]).map(objectOf).map((entry) => {
     const type = stringOf(entry["type"]);
     const source = stringOf(entry["source"]);
@@ -137,7 +161,7 @@ function imageEntries(service: Service, { volumes, mounts, ephemeral }: Storage)
 
 function convertEntry(entry: Entry, stack: Stack): (VolumeUse | Mount)[] {
   const { service, type, source, target } = entry;
-  if (TIME_ZONE.test(target) || target === "/dev/shm") {
+  if (TIME_ZONE.test(target) || STANDARD_DEVICE.test(target)) {
     const text = "a sandbox has its own, and TZ sets the time zone";
     service.report("ignored", `the mount at ${target}`, text);
     return [];
@@ -149,7 +173,8 @@ function convertEntry(entry: Entry, stack: Stack): (VolumeUse | Mount)[] {
 
 function convertNamed(entry: Entry, stack: Stack): VolumeUse[] {
   const declared = objectOf(fieldOf(objectOf(stack.project.model["volumes"]), entry.source));
-  const hasDriver = (declared["driver"] ?? "local") !== "local" || isSet(declared["driver_opts"]);
+  const hasDriver = (declared["driver"] ?? "local") !== "local" ||
+    Object.values(objectOf(declared["driver_opts"])).some(isSet);
   const volume = volumeOf(entry, "named");
   if (!hasDriver && !isSet(declared["external"])) return [volume];
   if (optionsOf(entry) || isInCluster(volume, stack)) return [volume];
@@ -257,7 +282,7 @@ function volumeOf(
 ): VolumeUse {
   const { service, source, label, target } = entry;
   const prefix = { named: "", directory: "dir/", anonymous: "at/", image: "at/" }[kind];
-  if (entry.isReadOnly) service.report("note", "volumes", `${label} is writable here, despite :ro`);
+
   return {
     type: "volume",
     service,

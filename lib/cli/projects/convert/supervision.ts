@@ -113,5 +113,5 @@ export function memoryLimitOf({ service, runs, isDataStore }: Draft): number | u
 
 function staysInShell(service: Service): boolean {
   const line = ownWordsOf(service).join(" ");
-  return /^(\S*\/)?(a|ba|da)?sh (-\w+ )*-\w*c/.test(line) && !/(^|[;&]|-\w*c) *exec /m.test(line);
+  return /(^|[ /])(a|ba|da)?sh (-\w+ )*-\w*c/.test(line) && !/(^|[;&]|-\w*c) *exec /m.test(line);
 }

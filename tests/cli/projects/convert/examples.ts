@@ -1,0 +1,124 @@
+/** Builds projects in the form that Docker's parser gives them, and checks their conversions. */
+import { assertEquals, assertMatch } from "@std/assert";
+import type { JsonObject } from "../../../../lib/base/core/mod.ts";
+import {
+  type Conversion,
+  convertProject,
+  type ExistingVolume,
+  reportLines,
+} from "../../../../lib/cli/projects/convert/mod.ts";
+import { valueAt } from "../../../../lib/cli/projects/convert/values.ts";
+import type { LocalPath, VariableUse } from "../../../../lib/cli/projects/read/mod.ts";
+import type { ImageConfig } from "../../../../lib/hosting/apps/protocol/mod.ts";
+
+const DIRECTORY = "/srv/projects/shop";
+const NO_VARIABLES = {
+  environment: [],
+  buildArgs: [],
+  command: [],
+  entrypoint: [],
+  healthcheck: [],
+};
+const PLAIN_IMAGE: ImageConfig = {
+  entrypoint: [],
+  cmd: ["serve"],
+  env: {},
+  workingDir: "/",
+  user: "",
+  stopSignal: "",
+  ports: [],
+  volumes: [],
+  hasHealthcheck: false,
+};
+
+/** The project `shop`. A service's image is `app`, unless it names another. */
+export interface Example {
+  services: Record<string, JsonObject>;
+  /** `x-muster`. */
+  options?: unknown;
+  /** Other top-level keys. */
+  top?: JsonObject;
+  /** By their path in the project. `data` is absent, unless it is listed. */
+  paths?: Record<string, LocalPath>;
+  envFiles?: string[];
+  variables?: Record<string, Partial<VariableUse>>;
+  images?: Record<string, Partial<ImageConfig>>;
+  existingVolumes?: ExistingVolume[];
+  canStoreSecrets?: boolean;
+}
+
+/** An example, and what must come of it. */
+export interface Row extends Example {
+  name: string;
+  /** Values by a path like `web.listen` in a program, or `shop-web.env` in an application. */
+  fields?: JsonObject;
+  /** Matches the report's refusals. Without it, there must be none. */
+  refused?: RegExp;
+  /** Matches its other lines. */
+  noted?: RegExp;
+}
+
+/** The absolute path of a file in the project. */
+export function local(path: string): string {
+  return path.startsWith("/") ? path : `${DIRECTORY}/${path}`;
+}
+
+/** An entry of `volumes` for a local path. */
+export function bind(source: string, target: string, more: JsonObject = {}): JsonObject {
+  return { type: "bind", source: local(source), target, ...more };
+}
+
+/** An entry of `volumes` for a volume. */
+export function volume(source: string, target: string): JsonObject {
+  return { type: "volume", source, target };
+}
+
+/** Converts an example. */
+export function convert(example: Example): Conversion {
+  const { existingVolumes = [], canStoreSecrets = true } = example;
+  const services = withDefaults<JsonObject>({ image: "app" }, example.services);
+  const paths = Object.entries({ data: { kind: "absent" }, ...example.paths })
+    .map(([relative, path]) => [local(relative), { relative, ...path }]);
+  return convertProject({
+    name: "shop",
+    directory: DIRECTORY,
+    model: { services, "x-muster": example.options, ...example.top },
+    fromVariables: withDefaults<VariableUse>(NO_VARIABLES, example.variables),
+    misplacedOptions: [],
+    disabledServices: [],
+    envFiles: example.envFiles?.map(local) ?? [],
+    paths: Object.fromEntries(paths),
+  }, { images: withDefaults(PLAIN_IMAGE, example.images), existingVolumes, canStoreSecrets });
+}
+
+/** All of a conversion that is printed or becomes part of a release. */
+export function visibleText({ applications, ...rest }: Conversion): string {
+  return JSON.stringify([applications.map(({ file }) => file), rest]);
+}
+
+/** Registers a test for each row. In `fields`, `#` stands for the digest in a secret's name. */
+export function testRows(rows: readonly Row[]): void {
+  for (const row of rows) {
+    Deno.test(row.name, () => {
+      const { applications, findings } = convert(row);
+      const report = (isRefused: boolean) =>
+        reportLines(findings.filter(({ kind }) => isRefused === (kind === "refused"))).join("\n");
+      assertMatch(report(true), row.refused ?? /^$/);
+      assertMatch(report(false), row.noted ?? /^/);
+      const parts = applications.flatMap(({ name, file, secrets, needs, buildVariables }) => [
+        { [name]: { ...file, stored: secrets, needs, buildVariables } },
+        file["programs"],
+      ]);
+      const text = JSON.stringify(Object.assign({}, ...parts)).replaceAll(/_[\dA-F]{8}\b/g, "#");
+      for (const [path, expected] of Object.entries(row.fields ?? {})) {
+        assertEquals(valueAt(JSON.parse(text), path), expected, path);
+      }
+    });
+  }
+}
+
+function withDefaults<T>(defaults: T, given: Record<string, Partial<T>> = {}): Record<string, T> {
+  return Object.fromEntries(
+    Object.entries(given).map(([name, value]) => [name, { ...defaults, ...value }]),
+  );
+}
