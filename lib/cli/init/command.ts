@@ -1,16 +1,9 @@
-import {
-  existsSync,
-  lstatSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { servicesSchemaText } from "../../hosting/apps/config/mod.ts";
-import { ClusterError, messageOf } from "../../base/core/mod.ts";
+import { ClusterError } from "../../base/core/mod.ts";
+import { COMPOSE_FLAGS } from "../arguments/compose_flags.ts";
+import { hasFlag } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
@@ -18,6 +11,7 @@ import { sanitize } from "../terminal/mod.ts";
 import { type Language, LANGUAGES, type ProjectFiles, projectFiles } from "./project_files.ts";
 import { dockerfileApplication, DOCKERFILES } from "./dockerfile.ts";
 import { needsWebProgram, withDomain } from "./domain.ts";
+import { writeProject } from "./write_project.ts";
 
 /** Where a project's copy of the library is, and the commands that test the project. */
 const PROJECTS: Readonly<Record<Language, { library: string; test: string }>> = {
@@ -30,9 +24,6 @@ const SCHEMA_FILE = "services.schema.json";
 
 const SHORT_NAMES: Readonly<Record<string, Language>> = { ts: "typescript", py: "python" };
 
-/** Files that a new repository often has already. The project works with any version of them. */
-const OPTIONAL_FILES: ReadonlySet<string> = new Set([".gitignore"]);
-
 /** `muster init`: a small working project, or the `services.json` for an existing one. */
 export const initCommand: Command = {
   name: "init",
@@ -41,13 +32,13 @@ export const initCommand: Command = {
   flags: [{
     name: "from",
     value: "FILE",
-    summary: "convert a Dockerfile, a Procfile, a UBBCONFIG or an ndrxconfig.xml",
+    summary: "convert a Compose file, Dockerfile, Procfile, UBBCONFIG or ndrxconfig.xml",
   }, {
     name: "domain",
     value: "NAME",
     isRepeatable: true,
     summary: "serve the converted web program at this name, over HTTPS",
-  }],
+  }, ...COMPOSE_FLAGS],
   ignoresVariables: true,
   details: "The project has a service, a queue worker, a test, a services.json with its " +
     "JSON Schema, and its own copy of this version's client library. It is named after DIR, by " +
@@ -55,7 +46,8 @@ export const initCommand: Command = {
     ".gitignore is kept. With --from, it writes a services.json, and names each setting " +
     "that it could not carry over, with its line. The file's content tells its format. " +
     "For a Procfile or Dockerfile, DIR is by default the directory that has it. Without " +
-    "arguments, it converts the Dockerfile in the current directory.",
+    "arguments, it converts the Dockerfile in the current directory. A Compose file " +
+    "gives APP.services.json for each application, and APP.env with its secrets.",
   examples: [
     ["muster init typescript shop", "create the directory shop"],
     ["muster init go", "use the current directory"],
@@ -68,6 +60,13 @@ export const initCommand: Command = {
     const { output } = context;
     const domains = args.texts("domain");
     const source = args.text("from");
+    if (source !== undefined && /\.ya?ml$/i.test(source)) {
+      checkPermissions();
+      await (await import("./compose.ts")).initFromCompose(source, args, context);
+      return EXIT.done;
+    }
+    const stray = COMPOSE_FLAGS.find(({ name }) => hasFlag(args, name));
+    if (stray !== undefined) throw new UsageError(`--${stray.name} needs --from compose.yaml`);
     if (source !== undefined) return await initFrom(source, args.positionals, domains, context);
     const [typed, directory = "."] = args.positionals;
     if (typed === undefined) {
@@ -194,43 +193,4 @@ function named(files: ProjectFiles, name: string): ProjectFiles {
   const head = `"$schema": "./${SCHEMA_FILE}",\n  "name": "${name}"`;
   const services = String(files["services.json"]).replace('"name": "app"', () => head);
   return { ...files, "services.json": services, [SCHEMA_FILE]: servicesSchemaText() };
-}
-
-/**
- * Writes all files or none.
- *
- * @returns the optional files that existed, and were left alone.
- */
-function writeProject(
-  directory: string,
-  files: ProjectFiles,
-  { library, mode }: { library?: string; mode?: number },
-): string[] {
-  const exists = (path: string) => lstatSync(join(directory, path), { throwIfNoEntry: false });
-  const created: string[] = [];
-  try {
-    if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() === false) {
-      throw new Error("it is not a directory");
-    }
-    const own = Object.keys(files).filter((path) => !path.startsWith(`${library}/`));
-    const existing = [...own, ...library ? [library] : []].filter(exists);
-    const conflicts = existing.filter((path) => !OPTIONAL_FILES.has(path));
-    if (conflicts.length > 0) {
-      throw new Error(`it already has ${conflicts.join(", ")}; name another directory`);
-    }
-    for (const [path, text] of Object.entries(files)) {
-      if (existing.includes(path)) continue;
-      const file = join(directory, path);
-      const first = mkdirSync(dirname(file), { recursive: true });
-      if (first !== undefined) created.push(first);
-      writeFileSync(file, "", { flag: "wx", ...mode && { mode } });
-      created.push(file);
-      writeFileSync(file, text);
-    }
-    return existing;
-  } catch (cause) {
-    for (const path of created) rmSync(path, { recursive: true, force: true });
-    const message = `Cannot create a project in ${resolve(directory)}: ${messageOf(cause)}`;
-    throw new ClusterError("NOT_PERMITTED", message, { cause });
-  }
 }

@@ -3,7 +3,9 @@
  *
  * | owns                                          | file               |
  * |-----------------------------------------------|--------------------|
- * | the command; writing without overwriting      | `command.ts`       |
+ * | the command                                   | `command.ts`       |
+ * | writing without overwriting                   | `write_project.ts` |
+ * | the applications for a Compose file           | `compose.ts`       |
  * | `--domain`                                    | `domain.ts`        |
  * | the `services.json` for a Dockerfile          | `dockerfile.ts`    |
  * | the files, from a checkout or from the bundle | `project_files.ts` |

@@ -14,6 +14,8 @@ import { UsageError } from "../../exit_code.ts";
 import { formatBytes, sanitize } from "../../terminal/mod.ts";
 
 const APPLICATION_FILE = "services.json";
+/** Splits the path of an application's file into its directory and its name. */
+const FILE_PATH = /^(.*\/|)((?:[\w-]+\.)?services\.json)$/;
 
 /** An application's directory on this machine. */
 export class LocalFiles {
@@ -59,16 +61,18 @@ export class LocalFiles {
     environmentName?: string,
   ): Promise<LocalFiles> {
     const files = await fileSystemOf(context);
-    const typed = given.replace(/(^|\/)services\.json$|(?<=.)\/+$/, "") || ".";
+    // Several applications can share a directory, each with a file like `shop-db.services.json`.
+    const [, parent = given, name = APPLICATION_FILE] = FILE_PATH.exec(given) ?? [];
+    const typed = parent.replace(/(?<=.)\/+$/, "") || ".";
     const directory = files.resolve(typed, "read");
-    const path = typed === "." ? APPLICATION_FILE : `${typed}/${APPLICATION_FILE}`;
-    if (files.info(`${directory}/${APPLICATION_FILE}`) === undefined) {
+    const path = typed === "." ? name : `${typed}/${name}`;
+    if (files.info(`${directory}/${name}`) === undefined) {
       throw new UsageError(
-        `${directory} has no ${APPLICATION_FILE}. It describes the application, like this:\n` +
+        `${directory} has no ${name}. It describes the application, like this:\n` +
           '{"name": "shop", "programs": {"web": {"command": "node server.js", "http": {"port": 3000}}}}',
       );
     }
-    const file = parseFile(path, await context.readFile(`${directory}/${APPLICATION_FILE}`));
+    const file = parseFile(path, await context.readFile(`${directory}/${name}`));
     try {
       const application = readApplication(file);
       await checkSchedules(application);

@@ -1,26 +1,13 @@
 /** `muster deploy`, which takes either an application's directory or a Compose project. */
 import { statSync } from "node:fs";
+import { COMPOSE_FLAGS } from "../../arguments/compose_flags.ts";
 import { type Flag, hasFlag, type ParsedArguments } from "../../arguments/flags.ts";
 import type { Command } from "../../command.ts";
 import { deployCommand as appCommand } from "../../commands/apps/mod.ts";
 import { UsageError } from "../../exit_code.ts";
 
 const PROJECT_FLAGS: readonly Flag[] = [
-  {
-    name: "file",
-    aliases: ["f"],
-    value: "FILE",
-    isRepeatable: true,
-    summary: "a Compose file, which overrides those before it",
-  },
-  { name: "project", value: "NAME", summary: "the Compose project (its name, or its directory's)" },
-  { name: "profile", value: "NAME", isRepeatable: true, summary: "enable this Compose profile" },
-  {
-    name: "env-file",
-    value: "FILE",
-    isRepeatable: true,
-    summary: "the variables of a Compose file (.env)",
-  },
+  ...COMPOSE_FLAGS,
   { name: "prune", summary: "undeploy services that have left the Compose file" },
   {
     name: "allow-empty",
@@ -59,7 +46,7 @@ export const deployCommand: Command = {
 async function namesProject(args: ParsedArguments): Promise<boolean> {
   if (args.positionals.length === 0 && hasFlag(args, "file")) return true;
   const [path = "."] = args.positionals;
-  if (/(^|\/)services\.json$/.test(path) || isFile(`${path}/services.json`)) return false;
+  if (/(^|[./])services\.json$/.test(path) || isFile(`${path}/services.json`)) return false;
   if (/\.ya?ml$/.test(path)) return true;
   try {
     return (await import("../read/mod.ts")).composeFileIn(path) !== undefined;

@@ -1,6 +1,7 @@
 /** The stages of `muster deploy compose.yaml`. */
 import { ClusterError, legibleLine, REGISTRY_LOGIN } from "../../../base/core/mod.ts";
 import type { ProjectView } from "../../../hosting/apps/protocol/mod.ts";
+import { projectOptionsOf } from "../../arguments/compose_flags.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import { AppSession, loadDeploySteps } from "../../commands/apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
@@ -59,14 +60,7 @@ function projectOptionsIn(args: ParsedArguments): ProjectOptions {
     if (args.text(flag) === undefined) continue;
     throw new UsageError(`${args.sourceOf(flag)} is not for a Compose file: ${advice}`);
   }
-  const [path = ".", ...overrides] = [...args.positionals, ...args.rawTexts("file")];
-  return {
-    path,
-    overrides,
-    name: args.text("project"),
-    profiles: args.texts("profile"),
-    envFiles: args.rawTexts("env-file"),
-  };
+  return projectOptionsOf(args.positionals, args);
 }
 
 /** The file's own faults need no cluster, and neither does most of a dry run. */
