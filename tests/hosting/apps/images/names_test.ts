@@ -1,0 +1,116 @@
+/**
+ * Follows host names between two real, unprivileged members: the voter ada runs the servers, and
+ * the `--join` machine bob runs their client. Each step builds on the one before it.
+ */
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
+import { secondsUntil } from "../../../../scripts/prove/support/deployed_shop.ts";
+import { childrenOf } from "../../../../scripts/prove/support/process_use.ts";
+import { freePort } from "../../../support/free_ports.ts";
+import { busyboxLayer, hasCommands, layer, ociArchive } from "../../../support/images.ts";
+import { Host } from "../host.ts";
+import { NEEDS_IMAGES, succeeds } from "./needs.ts";
+
+/** Gives a mount namespace its own `/dev/net/tun`, which every user may open. */
+const OWN_TUN = 'mount -t tmpfs none /dev/net && mknod -m 666 /dev/net/tun c 10 200 && exec "$@"';
+const NEEDS = {
+  ignore: NEEDS_IMAGES.ignore || !hasCommands("nft") ||
+    (Deno.uid() === 0 && !succeeds(`unshare --mount sh -c '${OWN_TUN}' sh head -c 0 /dev/net/tun`)),
+  timeout: 400_000,
+};
+
+/** A web server that replies with its host name, and at `/cgi-bin/get?URL` with that page. */
+function serverArchive(): Uint8Array {
+  const header = "#!/bin/sh\nprintf 'Content-Type: text/plain\\r\\n\\r\\n'";
+  const files = layer([
+    { path: "www/cgi-bin/index.cgi", contents: `${header}; hostname` },
+    { path: "www/cgi-bin/get", contents: `${header}; wget -qO- "$QUERY_STRING" 2>&1` },
+  ]);
+  const config = { Cmd: ["httpd", "-f", "-h", "/www"] };
+  return ociArchive({ layers: [busyboxLayer(), files], config });
+}
+
+Deno.test(
+  "names lead to a project's programs on any member",
+  NEEDS,
+  (t) =>
+    Host.with(async (host) => {
+      const { cluster, folder } = host;
+      const ownTun = Deno.uid() === 0 ? ["unshare", "--mount", "sh", "-c", OWN_TUN, "sh"] : [];
+      const prefix = [...ownTun, ...cluster.prefixes.get("ada")!];
+      cluster.prefixes.set("ada", prefix).set("bob", prefix);
+      const flagsOf = (
+        name: string,
+      ) => ["--isolate", "--proxy-listen", "0", "--tag", `name=${name}`];
+      await host.start(...flagsOf("ada"));
+      const token = (await host.muster("token create --join")).match(/muster-1-\S+/)![0];
+      const bobFlags = `--deploys --host 127.0.0.1 --data ${folder}/bob --token ${token}`.split(
+        " ",
+      );
+      const bob = await cluster.start("bob", host.node, ...flagsOf("bob"), ...bobFlags);
+
+      const step = async (name: string, body: () => Promise<void>) =>
+        assert(await t.step(name, body));
+      const archive = serverArchive();
+      const deploy = (name: string, member: string, fields: object = {}, program: object = {}) => {
+        const main = { listen: 80, ports: [80], on: { name: member }, minHealthyMs: 0, ...program };
+        const file = { name, project: "shop", image: { archive: "image.tar" }, programs: { main } };
+        host.write(`${name}/services.json`, JSON.stringify({ ...file, ...fields }));
+        Deno.writeFileSync(`${folder}/${name}/image.tar`, archive);
+        return host.muster(`deploy ${folder}/${name}${member === "bob" ? " --approve bob" : ""}`);
+      };
+      const names = {
+        web: { program: "shop-web/main", ports: [80] },
+        api: { program: "shop-api/main", ports: [80] },
+        db: { program: "shop-db/main", ports: [80] },
+      };
+      const sites = { web: freePort(), api: freePort() };
+      const siteOf = (port: number) => ({ http: { port, bind: "127.0.0.1", shutdownDelayMs: 0 } });
+      const get = async (from: keyof typeof sites, name: string) => {
+        const url = `http://127.0.0.1:${sites[from]}/cgi-bin/get?http://${name}`;
+        return (await (await fetch(url, { headers: { connection: "close" } })).text()).trim();
+      };
+      const untilReached = (from: keyof typeof sites, name: string) =>
+        secondsUntil(name, async () => await get(from, name).catch(String) === `shop-${name}`, 90);
+
+      await step("a name works once its program is deployed, without a restart", async () => {
+        await deploy("shop-web", "bob", { names }, siteOf(sites.web));
+        assertEquals(await get("web", "web"), "shop-web");
+        await deploy("shop-db", "ada");
+        await untilReached("web", "db");
+        assertMatch(await get("web", "db:81"), /Connection refused/);
+      });
+
+      await step("migrate and exec have the names, also of their own programs", async () => {
+        await deploy("shop-api", "ada", { names, migrate: "wget -qO- db" }, siteOf(sites.api));
+        await untilReached("web", "api");
+        const out = await host.shell(
+          "shop-api",
+          "for name in web api db; do wget -qO- $name; done",
+        );
+        assertEquals(out.trim(), "shop-web\nshop-api\nshop-db");
+      });
+
+      await step("they outlast the proxy's process", async () => {
+        const proxy = childrenOf(bob.pid).find((pid) =>
+          Deno.readTextFileSync(`/proc/${pid}/cmdline`).includes("internal-http-proxy")
+        );
+        Deno.kill(proxy!, "SIGKILL");
+        await untilReached("web", "db");
+      });
+
+      await step("they return after a member's restart", async () => {
+        await cluster.leave(host.node);
+        await host.start(...flagsOf("ada"));
+        await untilReached("api", "db");
+        await untilReached("web", "db");
+      });
+
+      await step("another project cannot name them, and they block no undeploy", async () => {
+        const other = () => deploy("blog", "ada", { project: "blog", names });
+        const { message } = await assertRejects(other, Error);
+        assertMatch(message.replaceAll(/\s+/g, " "), /shop-web is not in the project blog/);
+        await host.muster("undeploy shop-db");
+        assertEquals(await get("web", "api"), "shop-api");
+      });
+    }),
+);
