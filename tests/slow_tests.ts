@@ -44,6 +44,8 @@ export const SLOW_TESTS: readonly string[] = [
   "hosting/apps/images/mounts_test.ts",
   "hosting/apps/images/once_test.ts",
   "hosting/apps/images/podman_root_test.ts",
+  "hosting/apps/images/process_fields_test.ts",
+  "hosting/apps/images/checker_test.ts",
   "hosting/apps/images/unpack_test.ts",
   "hosting/apps/images/running_test.ts",
   "hosting/apps/images/sources_test.ts",

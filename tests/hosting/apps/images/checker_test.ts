@@ -15,7 +15,8 @@ const PATIENCE_MS = 60_000;
 const SECRET = "it's-$&-${PW}-hidden";
 /** Prints what a process may do, and what it sees. */
 const RIGHTS = `grep -E '^(Uid|Gid|Cap|Seccomp|NoNewPrivs)' /proc/self/status
-for each in /proc/self/ns/*; do readlink $each; done; ls /proc/self/fd; pwd; env | sort`;
+for each in /proc/self/ns/*; do readlink $each; done; ls /proc/self/fd; pwd
+env | grep -v ^SHLVL= | sort`;
 /** A parent that, like a worker pool, answers its stop signal by letting its child finish. */
 const POOL = `trap 'touch /finish; wait; exit' TERM
 (echo up; until [ -e /finish ]; do sleep 0.05; done; echo finished) & wait`;
