@@ -52,15 +52,23 @@ function typesOnly(table: FieldTable): FieldTable {
   return Object.fromEntries(Object.entries(table).map(([name, field]) => [name, strip(field)]));
 }
 
+/** With `image`, a program needs no `command`. */
+function withOptionalCommand(table: FieldTable): FieldTable {
+  const programs = table["programs"]!;
+  const { isRequired: _isRequired, ...command } = programs.fields!["command"]!;
+  return { ...table, programs: { ...programs, fields: { ...programs.fields, command } } };
+}
+
 Deno.test("the schema accepts what the readers accept, and refuses what the table refuses", () => {
   const random = new SeededRandom(1);
-  const table = typesOnly(APPLICATION_FIELDS);
+  const types = typesOnly(APPLICATION_FIELDS);
   const counts = { read: 0, refused: 0 };
   for (let round = 0; round < 900; round++) {
     const file = randomObject(random, APPLICATION_FIELDS, 0.05) as object;
     const named = { name: "app", ...file };
     const isValid = validate(file);
     const shown = JSON.stringify(file);
+    const table = "image" in file ? withOptionalCommand(types) : types;
     assertEquals(isValid, accepts(() => checkFields(table, named, inFile, true)), shown);
     const isRead = accepts(() => readApplication(named)) || accepts(() => readServices(file));
     assert(isValid || !isRead, shown);
