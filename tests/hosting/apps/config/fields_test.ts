@@ -63,7 +63,7 @@ Deno.test("the schema accepts what the readers accept, and refuses what the tabl
   const random = new SeededRandom(1);
   const types = typesOnly(APPLICATION_FIELDS);
   const counts = { read: 0, refused: 0 };
-  for (let round = 0; round < 900; round++) {
+  for (let round = 0; round < 1_800; round++) {
     const file = randomObject(random, APPLICATION_FIELDS, 0.05) as object;
     const named = { name: "app", ...file };
     const isValid = validate(file);
