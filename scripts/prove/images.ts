@@ -14,6 +14,7 @@
 import { assert } from "@std/assert";
 import { Fleet } from "./images/fleet.ts";
 import { buildLayers } from "./images/layers.ts";
+import { proveNames } from "./images/names.ts";
 import { proveOffline } from "./images/offline.ts";
 import { provePostgres } from "./images/postgres.ts";
 import { proveUnfitHost } from "./images/unfit_host.ts";
@@ -27,6 +28,7 @@ const SCENARIOS: Record<string, (fleet: Fleet) => Promise<void>> = {
   "web": proveWeb,
   "postgres": provePostgres,
   "unfit-host": proveUnfitHost,
+  "names": proveNames,
 };
 
 const all = Object.keys(SCENARIOS);
