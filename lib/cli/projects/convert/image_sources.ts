@@ -51,7 +51,7 @@ function builtImage({ settings, fromVariables, report }: Service, stack: Stack):
   const dockerfile = pathInProject(stack, directory, stringOf(build["dockerfile"]) || "Dockerfile");
   const args = entriesOf(build["args"]).filter(([, value]) => value !== null)
     .map(([name, value]) => [name, stringOf(value)] as const);
-  const hidden = args.filter(([name, value]) =>
+  const hidden = args.filter(([, value]) => value !== "").filter(([name, value]) =>
     fromVariables.buildArgs?.includes(name) || (stack.canStoreSecrets && isCredential(name, value))
   );
   const field = withoutEmpty({

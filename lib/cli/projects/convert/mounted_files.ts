@@ -33,7 +33,7 @@ export function localPathOf({ project }: Stack, source: string): LocalPath {
 /** A path of the model as the user would write it. */
 export function shownPath(stack: Stack, source: string): string {
   const path = pathInProject(stack, source);
-  if (isWithin(path, "..")) return isWithin(path, "../..") ? source : path;
+  if (isWithin(path, "..")) return isWithin(path, "../..") ? posix.join(source, ".") : path;
   return path === "." ? path : `./${path}`;
 }
 

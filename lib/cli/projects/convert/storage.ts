@@ -189,7 +189,7 @@ function convertBind(entry: Entry, stack: Stack): (VolumeUse | Mount)[] {
     return refuse(entry, "is Docker's socket, and the members run no Docker");
   }
   const uses = stack.services.flatMap((service) => writtenEntries(service, stack))
-    .filter((other) => other.source === source);
+    .filter((other) => other.label === entry.label);
   // A directory that is a volume for one service is one for all, or they would see different files.
   const options = [entry, ...uses].map(optionsOf).find(Boolean);
   if (options !== undefined) return requestedVolume(entry, options, stack);

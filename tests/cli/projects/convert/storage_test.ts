@@ -77,6 +77,12 @@ testRows([
     refused: /^.*Docker's socket.*\n.*\/mnt\/a is outside the project.*$/,
   },
   {
+    name: "x-muster makes a directory of the host an empty volume",
+    services: { web: { volumes: [bind("/mnt/a/", "/a")] } },
+    options: { web: { volumes: ["/mnt/a/"] } },
+    fields: { "shop-web.volumes": { "dir-mnt-a": { path: "/a" } } },
+  },
+  {
     name: "an external volume does not start empty unasked",
     services: { web: MEDIA },
     top: { volumes: { media: { external: true } } },
