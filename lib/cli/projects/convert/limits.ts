@@ -1,7 +1,7 @@
 /** The bounds of the conversion, each with its unit and rationale. */
 
 /** Characters of an application's or volume's name, as `services.json` allows. */
-export const NAME_CHARACTERS = 63;
+export const SAFE_NAME_CHARACTERS = 63;
 /** Characters of a generated secret's name before its digest: enough to recognize it. */
 export const SECRET_LABEL_CHARACTERS = 48;
 /** Ports that are read from one range: more than a program may have, so a larger one is refused. */
@@ -9,7 +9,7 @@ export const RANGE_PORTS = 1_024;
 /** Characters before a host name that are searched for a scheme or key: more than either has. */
 export const CONTEXT_CHARACTERS = 64;
 /** Milliseconds that a service has to start, at least: Docker has no limit, and a JVM is slow. */
-export const START_MS = 120_000;
+export const SERVICE_START_MS = 120_000;
 /** Milliseconds for that with a volume: as long as a node allows for setting one up. */
 export const VOLUME_START_MS = 600_000;
 /** Milliseconds of a program's longest time limit, as `services.json` allows. */

@@ -20,6 +20,9 @@
  *
  * @module
  */
+export type { JsonObject } from "../../../base/core/mod.ts";
+export type { ImageConfig } from "../../../hosting/apps/protocol/mod.ts";
+export type { ComposeProject, LocalPath, VariableUse } from "../read/mod.ts";
 export type * from "./conversion.ts";
 export { convertProject } from "./convert_project.ts";
 export { reportLines } from "./report.ts";

@@ -3,7 +3,7 @@ import type { JsonObject } from "../../../base/core/mod.ts";
 import { canForward } from "../../../hosting/apps/config/mod.ts";
 import type { Draft } from "./drafts.ts";
 import { type Group, isPinned } from "./groups.ts";
-import { LONGEST_MS, START_MS, VOLUME_START_MS } from "./limits.ts";
+import { LONGEST_MS, SERVICE_START_MS, VOLUME_START_MS } from "./limits.ts";
 import type { SecretValues } from "./secret_values.ts";
 import { isWeb, publishedPortsOf } from "./service_options.ts";
 import { healthTestOf, ownWordsOf, replicasOf, type Service } from "./services.ts";
@@ -93,7 +93,7 @@ function startTimeoutOf({ service, isDataStore }: Draft, { volumes }: Group): nu
   const { intervalMs, retries } = checkTimesOf(service);
   const graceMs = durationMs(valueAt(service.settings, "healthcheck.start_period"));
   const dockerMs = Math.min(graceMs + retries * intervalMs, LONGEST_MS);
-  if (volumes.length === 0) return Math.max(dockerMs, START_MS);
+  if (volumes.length === 0) return Math.max(dockerMs, SERVICE_START_MS);
   // Only without a limit of its own does the master watch for a database that is half set up.
   if (isDataStore && dockerMs <= VOLUME_START_MS) return undefined;
   return Math.max(dockerMs, VOLUME_START_MS);

@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { isInteger, isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
-import { NAME_CHARACTERS } from "./limits.ts";
+import { SAFE_NAME_CHARACTERS } from "./limits.ts";
 
 const UNIT_MS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
@@ -78,7 +78,7 @@ export function digestOf(value: unknown): string {
 /** A valid name for an application or volume. Stored data depends on it, so it must not change. */
 export function safeName(text: string): string {
   const name = text.toLowerCase().replaceAll(/[^a-z\d_-]+/g, "-").replace(/^[_-]+/, "");
-  if (name !== "" && name.length <= NAME_CHARACTERS) return name;
+  if (name !== "" && name.length <= SAFE_NAME_CHARACTERS) return name;
   const digest = digestOf(text);
-  return name.slice(0, NAME_CHARACTERS - digest.length) + digest;
+  return name.slice(0, SAFE_NAME_CHARACTERS - digest.length) + digest;
 }
