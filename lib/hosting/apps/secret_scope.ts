@@ -1,8 +1,8 @@
 /** Which of an application's secrets its programs, hooks and commands get. */
 import type { SecretVersions } from "../secrets/mod.ts";
 import type { ProgramEntry } from "../workers/configuration/mod.ts";
-import { type ProgramPlan, proxySecretsOf } from "../workers/mod.ts";
-import { type Application, type AppProgram, indirectSecrets } from "./config/mod.ts";
+import { indirectSecrets, type ProgramPlan, proxySecretsOf } from "../workers/mod.ts";
+import type { Application, AppProgram } from "./config/mod.ts";
 
 /** The variables that Muster sets or reads itself. A `.env` file often has some of them. */
 const RESERVED = /^(PORT$|MUSTER_)/;

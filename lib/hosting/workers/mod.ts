@@ -20,6 +20,7 @@
  * | the pure machine that replaces them   | `switching/mod.ts`      |
  * | processes and worker protocols        | `programs/mod.ts`       |
  * | the secrets that only the proxy gets  | `proxy_secrets.ts`      |
+ * | substituted and mounted secrets       | `indirect_secrets.ts`   |
  * | tickets for calls that skip the node  | `direct/mod.ts`         |
  * | services that clients offer           | `offers/mod.ts`         |
  *
@@ -34,3 +35,4 @@ export type * from "./views.ts";
 export * from "./workers.ts";
 export { proxySecretsOf, withoutProxySecrets } from "./proxy_secrets.ts";
 export { VOLUME_COPIES } from "./limits.ts";
+export { indirectSecrets } from "./indirect_secrets.ts";

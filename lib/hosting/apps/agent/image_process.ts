@@ -1,7 +1,8 @@
 /** Translates a program's `substitute`, `healthcheck` and `stopGroup` for its image's sandbox. */
 import type { ImageRoot } from "../../../base/core/mod.ts";
 import type { ProgramEntry } from "../../workers/configuration/mod.ts";
-import { type Application, indirectSecrets, programsOf } from "../config/mod.ts";
+import { indirectSecrets } from "../../workers/mod.ts";
+import { type Application, programsOf } from "../config/mod.ts";
 import { isSharedSecret } from "../secret_scope.ts";
 
 /** The process that a sandbox is for. */

@@ -25,7 +25,7 @@ import {
   readServices,
   within,
 } from "../../workers/configuration/mod.ts";
-import { type ProgramPlan, proxySecretsOf } from "../../workers/mod.ts";
+import { indirectSecrets, type ProgramPlan, proxySecretsOf } from "../../workers/mod.ts";
 import { isEligible } from "../placement/mod.ts";
 import { checkCopies } from "./copy_rules.ts";
 import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
@@ -37,12 +37,7 @@ import {
   type BuildOptions,
   type VolumeOptions,
 } from "./fields.ts";
-import {
-  checkImageFields,
-  indirectSecrets,
-  splitCommand,
-  withImageCommands,
-} from "./image_programs.ts";
+import { checkImageFields, splitCommand, withImageCommands } from "./image_programs.ts";
 import { checkImageSource, type ImageFields } from "./image_source.ts";
 import { APPLICATION_BYTES, IMAGE_DAEMON_START_MS, NOTED_VARIABLES } from "./limits.ts";
 import { checkMounts } from "./mount_rules.ts";

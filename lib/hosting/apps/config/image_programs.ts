@@ -88,14 +88,6 @@ export function withImageCommands(programs: JsonObject): JsonObject {
   return Object.fromEntries(entries);
 }
 
-/** The secrets that reach a program through `substitute` or `mounts`, and not as variables. */
-export function indirectSecrets({ substitute = [], mounts = {} }: ProgramEntry): string[] {
-  const mounted = Object.values(mounts).flatMap((source) =>
-    typeof source === "string" ? [] : source.secret
-  );
-  return [...substitute, ...mounted];
-}
-
 /** Rejects the fields of a program that need an image, or do not work in one. */
 export function checkImageFields(
   fields: FieldReader<ProgramEntry>,

@@ -83,4 +83,3 @@ export {
 } from "./private_ports.ts";
 export * from "./image_reference.ts";
 export * from "./image_source.ts";
-export { indirectSecrets } from "./image_programs.ts";

@@ -89,8 +89,8 @@ Deno.test(
         minHealthyMs: 0,
         stopGroup: false,
         healthcheck: {
-          command:
-            `echo 'sick: \${PW}'; cat /up && ! grep s3cret /proc/$$/cmdline && ! ls /data/${name}-sick`,
+          command: `echo 'sick: \${PW}'; cat /up && ! grep s3cret /proc/$$/cmdline &&
+            ! ls /data/${name}-sick`,
           intervalMs: 1,
           timeoutMs: 60_000,
           retries: 1,
