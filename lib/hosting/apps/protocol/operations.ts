@@ -64,6 +64,8 @@ const nodes = array(node, APP_MEMBERS);
 const author = { user: line(128), requestId: matching("an id", /^[\w-]{1,64}$/) };
 const theRollout = reply<RolloutView>("the rollout");
 const theDrain = reply<DrainView>("`{id, name, isDrained, moving, stuck}`");
+/** The applications that are purged with this one, so that their use of its data does not count. */
+const alongside = array(app, PURGED_NAMES);
 const theLeftovers = reply<Leftovers>("what is left");
 const theVolumes = reply<VolumeList>("`{volumes, silent}`");
 
@@ -135,7 +137,7 @@ export const APP_OPERATIONS = {
   }),
   leftovers: operation({
     description: "Lists the volumes, secrets and certificates that outlast an undeploy.",
-    request: object({ app }),
+    request: object({ app }, { alongside }),
     reply: theLeftovers,
     rights: ["admin"],
   }),
@@ -147,7 +149,7 @@ export const APP_OPERATIONS = {
       // A search for shorter strings would reveal secrets, one character at a time.
       password: matching("a link's password", /^[0-9a-f]{64}$/),
       databases: array(line(63), PURGED_NAMES),
-    }),
+    }, { alongside }),
     reply: reply<LinkUsers>("`{login, databases}`"),
     rights: ["admin"],
   }),
@@ -159,7 +161,7 @@ export const APP_OPERATIONS = {
       volumes: array(volume, PURGED_NAMES),
       secrets: array(object({ name: line(256), version: integer(1) }), PURGED_NAMES),
       hosts: array(line(256), PURGED_NAMES),
-    }),
+    }, { alongside }),
     reply: theLeftovers,
     rights: ["admin"],
     audited: true,
@@ -213,7 +215,7 @@ export const APP_OPERATIONS = {
   project: operation({
     description: "Describes a project's applications, also undeployed ones that have left data.",
     request: object({ project: matching("the name of a project", NAME) }),
-    reply: reply<ProjectView>("`{apps, canStoreSecrets, freeApps}`"),
+    reply: reply<ProjectView>("`{apps, formerApps, canStoreSecrets, freeApps}`"),
     rights: ["see"],
   }),
   resume: operation({

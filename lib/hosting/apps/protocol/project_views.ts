@@ -37,6 +37,11 @@ export interface ProjectApp {
 export interface ProjectView {
   /** By name; empty for a new project. */
   readonly apps: readonly ProjectApp[];
+  /**
+   * Its undeployed applications without volumes or secrets, which may have left logs and
+   * certificates. Any project may take their names. Absent if there are none.
+   */
+  readonly formerApps?: readonly string[];
   /** Whether the cluster is secured. */
   readonly canStoreSecrets: boolean;
   /** How many more applications fit. One that is deployed or has volumes has its place. */

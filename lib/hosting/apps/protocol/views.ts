@@ -186,6 +186,26 @@ export interface SiteView {
   readonly bind?: string;
 }
 
+/** A host name by which an application reaches a program of its project. */
+export interface NameView {
+  /** The host name. */
+  readonly name: string;
+  /** The program, as `APP/PROGRAM`. */
+  readonly program: string;
+  /** The ports that the name leads to. */
+  readonly ports: readonly number[];
+}
+
+/** A program's port that host names can reach, or that is published. */
+export interface PortView {
+  /** The program, without the application's name. */
+  readonly program: string;
+  /** The port inside the image; `null` for a `tcp` program without `listen`. */
+  readonly listen: number | null;
+  /** Where every host listens for it. */
+  readonly published: readonly { readonly bind: string; readonly port: number }[];
+}
+
 /** Something that needs an operator's attention. It is listed until it is put right. */
 export interface AppProblem {
   /** What it is about. */
@@ -240,6 +260,12 @@ export interface AppView extends Partial<AvailabilityView> {
   readonly warnings?: readonly string[];
   /** The web programs of the live release. Absent if the master is older than 0.4.0. */
   readonly sites?: readonly SiteView[];
+  /** The live release's host names; absent if it has none, and in `list`. */
+  readonly names?: readonly NameView[];
+  /** The live release's `ports` and published ports; absent if it has none. */
+  readonly ports?: readonly PortView[];
+  /** The live release's programs with `once`; absent if it has none. */
+  readonly once?: readonly string[];
   /** What needs attention, including the `notes`. Absent if the master is older than 0.4.0. */
   readonly problems?: readonly AppProblem[];
 }

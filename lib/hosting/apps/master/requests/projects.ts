@@ -29,8 +29,14 @@ export async function projectView(
   const names = new Set([...apps.keys(), ...staged.map(({ app }) => app)]);
   const own = [...names].sort().map((name) => apps.get(name) ?? newRecord(name))
     .filter((record) => ownerOf(record, secrets)?.project === project);
+  // Volumes and secrets under a free name were prepared for a coming deploy, of whichever project.
+  const isEmpty = (record: AppRecord) =>
+    !isDeployed(record) && !hasVolumes(record) && !secrets?.origins(record.name).length;
+  const formerApps = [...apps.values()].filter((each) => each.project === project && isEmpty(each))
+    .map(({ name }) => name).sort();
   return {
     apps: own.map(projectApp),
+    ...formerApps.length > 0 && { formerApps },
     canStoreSecrets: secrets !== undefined,
     freeApps: Math.max(0, APPS - [...apps.values()].filter(countsTowardLimit).length),
   };

@@ -11,6 +11,7 @@ import { checkQuiet, VolumeRequests } from "../volumes/mod.ts";
 import { addressesOf, References } from "./references.ts";
 
 type Records = ReadonlyMap<string, AppRecord>;
+type Names = readonly string[];
 type Certificates = Leftovers["certificates"];
 
 /** Throws `ROLLOUT_CONFLICT` unless the latest rollout is the one that the operator has seen. */
@@ -32,7 +33,7 @@ export class PurgeRequests {
     this.#app = app;
   }
 
-  async leftovers(apps: Records): Promise<Leftovers> {
+  async leftovers(apps: Records, alongside?: Names): Promise<Leftovers> {
     const { secrets } = this.#dependencies;
     const app = this.#app;
     const record = this.#recordIn(apps);
@@ -49,8 +50,8 @@ export class PurgeRequests {
       secrets: Object.entries(secrets?.latest(app) ?? {}).sort()
         .filter(([name, version]) => !secrets?.isDeletion(app, name, version))
         .map(([name, version]) => ({ name, version })),
-      certificates: this.#certificatesIn(apps),
-      users: await this.#referencesIn(apps).toData(),
+      certificates: this.#certificatesIn(apps, alongside),
+      users: await this.#referencesIn(apps, alongside).toData(),
       environments: namesWhere((other) =>
         releaseOf(other, other.live)?.application.environmentOf === app
       ),
@@ -63,7 +64,7 @@ export class PurgeRequests {
   }
 
   linkUsers(request: AppRequest<"link-users">, apps: Records): Promise<LinkUsers> {
-    return this.#referencesIn(apps).toLink(request);
+    return this.#referencesIn(apps, request.alongside).toLink(request);
   }
 
   /**
@@ -72,7 +73,7 @@ export class PurgeRequests {
   async purge(request: AppRequest<"purge">): Promise<Leftovers> {
     checkUndeployed(this.#recordIn(await this.#driver.read()), request.after);
     await this.#awaitStandby();
-    for (const volume of request.volumes) await this.#deleteVolume(volume, request.after);
+    for (const volume of request.volumes) await this.#deleteVolume(volume, request);
     const certificates = await this.#driver.inTurn(async (apps) => {
       await this.#deleteCredentials(request, apps);
       const kept = this.#certificatesIn(apps);
@@ -103,11 +104,11 @@ export class PurgeRequests {
   }
 
   /** This is too slow for the driver's lock, and relies on a compare-and-swap of the record. */
-  async #deleteVolume(volume: string, after: number): Promise<void> {
+  async #deleteVolume(volume: string, request: AppRequest<"purge">): Promise<void> {
     const app = this.#app;
     const apps = new Map(await this.#driver.read());
-    checkUndeployed(this.#recordIn(apps), after);
-    const users = await this.#referencesIn(apps).toData();
+    checkUndeployed(this.#recordIn(apps), request.after);
+    const users = await this.#referencesIn(apps, undeployedAlongside(request, apps)).toData();
     if (users.length > 0) {
       throw new ClusterError("BAD_REQUEST", `${app}/${volume} is used by ${users.join(", ")}`);
     }
@@ -121,7 +122,7 @@ export class PurgeRequests {
   async #deleteCredentials(request: AppRequest<"purge">, apps: Records): Promise<void> {
     const { secrets, certificates } = this.#dependencies;
     checkUndeployed(this.#recordIn(apps), request.after);
-    const hosts = unsharedHosts(this.#certificatesIn(apps));
+    const hosts = unsharedHosts(this.#certificatesIn(apps, undeployedAlongside(request, apps)));
     await certificates()?.delete(hosts.filter((host) => request.hosts.includes(host)));
     await secrets?.purge(this.#app, request.secrets);
   }
@@ -139,8 +140,8 @@ export class PurgeRequests {
     });
   }
 
-  #certificatesIn(apps: Records): Certificates {
-    const references = this.#referencesIn(apps);
+  #certificatesIn(apps: Records, alongside?: Names): Certificates {
+    const references = this.#referencesIn(apps, alongside);
     return addressesOf(this.#recordIn(apps)).hosts
       .filter((host) => this.#dependencies.certificates()?.has(host))
       .map((host) => ({ host, users: references.toHost(host) }));
@@ -150,13 +151,23 @@ export class PurgeRequests {
     return apps.get(this.#app) ?? newRecord(this.#app);
   }
 
-  #referencesIn(apps: Records): References {
-    return new References(this.#recordIn(apps), apps.values(), this.#dependencies.secrets);
+  #referencesIn(apps: Records, alongside?: Names): References {
+    return new References(
+      this.#recordIn(apps),
+      apps.values(),
+      this.#dependencies.secrets,
+      alongside,
+    );
   }
 
   #volumesIn(apps: Records): VolumeRequests {
     return new VolumeRequests(this.#dependencies, this.#driver, apps);
   }
+}
+
+/** An application that has been deployed again counts as a user, whatever the request says. */
+function undeployedAlongside({ alongside = [] }: AppRequest<"purge">, apps: Records): Names {
+  return alongside.filter((name) => !isDeployed(apps.get(name) ?? newRecord(name)));
 }
 
 function unsharedHosts(certificates: Certificates): string[] {

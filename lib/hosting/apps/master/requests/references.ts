@@ -47,10 +47,18 @@ export class References {
   readonly #record: AppRecord;
   readonly #others: readonly AppRecord[];
   readonly #secrets: AppSecrets | undefined;
+  readonly #ignored: ReadonlySet<string>;
 
-  constructor(record: AppRecord, all: Iterable<AppRecord>, secrets: AppSecrets | undefined) {
+  /** The references of the applications in `alongside` do not count. */
+  constructor(
+    record: AppRecord,
+    all: Iterable<AppRecord>,
+    secrets: AppSecrets | undefined,
+    alongside: readonly string[] = [],
+  ) {
     this.#record = record;
-    this.#others = [...all].filter(({ name }) => name !== record.name);
+    this.#ignored = new Set([record.name, ...alongside]);
+    this.#others = [...all].filter(({ name }) => !this.#ignored.has(name));
     this.#secrets = secrets;
   }
 
@@ -91,7 +99,7 @@ export class References {
     if (patterns.length === 0) return [];
     const pattern = new RegExp(patterns.join("|"), "i");
     const secrets = (await this.#secrets?.matching(pattern) ?? [])
-      .filter(({ app }) => app !== this.#record.name)
+      .filter(({ app }) => !this.#ignored.has(app))
       .map(({ app, name }) => `the secret ${name} of ${app}`);
     const releases = this.#releasesWhere((file) => pattern.test(searchableText(file)));
     return [...new Set(secrets), ...releases];

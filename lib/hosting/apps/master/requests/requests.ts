@@ -166,7 +166,7 @@ export class OperatorRequest {
         });
       }
       case "leftovers":
-        return await this.#purges(request.app).leftovers(apps);
+        return await this.#purges(request.app).leftovers(apps, request.alongside);
       case "link-users":
         return await this.#purges(request.app).linkUsers(request, apps);
       case "purge":
@@ -512,9 +512,11 @@ async function parse(given: JsonObject): Promise<Application> {
 function find(apps: Records, name: string): AppRecord {
   const record = apps.get(name);
   if (record !== undefined && isDeployed(record)) return record;
-  const names = [...apps.values()].filter(isDeployed).map(({ name }) => name);
-  const reason = `No application "${name}" is deployed${suggestion(name, names)}`;
-  throw new ClusterError("APP_NOT_FOUND", reason);
+  const deployed = [...apps.values()].filter(isDeployed);
+  const hint = deployed.some(({ project }) => project === name)
+    ? `; ${name} is a project: ps, logs, releases and undeploy take --project ${name}`
+    : suggestion(name, deployed.map((each) => each.name));
+  throw new ClusterError("APP_NOT_FOUND", `No application "${name}" is deployed${hint}`);
 }
 
 /** A member that the cluster has forgotten can still be named by its approval. */

@@ -6,6 +6,7 @@
  * | missing replicas, and single points of failure | `assessment.ts` |
  * | the same for one release, and in words         | `assessed.ts`   |
  * | what a deploy says about the loss of a host    | `host_loss.ts`  |
+ * | host names, ports and `once` programs          | `images.ts`     |
  * | what needs attention                           | `problems.ts`   |
  * | likely mistakes in a valid file                | `warnings.ts`   |
  * | a release's variables and secrets' names       | `variables.ts`  |

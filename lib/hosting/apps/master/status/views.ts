@@ -33,6 +33,7 @@ import { jsonEquals } from "../../../../cluster/state/store/mod.ts";
 import { type Json, sitePrefix } from "../../../../base/core/mod.ts";
 import type { SecretVersions } from "../../../secrets/mod.ts";
 import { bindWarnings, forwardNotes, sharedHosts, siblingsView } from "../checks/mod.ts";
+import { imageView } from "./images.ts";
 import { problemsOf } from "./problems.ts";
 import { getsSecret } from "../../secret_scope.ts";
 import { isPlaced, type Placement } from "../../placement/mod.ts";
@@ -148,6 +149,7 @@ export function appView(
     ...lacksFiles && { lacksFiles },
     ...record.maintenance && { maintenance: record.maintenance },
     sites: live === undefined ? [] : sitesOf(live.application, forwarders),
+    ...live && imageView(live.application),
     ...availability,
     ...warnings.length > 0 && { warnings },
     ...cron.length > 0 && { cron },
@@ -186,8 +188,8 @@ export function heldView(view: AppView): AppView {
   };
 }
 
-/** Leaves out what grows with both programs and members, for a list of all applications. */
-export function listedView({ placement = [], ...view }: AppView): AppView {
+/** Leaves out what would make a list of all applications grow quadratically. */
+export function listedView({ placement = [], names: _names, ...view }: AppView): AppView {
   return { ...view, placement: placement.map(({ members: _members, ...counts }) => counts) };
 }
 
