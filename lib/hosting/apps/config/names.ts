@@ -1,8 +1,9 @@
 /** The field `names`: host names that lead from an image's network to programs of its project. */
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { type Field, type FieldTable, string } from "../../workers/configuration/mod.ts";
-import type { Application } from "./application.ts";
+import type { ImageFields } from "./image_source.ts";
 import { NAMED_PORTS, NAMES } from "./limits.ts";
+import type { PortFields } from "./private_ports.ts";
 
 /** Where a host name leads. */
 export interface NameOptions {
@@ -14,6 +15,14 @@ export interface NameOptions {
 
 /** An application's `names`, by host name. */
 export type Names = Readonly<Record<string, NameOptions>>;
+
+/** The fields of a validated application that the rules for `names` read. */
+export interface NameFields extends PortFields, ImageFields {
+  /** The project within which its names lead. */
+  readonly project?: string;
+  /** Its host names. */
+  readonly names?: Names;
+}
 
 const NAME_FIELDS: FieldTable<NameOptions> = {
   program: {
@@ -64,7 +73,7 @@ export interface NamedProgram {
 }
 
 /** An application's `names`, grouped by program. */
-export function namedPrograms({ names = {} }: Pick<Application, "names">): NamedProgram[] {
+export function namedPrograms({ names = {} }: NameFields): NamedProgram[] {
   const groups = Map.groupBy(Object.entries(names), ([, { program }]) => program);
   return Array.from(groups, ([program, entries]) => ({
     program,
@@ -74,7 +83,7 @@ export function namedPrograms({ names = {} }: Pick<Application, "names">): Named
 }
 
 /** Validates what the table of fields cannot. */
-export function checkNames(application: Application): void {
+export function checkNames(application: NameFields): void {
   const { names, image, project } = application;
   if (names === undefined) return;
   if (!image) throw new TypeError('"names" applies only with "image"');
@@ -99,7 +108,7 @@ function checkCase(names: Names): void {
   }
 }
 
-function checkOwnPrograms({ name: app, names = {}, programs }: Application): void {
+function checkOwnPrograms({ name: app, names = {}, programs }: NameFields): void {
   const own = Object.keys(programs).map((name) => `${app}/${name}`);
   for (const [name, { program }] of Object.entries(names)) {
     if (!program.startsWith(`${app}/`) || own.includes(program)) continue;
