@@ -15,9 +15,10 @@ import {
 } from "../../hosting/logs/mod.ts";
 import { type FoundLine, LogSearch } from "../../hosting/logs/search/mod.ts";
 import { fullName } from "../../base/wire/mod.ts";
-import { type ClusterAccess, withClient } from "../access/with_client.ts";
+import { type ClusterAccess, targetOf, withClient } from "../access/with_client.ts";
 import { CLIENT_FLAGS, integerOf, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
+import { PROJECT_FLAG, projectAdvice, projectOf, requiredName } from "../arguments/project_flag.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { EXIT, type ExitCode, UsageError } from "../exit_code.ts";
@@ -42,6 +43,7 @@ export const logsCommand: Command = {
   usage: [
     "logs PROGRAM[#WORKER] [--lines N] [--follow] [--node NODE]",
     "logs APP[/PROGRAM] [--since TIME] [--until TIME] [--grep TEXT] [--follow]",
+    "logs --project PROJECT [FLAGS]",
   ],
   flags: [
     {
@@ -64,6 +66,7 @@ export const logsCommand: Command = {
     { name: "grep", value: "TEXT", summary: "only lines that contain this plain string" },
     { name: "ignore-case", aliases: ["i"], summary: "let --grep match in either case" },
     { name: "run", value: "ID", summary: "only the output of this cron run or detached command" },
+    PROJECT_FLAG,
     NODE_FLAG,
     ...CLIENT_FLAGS,
   ],
@@ -76,10 +79,20 @@ export const logsCommand: Command = {
     ["muster logs greet --follow", "all of its workers in the cluster"],
     ["muster logs greet#2 -n 100", "one worker"],
     ["muster logs shop --since 2d --grep Error", "search an application"],
+    ["muster logs --project shop -f", "all services of a Compose file"],
   ],
-  arguments: [1, 1],
+  arguments: [0, 1],
   async run(args, context) {
-    const wanted = wantedOf(args, context.ports().clock.wallTime());
+    const project = projectOf(args);
+    const name = project ?? requiredName(args, logsCommand);
+    const wanted = wantedOf(name, args, context.ports().clock.wallTime());
+    const apps = project === undefined
+      ? undefined
+      : await (await import("./apps/mod.ts")).findProjectApps(
+        targetOf(args, context),
+        project,
+        "logs",
+      );
     const timeoutMs = timeoutOf(args);
     using ending = wanted.follows ? shutdownSignal(context, timeoutMs) : undefined;
     const closed = new AbortController();
@@ -88,7 +101,8 @@ export const logsCommand: Command = {
     const printer = new LogPrinter(context.output, args.isOn("json"));
     const time = wanted.follows ? { eachMs: CALL_TIMEOUT_MS } : { wholeMs: timeoutMs };
     return await withClient(args, context, (access) => {
-      return show({ access, context, printer, signal }, wanted);
+      const session = { access, context, printer, signal };
+      return apps === undefined ? show(session, wanted) : showProject(session, wanted, apps);
     }, time);
   },
 };
@@ -111,8 +125,8 @@ interface Session {
   readonly signal: AbortSignal;
 }
 
-function wantedOf(args: ParsedArguments, now: Millis): Wanted {
-  const [, name = "", worker] = /^(.*?)(?:#(\d+))?$/.exec(args.positionals[0] as string) ?? [];
+function wantedOf(given: string, args: ParsedArguments, now: Millis): Wanted {
+  const [, name = "", worker] = /^(.*?)(?:#(\d+))?$/.exec(given) ?? [];
   const [since, until] = ["since", "until"].map((flag) => {
     const text = args.text(flag);
     try {
@@ -165,6 +179,7 @@ async function show(session: Session, wanted: Wanted): Promise<ExitCode> {
     onSilent: (silent) => report(context, [silent], false),
   });
   if (found.length === 0 && !await search.hasLog()) {
+    if (program === undefined) await checkNoProject(access, app);
     throw unknownName(wanted, running.programs, search);
   }
   const last = await search.last(lines);
@@ -177,6 +192,38 @@ async function show(session: Session, wanted: Wanted): Promise<ExitCode> {
   const code = report(context, search.silent, !isTail && !follows);
   if (follows) await print(session, search, search.follow(signal));
   return code;
+}
+
+/** Shows the lines of a project's applications, merged by time. */
+async function showProject(
+  session: Session,
+  wanted: Wanted,
+  apps: readonly string[],
+): Promise<ExitCode> {
+  const { access, context, signal } = session;
+  const { name: project, node, filter, lines, follows } = wanted;
+  const { ProjectLogs } = await import("../programs/project_logs.ts");
+  const logs = new ProjectLogs(access, context.ports().clock, filter, {
+    node,
+    signal,
+    onSilent: (silent) => report(context, [silent], false),
+  });
+  const search = await logs.open(apps);
+  await print(session, search, lines === undefined ? search.all() : [await search.last(lines)]);
+  for (const [app, { message }] of logs.refused) {
+    context.output.err(sanitize(`The lines of ${app} are missing: ${message}`));
+  }
+  const code = report(context, search.silent, !follows);
+  if (!follows) return logs.refused.size > 0 ? EXIT.failed : code;
+  const ended = new AbortController();
+  void logs.track(search, project, ended.signal);
+  await print(session, search, search.follow(signal)).finally(() => ended.abort());
+  return code;
+}
+
+async function checkNoProject(access: ClusterAccess, name: string): Promise<void> {
+  const apps = await (await import("./apps/mod.ts")).peekProjectApps(access, name);
+  if (apps?.length) throw new UnknownProgram(projectAdvice("logs", name), []);
 }
 
 /** Whether the stored log still has the lines in memory: age or a noisy program displaces them. */

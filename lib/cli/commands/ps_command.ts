@@ -5,6 +5,9 @@ import { onScreen } from "../output/on_screen.ts";
 import { trafficLines } from "../output/traffic_table.ts";
 import { EXIT } from "../exit_code.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import { PROJECT_FLAG, projectOf } from "../arguments/project_flag.ts";
+import type { CommandContext } from "../context.ts";
 import { PS_WATCH_MS } from "../limits.ts";
 import {
   type ClusterPrograms,
@@ -24,7 +27,7 @@ import {
   sanitize,
   type Tone,
 } from "../terminal/mod.ts";
-import { type ClusterAccess, withClient } from "../access/with_client.ts";
+import { type ClusterAccess, targetOf, withClient } from "../access/with_client.ts";
 
 /** `--node`, of the commands that reach the programs of all members. */
 export const NODE_FLAG = {
@@ -37,8 +40,9 @@ export const NODE_FLAG = {
 export const psCommand: Command = {
   name: "ps",
   summary: "list supervised programs and their workers",
-  usage: ["ps [--node NODE] [--watch]"],
+  usage: ["ps [--project PROJECT] [--node NODE] [--watch]"],
   flags: [
+    PROJECT_FLAG,
     NODE_FLAG,
     { name: "watch", summary: "refresh every second until Ctrl-C or --timeout" },
     ...CLIENT_FLAGS,
@@ -55,13 +59,14 @@ export const psCommand: Command = {
   examples: [
     ["muster ps", "the whole cluster"],
     ["muster ps --watch", "refresh every second"],
+    ["muster ps --project shop", "the services of a Compose file"],
   ],
   arguments: [0, 0],
   async run(args, context) {
     const { output, ports } = context;
     const { clock } = ports();
     const isJson = args.isOn("json");
-    const look = (access: ClusterAccess) => clusterPrograms(access, args.text("node"));
+    const look = await surveyOf(args, context);
     const print = (found: ClusterPrograms) => {
       const paint = paletteFor(output.isTerminal, output.columns);
       output.out(isJson ? jsonLine(found) : programsTable(found, paint));
@@ -94,6 +99,24 @@ export const psCommand: Command = {
     return EXIT.done;
   },
 };
+
+/** Returns a function that lists the programs that the flags select. */
+async function surveyOf(
+  args: ParsedArguments,
+  context: CommandContext,
+): Promise<(access: ClusterAccess) => Promise<ClusterPrograms>> {
+  const node = args.text("node");
+  const project = projectOf(args);
+  if (project === undefined) return (access) => clusterPrograms(access, node);
+  const { findProjectApps, peekProjectApps } = await import("./apps/mod.ts");
+  let apps = await findProjectApps(targetOf(args, context), project, "ps");
+  return async (access) => {
+    // A watch shows the services that a deploy adds, and goes on without a master.
+    if (args.isOn("watch")) apps = await peekProjectApps(access, project) ?? apps;
+    const { programs, silent } = await clusterPrograms(access, node);
+    return { programs: programs.filter(({ app = "" }) => apps.includes(app)), silent };
+  };
+}
 
 const HEADER = [
   ...["PROGRAM", "MEMBER", "STATE", "PID", "SINCE", "BUSY", "WAITING", "CALLS", "RESTARTS"],

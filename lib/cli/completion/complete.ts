@@ -159,6 +159,13 @@ const CLUSTER_WORDS: Partial<Readonly<Record<WordKind, Ask>>> = {
       summary: live === null ? "no live release" : `release ${live}`,
     }));
   },
+  projects: async ({ client, timeoutMs }) => {
+    const reply = await client.call({ service: APPS_SERVICE, body: { op: "list" }, timeoutMs });
+    const { apps } = reply as unknown as AppReply<"list">;
+    return [...Map.groupBy(apps, ({ project }) => project)].flatMap(([text, { length }]) =>
+      text === undefined ? [] : { text, summary: `${length} deployed` }
+    );
+  },
   "deployed programs": async ({ client, ask, timeoutMs }) => {
     const { master, members } = readMembersView(await ask({ type: "members" }));
     // Waiting for a master would hold back the names of members, which `why` offers too.

@@ -13,6 +13,7 @@ export type WordKind =
   | "locks"
   | "members"
   | "programs"
+  | "projects"
   | "roles"
   | "queues"
   | "schedules"
@@ -53,6 +54,7 @@ const KINDS: Readonly<Record<string, WordKind>> = {
   "PORT": "free",
   "PREFIX": "keys",
   "PROGRAM": "programs",
+  "PROJECT": "projects",
   "QUEUE": "queues",
   "REPOSITORY": "free",
   "RESOURCE": "free",

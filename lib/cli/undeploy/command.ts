@@ -1,5 +1,6 @@
 import { messageOf } from "../../base/core/mod.ts";
 import { hasFlag, type ParsedArguments } from "../arguments/flags.ts";
+import { PROJECT_FLAG, projectOf, requiredName } from "../arguments/project_flag.ts";
 import type { Command } from "../command.ts";
 import { AppSession, ROLLOUT_FLAGS } from "../commands/apps/mod.ts";
 import type { CommandContext } from "../context.ts";
@@ -8,13 +9,18 @@ import { contextSuffix, YES_FLAG } from "../postgres/mod.ts";
 import { jsonLine, sanitize } from "../terminal/mod.ts";
 import { inventoryLines, takeInventory } from "./inventory.ts";
 import { QUICK_LIST_MS } from "./limits.ts";
+import { ProjectUndeploy } from "./project.ts";
 import { purge } from "./purge.ts";
 
 /** `muster undeploy`: removes an application. */
 export const undeployCommand: Command = {
   name: "undeploy",
   summary: "stop an application and delete its releases",
-  usage: ["undeploy APP [--node NODE]", "undeploy APP --purge [--yes]"],
+  usage: [
+    "undeploy APP [--node NODE]",
+    "undeploy APP --purge [--yes]",
+    "undeploy --project PROJECT [--purge] [--yes]",
+  ],
   flags: [
     {
       name: "node",
@@ -22,6 +28,7 @@ export const undeployCommand: Command = {
       isRepeatable: true,
       summary: "only withdraw the approval of this --join machine",
     },
+    PROJECT_FLAG,
     { name: "purge", summary: "also delete its databases, volumes, secrets and certificates" },
     YES_FLAG,
     ...ROLLOUT_FLAGS,
@@ -30,21 +37,35 @@ export const undeployCommand: Command = {
     "schedules, and lists what stays.\n" +
     "--purge first shows what it will delete, and asks for the application's name. It keeps what " +
     "another application uses, and all queues, logs and backups. It also works after an " +
-    "undeploy. If it cannot finish, it exits with 1, and you can repeat it.",
+    "undeploy. If it cannot finish, it exits with 1, and you can repeat it.\n" +
+    "--project undeploys one application at a time, clients before databases. With --purge, it " +
+    "asks once, for the project's name. After an interruption, run it again.",
   examples: [
     ["muster undeploy shop", "from the whole cluster"],
     ["muster undeploy shop-staging --purge", "with its data"],
+    ["muster undeploy --project shop", "all services of a Compose file"],
     ["muster undeploy shop --node gpu1", "from a machine that was added with deploy --approve"],
   ],
-  arguments: [1, 1],
+  arguments: [0, 1],
   async run(args, context) {
-    const app = args.positionals[0] as string;
+    const project = projectOf(args);
     const nodes = args.texts("node");
     // An environment variable must not turn an undeploy into a purge.
     const shouldPurge = hasFlag(args, "purge") && args.isOn("purge");
     if (shouldPurge && nodes.length > 0) {
       throw new UsageError("--purge applies to the whole cluster, and takes no --node");
     }
+    if (project !== undefined) {
+      if (nodes.length > 0) {
+        throw new UsageError(
+          `--project applies to the whole cluster, and takes no ${args.sourceOf("node")}`,
+        );
+      }
+      await using session = await AppSession.open(args, context);
+      const run = new ProjectUndeploy(session, args, context, project);
+      return shouldPurge ? await run.purge() : await run.undeploy();
+    }
+    const app = requiredName(args, undeployCommand);
     await using session = await AppSession.open(args, context);
     if (shouldPurge) return await purge(session, args, context, app);
     if (nodes.length === 0) return await undeploy(session, args, context, app);
@@ -68,7 +89,7 @@ async function undeploy(
   if (code !== EXIT.done || args.isOn("json")) return code;
   await output.flush();
   const heading = `These stay until you run muster undeploy ${app} --purge${contextSuffix(args)}:`;
-  const lines = await takeInventory(session, app, QUICK_LIST_MS).then(
+  const lines = await takeInventory(session, app, { timeoutMs: QUICK_LIST_MS }).then(
     (inventory) => inventoryLines(inventory, heading),
     (error) => [
       "Its databases, volumes, secrets and certificates stay",

@@ -1,6 +1,7 @@
 /** Finds and drops what an application has on the servers of `muster postgres`. */
 import { ClusterError, sleep } from "../../base/core/mod.ts";
 import { primaryOf } from "../../hosting/apps/copies/mod.ts";
+import type { AppRequest } from "../../hosting/apps/protocol/mod.ts";
 import type { AppSession } from "../commands/apps/mod.ts";
 import { POSTGRES_COMMAND_MS } from "../limits.ts";
 import { findDatabase, runAdmin } from "../postgres/mod.ts";
@@ -44,7 +45,7 @@ export class Link {
   }
 
   /** The login and the databases. If anything else uses one database, all of them are kept. */
-  async items(): Promise<Item[]> {
+  async items(scope: Pick<AppRequest<"link-users">, "alongside"> = {}): Promise<Item[]> {
     const app = this.#app;
     const server = this.#server;
     const { port, replication } = await findDatabase(this.#session, server);
@@ -52,7 +53,7 @@ export class Link {
     const { isLinked, password, partner, roles, databases } = await this.report();
     if (!isLinked && databases.length === 0) return [];
     const request = { app, port, password, databases: databases.map(({ name }) => name) };
-    const users = await this.#session.ask({ op: "link-users", ...request });
+    const users = await this.#session.ask({ op: "link-users", ...request, ...scope });
     const sharers = [...users.login, ...users.databases];
     const shared = usedBy(sharers) ?? usedBy(roles.map((role) => `the role ${role}`));
     const items = databases.map(({ name, oid, bytes, isManaged }): Item => {

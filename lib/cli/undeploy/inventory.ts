@@ -13,21 +13,29 @@ export interface Inventory extends Pick<Leftovers, "isDeployed" | "after"> {
   /** What could not be checked, as sentences. */
   readonly unknown: readonly string[];
   /** Why it must not be purged at all: it stores the data of others. */
-  readonly obstacle: string | undefined;
+  readonly obstacle?: string | undefined;
 }
 
-/** Asks the master, and then all database servers at once. Each has `timeoutMs` to answer. */
+/** How an inventory is taken. */
+interface InventoryOptions {
+  /** How long the master, and then each database server, has to answer. */
+  readonly timeoutMs?: Millis;
+  /** The applications that are purged too, and so do not count as users. */
+  readonly alongside?: string[];
+}
+
+/** Asks the master, and then all database servers at once. */
 export async function takeInventory(
   session: AppSession,
   app: string,
-  timeoutMs: Millis = LIST_MS,
+  { timeoutMs = LIST_MS, ...scope }: InventoryOptions = {},
 ): Promise<Inventory> {
-  const asked = session.askNew({ op: "leftovers", app }, "undeploy --purge");
+  const asked = session.askNew({ op: "leftovers", app, ...scope }, "undeploy --purge");
   const leftovers = await withTimeout(session, timeoutMs, asked);
   const { isDeployed, after, servers } = leftovers;
   const unknown = silentLines(leftovers);
   const itemsOn = (server: string): Promise<Item[]> =>
-    withTimeout(session, timeoutMs, new Link(session, server, app).items()).catch((error) => {
+    withTimeout(session, timeoutMs, new Link(session, server, app).items(scope)).catch((error) => {
       const { code, message } = ClusterError.from(error);
       const why = code === "APP_NOT_FOUND" ? `${server} is not deployed` : message;
       unknown.push(`${app} may have databases in ${server}. ${why}`);
@@ -64,7 +72,10 @@ export function silentLines({ silent }: Leftovers): string[] {
 }
 
 /** Lists under `heading` what a purge deletes, and then what it keeps. */
-export function inventoryLines({ items, unknown, obstacle }: Inventory, heading: string): string[] {
+export function inventoryLines(
+  { items, unknown, obstacle }: Pick<Inventory, "items" | "unknown" | "obstacle">,
+  heading: string,
+): string[] {
   const section = (title: string, listed: readonly Item[]) =>
     listed.length === 0 ? [] : [title, ...listed.map(lineOf)];
   if (obstacle !== undefined) {
@@ -80,7 +91,8 @@ export function inventoryLines({ items, unknown, obstacle }: Inventory, heading:
 
 function lineOf(item: Item): string {
   const note = item.bytes === undefined ? item.note : formatBytes(item.bytes);
-  return `  ${titleOf(item)}${note ? ` (${note})` : ""}${item.reason ? `: ${item.reason}` : ""}`;
+  const title = item.app === undefined ? titleOf(item) : `${item.app}: ${titleOf(item)}`;
+  return `  ${title}${note ? ` (${note})` : ""}${item.reason ? `: ${item.reason}` : ""}`;
 }
 
 function placeOf({ kind, copies, previousCopies = [] }: VolumeView): string {

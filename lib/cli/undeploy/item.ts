@@ -4,6 +4,8 @@ import { NAMED_USERS } from "./limits.ts";
 export interface Item {
   readonly kind: "database" | "login" | "volume" | "secret" | "certificate" | "environment";
   readonly name: string;
+  /** Its application, in the list of a whole project. */
+  readonly app?: string;
   /** The server of a database or login. */
   readonly server?: string;
   /** Tells it from a later one of that name: a database's OID, or a secret's version. */

@@ -10,3 +10,5 @@ export const DISCONNECT_CHECK_MS = 1_000;
 export const PURGE_MS = 120_000;
 /** Users of a shared database or server that are named, so that the reason stays readable. */
 export const NAMED_USERS = 3;
+/** Applications of a project that are listed at once: each starts a script on every database. */
+export const INVENTORIES_AT_ONCE = 4;

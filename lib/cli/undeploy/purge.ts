@@ -1,7 +1,8 @@
 /** `muster undeploy --purge`: deletes exactly what the operator has seen and confirmed. */
 import { ClusterError, messageOf } from "../../base/core/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
-import type { AppSession } from "../commands/apps/mod.ts";
+import { projectAdvice } from "../arguments/project_flag.ts";
+import { appNamesOf, type AppSession } from "../commands/apps/mod.ts";
 import type { CommandContext } from "../context.ts";
 import { confirm, contextSuffix } from "../postgres/mod.ts";
 import { sanitize } from "../terminal/mod.ts";
@@ -24,16 +25,10 @@ export async function purge(
   app: string,
 ): Promise<number> {
   const plan = await takeInventory(session, app);
+  if (isUnknown(plan)) await checkNoProject(session, app);
   checkPurgeable(app, plan);
-  const stream = args.isOn("json") ? "err" : "out";
-  for (const line of inventoryLines(plan, `A purge of ${app} deletes:`)) {
-    context.output[stream](sanitize(line));
-  }
-  const actions = [
-    ...plan.isDeployed ? [`undeploy ${app}`] : [],
-    ...plan.items.some(isDeletable) ? [`permanently delete that data of ${app}`] : [],
-  ];
-  if (actions.length > 0) await confirm(args, context, actions.join(" and "), app);
+  const deployed = plan.isDeployed ? [app] : [];
+  const hasWork = await confirmPurge(args, context, { ...plan, name: app, title: app, deployed });
 
   const deletion = new Deletion(session, app, plan);
   await deletion.checkUnchanged();
@@ -42,13 +37,56 @@ export async function purge(
   let outcome = `not finished; to continue, run muster undeploy ${app} --purge` +
     contextSuffix(args);
   return await session.report(app, async () => {
-    await deletion.run();
-    outcome = actions.length > 0 ? "purged" : "there is nothing to delete";
+    await deletion.undeploy();
+    const left = await deletion.deleteData();
+    if (left.length > 0) throw new ClusterError("FAILED", left.join("; "));
+    outcome = hasWork ? "purged" : "there is nothing to delete";
   }, () => `${app}: ${outcome}`);
 }
 
-function checkPurgeable(app: string, { after, items, unknown, obstacle }: Inventory): void {
-  if (after === 0 && items.length === 0) {
+/** What the operator agrees to, for an application or a project. */
+interface Proposal extends Pick<Inventory, "items" | "unknown"> {
+  /** What the operator must type. */
+  readonly name: string;
+  /** What is purged, like `the project shop`. */
+  readonly title: string;
+  /** The applications that are undeployed first. */
+  readonly deployed: readonly string[];
+}
+
+/** Prints the list, and throws unless the operator agrees. Returns whether there is work to do. */
+export async function confirmPurge(
+  args: ParsedArguments,
+  context: CommandContext,
+  { name, title, deployed, items, unknown }: Proposal,
+): Promise<boolean> {
+  const stream = args.isOn("json") ? "err" : "out";
+  for (const line of inventoryLines({ items, unknown }, `A purge of ${title} deletes:`)) {
+    context.output[stream](sanitize(line));
+  }
+  const actions = [
+    ...deployed.length > 0 ? [`undeploy ${deployed.join(", ")}`] : [],
+    ...items.some(isDeletable) ? [`permanently delete that data of ${title}`] : [],
+  ];
+  if (actions.length > 0) await confirm(args, context, actions.join(" and "), name);
+  return actions.length > 0;
+}
+
+function isUnknown({ after, items }: Inventory): boolean {
+  return after === 0 && items.length === 0;
+}
+
+async function checkNoProject(session: AppSession, name: string): Promise<void> {
+  // An older master rejects this request, and has no projects.
+  const apps = await session.ask({ op: "project", project: name }).then(appNamesOf, () => []);
+  if (apps.length === 0) return;
+  throw new ClusterError("APP_NOT_FOUND", `${projectAdvice("undeploy", name)} --purge`);
+}
+
+/** Throws if there is no such application, or if it stores the data of others. */
+export function checkPurgeable(app: string, inventory: Inventory): void {
+  const { unknown, obstacle } = inventory;
+  if (isUnknown(inventory)) {
     const reason = `No application "${app}" is deployed, and no data of one was found`;
     throw new ClusterError("APP_NOT_FOUND", [reason, ...unknown].join("; "));
   }
@@ -61,37 +99,45 @@ function checkPurgeable(app: string, { after, items, unknown, obstacle }: Invent
 }
 
 /** Carries out a confirmed plan. */
-class Deletion {
+export class Deletion {
   /** What it has deleted so far. */
   readonly deleted: Item[] = [];
   readonly #session: AppSession;
   readonly #app: string;
   readonly #plan: Inventory;
+  /** Empty unless a whole project is purged, since older masters reject the field. */
+  readonly #scope: { alongside?: string[] };
   /** The number that the latest rollout must have. Any other means that somebody has deployed. */
   #after: number;
 
-  constructor(session: AppSession, app: string, plan: Inventory) {
+  constructor(session: AppSession, app: string, plan: Inventory, alongside?: string[]) {
     this.#session = session;
     this.#app = app;
     this.#plan = plan;
+    this.#scope = alongside === undefined ? {} : { alongside };
     this.#after = plan.after;
   }
 
-  async run(): Promise<void> {
-    const isLinked = this.#pending("login", "database").length > 0;
-    if (this.#plan.isDeployed) {
-      await this.#session.rollOut({ op: "undeploy", app: this.#app, after: this.#after });
-      this.#after++;
-      if (isLinked) await this.checkUnchanged();
+  /** Undeploys the application, if the plan says that it is deployed. */
+  async undeploy(): Promise<void> {
+    if (!this.#plan.isDeployed) return;
+    await this.#session.rollOut({ op: "undeploy", app: this.#app, after: this.#after });
+    this.#after++;
+  }
+
+  /** Deletes the plan's items, after `undeploy`. Returns sentences about what may be left. */
+  async deleteData(): Promise<string[]> {
+    if (this.#pending("login", "database").length > 0) {
+      // Undeploys take a while, in which the plan may have become outdated.
+      if (this.#plan.isDeployed || this.#scope.alongside) await this.checkUnchanged();
+      await this.#deleteDatabases();
     }
-    if (isLinked) await this.#deleteDatabases();
-    const left = new Set([...await this.#deleteOnMaster(), ...this.#plan.unknown]);
-    if (left.size > 0) throw new ClusterError("FAILED", [...left].join("; "));
+    return [...new Set([...await this.#deleteOnMaster(), ...this.#plan.unknown])];
   }
 
   /** Throws after a deploy, a new link, or if anything in the plan is replaced or now shared. */
   async checkUnchanged(): Promise<void> {
-    const current = await takeInventory(this.#session, this.#app);
+    const current = await takeInventory(this.#session, this.#app, this.#scope);
     if (current.after !== this.#after) {
       const reason = `${this.#app} has had another rollout meanwhile, so no data was deleted`;
       throw new ClusterError("ROLLOUT_CONFLICT", reason);
@@ -138,6 +184,7 @@ class Deletion {
       volumes: this.#pending("volume").map(({ name }) => name),
       secrets: this.#pending("secret").map(({ name, id = 0 }) => ({ name, version: id })),
       hosts: this.#pending("certificate").map(({ name }) => name),
+      ...this.#scope,
     }, PURGE_MS);
     const left = itemsIn(leftovers);
     for (const item of this.#pending("volume", "secret", "certificate")) {

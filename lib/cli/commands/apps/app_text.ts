@@ -144,11 +144,18 @@ export function changesLines(title: string, changes: Changes, most = Infinity): 
   ];
 }
 
-/** A row for each application. */
-export function appsTable(apps: readonly AppView[], now: number, paint: Paint): string {
+/** A row for each application. `selected` is their project, if they were chosen by it. */
+export function appsTable(
+  apps: readonly AppView[],
+  now: number,
+  paint: Paint,
+  selected?: string,
+): string {
+  if (apps.length === 0 && selected) return `The project ${selected} is undeployed`;
   if (apps.length === 0) return "There are no applications: see muster deploy --help";
   const hasEnvironments = apps.some(({ environment }) => environment);
-  const rows = apps.map(({ name, live, releases, members, rollout, environment }) => {
+  const hasProjects = apps.some(({ project }) => project !== selected);
+  const rows = apps.map(({ name, live, releases, members, rollout, environment, project }) => {
     const release = releases.find(({ number }) => number === live);
     const approved = members.filter(({ state }) => state !== "unapproved");
     return [
@@ -160,10 +167,12 @@ export function appsTable(apps: readonly AppView[], now: number, paint: Paint): 
       ...hasEnvironments
         ? [environment ? `${environment.name} of ${environment.of}` : NOTHING]
         : [],
+      ...hasProjects ? [project ?? NOTHING] : [],
     ];
   });
   const header = ["APP", "LIVE", "DEPLOYED", "CURRENT", "LAST ROLLOUT"];
   if (hasEnvironments) header.push("ENVIRONMENT");
+  if (hasProjects) header.push("PROJECT");
   const notes = apps.flatMap(({ name, notes, problems = [] }) =>
     [
       ...notes,
@@ -216,14 +225,15 @@ export function releasesText(view: AppView, now: number, paint: Paint): string {
     table(["MEMBER", "RELEASE", "STATE", "PROGRAMS"], members, [1], paint),
     volumesText(view.volumes ?? [], paint),
     ...view.cron?.map((program) => cronText(program, now, paint)) ?? [],
-    [...rolloutLines(view.rollout), ...view.notes, ...environmentLines(view)].map(legibleLine).join(
+    [...rolloutLines(view.rollout), ...view.notes, ...relationLines(view)].map(legibleLine).join(
       "\n",
     ),
   ].filter((part) => part !== "").join("\n\n");
 }
 
-function environmentLines({ name, environment, siblings }: AppView): string[] {
+function relationLines({ name, project, environment, siblings }: AppView): string[] {
   return [
+    ...project ? [`${name} is in the project ${project}`] : [],
     ...environment ? [`${name} is the environment ${environment.name} of ${environment.of}`] : [],
     ...siblings ? [`Other environments: ${siblings.join(", ")}`] : [],
   ];

@@ -1,11 +1,14 @@
+import type { AppList } from "../../../hosting/apps/protocol/mod.ts";
 import { CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG } from "../../arguments/flag_values.ts";
 import type { Flag } from "../../arguments/flags.ts";
+import { PROJECT_FLAG, projectOf } from "../../arguments/project_flag.ts";
 import type { Command } from "../../command.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { jsonLine, paletteFor } from "../../terminal/mod.ts";
 import { keptOverrides } from "../../programs/overrides.ts";
 import { AppSession } from "./app_session.ts";
 import { appsTable, releasesText } from "./app_text.ts";
+import { findProject } from "./project_apps.ts";
 
 /** The flags of every command that follows a rollout. */
 export const ROLLOUT_FLAGS: readonly Flag[] = [
@@ -80,24 +83,28 @@ export const deployCommand: Command = {
 export const releasesCommand: Command = {
   name: "releases",
   summary: "list deployed applications, or an application's releases",
-  usage: ["releases [APP]"],
-  flags: [CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG],
+  usage: ["releases [APP]", "releases --project PROJECT"],
+  flags: [PROJECT_FLAG, CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG],
   details: "With APP, it also shows the release that each member runs, and a rollout that is in " +
     "progress or has failed.",
   examples: [
     ["muster releases", "every application and its live release"],
     ["muster releases shop", "who deployed what, and what each member runs"],
+    ["muster releases --project shop", "the services of a Compose file"],
   ],
   arguments: [0, 1],
   async run(args, context) {
     const { output } = context;
     const app = args.positionals[0];
+    const project = projectOf(args);
     const paint = paletteFor(output.isTerminal, output.columns);
     await using session = await AppSession.open(args, context);
     const now = context.ports().clock.wallTime();
-    const reply = await session.ask(app === undefined ? { op: "list" } : { op: "show", app });
+    const reply = app === undefined
+      ? await listApps(session, project)
+      : await session.ask({ op: "show", app });
     if (args.isOn("json")) output.out(jsonLine(reply));
-    else if ("apps" in reply) output.out(appsTable(reply.apps, now, paint));
+    else if ("apps" in reply) output.out(appsTable(reply.apps, now, paint, project));
     else {
       output.out(releasesText(reply, now, paint));
       const { warnings } = await keptOverrides(args, context, app as string);
@@ -106,6 +113,15 @@ export const releasesCommand: Command = {
     return EXIT.done;
   },
 };
+
+async function listApps(session: AppSession, project: string | undefined): Promise<AppList> {
+  const list = await session.ask({ op: "list" });
+  if (project === undefined) return list;
+  const apps = list.apps.filter((app) => app.project === project);
+  // This throws unless the project is merely undeployed.
+  if (apps.length === 0) await findProject(session, project, "releases");
+  return { ...list, apps };
+}
 
 /** `muster rollback`: makes an earlier release live. */
 export const rollbackCommand: Command = {

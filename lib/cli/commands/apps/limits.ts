@@ -49,3 +49,5 @@ export const CONTEXT_PATHS = 100_000;
 export const BLANK_ENV_BYTES = 16_384;
 /** Milliseconds for members to rename their directories after a promotion: a few reports' time. */
 export const PROMOTION_SETTLE_MS = 5_000;
+/** Milliseconds for a read of a project that a command can do without: there may be no master. */
+export const PROJECT_CHECK_MS = 2_000;

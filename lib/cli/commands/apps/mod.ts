@@ -17,6 +17,7 @@
  * | the application's directory, and the hash cache | `local_files.ts`     |
  * | typed requests to the master                    | `app_client.ts`      |
  * | following a rollout, and the last line          | `app_session.ts`     |
+ * | the applications that `--project` selects       | `project_apps.ts`    |
  * | cron programs and their runs, as text           | `cron_text.ts`       |
  * | `muster drain`                                  | `drain.ts`           |
  * | checking the proxy ports after a deploy         | `proxy_check.ts`     |
@@ -44,6 +45,7 @@ export type { PreparedImage } from "./deploy_image.ts";
 export { drainCommand, drainMember, type DrainOptions } from "./drain.ts";
 export { execCommand } from "./exec_command.ts";
 export { maintenanceCommand } from "./maintenance.ts";
+export * from "./project_apps.ts";
 export { resumeCommand } from "./resume.ts";
 export { tunnelCommand } from "./tunnel_command.ts";
 export { volumeCommand } from "./volume_command.ts";

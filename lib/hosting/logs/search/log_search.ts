@@ -30,22 +30,27 @@ export interface SearchOptions {
   readonly onSilent?: (silent: SilentMember) => void;
 }
 
+/** One application's log on one member. */
 interface Source {
+  readonly app: string;
   readonly member: AskedMember;
   /** The position after its lines at the start of the search, or after those followed since. */
   end: number;
   isKnown: boolean;
 }
 
-/** One search of an application's log on all members. */
+/** One search of an application's log, or of several, on all members. */
 export class LogSearch {
   readonly #access: SurveyAccess;
   readonly #clock: Clock;
   readonly #filter: LogFilter;
   readonly #options: SearchOptions;
-  /** By member name, like `#silent`. */
+  /** By `keyOf`. */
   readonly #sources = new Map<string, Source>();
+  /** By member name. */
   readonly #silent = new Map<string, SilentMember>();
+  /** The applications that `follow` reads. */
+  #apps: readonly string[];
 
   private constructor(
     access: SurveyAccess,
@@ -57,6 +62,7 @@ export class LogSearch {
     this.#clock = clock;
     this.#filter = filter;
     this.#options = options;
+    this.#apps = [filter.app];
   }
 
   /**
@@ -90,15 +96,28 @@ export class LogSearch {
     );
     if (refusal !== undefined && answers.length === 0) throw refusal.error;
     for (const { member, answer: { end, isKnown } } of answers) {
-      search.#sources.set(member.name, { member, end, isKnown });
+      search.#sources.set(keyOf(filter.app, member), { app: filter.app, member, end, isKnown });
     }
     for (const each of silent) search.#silent.set(each.member.name, each);
     return search;
   }
 
+  /** Adds the logs of another search, which has the same filter but for its application. */
+  include(other: LogSearch): void {
+    this.#apps = [...this.#apps, ...other.#apps];
+    for (const [key, source] of other.#sources) this.#sources.set(key, source);
+    for (const [name, silent] of other.#silent) this.#silent.set(name, silent);
+  }
+
+  /** Changes which applications are followed. A new one is read from when `follow` began. */
+  followApps(apps: readonly string[]): void {
+    this.#apps = apps;
+  }
+
   /** The members that have a log of the application. */
   get members(): AskedMember[] {
-    return [...this.#sources.values()].filter(({ isKnown }) => isKnown).map(({ member }) => member);
+    const known = [...this.#sources.values()].filter(({ isKnown }) => isKnown);
+    return [...new Map(known.map(({ member }) => [member.name, member])).values()];
   }
 
   /** The members whose lines are missing, wholly or in part. */
@@ -139,9 +158,10 @@ export class LogSearch {
     let isBehind = false;
     let woken = new AbortController();
     const ask = async (source: Source) => {
-      const { member, end: after } = source;
-      const request = { ...this.#filter, ...late.has(member.name) && { since }, after };
-      asking.add(member.name);
+      const { app, member, end: after } = source;
+      const key = keyOf(app, member);
+      const request = { ...this.#filter, app, ...late.has(key) && { since }, after };
+      asking.add(key);
       try {
         // A member that was silent answers at once, to show that it is back.
         const waitMs = this.#silent.has(member.name) ? 0 : LOG_POLL_MS;
@@ -159,25 +179,18 @@ export class LogSearch {
         if (error.code !== "UNKNOWN_SERVICE") this.#fail(member, error, this.#options.onSilent);
         await sleep(this.#clock, LOG_MEMBERS_MS, signal);
       }
-      asking.delete(member.name);
+      asking.delete(key);
       woken.abort();
     };
     for (let lookAt = this.#clock.now(); !signal.aborted;) {
       if (this.#clock.now() >= lookAt) {
-        const members = await this.#members();
-        for (const { id, name } of members) {
-          const source = this.#sources.get(name);
-          if (source === undefined) late.add(name);
-          if (source?.member.id === id) continue;
-          this.#sources.set(name, { end: 0, isKnown: false, ...source, member: { id, name } });
-        }
-        followed = members.map(({ name }) => name);
+        followed = await this.#refreshSources(late);
         lookAt = this.#clock.now() + LOG_MEMBERS_MS;
       }
       woken = new AbortController();
       if (arrived.length === 0) {
-        for (const name of followed) {
-          if (!asking.has(name)) void ask(this.#sources.get(name) as Source);
+        for (const key of followed) {
+          if (!asking.has(key)) void ask(this.#sources.get(key) as Source);
         }
         await sleep(this.#clock, LOG_MEMBERS_MS, woken.signal, signal);
         if (!isBehind) await sleep(this.#clock, LOG_GATHER_MS, signal);
@@ -186,6 +199,23 @@ export class LogSearch {
       [arrived, isBehind] = [[], false];
       if (lines.length > 0) yield lines;
     }
+  }
+
+  /** Returns the keys of the sources to follow, and adds those of new ones to `late`. */
+  async #refreshSources(late: Set<string>): Promise<string[]> {
+    const keys: string[] = [];
+    for (const { id, name } of await this.#members()) {
+      const member = { id, name };
+      for (const app of this.#apps) {
+        const key = keyOf(app, member);
+        const source = this.#sources.get(key);
+        keys.push(key);
+        if (source === undefined) late.add(key);
+        if (source?.member.id === id) continue;
+        this.#sources.set(key, { app, end: 0, isKnown: false, ...source, member });
+      }
+    }
+    return keys;
   }
 
   /** A member that accepts deploys counts until it is removed, since its disk may hold lines. */
@@ -208,9 +238,9 @@ export class LogSearch {
   ): AsyncGenerator<FoundLine[]> {
     const { signal } = this.#options;
     const heads = [...this.#sources.values()].filter(({ isKnown }) => isKnown).map(
-      ({ member, end }) => {
+      ({ app, member, end }) => {
         const ask = (cursor: object) => {
-          const request = { ...filter, ...cursor, lines: Math.min(most, LOG_PAGE_LINES) };
+          const request = { ...filter, app, ...cursor, lines: Math.min(most, LOG_PAGE_LINES) };
           return askPage(this.#access, member, request, this.#access.timeoutMs, signal);
         };
         const pages = pagesOf(this.#clock, ask, end, isForward);
@@ -246,6 +276,11 @@ export class LogSearch {
     this.#silent.set(member.name, silent);
     tell?.(silent);
   }
+}
+
+/** A member that restarts may get a new ID, but keeps its name and its logs. */
+function keyOf(app: string, { name }: AskedMember): string {
+  return `${app} ${name}`;
 }
 
 function deploys({ tags }: MemberView): boolean {

@@ -1,0 +1,55 @@
+/** Finds the applications of a project. Only the master knows them: their names prove nothing. */
+import { ClusterError } from "../../../base/core/mod.ts";
+import { suggestion } from "../../../base/core/shapes/mod.ts";
+import { APPS_SERVICE, type ProjectView } from "../../../hosting/apps/protocol/mod.ts";
+import type { ClusterAccess, ClusterTarget } from "../../access/with_client.ts";
+import { AppClient } from "./app_client.ts";
+import { PROJECT_CHECK_MS } from "./limits.ts";
+
+/** The names of a project's applications, including undeployed ones. */
+export function appNamesOf({ apps, formerApps = [] }: ProjectView): string[] {
+  return [...apps.map(({ name }) => name), ...formerApps].sort();
+}
+
+/**
+ * Reads a project for `muster COMMAND --project`.
+ *
+ * @throws {ClusterError} `APP_NOT_FOUND` with a suggestion, or `NOT_READY` in an older cluster.
+ */
+export async function findProject(
+  client: AppClient,
+  project: string,
+  command: string,
+): Promise<ProjectView> {
+  const view = await client.askNew({ op: "project", project }, `${command} --project`);
+  if (appNamesOf(view).length > 0) return view;
+  const { apps } = await client.ask({ op: "list" });
+  const projects = [...new Set(apps.flatMap((app) => app.project ?? []))].sort();
+  const app = apps.find(({ name }) => name === project);
+  const known = projects.length > 0 ? `the cluster has ${projects.join(", ")}` : "none is deployed";
+  const hint = app === undefined
+    ? suggestion(project, projects) || `; ${known}`
+    : `; that is an application ${app.project ? `of the project ${app.project}` : "without one"}`;
+  throw new ClusterError("APP_NOT_FOUND", `There is no project "${project}"${hint}`);
+}
+
+/** Like `findProject`, for a command that otherwise needs no master. Returns only the names. */
+export async function findProjectApps(
+  target: ClusterTarget,
+  project: string,
+  command: string,
+): Promise<string[]> {
+  await using client = await AppClient.connect(target);
+  return appNamesOf(await findProject(client, project, command));
+}
+
+/** A project's applications, or `undefined` if the master does not tell promptly. */
+export async function peekProjectApps(
+  access: ClusterAccess,
+  project: string,
+): Promise<string[] | undefined> {
+  const timeoutMs = Math.min(access.timeoutMs, PROJECT_CHECK_MS);
+  const call = { service: APPS_SERVICE, body: { op: "project", project }, timeoutMs };
+  return await access.client.call(call)
+    .then((view) => appNamesOf(view as unknown as ProjectView), () => undefined);
+}
