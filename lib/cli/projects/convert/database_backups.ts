@@ -4,10 +4,7 @@
  */
 import { posix } from "node:path";
 import type { ImageConfig } from "../../../hosting/apps/mod.ts";
-import mariadb from "./backup_scripts/mariadb.sh" with { type: "text" };
-import mysql from "./backup_scripts/mysql.sh" with { type: "text" };
-import postgres from "./backup_scripts/postgres.sh" with { type: "text" };
-import prelude from "./backup_scripts/prelude.sh" with { type: "text" };
+import { backupScript } from "./backup_scripts/mod.ts";
 
 /** A service that may be a database server. */
 export interface BackupSubject {
@@ -57,7 +54,7 @@ const ENGINES: readonly Engine[] = [
   {
     images: /^(postgres|postgis\/postgis|(pgvector|ankane)\/pgvector|timescale\/timescaledb)$/,
     versionVariable: "PG_VERSION",
-    script: postgres,
+    script: backupScript("postgres"),
     directory: postgresDirectory,
     port: (server) => optionOf(server, "-p|(?:--)?port") ?? server.environment.PGPORT ?? "5432",
     obstacle: postgresObstacle,
@@ -66,14 +63,14 @@ const ENGINES: readonly Engine[] = [
     ...MYSQL_LAYOUT,
     images: /^mariadb$/,
     versionVariable: "MARIADB_VERSION",
-    script: mariadb,
+    script: backupScript("mariadb"),
     obstacle: rootObstacle,
   },
   {
     ...MYSQL_LAYOUT,
     images: /^mysql$/,
     versionVariable: "MYSQL_VERSION",
-    script: mysql,
+    script: backupScript("mysql"),
     obstacle: (server) => server.major === 5 ? "MySQL 5 has no clone plugin" : rootObstacle(server),
   },
 ];
@@ -113,9 +110,8 @@ function backupOf(engine: Engine, server: Server): DatabaseBackup | undefined {
   if (obstacle !== undefined) return missed(obstacle);
   const port = Number(engine.port(server));
   if (!Number.isInteger(port) || port < 1) return missed("its port is not known");
-  // The script is part of the release, so an edited comment would otherwise restart the database.
-  const script = (prelude + engine.script).replace(/^ *(#.*)?\n/gm, "");
-  const command = ["bash", "-ec", script, "backup", server.host, String(port), path, directory];
+  const args = [server.host, String(port), path, directory];
+  const command = ["bash", "-ec", engine.script, "backup", ...args];
   return { path, port, command };
 }
 

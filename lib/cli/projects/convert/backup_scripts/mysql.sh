@@ -19,7 +19,8 @@ plugin=$(donor "SELECT 1 FROM information_schema.plugins WHERE plugin_name = 'cl
 [ -n "$plugin" ] || donor "INSTALL PLUGIN clone SONAME 'mysql_clone.so'"
 
 # These settings must be the same in both servers.
-donor "SELECT concat('--', variable_name, '=', variable_value) FROM performance_schema.global_variables
+donor "SELECT concat('--', variable_name, '=', variable_value)
+  FROM performance_schema.global_variables
   WHERE variable_name IN ('character_set_server', 'character_set_filesystem', 'collation_server',
     'innodb_page_size', 'innodb_data_file_path', 'lower_case_table_names')" >"$work/options"
 mapfile -t options <"$work/options"

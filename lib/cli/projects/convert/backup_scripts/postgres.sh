@@ -1,7 +1,9 @@
 # shellcheck shell=bash
 # A base backup through PostgreSQL's low-level API. It needs only an ordinary connection, whereas
 # the image's pg_hba.conf has no rule that admits pg_basebackup.
-for tablespace in "$data"/pg_tblspc/*; do fail "$tablespace is a tablespace, which it cannot copy"; done
+for tablespace in "$data"/pg_tblspc/*; do
+  fail "it cannot copy the tablespace $tablespace"
+done
 finish_if_stopped postmaster.pid
 
 user=$(setting POSTGRES_USER)
