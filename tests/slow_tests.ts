@@ -17,6 +17,7 @@ export const SLOW_TESTS: readonly string[] = [
   "sim/",
   "base/io/processes/fences_test.ts",
   "cli/projects/deploy/deploy_project_test.ts",
+  "cli/projects/convert/backup_scripts_test.ts",
   "cluster/admin/leaving_calls_test.ts",
   "monitoring/alerts/cluster_test.ts",
   "hosting/apps/availability_test.ts",

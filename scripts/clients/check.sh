@@ -114,6 +114,9 @@ check_shell() {
   run shellcheck --severity=warning --exclude=SC2148 ./*.sh examples/*.sh ../bin/* ../deploy/*.sh \
     ../examples/*/start.sh ../prove/{,runner/}*.sh ../../tests/clients/programs/*.sh \
     ../../lib/cli/machine/*.sh
+  # These share the variables of their prelude (SC2034, SC2154).
+  run shellcheck --severity=warning --exclude=SC2034,SC2154 \
+    ../../lib/cli/projects/convert/backup_scripts/*.sh
 }
 
 [ $# -gt 0 ] || set -- python go c shell

@@ -3,7 +3,7 @@
  * directory on which the server can start, so a restore needs no further step.
  */
 import { posix } from "node:path";
-import type { ImageConfig } from "../../../hosting/apps/mod.ts";
+import type { ImageConfig } from "../../../hosting/apps/protocol/mod.ts";
 import { backupScript } from "./backup_scripts/mod.ts";
 
 /** A service that may be a database server. */
@@ -47,7 +47,7 @@ interface Engine {
 
 const MYSQL_LAYOUT: Pick<Engine, "directory" | "port"> = {
   directory: (server) => optionOf(server, "--datadir") ?? "/var/lib/mysql",
-  port: (server) => optionOf(server, "--port|-P") ?? server.environment.MYSQL_TCP_PORT ?? "3306",
+  port: (server) => optionOf(server, "--port|-P") ?? server.environment["MYSQL_TCP_PORT"] ?? "3306",
 };
 
 const ENGINES: readonly Engine[] = [
@@ -56,7 +56,7 @@ const ENGINES: readonly Engine[] = [
     versionVariable: "PG_VERSION",
     script: backupScript("postgres"),
     directory: postgresDirectory,
-    port: (server) => optionOf(server, "-p|(?:--)?port") ?? server.environment.PGPORT ?? "5432",
+    port: (server) => optionOf(server, "-p|(?:--)?port") ?? server.environment["PGPORT"] ?? "5432",
     obstacle: postgresObstacle,
   },
   {
@@ -126,7 +126,7 @@ function missed(cause: string): DatabaseBackup {
 }
 
 function postgresDirectory({ environment, major }: Server): string {
-  return environment.PGDATA || `/var/lib/postgresql/${major >= 18 ? `${major}/docker` : "data"}`;
+  return environment["PGDATA"] || `/var/lib/postgresql/${major >= 18 ? `${major}/docker` : "data"}`;
 }
 
 function postgresObstacle(server: Server): string | undefined {

@@ -3,7 +3,7 @@ import {
   backupCommandFor,
   type BackupSubject,
 } from "../../../../lib/cli/projects/convert/database_backups.ts";
-import type { ImageConfig } from "../../../../lib/hosting/apps/mod.ts";
+import type { ImageConfig } from "../../../../lib/hosting/apps/protocol/mod.ts";
 
 const PG = "/var/lib/postgresql";
 const MYSQL = "/var/lib/mysql";
