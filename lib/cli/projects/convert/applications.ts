@@ -4,13 +4,14 @@ import { foreignSyntaxFaults, readApplication } from "../../../hosting/apps/conf
 import type { ConvertedApplication } from "./conversion.ts";
 import { backupCommandFor, type DatabaseBackup } from "./database_backups.ts";
 import type { Draft } from "./drafts.ts";
-import { type Group, isPinned } from "./groups.ts";
+import { type Group, isPinned, nestedIn } from "./groups.ts";
+import { nestedVolumesEnv } from "./nested_volumes.ts";
 import { type Program, programOf } from "./programs.ts";
 import { optionLine } from "./report.ts";
 import { type Secrets, SecretValues } from "./secret_values.ts";
 import { APPLICATION_OPTIONS } from "./service_options.ts";
 import { conditionOf, ownWordsOf, type Service, type Stack } from "./services.ts";
-import { entriesOf, stringOf, withoutEmpty } from "./values.ts";
+import { entriesOf, objectOf, stringOf, withoutEmpty } from "./values.ts";
 
 /** The variables from which a backup command logs in. */
 const LOGIN_VARIABLE = /^(POSTGRES_(USER|PASSWORD)|(MYSQL|MARIADB)_ROOT_PASSWORD)(_FILE)?$/;
@@ -27,6 +28,7 @@ export function applicationOf(
   const programs = drafts.map((draft) =>
     programOf(draft, group, new SecretValues(draft.service, secrets, stack.canStoreSecrets))
   );
+  const shared = withSharedVariables(programs);
   const file = withoutEmpty({
     name,
     project: stack.project.name,
@@ -36,7 +38,8 @@ export function applicationOf(
     volumes: volumesOf(group),
     ephemeral: sortedSet(drafts.flatMap(({ ephemeral }) => ephemeral)),
     ...applicationOptionsOf(group),
-    ...withSharedVariables(programs),
+    ...shared,
+    env: { ...objectOf(shared["env"]), ...nestedVolumesEnv(nestedIn(group)) },
   });
   for (const fault of faultsOf(file)) main.service.report("refused", "services.json", fault);
   const stored = [...secrets].filter((entry): entry is [string, string] => entry[1] !== undefined);

@@ -24,6 +24,7 @@ export function groupServices(drafts: readonly Draft[], stack: Stack): Group[] {
   let sets: Draft[][] = [];
   for (const draft of drafts) {
     for (const other of sets.flat()) checkSharing(draft, other);
+    noteUnseenWrites(draft, drafts);
     const joined = sets.filter((set) => set.some((other) => belongTogether(draft, other)));
     sets = [...sets.filter((set) => !joined.includes(set)), [...joined.flat(), draft]];
   }
@@ -65,6 +66,19 @@ function checkSharing(draft: Draft, other: Draft): void {
         "volumes",
         `${shared}, which mounts ${theirs.source}: mount the same in both`,
       );
+    }
+  }
+}
+
+/** A mount has only local files, whereas in Docker it shows what other services write there. */
+function noteUnseenWrites({ service, mounts, volumes }: Draft, drafts: readonly Draft[]): void {
+  const unshared = drafts.filter(({ isDataStore }) => !isDataStore).flatMap((each) => each.volumes)
+    .filter(({ identity }) => !volumes.some((own) => own.identity === identity));
+  for (const { local, target } of mounts.filter((mount) => mount.type === "upload")) {
+    const directory = local.relative === "." ? "." : `./${local.relative}`;
+    for (const volume of unshared.filter(({ source }) => isWithin(source, directory))) {
+      const text = `${target} lacks what ${volume.service.name} writes to ${volume.source}`;
+      service.report("note", "volumes", text);
     }
   }
 }
@@ -172,13 +186,21 @@ function reportNested(inner: VolumeUse, outer: VolumeUse, drafts: readonly Draft
   if (between) report("refused", "volumes", `${text}, so the mount at ${between.target} hides it`);
   else if (isSet(inner.fields)) report("refused", "volumes", `${text}, so it cannot have options`);
   else if (isDisposable) report("refused", "volumes", `${text}, which is not backed up`);
-  else if (!isUnnamed(inner)) {
+  else if (outer.seeded && inner.kind !== "directory") {
+    report("refused", "volumes", `${text}, so it would lack the image's files: remove it`);
+  } else if (!isUnnamed(inner)) {
     report("note", "volumes", `${text}, so its files do not follow a change of its target`);
   }
 }
 
 function isUnnamed({ kind }: VolumeUse): boolean {
   return kind === "anonymous" || kind === "image";
+}
+
+/** The named volumes and directories that have become part of an outer volume. */
+export function nestedIn({ drafts, volumes }: Group): VolumeUse[] {
+  return drafts.flatMap((draft) => draft.volumes)
+    .filter((use) => !isUnnamed(use) && !volumes.some(({ path }) => path === use.path));
 }
 
 /** Whether a volume keeps all of the application's programs on one member. */

@@ -19,7 +19,7 @@ export interface ServiceImage {
 }
 
 const INIT_SYSTEM = /^(\/init|(\/usr)?\/sbin\/init|.*\/systemd)$/;
-/** Images that are known to start with s6-overlay, so they are refused before any download. */
+/** Images that usually start with s6-overlay. Only the image's own settings can tell for sure. */
 const S6_IMAGE = /(^|\/)((linuxserver|hotio)\/|(home-assistant|nginx-proxy-manager)([:@]|$))/;
 
 /** A service's image. One that another service builds is built for this one too. */
@@ -85,12 +85,12 @@ export function checkFirstProcess(service: Service): void {
   const words = settings["entrypoint"]
     ? own
     : [...config?.entrypoint ?? [], ...own.length > 0 ? own : config?.cmd ?? []];
-  const needsInit = config
-    ? INIT_SYSTEM.test(words[0] ?? "")
-    : S6_IMAGE.test(stringOf(settings["image"]));
-  if (needsInit && !settings["entrypoint"]) {
-    const text = "it starts with s6-overlay or systemd, which must be process 1";
-    report("refused", "image", `${text}: use another image, or set entrypoint to the program`);
+  const text = "starts with s6-overlay or systemd, which must be process 1";
+  if (config && INIT_SYSTEM.test(words[0] ?? "") && !settings["entrypoint"]) {
+    report("refused", "image", `it ${text}: use another image, or set entrypoint to the program`);
+  }
+  if (!config && S6_IMAGE.test(stringOf(settings["image"])) && !settings["entrypoint"]) {
+    report("note", "image", `it probably ${text}, and then cannot run here`);
   }
   if ((settings["tty"] || settings["stdin_open"]) && /^(\/bin\/)?(ba)?sh$/.test(words.join(" "))) {
     report("refused", "command", "a shell without input exits at once: run sleep infinity");

@@ -13,6 +13,7 @@
  * | its ports, and whether it runs once        | `roles.ts`, `addresses.ts`                |
  * | grouping and ordering the services         | `groups.ts`, `deploy_order.ts`            |
  * | writing an application                     | `applications.ts`, `secret_values.ts`     |
+ * | recording the volumes inside others        | `nested_volumes.ts`                       |
  * | writing its programs                       | `programs.ts`, `supervision.ts`           |
  * | backing up databases                       | `database_backups.ts`, `backup_scripts/`  |
  * | the findings                               | `report.ts`                               |
@@ -25,4 +26,5 @@ export type { ImageConfig } from "../../../hosting/apps/protocol/mod.ts";
 export type { ComposeProject, LocalPath, VariableUse } from "../read/mod.ts";
 export type * from "./conversion.ts";
 export { convertProject } from "./convert_project.ts";
+export { type NestedVolume, nestedVolumesOf } from "./nested_volumes.ts";
 export { reportLines } from "./report.ts";

@@ -1,5 +1,5 @@
 /** Converts one service to a program. */
-import type { JsonObject } from "../../../base/core/mod.ts";
+import { isWithin, type JsonObject } from "../../../base/core/mod.ts";
 import { PROGRAM_FIELDS } from "../../../hosting/workers/configuration/mod.ts";
 import type { Draft } from "./drafts.ts";
 import type { Group } from "./groups.ts";
@@ -37,7 +37,7 @@ export function programOf(draft: Draft, group: Group, values: SecretValues): Pro
   const chosen = Object.entries(options).filter(([option]) => PROGRAM_OPTIONS.includes(option));
   const fields = withoutEmpty({
     cwd: settings["working_dir"] || undefined,
-    user: userOf(service),
+    user: userOf(draft),
     setPort: false,
     mounts: Object.fromEntries(mounts),
     after: after.map((other) => other.service.name),
@@ -81,10 +81,14 @@ function jobFields(draft: Draft): JsonObject {
 }
 
 /** Root is dropped, because an entrypoint that leaves it through `gosu` would loop for ever. */
-function userOf({ name, settings, options, report }: Service): string | undefined {
+function userOf({ service, volumes, mounts }: Draft): string | undefined {
+  const { name, settings, options, report } = service;
   const user = stringOf(settings["user"]).replace(/:$/, "");
   if (user === "" || options["user"] !== undefined) return undefined;
   if (!/^(root|0)(:|$)/.test(user)) return user;
+  // The image's user has another home directory, where every restart would discard the data.
+  const paths = [...volumes.map(({ path }) => path), ...mounts.map(({ target }) => target)];
+  if (paths.some((path) => isWithin(path, "/root"))) return user;
   const advice = `if it insists on root, add ${optionLine(name, "user: 0")}`;
   report("note", "user", `it runs as an ordinary user, who owns every file: ${advice}`);
   return undefined;

@@ -150,7 +150,7 @@ function scheduleOf(
     valueAt(settings, "deploy.restart_policy.condition") ?? settings["restart"],
   );
   const mayEnd = /^(no|none|false)$/.test(policy) ||
-    (JOB_NAME.test(name) && /^(on-failure|$)/.test(policy));
+    (seemsJob(service, evidence) && /^(on-failure|$)/.test(policy));
   const isNeeded = hasClients || conditions.includes("service_healthy");
   if (mayEnd && !isNeeded && !isServer(service, evidence)) {
     const line = optionLine(name, "once: false");
@@ -165,6 +165,12 @@ function scheduleOf(
     report("note", "restart", 'it restarts whenever it exits, unless x-muster gives it "once"');
   }
   return "always";
+}
+
+/** A name says less than an image that exposes a port and runs its own command. */
+function seemsJob(service: Service, { image }: Evidence): boolean {
+  if (!JOB_NAME.test(service.name) || /worker$/i.test(service.name)) return false;
+  return image.length === 0 || ownWordsOf(service).length > 0;
 }
 
 function isServer(service: Service, { mapped, exposed, image }: Evidence): boolean {

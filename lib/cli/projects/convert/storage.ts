@@ -71,7 +71,7 @@ const ENGINE_SOCKET = /(docker|podman|containerd)\.sock$|docker_engine$/;
 const SYSTEM_PATH = /^\/($|(dev|proc|sys|run|lib|usr|var\/(run|log|lib\/docker))(\/|$))/;
 /** Docker would create a directory for a missing path, but these names are meant as files. */
 const FILE_NAME =
-  /\.env$|[^/]\.(c?js|cfg|co?nf|crt|db|html|ini|json|key|pem|php|properties|py|sh|sql|sqlite3?|template|toml|ts|txt|xml|ya?ml)$|\/[A-Z][a-z]+file$/;
+  /\.env$|[^/]\.(c?js|cfg|co?nf|config|crt|db|html|ini|json|key|log|pem|php|properties|py|sh|sql|sqlite3?|template|toml|ts|txt|xml|ya?ml)$|\/[A-Z][a-z]+file$/;
 const DATABASE_FILE =
   /(^|\/)(PG_VERSION|ibdata1|aria_log_control|WiredTiger)$|(?<!Thumbs)\.(aof|db|duckdb|mdb|rdb|sqlite3?)$/;
 
@@ -102,7 +102,20 @@ export function storageOf(service: Service, stack: Stack): Storage {
     service.report("note", "volumes", `${label} is writable here, despite :ro`);
   }
   volumes.push(...implied.map((entry) => volumeOf(entry, "image")));
-  return { volumes, mounts, ephemeral };
+  const storage = { volumes, mounts, ephemeral };
+  for (const entry of written) noteHiddenData(entry, storage);
+  return storage;
+}
+
+/** Until it had local files, a writable directory was part of the volume around it. */
+function noteHiddenData({ service, label, target, isReadOnly }: Entry, storage: Storage): void {
+  const outer = storage.volumes.find(({ path }) => isWithin(target, path));
+  const isUploaded = storage.mounts.some((mount) =>
+    mount.target === target && mount.type === "upload" && mount.local.kind === "directory"
+  );
+  if (isReadOnly || !isUploaded || outer === undefined) return;
+  const text = `${label} hides whatever the volume ${outer.name} has at ${target}`;
+  service.report("note", "volumes", text);
 }
 
 /** The file's own mount wins over one that a directory implies at the same path. */
@@ -166,6 +179,10 @@ function convertEntry(entry: Entry, stack: Stack): (VolumeUse | Mount)[] {
     service.report("ignored", `the mount at ${target}`, text);
     return [];
   }
+  if (source === target && target === "/etc/resolv.conf") {
+    service.report("ignored", `the mount at ${target}`, "the host's resolver is used anyway");
+    return [];
+  }
   if (type === "bind") return convertBind(entry, stack);
   if (type !== "volume") return refuse(entry, `has the type ${type}, which needs Docker`);
   return source === "" ? [volumeOf(entry, "anonymous")] : convertNamed(entry, stack);
@@ -188,8 +205,8 @@ function convertBind(entry: Entry, stack: Stack): (VolumeUse | Mount)[] {
   if (ENGINE_SOCKET.test(source) || ENGINE_SOCKET.test(target)) {
     return refuse(entry, "is Docker's socket, and the members run no Docker");
   }
-  const uses = stack.services.flatMap((service) => writtenEntries(service, stack))
-    .filter((other) => other.label === entry.label);
+  const all = stack.services.flatMap((service) => writtenEntries(service, stack));
+  const uses = all.filter((other) => other.label === entry.label);
   // A directory that is a volume for one service is one for all, or they would see different files.
   const options = [entry, ...uses].map(optionsOf).find(Boolean);
   if (options !== undefined) return requestedVolume(entry, options, stack);
@@ -200,17 +217,25 @@ function convertBind(entry: Entry, stack: Stack): (VolumeUse | Mount)[] {
     ? FILE_NAME.test(source) || FILE_NAME.test(target)
     : local.kind === "file" || local.kind === "other";
   if (isFile) return readOnlyMounts(entry, stack);
-  return convertDirectory(entry, uses.some(({ isReadOnly }) => !isReadOnly), stack);
+  const hasWriter = all.some(({ label, isReadOnly }) =>
+    !isReadOnly && isWithin(label, entry.label)
+  );
+  return convertDirectory(entry, hasWriter, stack);
 }
 
 function convertDirectory(entry: Entry, hasWriter: boolean, stack: Stack): (VolumeUse | Mount)[] {
   const { service: { report }, source, label } = entry;
-  const { kind, relative } = localPathOf(stack, source);
+  const { kind, relative, isSibling } = localPathOf(stack, source);
   const hasFiles = kind !== "absent" && kind !== "empty";
   const volume = volumeOf(entry, "directory");
   if (isInCluster(volume, stack)) {
     const text = `${label} is a volume in the cluster, so its files here are not uploaded`;
     if (hasFiles) report("note", "volumes", text);
+    return [volume];
+  }
+  // Docker would create it too. An absolute path is more likely to have data on another machine.
+  if (isSibling && kind === "absent" && hasWriter) {
+    report("note", "volumes", `${label} does not exist here, so it becomes a new volume`);
     return [volume];
   }
   if (relative === undefined) {

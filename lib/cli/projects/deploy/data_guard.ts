@@ -12,7 +12,7 @@ import type {
   ProjectVolume,
   ReleaseImage,
 } from "../../../hosting/apps/protocol/mod.ts";
-import type { ConvertedApplication } from "../convert/mod.ts";
+import { type ConvertedApplication, nestedVolumesOf } from "../convert/mod.ts";
 
 /** The variables with which common images are told where their data is. */
 const DATA_VARIABLE = /^PGDATA$|(^|_)DATA_?(DIR|DIRECTORY|FOLDER|PATH)$/;
@@ -65,6 +65,7 @@ export function findHazards(
       abandoned.filter(({ owner }) => owner === before).flatMap((old) => dropped(old, added)),
       added.flatMap((volume) => reassigned(app, volume, others)),
       before ? movedPaths(app, before) : [],
+      before ? movedNestedVolumes(app, before) : [],
       before ? movedDataSettings(app, before) : [],
       before ? movedImageVolumes(app, before) : [],
       before?.live ? [] : existing.flatMap((former) => departed(app, former)),
@@ -126,6 +127,23 @@ function movedPaths(app: WantedApp, before: ProjectApp): Reason[] {
     const oldPath = before.volumes.find((volume) => volume.name === name)?.path;
     if (!oldPath || oldPath === path) return [];
     return allowable(`the volume ${name} would move from ${oldPath} to ${path}. Keep its path`);
+  });
+}
+
+/** The files of a volume inside another stay at their path, so it may only change its name. */
+function movedNestedVolumes({ file }: WantedApp, { live }: ProjectApp): Reason[] {
+  const nested = nestedVolumesOf(file);
+  return nestedVolumesOf(live?.application).flatMap(({ source, path }) => {
+    const successor = nested.find((volume) => volume.source === source) ??
+      nested.find((volume) => volume.path === path);
+    if (successor?.path === path) return [];
+    const forDirectory =
+      `. If it has local files now, add volumes: { ${source}: { seed: false } } ` +
+      "to the service in x-muster";
+    return allowable(
+      `${source} would no longer be a volume at ${path}, where its files stay. Keep it there` +
+        (source.startsWith(".") ? forDirectory : ""),
+    );
   });
 }
 

@@ -2,6 +2,7 @@
 import { lstatSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import type { JsonObject } from "../../../base/core/mod.ts";
+import type { ProjectFiles } from "./files.ts";
 import { EXAMINED_ENTRIES, TEXT_BYTES } from "./limits.ts";
 import { mountSourcesOf, sectionOf } from "./model.ts";
 import type { LocalPath } from "./project.ts";
@@ -12,7 +13,8 @@ const PLACEHOLDERS: readonly string[] = [".gitkeep", ".keep", ".gitignore", ".DS
 const SKIPPED: readonly string[] = [".git", "node_modules"];
 
 /** What is at the sources of bind mounts, and at the files of configs and secrets. */
-export function localPathsOf(model: JsonObject, directory: string): Record<string, LocalPath> {
+export function localPathsOf(model: JsonObject, files: ProjectFiles): Record<string, LocalPath> {
+  const { directory } = files;
   const filesOf = (section: string) =>
     sectionOf(model, section).flatMap(([, { file }]) => typeof file === "string" ? file : []);
   const mounted = mountSourcesOf(model, "bind");
@@ -21,9 +23,18 @@ export function localPathsOf(model: JsonObject, directory: string): Record<strin
   return Object.fromEntries(
     Array.from(
       new Set([...mounted, ...filesOf("configs"), ...secrets]),
-      (path) => [path, examine(resolve(directory, path), top, secrets.includes(path))],
+      (path) => [path, {
+        ...examine(resolve(directory, path), top, secrets.includes(path)),
+        ...isSibling(path, files) && { isSibling: true },
+      }],
     ),
   );
+}
+
+/** The parser makes every path absolute, so only the text tells `../data` from `/srv/data`. */
+function isSibling(path: string, { directory, text }: ProjectFiles): boolean {
+  const steps = relative(directory, resolve(directory, path)).replaceAll(sep, "/");
+  return /^\.\.\/[^.]/.test(steps) && text.includes(steps);
 }
 
 /** Outside the project, it reads only secrets: `/` or `/proc` may be mounted. */

@@ -62,6 +62,8 @@ export interface LocalPath {
   readonly kind: "absent" | "empty" | "directory" | "file" | "unreadable" | "other";
   /** Its path in the project after following links, or `.`. Absent if it is outside the project. */
   readonly relative?: string;
+  /** Whether it is beside the project, and the file names it by a relative path like `../data`. */
+  readonly isSibling?: true;
   /**
    * A file's exact contents, if they are short UTF-8 text. Outside the project, only a secret's.
    */

@@ -66,7 +66,7 @@ export async function readProject(
     ),
     disabledServices: [...outline.keys()].filter((name) => !services.has(name)),
     envFiles: [...new Set([join(directory, ".env"), ...files.envFiles, ...serviceEnvFiles])],
-    paths: localPathsOf(model, directory),
+    paths: localPathsOf(model, files),
     notes: undeclared.length === 0 ? notes : [
       ...notes,
       `Docker would refuse the file until it lists these under "volumes": ${undeclared.join(", ")}`,

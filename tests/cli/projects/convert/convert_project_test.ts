@@ -70,6 +70,23 @@ testRows([
     noted: /user: 0/,
   },
   {
+    name: "root stays if its home has the data",
+    services: { web: { user: "root", volumes: [volume("data", "/root/.app")] } },
+    images: { web: { user: "node" } },
+    fields: { "web.user": "root" },
+  },
+  {
+    name: "an image's name only suggests that it must be process 1",
+    services: { web: { image: "linuxserver/socket-proxy" } },
+    noted: /probably starts with s6-overlay/,
+  },
+  {
+    name: "a server with a job's name keeps running",
+    services: { "bootstrap-ui": {}, "migration-worker": { command: ["work"] } },
+    images: { "bootstrap-ui": { ports: [80] } },
+    fields: { "bootstrap-ui.once": undefined, "migration-worker.once": undefined },
+  },
+  {
     name: "a health check has Docker's defaults, and sets the start's limit",
     services: { web: { healthcheck: { test: ["CMD-SHELL", "a || b"], start_period: "5m0s" } } },
     fields: {

@@ -78,7 +78,9 @@ export function convert(example: Example): Conversion {
   const { existingVolumes = [], canStoreSecrets = true } = example;
   const services = withDefaults<JsonObject>({ image: "app" }, example.services);
   const paths = Object.entries({ data: { kind: "absent" }, ...example.paths })
-    .map(([relative, path]) => [local(relative), { relative, ...path }]);
+    .map((
+      [relative, path],
+    ) => [local(relative), { ...!relative.startsWith("..") && { relative }, ...path }]);
   return convertProject({
     name: "shop",
     directory: DIRECTORY,

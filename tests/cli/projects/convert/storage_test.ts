@@ -1,6 +1,7 @@
 import { bind, local, testRows, volume } from "./examples.ts";
 
 const WITH_FILES = { data: { kind: "directory", files: { "a.txt": "a" } } } as const;
+const MISSING_SIBLING = { kind: "absent", isSibling: true } as const;
 const BOUND = { web: { volumes: [bind("data", "/data")] } };
 const MEDIA = { volumes: [volume("media", "/media")] };
 
@@ -75,6 +76,52 @@ testRows([
       },
     },
     refused: /^.*Docker's socket.*\n.*\/mnt\/a is outside the project.*$/,
+  },
+  {
+    name: "the host's resolv.conf needs no mount",
+    services: { web: { volumes: [bind("/etc/resolv.conf", "/etc/resolv.conf")] } },
+    noted: /^Ignored/,
+  },
+  {
+    name: "a missing directory beside the project is a volume, unless it is only read",
+    services: {
+      web: { volumes: [bind("../a", "/a"), bind("../b", "/b", { read_only: true })] },
+    },
+    paths: { "../a": MISSING_SIBLING, "../b": MISSING_SIBLING },
+    fields: { "shop-web.volumes": { "dir-a": { path: "/a" } } },
+    noted: /\.\.\/a does not exist/,
+    refused: /^.*\.\.\/b is outside the project.*$/,
+  },
+  {
+    name: "a service that reads a directory shares what another writes inside it",
+    services: {
+      proxy: { image: "nginx", volumes: [bind("data", "/www", { read_only: true })] },
+      web: { volumes: [bind("data/media", "/media")] },
+    },
+    paths: { "data/media": { kind: "absent" } },
+    refused: /shares .*media with proxy/,
+  },
+  {
+    name: "a mounted directory lacks what another service writes inside it",
+    services: {
+      proxy: { image: "nginx", volumes: [bind("data", "/www", { read_only: true })] },
+      web: { volumes: [bind("data/media", "/media")] },
+    },
+    paths: { ...WITH_FILES, "data/media": { kind: "absent" } },
+    noted: /proxy .*lacks what web writes to \.\/data\/media/,
+  },
+  {
+    name: "a directory with files hides a part of the volume around it",
+    services: { web: { volumes: [volume("outer", "/a"), bind("data", "/a/b")] } },
+    paths: WITH_FILES,
+    noted: /hides whatever the volume outer has at \/a\/b/,
+  },
+  {
+    name: "a volume that needs the image's files does not fold into a seeded one",
+    services: { web: { volumes: [bind("data", "/app"), volume("", "/app/node_modules")] } },
+    paths: WITH_FILES,
+    options: { web: { volumes: ["./data"] } },
+    refused: /node_modules .*lack the image's files/,
   },
   {
     name: "x-muster makes a directory of the host an empty volume",

@@ -33,7 +33,8 @@ services:
     env_file: settings
     environment: ["A=\${PW}", "B=$$x", PW, "C=\${NOT_SET:-plain}"]
     healthcheck: { test: "ping \${PW}" }
-    volumes: ["./conf:/conf", "./data:/data", "./new:/new", "./link/x:/x", "undeclared:/u"]
+    volumes: ["./conf:/conf", "./data:/data", "./new:/new", "./link/x:/x", "undeclared:/u",
+      "../no-such-sibling:/s"]
     secrets: [key]
   db: { image: db, environment: ["A=\${ONLY_FOR_DB}"] }
   debug: { image: debug, profiles: [debug], environment: ["A=\${ONLY_FOR_DEBUG}"] }
@@ -82,6 +83,7 @@ Deno.test(
         { kind: "empty", relative: "data" },
         { kind: "absent", relative: "new" },
         { kind: "absent" },
+        { kind: "absent", isSibling: true },
       ]);
     }),
 );

@@ -1,0 +1,30 @@
+/**
+ * A node has no volumes inside volumes, so an inner one is only a directory of the outer. A
+ * variable in the release lists them, so that the next deploy can tell when one would lose its
+ * files.
+ */
+import type { JsonObject } from "../../../base/core/mod.ts";
+import { stringOf, valueAt } from "./values.ts";
+
+/** It has a line `SOURCE:PATH` for each. */
+const VARIABLE = "COMPOSE_NESTED_VOLUMES";
+
+/** A volume of the Compose file whose files are in another. */
+export interface NestedVolume {
+  /** Its name in the file, or a directory like `./uploads`. */
+  readonly source: string;
+  /** Its path in the image. */
+  readonly path: string;
+}
+
+/** The part of an application's `env` that records its nested volumes. */
+export function nestedVolumesEnv(volumes: readonly NestedVolume[]): Record<string, string> {
+  const lines = new Set(volumes.map(({ source, path }) => `${source}:${path}`));
+  return lines.size === 0 ? {} : { [VARIABLE]: [...lines].sort().join("\n") };
+}
+
+/** The nested volumes that a `services.json` records. */
+export function nestedVolumesOf(file: JsonObject | undefined): NestedVolume[] {
+  const lines = stringOf(valueAt(file, `env.${VARIABLE}`)).matchAll(/^(.+?):(\/.*)$/gm);
+  return Array.from(lines, ([, source = "", path = ""]) => ({ source, path }));
+}
