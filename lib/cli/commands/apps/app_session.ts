@@ -171,7 +171,8 @@ export class AppSession extends AppClient {
 
   /** Waits for the end of a rollout that another command has started, whatever its outcome. */
   async awaitRollout(app: string, rollout: number): Promise<void> {
-    await this.#follow("wait", await this.ask({ op: "follow", app, rollout }));
+    const { failure } = await this.#follow("wait", await this.ask({ op: "follow", app, rollout }));
+    if (failure !== null) this.say(failure.message);
   }
 
   get #user(): { user?: string } {

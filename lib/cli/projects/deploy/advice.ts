@@ -17,6 +17,10 @@ const ERRORS: readonly Rewording[] = [
   },
   { pattern: /programs\.(\S+) needs "listen"/, text: "x-muster.$1 needs listen" },
   { pattern: /programs\.(\S+) needs a "command"/, text: "services.$1 needs a command" },
+  {
+    pattern: /choose another name(, or delete .* --purge)\. To move it.*/,
+    text: "use another --project, or give the service another application in x-muster$1",
+  },
   { pattern: /and deploy with --image/, text: "and name its image in place of build" },
 ];
 
@@ -37,6 +41,7 @@ function notesFor(service: string): Rewording[] {
     { pattern: /(HEALTHCHECK is ignored): .*/, text: "$1: add a healthcheck to the service" },
     { pattern: /set "stopSignal": "(\w+)"/, text: "set stop_signal: $1" },
     { pattern: /(is new: it starts) with the image's files/, text: "$1 without data" },
+    { pattern: /(that needs three voters) and a second member that may vote, has .*/, text: "$1" },
     // The note about a new volume names its member, and these would repeat for every service.
     { pattern: /^The programs follow their volumes.*|.*, so its volumes go there too.*/, text: "" },
     { pattern: /^(A first start has .* its volume): .*/, text: "$1: see muster logs" },
@@ -46,6 +51,11 @@ function notesFor(service: string): Rewording[] {
 /** Rewords a note, a warning or advice about a service. It is empty if it is not worth a line. */
 export function noteInComposeTerms(note: string, service: string): string {
   return reworded(note, notesFor(service));
+}
+
+/** Whether advice is about the cluster, and so the same for every service. */
+export function isAboutCluster(advice: string): boolean {
+  return /^(The quorum|Programs need)\b/.test(advice);
 }
 
 /** Rewords an error's message. */

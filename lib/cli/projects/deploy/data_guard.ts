@@ -62,12 +62,12 @@ export function findHazards(
     const others = abandoned.filter(({ owner }) => owner !== before);
     // One edit often shows in several ways. The first kind that applies is the most specific.
     const kinds: Reason[][] = [
+      before ? movedImageVolumes(app, before) : [],
       abandoned.filter(({ owner }) => owner === before).flatMap((old) => dropped(old, added)),
       added.flatMap((volume) => reassigned(app, volume, others)),
       before ? movedPaths(app, before) : [],
       before ? movedNestedVolumes(app, before) : [],
       before ? movedDataSettings(app, before) : [],
-      before ? movedImageVolumes(app, before) : [],
       before?.live ? [] : existing.flatMap((former) => departed(app, former)),
     ];
     const reasons = kinds.find(({ length }) => length > 0) ?? [];
@@ -114,10 +114,12 @@ function reassigned(app: WantedApp, volume: Volume, others: readonly Abandoned[]
 }
 
 /** A service that leaves the application whose volumes it has used. */
-function departed({ services }: WantedApp, { name, live }: ProjectApp): Reason[] {
+function departed({ file }: WantedApp, { name, live }: ProjectApp): Reason[] {
   const programs = objectOf(live?.application?.["programs"]);
-  const service = services.find((each) => Object.hasOwn(programs, each));
-  if (service === undefined || volumesOf(live?.application).length === 0) return [];
+  const ranThere = Object.keys(objectOf(file["programs"])).some((each) =>
+    Object.hasOwn(programs, each)
+  );
+  if (!ranThere || volumesOf(live?.application).length === 0) return [];
   return allowable(`it would leave ${name}, and lose the volumes there. Mount them again`);
 }
 

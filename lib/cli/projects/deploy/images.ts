@@ -113,6 +113,8 @@ export class ProjectImages implements AsyncDisposable {
     const source = application.image as ImageSource;
     const request = { ...requestFor(this.#deployment, application), ...assumptionsOf(app) };
     const plan = await session.ask({ op: "plan", ...request });
+    // If the tag's new image brings the first volume, a member would otherwise keep the live one.
+    const followsTag = !isDryRun && plan.live !== null && !this.imageOf(app).isKept;
     const prepared = await steps.prepareImage(source, {
       session,
       context,
@@ -121,7 +123,7 @@ export class ProjectImages implements AsyncDisposable {
       holders: steps.holdersOf(session, plan),
       isDryRun,
       directory: project.directory,
-      refresh: args.isOn("pull"),
+      refresh: args.isOn("pull") || followsTag,
       builder: args.text("builder"),
       override: {},
       buildVariables: app.buildVariables,

@@ -1,7 +1,15 @@
 /** Finds out what a project's deploy would do, and refuses one that cannot succeed. */
-import { ClusterError } from "../../../base/core/mod.ts";
+import { ClusterError, type Json, type JsonObject } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
-import { defaultVolumesOf, programsOf } from "../../../hosting/apps/config/mod.ts";
+import { jsonEquals } from "../../../cluster/state/store/mod.ts";
+import {
+  type Application,
+  defaultVolumesOf,
+  type ImageSource,
+  imageSourceName,
+  programsOf,
+  withIsolationMark,
+} from "../../../hosting/apps/config/mod.ts";
 import type { ImageConfig, ProjectApp, ProjectView } from "../../../hosting/apps/protocol/mod.ts";
 import { counted, type PlannedRelease, type ReleaseSource } from "../../commands/apps/mod.ts";
 import { UsageError } from "../../exit_code.ts";
@@ -111,7 +119,7 @@ function liveImages(project: ComposeProject, view: ProjectView): Record<string, 
     convertOrRefuse(project, view).applications.flatMap(({ name, file, services }) => {
       const live = view.apps.find((app) => app.name === name)?.live;
       const config = live?.image?.config;
-      const isSameTag = live?.application?.["image"] === file["image"];
+      const isSameTag = live?.image?.source === imageSourceName(file["image"] as ImageSource);
       return config && isSameTag ? services.map((service) => [service, config]) : [];
     }),
   );
@@ -204,14 +212,15 @@ async function planApp(
     packed: prepared.addTo(await local.pack(session.signal)),
     prepared,
   };
-  const changes = differences(release, app.changedSecrets);
+  const changes = differences(release, before, app.changedSecrets);
   if (changes.length === 0) changes.push(...reasonToRepeat(deployment, local, release));
   return { ...app, before, local, release, changes };
 }
 
 /** What differs from the live release. */
 function differences(
-  { plan: { live, programs }, packed, prepared }: PlannedRelease,
+  { request, plan: { live, isCurrent }, packed, prepared }: PlannedRelease,
+  before: ProjectApp | undefined,
   changedSecrets: readonly string[],
 ): string[] {
   if (live === null) return ["new"];
@@ -219,9 +228,17 @@ function differences(
   // The files include the image's layers, so they can be compared only under the same image.
   if (live.image?.digest !== prepared?.image.digest) changes.push("image");
   else if (live.files.id !== packed.files.id) changes.push("files");
-  if (Object.values(programs).flat().length > 0) changes.push("settings");
+  const liveFile = before?.live?.application ?? request.application;
+  if (!isCurrent && !jsonEquals(settingsOf(liveFile), settingsOf(request.application))) {
+    changes.push("settings");
+  }
   if (changedSecrets.length > 0) changes.push("secrets");
   return changes;
+}
+
+/** A file without what differs for other reasons: its image, and whether an admin deployed it. */
+function settingsOf(file: JsonObject): Json {
+  return { ...withIsolationMark(file as unknown as Application), image: null } as unknown as Json;
 }
 
 /** Why an application is deployed without such a difference, if it is. */
@@ -231,8 +248,7 @@ function reasonToRepeat(
   { plan }: PlannedRelease,
 ): string[] {
   if (programsOf(application).every(({ isOnce }) => isOnce)) return ["runs again"];
-  // A setting outside the programs has changed, or a member does not run the live ones.
-  if (!plan.isCurrent) return ["settings"];
+  if (!plan.isCurrent) return ["redeploy"];
   return args.isOn("force") ? ["forced"] : [];
 }
 

@@ -9,7 +9,7 @@ import {
   reportLines,
 } from "../convert/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
-import { noteInComposeTerms } from "./advice.ts";
+import { isAboutCluster, noteInComposeTerms } from "./advice.ts";
 import { volumesOf } from "./data_guard.ts";
 import type { PlannedApp, ProjectPlan } from "./plan.ts";
 
@@ -132,7 +132,11 @@ function remarks(
 }
 
 function adviceOn(apps: readonly PlannedApp[]): string[] {
-  return remarks(apps, ({ release }) => release.plan.hostLoss?.advice ?? []);
+  const adviceOf = ({ release }: PlannedApp) => release.plan.hostLoss?.advice ?? [];
+  return [
+    ...new Set(apps.flatMap(adviceOf).filter(isAboutCluster)),
+    ...remarks(apps, (app) => adviceOf(app).filter((line) => !isAboutCluster(line))),
+  ];
 }
 
 /** The master's notes name each new volume, with its member. */
@@ -163,7 +167,7 @@ function projectNotes({ services, leftOut }: Conversion): string[] {
 }
 
 function orphanNote({ name, volumes }: ProjectApp, prunes: boolean): string {
-  const fate = prunes ? "will be undeployed" : "keeps running until --prune";
+  const fate = prunes ? "will be undeployed" : "stays deployed until --prune";
   return `${name} has left the file, and ${fate}${volumes.length > 0 ? "; its volumes stay" : ""}`;
 }
 

@@ -169,6 +169,11 @@ const CASES: readonly {
     hazard: /^--datadir/,
   },
   {
+    edit: "an image with another VOLUME, which the file never named",
+    after: [{ volumes: { x: "/x" }, config: { volumes: ["/x"] } }],
+    hazard: /Keep the earlier image/,
+  },
+  {
     edit: "an image with another VOLUME",
     after: [{ volumes: { data: "/pg", x: "/x" }, config: { volumes: ["/x"] } }],
     hazard: /data in \/x, not in \/pg/,

@@ -19,15 +19,16 @@ const NEEDS = {
     (Deno.uid() === 0 && !succeeds(`unshare --mount sh -c '${OWN_TUN}' sh head -c 0 /dev/net/tun`)),
 };
 
+/** `db` has the port of Redis, so it counts as a data store, which other edits do not restart. */
 const COMPOSE_FILE = `
 services:
   db:
     image: REGISTRY/store:1
     volumes: [rows:/data]
-    healthcheck: { test: "wget -qO- 127.0.0.1/starts" }
+    healthcheck: { test: "wget -qO- 127.0.0.1:6379/starts" }
   migrate:
     image: REGISTRY/store:1
-    command: wget -qO- http://db/starts
+    command: wget -qO- http://db:6379/starts
     depends_on: [db]
   web:
     image: REGISTRY/site:1
@@ -40,11 +41,12 @@ x-muster:
 `;
 
 /** A server whose page shows its version, its secret, and a line for each start of `db`. */
-function image(version: string, script = "exec httpd -f -h /www"): TestImage {
-  const contents = `#!/bin/sh\necho; echo ${version} $PASSWORD $(wget -qO- http://db/starts)`;
+function image(version: string, script = "exec httpd -f -h /www", port = 80): TestImage {
+  const contents =
+    `#!/bin/sh\nprintf '\\r\\n'; echo ${version} $PASSWORD $(wget -qO- http://db:6379/starts)`;
   return {
     layers: [busyboxLayer(), layer([{ path: "www/cgi-bin/page", contents }])],
-    config: { Cmd: ["sh", "-c", script], ExposedPorts: { "80/tcp": {} } },
+    config: { Cmd: ["sh", "-c", script], ExposedPorts: { [`${port}/tcp`]: {} } },
   };
 }
 
@@ -120,13 +122,16 @@ Deno.test(
       }
       await host.start("--isolate");
       await using registry = await Registry.start({ hasLogin: true });
-      registry.push("store:1", image("", "echo started >>/data/starts; exec httpd -f -h /data"));
+      registry.push(
+        "store:1",
+        image("", "echo started >>/data/starts; exec httpd -f -p 6379 -h /data", 6379),
+      );
       registry.push("site:1", image("one"));
       const shop = new Shop(host, registry);
 
       await t.step("a dry run prints the plan, and stores nothing", async () => {
         const plan = await shop.deploy(0, "--dry-run");
-        assertMatch(plan, /^db +\S+store:1 +db:80 +new +stops$/m);
+        assertMatch(plan, /^db +\S+store:1 +db:6379 +new +stops$/m);
         assertMatch(plan, /db: The volume rows is new: it starts without data on ada/);
         assertMatch(plan, /x-muster: \{ db: \{ standby: true \} \}/);
         assertEquals(await shop.liveReleases(), {});
@@ -150,7 +155,7 @@ Deno.test(
 
       await t.step("a failed migration holds back the services that wait for it", async () => {
         registry.push("site:1", image("two"));
-        shop.file = COMPOSE_FILE.replace("http://db/starts", "http://db/missing");
+        shop.file = COMPOSE_FILE.replace("http://db:6379/starts", "http://db:6379/missing");
         assertMatch(await shop.deploy(1), /404.*db unchanged; migrate failed; web not started/s);
         assertEquals(await shop.page(), "one hunter2-a started");
       });
@@ -188,6 +193,8 @@ Deno.test(
         assertMatch(await shop.deploy(0), /db, web unchanged$/);
         shop.file = file.replace(/x-muster.*/s, "");
         assertMatch(await shop.deploy(0, "--dry-run", "--project", "other"), /use --project shop/);
+        shop.file += "x-muster: { db: { application: shop-db } }";
+        assertMatch(await shop.deploy(1, "--project", "other"), /project shop.*another --project/);
         shop.file = file.replaceAll("db:", "store:");
         assertMatch(await shop.deploy(2), /application: shop-db.*--allow-empty store/s);
         assertMatch(
@@ -197,7 +204,7 @@ Deno.test(
         shop.file = shop.file.replace("store: {", "store: { application: shop-db,");
         await shop.deploy(0);
         assertEquals(
-          await host.shell("shop-web", "echo $(wget -qO- http://store/starts)"),
+          await host.shell("shop-web", "echo $(wget -qO- http://store:6379/starts)"),
           "started started\n",
         );
       });
