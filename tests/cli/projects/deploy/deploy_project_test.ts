@@ -3,20 +3,18 @@ import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { ProgressLine } from "../../../../lib/cli/terminal/mod.ts";
 import type { AppList } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { Host } from "../../../hosting/apps/host.ts";
-import { NEEDS_IMAGES, succeeds } from "../../../hosting/apps/images/needs.ts";
+import { succeeds } from "../../../hosting/apps/images/needs.ts";
+import { giveOwnTun, NEEDS_OWN_TUN } from "../../../hosting/apps/images/own_tun.ts";
 import { freePort } from "../../../support/free_ports.ts";
 import { busyboxLayer, hasCommands, layer, type TestImage } from "../../../support/images.ts";
 import { inFolder } from "../../../support/in_folder.ts";
 import { LOGIN, Registry } from "../../../support/registry.ts";
 import { run, type RunningProgram, startProgram } from "../../harness.ts";
 
-/** Gives the node's user a `/dev/net/tun` in a mount namespace of its own. */
-const OWN_TUN = 'mount -t tmpfs none /dev/net && mknod -m 666 /dev/net/tun c 10 200 && exec "$@"';
 const NEEDS_PARSER = { ignore: !succeeds("docker-compose version || docker compose version") };
 const NEEDS = {
-  ignore: NEEDS_PARSER.ignore || NEEDS_IMAGES.ignore ||
-    !hasCommands("skopeo", "docker-registry", "nft") ||
-    (Deno.uid() === 0 && !succeeds(`unshare --mount sh -c '${OWN_TUN}' sh head -c 0 /dev/net/tun`)),
+  ignore: NEEDS_PARSER.ignore || NEEDS_OWN_TUN.ignore ||
+    !hasCommands("skopeo", "docker-registry", "nft"),
 };
 
 /** `db` has the port of Redis, so it counts as a data store, which other edits do not restart. */
@@ -116,10 +114,7 @@ Deno.test(
   NEEDS,
   (t) =>
     Host.with(async (host) => {
-      if (Deno.uid() === 0) {
-        const prefix = ["unshare", "--mount", "sh", "-c", OWN_TUN, "sh"];
-        host.cluster.prefixes.set("ada", [...prefix, ...host.cluster.prefixes.get("ada")!]);
-      }
+      giveOwnTun(host);
       await host.start("--isolate");
       await using registry = await Registry.start({ hasLogin: true });
       registry.push(

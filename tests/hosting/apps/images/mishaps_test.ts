@@ -8,6 +8,7 @@ import { busyboxLayer, layer, ociArchive } from "../../../support/images.ts";
 import { MountNamespace, NEEDS_MOUNTS } from "../../../support/mount_namespace.ts";
 import { Host } from "../host.ts";
 import { NEEDS_IMAGES } from "./needs.ts";
+import { createTun } from "./own_tun.ts";
 
 /**
  * A fake database, whose setup runs the script in `$SETUP`. Like the entrypoints of official
@@ -37,7 +38,7 @@ Deno.test("common failures of images are explained, and an operator can fix them
     await using namespace = await MountNamespace.create();
     const data = `${host.folder}/data`;
     await namespace.run(`mkdir ${data}; mount -t tmpfs -o size=128m small ${data}
-      mount -t tmpfs none /dev/net; mknod -m 666 /dev/net/tun c 10 200`);
+      ${createTun()}`);
     host.enter(namespace);
     await host.start("--isolate");
     const archive = ociArchive({ layers: [busyboxLayer(), layer(FILES)] });

@@ -8,13 +8,10 @@ import { childrenOf } from "../../../../scripts/prove/support/process_use.ts";
 import { freePort } from "../../../support/free_ports.ts";
 import { busyboxLayer, hasCommands, layer, ociArchive } from "../../../support/images.ts";
 import { Host } from "../host.ts";
-import { NEEDS_IMAGES, succeeds } from "./needs.ts";
+import { giveOwnTun, NEEDS_OWN_TUN } from "./own_tun.ts";
 
-/** Gives a mount namespace its own `/dev/net/tun`, which every user may open. */
-const OWN_TUN = 'mount -t tmpfs none /dev/net && mknod -m 666 /dev/net/tun c 10 200 && exec "$@"';
 const NEEDS = {
-  ignore: NEEDS_IMAGES.ignore || !hasCommands("nft") ||
-    (Deno.uid() === 0 && !succeeds(`unshare --mount sh -c '${OWN_TUN}' sh head -c 0 /dev/net/tun`)),
+  ignore: NEEDS_OWN_TUN.ignore || !hasCommands("nft"),
   timeout: 400_000,
 };
 
@@ -35,9 +32,8 @@ Deno.test(
   (t) =>
     Host.with(async (host) => {
       const { cluster, folder } = host;
-      const ownTun = Deno.uid() === 0 ? ["unshare", "--mount", "sh", "-c", OWN_TUN, "sh"] : [];
-      const prefix = [...ownTun, ...cluster.prefixes.get("ada")!];
-      cluster.prefixes.set("ada", prefix).set("bob", prefix);
+      giveOwnTun(host);
+      cluster.prefixes.set("bob", cluster.prefixes.get("ada")!);
       const flagsOf = (
         name: string,
       ) => ["--isolate", "--proxy-listen", "0", "--tag", `name=${name}`];

@@ -2,7 +2,7 @@
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { busyboxLayer, ociArchive } from "../../../support/images.ts";
 import { Host } from "../host.ts";
-import { NEEDS_IMAGES } from "./needs.ts";
+import { giveOwnTun, NEEDS_OWN_TUN } from "./own_tun.ts";
 
 function noting(text: string): string[] {
   return ["sh", "-c", `echo ${text} | tee -a /data/runs`];
@@ -10,12 +10,10 @@ function noting(text: string): string[] {
 
 Deno.test(
   "programs with once run in each deploy, and at no other time",
-  NEEDS_IMAGES,
+  NEEDS_OWN_TUN,
   () =>
     Host.with(async (host) => {
-      // The node runs as this user, since another may not be able to open /dev/net/tun.
-      host.cluster.prefixes.delete("ada");
-      Deno.chownSync(host.folder, Deno.uid(), Deno.gid());
+      giveOwnTun(host);
       await host.start("--isolate");
       host.write("shop/conf", "mounted");
       Deno.writeFileSync(`${host.folder}/shop/image.tar`, ociArchive({ layers: [busyboxLayer()] }));

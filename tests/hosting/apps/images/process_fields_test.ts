@@ -5,9 +5,8 @@ import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import { freePort } from "../../../support/free_ports.ts";
 import { busyboxLayer, layer, ociArchive } from "../../../support/images.ts";
 import { Host } from "../host.ts";
-import { NEEDS_IMAGES } from "./needs.ts";
+import { giveOwnTun, NEEDS_OWN_TUN } from "./own_tun.ts";
 
-const OWN_TUN = 'mount -t tmpfs none /dev/net && mknod -m 666 /dev/net/tun c 10 200 && exec "$@"';
 const SECRET = "s3cret-$PORT-$&";
 /** Records what it has got in the file that its first argument names, and logs it. */
 const REPORT = `#!/bin/sh
@@ -58,20 +57,10 @@ Deno.test("only references that nothing substitutes, and Docker's CMD, are warne
 
 Deno.test(
   "programs start and are checked as in Docker",
-  NEEDS_IMAGES,
+  NEEDS_OWN_TUN,
   (t) =>
     Host.with(async (host) => {
-      if (Deno.uid() === 0) {
-        host.cluster.prefixes.set("ada", [
-          "unshare",
-          "--mount",
-          "sh",
-          "-c",
-          OWN_TUN,
-          "sh",
-          ...host.cluster.prefixes.get("ada")!,
-        ]);
-      }
+      giveOwnTun(host);
       await host.start("--isolate");
       const layers = [busyboxLayer(), layer([{ path: "bin/report", contents: REPORT }])];
       const config = { Entrypoint: ["false"], Cmd: ["dropped"], Env: ["PORT=own"] };

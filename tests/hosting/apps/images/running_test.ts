@@ -20,14 +20,9 @@ import {
 } from "../../../support/images.ts";
 import { runProgram } from "../../../support/process_cluster.ts";
 import { Host } from "../host.ts";
-import { NEEDS_IMAGES, succeeds } from "./needs.ts";
+import { succeeds } from "./needs.ts";
+import { giveOwnTun, NEEDS_OWN_TUN } from "./own_tun.ts";
 
-/** Gives a mount namespace its own `/dev/net/tun`, which at first only root may open. */
-const OWN_TUN = 'mount -t tmpfs none /dev/net && mknod -m 600 /dev/net/tun c 10 200 && exec "$@"';
-const NEEDS = {
-  ignore: NEEDS_IMAGES.ignore ||
-    (Deno.uid() === 0 && !succeeds(`unshare --mount sh -c '${OWN_TUN}' sh head -c 0 /dev/net/tun`)),
-};
 /** A worker that takes a service's name as its request, calls it, and replies with the outcome. */
 const CALLER = `#!/bin/sh
 echo '{"type":"ready"}'
@@ -112,14 +107,11 @@ async function helpersOf(host: Host): Promise<{ pid: number; name?: string }[]> 
 
 Deno.test(
   "applications run in images, for a user without privileges",
-  NEEDS,
+  NEEDS_OWN_TUN,
   (t) =>
     Host.with(async (host) => {
       const isRoot = Deno.uid() === 0;
-      if (isRoot) {
-        const prefix = ["unshare", "--mount", "sh", "-c", OWN_TUN, "sh"];
-        host.cluster.prefixes.set("ada", [...prefix, ...host.cluster.prefixes.get("ada")!]);
-      }
+      giveOwnTun(host, "600");
       const start = () => host.start("--isolate", "--tcp-host", "127.0.0.2");
       const allowTun = () => {
         if (isRoot) Deno.chmodSync(`/proc/${host.node.pid}/root/dev/net/tun`, 0o666);
