@@ -71,7 +71,7 @@ testRows([
   },
   {
     name: "root stays if its home has the data",
-    services: { web: { user: "root", volumes: [volume("data", "/root/.app")] } },
+    services: { web: { user: "root", volumes: [volume("data", "/root")] } },
     images: { web: { user: "node" } },
     fields: { "web.user": "root" },
   },
