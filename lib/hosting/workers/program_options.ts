@@ -185,6 +185,8 @@ export interface ProgramPlan {
     readonly intervalMs: Millis;
     readonly timeoutMs: Millis;
     readonly retries: number;
+    /** Whether a ready worker that fails it loses its traffic, and is restarted in the end. */
+    readonly isEnforced: boolean;
   };
   /** What replaces its image's `ENTRYPOINT`. */
   readonly entrypoint?: readonly string[];

@@ -5,7 +5,7 @@ import { HEALTHCHECK_FIELDS, type HealthcheckEntry, type ProgramEntry } from "./
 
 /** Checks `healthcheck` against the program's other fields, and fills in its defaults. */
 export function healthcheckOf(fields: FieldReader<ProgramEntry>): Pick<ProgramPlan, "healthcheck"> {
-  const { healthcheck: given, check, protocol = "none" } = fields.given;
+  const { healthcheck: given, check, checkRestartMs, protocol = "none" } = fields.given;
   if (given === undefined) return {};
   if (check !== undefined) throw fields.wrong("check", 'use either "check" or "healthcheck"');
   if (protocol !== "none") {
@@ -21,6 +21,7 @@ export function healthcheckOf(fields: FieldReader<ProgramEntry>): Pick<ProgramPl
       intervalMs: own.value("intervalMs"),
       timeoutMs: own.value("timeoutMs"),
       retries: own.value("retries"),
+      isEnforced: checkRestartMs !== undefined,
     },
   };
 }

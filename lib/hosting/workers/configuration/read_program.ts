@@ -138,10 +138,12 @@ function checksOf(
   // `CopyWorkers` runs its check.
   if (fields.given.tcp?.primary !== undefined) return {};
   const listens = kind === "daemon" && (fields.given.tcp ?? fields.given.listen) !== undefined;
-  const isChecked = check !== undefined || (healthcheck !== undefined && kind === "daemon") ||
-    listens;
+  const followsDaemonRules = kind === "daemon" || checkRestartMs !== undefined;
+  const isChecked = check !== undefined || listens ||
+    (healthcheck !== undefined && followsDaemonRules);
   if (!isChecked && checkRestartMs !== undefined) {
-    throw fields.wrong("checkRestartMs", 'it applies only to a daemon with "check" or "tcp"');
+    const rule = 'it applies only to a daemon with "check" or "tcp", or with "healthcheck"';
+    throw fields.wrong("checkRestartMs", rule);
   }
   return {
     ...isChecked && { checkRestartMs: fields.value("checkRestartMs") },

@@ -49,7 +49,9 @@ export function messageOfNews(news: ProgramNews): string {
     case "ready":
       return "is ready";
     case "failing":
-      return `is failing: ${news.reason}; restarting it if that lasts ${seconds(news.restartInMs)}`;
+      return news.restartInMs === Infinity
+        ? `is failing: ${news.reason}; it keeps running`
+        : `is failing: ${news.reason}; restarting it if that lasts ${seconds(news.restartInMs)}`;
     case "crashed":
       return news.againInMs === Infinity
         ? `ended: ${news.reason}; waiting for a file to change`

@@ -228,9 +228,10 @@ export class ProgramWorkers implements WorkerHandler {
       const process = processes.spawn(running(plan.command), worker, this.#owner.lease());
       const check = plan.check && withNetwork(running(plan.check), { sharedWith: process.pid });
       const log = (line: string) => worker.log(line);
+      const report = (failure?: string) => this.input({ type: "health", worker: number, failure });
       worker.check = check
         ? new CheckCommand(clock, processes, check, log)
-        : healthcheckOf({ clock, processes }, plan, process, start, log);
+        : healthcheckOf({ clock, processes }, plan, process, start, { log, report });
       worker.began(process, this.#codecFor(worker));
       const { maxMemoryBytes } = plan.supervision;
       if (maxMemoryBytes !== undefined) this.#host.memory.add(this, maxMemoryBytes);

@@ -478,7 +478,7 @@ export class Programs implements OperatedPrograms {
       const isLooping = view.state === "crash-looping";
       yield ["muster_program_crash_looping", Number(isLooping), { program }];
       yield ["muster_program_unready", Number(isUnready(view)), { program }];
-      if (running.plan.supervision.checkRestartMs !== undefined) {
+      if (running.plan.supervision.checkRestartMs !== undefined || running.plan.healthcheck) {
         yield ["muster_program_check_failing", Number(failsCheck(running)), { program }];
       }
       if (running.web?.route === undefined) continue;

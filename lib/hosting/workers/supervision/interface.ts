@@ -18,8 +18,9 @@ export interface SupervisionOptions {
   /** Whether the proxy relays connections to its `ports`, and drains them before a stop. */
   readonly isRelayed?: boolean;
   /**
-   * Set for a daemon that is checked. After one failed check it is `failing`, and out of the
-   * rotation until one passes. It is replaced once it has been failing for this long.
+   * Set for a checked daemon, and for a web program whose `healthcheck` is enforced. After one
+   * failed check it is `failing`, and out of the rotation until one passes. It is replaced once it
+   * has been failing for this long.
    */
   readonly checkRestartMs?: Millis;
   /** Whether each check starts a process, and so must not be frequent. */
@@ -111,6 +112,10 @@ export type WorkerInput =
   }
   /** The result of a `check`. */
   | { type: "checked"; worker: WorkerNumber; failure: string | undefined }
+  /**
+   * The result of a `healthcheck` that is only shown: the worker keeps running, and its traffic.
+   */
+  | { type: "health"; worker: WorkerNumber; failure: string | undefined }
   /** After `drain`, a web worker has no request in flight. */
   | { type: "drained"; worker: WorkerNumber }
   /** What it has `served` on the direct path, and the mean number of calls in flight there. */

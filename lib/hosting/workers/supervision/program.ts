@@ -335,6 +335,8 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
         return worker.ready(input.concurrency);
       case "checked":
         return this.#checked(worker, input.failure);
+      case "health":
+        return worker.noteHealth(input.failure);
       case "drained":
         worker.hasRequests = false;
         return;

@@ -40,6 +40,8 @@ export class WorkerProcess {
   readonly silence = new Silence();
   readonly #context: Context;
   readonly #checks: HealthChecks | undefined;
+  /** Set while it is ready, but fails a `healthcheck` that is not enforced. */
+  #unhealthy: { readonly since: Millis; readonly reason: string } | undefined;
   /** Whether the proxy, or a client with a ticket, may have requests in flight to it. */
   hasRequests: boolean;
   /** The mean number of its direct calls in flight, as last reported. */
@@ -103,9 +105,9 @@ export class WorkerProcess {
     return this.#state;
   }
 
-  /** Why a daemon that has been ready is failing, if it is. */
+  /** Why a worker that has been ready is failing, if it is. */
   get checkFailure(): string | undefined {
-    return this.#failingSince === undefined ? undefined : this.#checks?.failure;
+    return this.#failingSince === undefined ? this.#unhealthy?.reason : this.#checks?.failure;
   }
 
   get #failingSince(): Millis | undefined {
@@ -251,15 +253,25 @@ export class WorkerProcess {
     this.#checks?.record(this.#context.now, failure, this.#state === "starting");
     if (failure === undefined) this.ready();
     if (this.#state !== "ready") return undefined;
-    if (wasFailing !== (this.#failingSince !== undefined)) this.#announce(failure);
+    if (wasFailing !== (this.#failingSince !== undefined)) {
+      this.#context.emit({ type: "route", worker: this.id, isRouted: failure === undefined });
+      this.#announce(failure, this.#context.options.checkRestartMs ?? 0);
+    }
     return this.fault = this.#checks?.verdict(this.#context.now);
   }
 
-  /** Reports that a daemon has begun to fail for this reason, or has recovered. */
-  #announce(reason: string | undefined): void {
+  /** Records the result of a `healthcheck` that is not enforced. */
+  noteHealth(reason: string | undefined): void {
+    if (this.#state !== "ready") return;
+    const hasChanged = (reason === undefined) !== (this.#unhealthy === undefined);
+    const since = this.#unhealthy?.since ?? this.#context.now;
+    this.#unhealthy = reason === undefined ? undefined : { since, reason };
+    if (hasChanged) this.#announce(reason, Infinity);
+  }
+
+  /** Reports that it has begun to fail for this reason, or has recovered. */
+  #announce(reason: string | undefined, restartInMs: Millis): void {
     const worker = this.id;
-    const { checkRestartMs: restartInMs = 0 } = this.#context.options;
-    this.#context.emit({ type: "route", worker, isRouted: reason === undefined });
     this.#context.emit({
       type: "tell",
       news: reason === undefined
@@ -300,13 +312,14 @@ export class WorkerProcess {
   }
 
   view(): SupervisedWorker {
+    const failingSince = this.#failingSince ?? this.#unhealthy?.since;
     return {
       id: this.id,
       worker: this.number,
-      state: this.#failingSince === undefined ? this.#state : "failing",
+      state: failingSince === undefined ? this.#state : "failing",
       pid: this.pid,
       restarts: this.restarts,
-      sinceMs: this.#context.now - (this.#failingSince ?? this.#since),
+      sinceMs: this.#context.now - (failingSince ?? this.#since),
       busy: this.busy - this.ahead,
       concurrency: this.concurrency,
       calls: this.answered,
@@ -440,6 +453,7 @@ export class WorkerProcess {
     if (hasRoutes && (state === "ready" || this.#state === "ready")) {
       this.#context.emit({ type: "route", worker: this.id, isRouted: state === "ready" });
     }
+    this.#unhealthy = undefined;
     this.#state = state;
     this.#since = this.#context.now;
   }

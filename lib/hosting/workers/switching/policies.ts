@@ -102,8 +102,9 @@ function tcpLast<V extends Version>(type: "retire" | "leave", outgoing: readonly
 }
 
 /** Whether it is a daemon with `ports` whose readiness is checked, so that it can take over. */
-export function isRelayedServer({ plan: { supervision } }: Pick<Version, "plan">): boolean {
-  return supervision.isRelayed === true && supervision.checkRestartMs !== undefined;
+export function isRelayedServer({ plan }: Pick<Version, "plan">): boolean {
+  const { isRelayed, checkRestartMs } = plan.supervision;
+  return isRelayed === true && checkRestartMs !== undefined && plan.http === undefined;
 }
 
 /** Whether two versions of a program must not overlap. A daemon may hold a port. */

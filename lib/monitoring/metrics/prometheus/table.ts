@@ -368,7 +368,7 @@ export const METRICS: readonly MetricKind[] = [
   {
     name: "muster_program_check_failing",
     type: "gauge",
-    help: "Whether a daemon with `check` or `tcp` on this node is failing",
+    help: "Whether a program with `check`, `healthcheck` or `tcp` on this node is failing",
     labels: ["program"],
   },
   {

@@ -69,7 +69,7 @@ Deno.test(
       });
       const volume = `${folder}/volume`;
 
-      async function startWorker(script: string): Promise<Watched> {
+      function startWorker(script: string): Watched {
         const image: ImageRoot = {
           layers: { directory: `${folder}/layers`, names: ["top"] },
           user: { uid: 0, gid: 0 },
@@ -95,12 +95,10 @@ Deno.test(
           isDaemon: true,
           isolation,
         };
-        const worker = new Watched((handler) => processes.spawn(start, handler));
-        await worker.printed("up");
-        return worker;
+        return new Watched((handler) => processes.spawn(start, handler));
       }
 
-      await using worker = await startWorker(
+      await using worker = startWorker(
         `{ ${RIGHTS}; } | cat >/rights; echo up; exec sleep 999`,
       );
 
@@ -113,6 +111,9 @@ Deno.test(
         const check = startCheck(script);
         assertEquals((await check.ended).code, 0, check.lines.join("\n"));
       }
+
+      await t.step("a check waits until the sandbox is set up", () => assertPasses(":"));
+      await worker.printed("up");
 
       await t.step("a check has exactly the worker's files, namespaces, variables and rights", () =>
         assertPasses(
@@ -163,7 +164,8 @@ Deno.test(
       ];
       for (const { name, script } of stops) {
         await t.step(name, async () => {
-          await using pool = await startWorker(script);
+          await using pool = startWorker(script);
+          await pool.printed("up");
           pool.process.kill("TERM");
           await pool.printed("finished");
           await pool.ended;

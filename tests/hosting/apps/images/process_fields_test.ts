@@ -2,6 +2,7 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { foreignSyntaxWarnings } from "../../../../lib/hosting/apps/config/foreign_syntax.ts";
 import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
+import { healthNotes, warningsOf } from "../../../../lib/hosting/apps/master/status/warnings.ts";
 import { freePort } from "../../../support/free_ports.ts";
 import { busyboxLayer, layer, ociArchive } from "../../../support/images.ts";
 import { Host } from "../host.ts";
@@ -10,7 +11,8 @@ import { giveOwnTun, NEEDS_OWN_TUN } from "./own_tun.ts";
 const SECRET = "s3cret-$PORT-$&";
 /** Records what it has got in the file that its first argument names, and logs it. */
 const REPORT = `#!/bin/sh
-name=$1; shift; echo "$*|$URL|$PW|$PORT" | tee /data/$name; echo reported $name; touch /up
+name=$1; shift; echo "$*|$URL|$PW|$PORT|$(cat /key)" | tee /data/$name
+echo reported $name; touch /up
 case $name in web | db) exec httpd -f -p 80;; worker) exec sleep 999;; esac`;
 
 Deno.test("process fields that cannot work are refused, with the reason", () => {
@@ -55,6 +57,15 @@ Deno.test("only references that nothing substitutes, and Docker's CMD, are warne
   );
 });
 
+Deno.test("a deploy does not warn of what healthcheck and stopGroup have solved", () => {
+  const programs = {
+    web: { http: { port: 80 }, healthcheck: "true", checkRestartMs: 60_000 },
+    worker: { command: "celery worker", protocol: "none", stopGroup: false },
+  };
+  const application = readApplication({ name: "a", image: "a", programs });
+  assertEquals([...healthNotes(application), ...warningsOf(application, [], undefined)], []);
+});
+
 Deno.test(
   "programs start and are checked as in Docker",
   NEEDS_OWN_TUN,
@@ -72,6 +83,7 @@ Deno.test(
       const program = (name: string) => ({
         entrypoint: `report ${name} \${PW}`,
         substitute: ["PW"],
+        mounts: { "/key": { secret: "KEY" } },
       });
       const checked = (name: string) => ({
         ...program(name),
@@ -85,6 +97,7 @@ Deno.test(
           retries: 1,
         },
       });
+      const port = freePort();
       const shop = {
         image: { archive: "image.tar" },
         env: { URL: "db:${PW}" },
@@ -95,15 +108,15 @@ Deno.test(
             command: "A=b $PORT",
             setPort: false,
             listen: 80,
-            http: { port: freePort(), bind: "127.0.0.1" },
+            http: { port, bind: "127.0.0.1" },
           },
           db: { ...checked("db"), command: "${PW}:$PORT", listen: 80, ports: [80] },
-          worker: checked("worker"),
+          worker: { ...checked("worker"), checkRestartMs: 1 },
           setup: { ...program("setup"), once: true },
           nightly: {
+            ...program("nightly"),
             entrypoint: [],
             command: "report nightly ${PW}",
-            substitute: ["PW"],
             cron: "0 0 29 2 *",
           },
         },
@@ -112,33 +125,32 @@ Deno.test(
       await t.step("a deploy needs the substituted secret", async () => {
         await assertRejects(() => host.deploy("shop", shop), Error, "PW");
         await host.muster("secret set shop PW", SECRET);
+        await host.muster("secret set shop KEY", "key");
         await host.deploy("shop", shop);
       });
 
       await t.step("every kind of process gets it, but not as a variable", async () => {
         await host.muster("schedule run shop/nightly");
         await logged(/(reported nightly)/);
-        assertEquals(reportOf("web"), `${SECRET} A=b $PORT|db:${SECRET}||own`);
-        assertEquals(reportOf("db"), `${SECRET} ${SECRET}:80|db:${SECRET}||80`);
+        assertEquals(reportOf("web"), `${SECRET} A=b $PORT|db:${SECRET}||own|key`);
+        assertEquals(reportOf("db"), `${SECRET} ${SECRET}:80|db:${SECRET}||80|key`);
         for (const name of ["worker", "setup", "nightly"]) {
-          assertEquals(reportOf(name), `${SECRET}|db:${SECRET}||own`);
+          assertEquals(reportOf(name), `${SECRET}|db:${SECRET}||own|key`);
         }
         await host.shell("shop", "report exec '${PW}'");
-        assertEquals(reportOf("exec"), `\${PW}|db:${SECRET}||own`);
+        assertEquals(reportOf("exec"), `\${PW}|db:${SECRET}||own|key`);
       });
 
-      await t.step(
-        "an unhealthy daemon is failing until it recovers; a web worker is replaced",
-        async () => {
-          const files = ["web", "db", "worker"].map((name) => `${volume}/${name}-sick`);
-          for (const file of files) Deno.writeTextFileSync(file, "");
-          await host.shown("ps", /shop\/db#1 .*failing/);
-          await host.shown("ps", /shop\/worker#1 .*failing/);
-          await logged(/check: sick: .*(reported web)/s);
-          for (const file of files) Deno.removeSync(file);
-          await host.shown("ps", /^(?!.*(failing|starting))/s);
-        },
-      );
+      await t.step("unhealthy workers keep serving, unless they have checkRestartMs", async () => {
+        for (const name of ["web", "db", "worker"]) {
+          Deno.writeTextFileSync(`${volume}/${name}-sick`, "");
+        }
+        await host.shown("ps", /shop\/db#1 .*failing/);
+        await host.shown("ps", /shop\/web#1 .*failing/);
+        const log = await logged(/^(.*reported worker.*check: sick: .*reported worker.*)/s);
+        assertEquals(log.match(/reported (web|db)/g)?.length, 2);
+        assertEquals(await (await fetch(`http://127.0.0.1:${port}/key`)).text(), "key");
+      });
 
       await t.step("no view has the secret", async () => {
         for (

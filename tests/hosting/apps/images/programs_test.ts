@@ -86,6 +86,22 @@ Deno.test("a services.json that cannot work with its image is refused, with the 
   }
 });
 
+Deno.test("an image's HEALTHCHECK is noted for each server or daemon without a check", () => {
+  const programs = {
+    db: { ports: [5432], listen: 5432 },
+    worker: { protocol: "none" },
+    checked: { healthcheck: "true" },
+    setup: { once: true },
+    nightly: { cron: "0 0 * * *" },
+  };
+  const application = readApplication({ ...FILE, programs });
+  const notes = checkImageUse(application, { ...CONFIG, hasHealthcheck: true });
+  assertEquals(notes.map((note) => note.split(", since")[0]), [
+    "db counts as ready once it listens",
+    "worker counts as ready once it runs",
+  ]);
+});
+
 Deno.test("a deploy notes what differs from Docker", () => {
   const application = readApplication({ ...FILE, ephemeral: ["/var/"] });
   assertEquals(checkImageUse(application, { ...CONFIG, volumes: ["/var/cache"] }), []);

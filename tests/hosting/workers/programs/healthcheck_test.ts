@@ -1,21 +1,18 @@
 import { assertEquals } from "@std/assert";
 import { Healthcheck } from "../../../../lib/hosting/workers/programs/healthcheck.ts";
 
-Deno.test("a healthcheck keeps its interval only while healthy, and fails after its retries", async () => {
-  // `run` is the outcome of the command, if it is due. Once it has passed, answers lag by a step.
-  const steps = [
-    { at: 0, run: "starting", answer: "starting" },
-    { at: 1, run: "pass" },
-    { at: 10 },
-    { at: 11, run: "once" },
-    { at: 21, run: "pass" },
-    { at: 31, run: "first" },
-    { at: 40 },
-    { at: 41, run: "second" },
-    { at: 42, run: "pass", answer: "second" },
-    { at: 43 },
-  ];
+/** One check by the supervision machine. Once the command has passed, answers lag by a step. */
+interface Step {
+  readonly at: number;
+  /** The outcome of the command, if it is due. */
+  readonly run?: string;
+  readonly answer?: string;
+  readonly reported?: string;
+}
+
+async function assertSteps(isEnforced: boolean, steps: readonly Step[]): Promise<void> {
   let step = steps[0]!;
+  let reported: string | undefined;
   const ranAt: number[] = [];
   const command = {
     run() {
@@ -24,7 +21,36 @@ Deno.test("a healthcheck keeps its interval only while healthy, and fails after 
     },
     close: () => undefined,
   };
-  const check = new Healthcheck({ now: () => step.at }, command, { intervalMs: 10, retries: 2 });
-  for (step of steps) assertEquals(await check.run(), step.answer, `at ${step.at}`);
+  const policy = { intervalMs: 10, retries: 2, isEnforced };
+  const check = new Healthcheck({ now: () => step.at }, command, policy, (why) => reported = why);
+  for (step of steps) {
+    assertEquals([await check.run(), reported], [step.answer, step.reported], `at ${step.at}`);
+  }
   assertEquals(ranAt, steps.filter(({ run }) => run).map(({ at }) => at));
-});
+}
+
+const UNTIL_LAST_RETRY: readonly Step[] = [
+  { at: 0, run: "starting", answer: "starting" },
+  { at: 1, run: "pass" },
+  { at: 10 },
+  { at: 11, run: "once" },
+  { at: 21, run: "pass" },
+  { at: 31, run: "first" },
+  { at: 40 },
+];
+
+Deno.test("a healthcheck that has passed only reports failures, and keeps its interval", () =>
+  assertSteps(false, [
+    ...UNTIL_LAST_RETRY,
+    { at: 41, run: "second", reported: "second" },
+    { at: 42, reported: "second" },
+    { at: 51, run: "pass" },
+  ]));
+
+Deno.test("an enforced healthcheck fails after its retries, and then runs without a pause", () =>
+  assertSteps(true, [
+    ...UNTIL_LAST_RETRY,
+    { at: 41, run: "second" },
+    { at: 42, run: "pass", answer: "second" },
+    { at: 43 },
+  ]));

@@ -48,3 +48,21 @@ Deno.test("a slow filter has time for a call that it got just before the deadlin
     assertEquals([late, killedAt - 1, killedAt].map(killsAt), [false, false, true]);
   }
 });
+
+Deno.test("an unhealthy worker is shown as failing, but keeps running and stays routed", () => {
+  for (const kind of [{ isWeb: true }, { checkRestartMs: 1_000 }]) {
+    const program = new Program({ ...OPTIONS, protocol: "none", ...kind }, { next: () => 0.5 });
+    const effectsOf = (now: number, type: "checked" | "health", failure?: string) =>
+      program.handle(now, { type, worker: 1, failure }).map(({ type }) => type);
+    program.handle(0, { type: "start" });
+    effectsOf(0, "checked");
+    assertEquals(effectsOf(1, "health", "no database"), ["tell"]);
+    for (const now of [2_000, 4_000, 6_000, 600_000]) {
+      assertEquals([...effectsOf(now, "checked"), ...effectsOf(now, "health", "still none")], []);
+      assertEquals(program.view(now).workers[0]?.state, "failing");
+    }
+    assertEquals(program.failing?.fault, "still none");
+    assertEquals(effectsOf(600_001, "health"), ["tell"]);
+    assertEquals(program.view(600_001).workers[0]?.state, "ready");
+  }
+});

@@ -25,12 +25,14 @@ export const CREATE_FIFOS = "mkdir checks; mkfifo checks/requests checks/output 
 export const STOP_CHECKER = `{ read -r pid <${PID_FILE} && kill "$pid"; } 2>/dev/null`;
 
 /**
- * Asks for one run, named by its own process id. The previous run may still be dying, so the client
- * skips its result, and holds `output` open until its own. A result has 32 bytes, because `read`
- * would take a line of any length. Only a failed check's output is worth waiting for.
+ * Waits for the sandbox, and asks for one run, named by its own process id. The previous run may
+ * still be dying, so the client skips its result, and holds `output` open until its own. A result
+ * has 32 bytes, because `read` would take a line of any length. Only a failed check's output is
+ * worth waiting for.
  */
 const CLIENT = `set -f; PATH=${SYSTEM_PATH}
-cd "$1" 2>/dev/null && [ -p results ] || { echo 'the sandbox is not set up yet'; exit 1; }
+until [ -p "$1/results" ]; do sleep 0.1; done
+cd "$1" || exit
 exec 5<>output 6<output
 cat <&6 5>&- &
 exec 3<>requests 4<>results

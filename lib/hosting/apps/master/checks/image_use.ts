@@ -8,6 +8,7 @@ import type { ProgramPlan } from "../../../workers/mod.ts";
 import {
   type Application,
   isAlwaysMounted,
+  isSupervised,
   privatePortsOf,
   programsOf,
   publishedPortsOf,
@@ -45,7 +46,8 @@ export function checkImageUse(application: Application, config: ImageConfig): st
     .map(({ program, port }) =>
       `${program} is published on port ${port} of every host, for anyone who can reach it`
     );
-  return [...plans.flatMap((plan) => notesOn(plan, config)), ...published];
+  const unchecked = config.hasHealthcheck ? healthcheckNotes(application) : [];
+  return [...plans.flatMap((plan) => notesOn(plan, config)), ...unchecked, ...published];
 }
 
 /**
@@ -91,7 +93,7 @@ function checkUnshadowed(application: Application, name: string, listen: number)
 }
 
 function notesOn(plan: ProgramPlan, config: ImageConfig): string[] {
-  const { name, command, http, tcp, check, stopSignal, supervision: { protocol } } = plan;
+  const { name, command, stopSignal, supervision: { protocol } } = plan;
   const [first = ""] = throughEntrypoint(config, command, plan.entrypoint);
   const notes: string[] = [];
   if (INIT_SYSTEM.test(first)) {
@@ -103,14 +105,21 @@ function notesOn(plan: ProgramPlan, config: ImageConfig): string[] {
   if (config.stopSignal !== "" && !stopSignal && !stopSignalOf(config)) {
     notes.push(`${name} is stopped with SIGTERM: STOPSIGNAL ${config.stopSignal} is not supported`);
   }
-  const lacksHealthCheck = http ? !http.health : tcp && !check;
-  if (config.hasHealthcheck && lacksHealthCheck && !plan.healthcheck) {
-    notes.push(`The image's HEALTHCHECK is ignored: give ${name} a "healthcheck"`);
-  }
   if (protocol === "messages" && command.length === 0 && config.ports.length > 0) {
     notes.push(`${name} must speak the worker protocol: if it is a server, add "http" or "tcp"`);
   }
   return notes;
+}
+
+/** Names the servers and daemons that have no check in place of the image's `HEALTHCHECK`. */
+function healthcheckNotes(application: Application): string[] {
+  return programsOf(application).filter(isSupervised).flatMap(({ plan }) => {
+    const { name, http, tcp, check, healthcheck, supervision: { protocol } } = plan;
+    if (protocol !== "none" || plan.static || http?.health || check || healthcheck) return [];
+    const listens = http ?? tcp ?? application.programs[name]?.["listen"];
+    return `${name} counts as ready once it ${listens ? "listens" : "runs"}, since the image's ` +
+      'HEALTHCHECK is ignored: give it a "healthcheck"';
+  });
 }
 
 function refusal(reason: string): ClusterError {

@@ -25,7 +25,7 @@ export function warningsOf(
       volumeWarning(application, program),
       schedulerWarning(application, program, hosts),
       replicaWarning(program, placement),
-      celeryWarning(program),
+      celeryWarning(application, program),
     ]
       .flatMap((warning) => warning ? `${application.name}/${program.plan.name} ${warning}` : [])
   ).concat(
@@ -68,7 +68,9 @@ function schedulerWarning(
 }
 
 /** A stop signal goes to the whole process group, and Celery's pool processes exit on SIGTERM. */
-function celeryWarning({ plan: { command, stopSignal } }: AppProgram): string | undefined {
+function celeryWarning({ programs }: Application, { plan }: AppProgram): string | undefined {
+  const { name, command, stopSignal } = plan;
+  if (programs[name]?.["stopGroup"] === false) return undefined;
   const words = command.join(" ").split(/[\s/=]+/);
   const isWorker = words.includes("celery") && words.includes("worker") && !words.includes("beat");
   const isOneProcess = words.some((word) => /^(?:-P)?(?:solo|threads|gevent|eventlet)$/.test(word));
@@ -82,7 +84,7 @@ function celeryWarning({ plan: { command, stopSignal } }: AppProgram): string | 
  */
 export function healthNotes(application: Application): string[] {
   return programsOf(application).filter(({ plan }) =>
-    plan.http && !plan.http.health && !plan.static
+    plan.http && !plan.http.health && !plan.healthcheck && !plan.static
   )
     .map(({ plan }) =>
       `${application.name}/${plan.name} has no "health" path in "http", so it goes live once its ` +
