@@ -35,7 +35,10 @@ export const deployCommand: Command = {
   ],
   async run(args, context) {
     if (await namesProject(args)) {
-      return await (await import("./deploy_project.ts")).deployProject(args, context);
+      return await (await import("./deploy_project.ts")).deployProject(
+        withoutVariables(args),
+        context,
+      );
     }
     const stray = PROJECT_FLAGS.find(({ name }) => hasFlag(args, name));
     if (stray === undefined) return await appCommand.run(args, context);
