@@ -44,7 +44,7 @@ export class ProjectUndeploy {
     const volumes = view.apps.flatMap((app) =>
       app.volumes.map(({ name }) => `${app.name}/${name}`)
     );
-    this.#report(code === EXIT.done ? outcome : this.#unfinished(""), { volumes });
+    this.#report(code === EXIT.done ? outcome : this.#unfinished(code, ""), { volumes });
     if (code === EXIT.done && !this.#args.isOn("json")) await this.#sayWhatStays(volumes);
     return code;
   }
@@ -61,7 +61,7 @@ export class ProjectUndeploy {
       await purge.deleteData();
     });
     const outcome = hasWork ? "purged" : "there is nothing to delete";
-    this.#report(code === EXIT.done ? outcome : this.#unfinished(" --purge"), purge.facts);
+    this.#report(code === EXIT.done ? outcome : this.#unfinished(code, " --purge"), purge.facts);
     return code;
   }
 
@@ -104,7 +104,10 @@ export class ProjectUndeploy {
     );
   }
 
-  #unfinished(flags: string): string {
+  #unfinished(code: number, flags: string): string {
+    if (code === EXIT.refused && this.#undeployed.length === 0 && !flags) {
+      return "nothing has changed";
+    }
     const names = this.#remaining.map(({ name }) => name).join(", ");
     const left = names && ` (${names} may still run)`;
     return `not finished${left}; to continue, run ${this.#command(flags)}`;

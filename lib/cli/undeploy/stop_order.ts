@@ -35,12 +35,12 @@ export function stopOrder<App extends OrderedApp>(apps: readonly App[]): App[] {
   return ordered;
 }
 
-/** From 0: web programs, workers, other servers, servers with volumes, and known databases. */
+/** From 0: web programs, workers, those with ports or volumes, with both, and known databases. */
 function tierOf({ name, sites = [], ports = [], privatePorts = [], volumes }: OrderedApp): number {
   const own = privatePorts.filter(({ program }) => program.startsWith(`${name}/`));
   const numbers = [...ports.map(({ listen }) => listen), ...own.map(({ port }) => port)];
   if (DATABASE_PORTS.some((port) => numbers.includes(port))) return 4;
   if (sites.length > 0) return 0;
-  if (numbers.length === 0) return 1;
-  return volumes === undefined ? 2 : 3;
+  if (volumes !== undefined && numbers.length > 0) return 3;
+  return volumes !== undefined || numbers.length > 0 ? 2 : 1;
 }

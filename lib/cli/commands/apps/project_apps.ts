@@ -6,6 +6,8 @@ import type { ClusterAccess, ClusterTarget } from "../../access/with_client.ts";
 import { AppClient } from "./app_client.ts";
 import { PROJECT_CHECK_MS } from "./limits.ts";
 
+const PROJECT_NAME = /^[a-z0-9][a-z0-9_-]{0,62}$/;
+
 /** The names of a project's applications, including undeployed ones. */
 export function appNamesOf({ apps, formerApps = [] }: ProjectView): string[] {
   return [...apps.map(({ name }) => name), ...formerApps].sort();
@@ -21,8 +23,11 @@ export async function findProject(
   project: string,
   command: string,
 ): Promise<ProjectView> {
-  const view = await client.askNew({ op: "project", project }, `${command} --project`);
-  if (appNamesOf(view).length > 0) return view;
+  // The master would reject a malformed name without a suggestion.
+  if (PROJECT_NAME.test(project)) {
+    const view = await client.askNew({ op: "project", project }, `${command} --project`);
+    if (appNamesOf(view).length > 0) return view;
+  }
   const { apps } = await client.ask({ op: "list" });
   const projects = [...new Set(apps.flatMap((app) => app.project ?? []))].sort();
   const app = apps.find(({ name }) => name === project);
@@ -40,7 +45,14 @@ export async function findProjectApps(
   command: string,
 ): Promise<string[]> {
   await using client = await AppClient.connect(target);
-  return appNamesOf(await findProject(client, project, command));
+  try {
+    return appNamesOf(await findProject(client, project, command));
+  } catch (cause) {
+    const { code, message } = ClusterError.from(cause);
+    if (code !== "NO_QUORUM" && code !== "TIMEOUT") throw cause;
+    const advice = `Without --project, muster ${command} needs no master`;
+    throw new ClusterError(code, `${message}. ${advice}`, { cause });
+  }
 }
 
 /** A project's applications, or `undefined` if the master does not tell promptly. */
