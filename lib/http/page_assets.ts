@@ -28,6 +28,7 @@ import appCertificates from "./page/views/app_certificates.js" with { type: "tex
 import appCron from "./page/views/app_cron.js" with { type: "text" };
 import appLogs from "./page/views/app_logs.js" with { type: "text" };
 import appPlacement from "./page/views/app_placement.js" with { type: "text" };
+import appProject from "./page/views/app_project.js" with { type: "text" };
 import appReleases from "./page/views/app_releases.js" with { type: "text" };
 import appUrls from "./page/views/app_urls.js" with { type: "text" };
 import appVariables from "./page/views/app_variables.js" with { type: "text" };
@@ -93,6 +94,7 @@ export const ASSETS: Readonly<Record<string, string>> = {
   "views/app_cron.js": appCron,
   "views/app_logs.js": appLogs,
   "views/app_placement.js": appPlacement,
+  "views/app_project.js": appProject,
   "views/app_releases.js": appReleases,
   "views/app_urls.js": appUrls,
   "views/app_variables.js": appVariables,

@@ -95,6 +95,29 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     await page.unrouteAll({ behavior: "ignoreErrors" });
   },
 
+  async "see a project, with its names, ports and once programs"(page, { url }) {
+    const fields = {
+      project: "docs",
+      names: ["db", MARKUP].map((name) => ({ name, program: "docs-db/db", ports: [5432] })),
+      ports: [{ program: "web", listen: 22, published: [{ bind: "::", port: 2222 }] }],
+      once: ["install"],
+    };
+    await page.route(/\/v1\/apps(\/wiki)?$/, async (route) => {
+      const json = await (await route.fetch()).json();
+      const wiki = json.apps?.find(({ name }: { name: string }) => name === "wiki") ?? json;
+      Object.assign(wiki, fields);
+      await route.fulfill({ json });
+    });
+    await page.goto(`${url}#apps`);
+    await page.getByLabel("Project docs").getByRole("link", { name: "wiki" }).click();
+    await shows(page, "Host names", `db, ${MARKUP}`);
+    await shows(page, "Ports", "[::]:2222");
+    await page.getByLabel("Programs that run once").getByRole("link").click();
+    await shows(page, "Logs", "line 400.");
+    assertEquals(await page.getByLabel("Program").inputValue(), "install");
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+  },
+
   async "see the age of a volume's backup"(page, { url }) {
     const volumes = [{ app: "wiki", name: "uploads", backedUpAt: Date.now() - 3.5 * 3_600_000 }];
     const json = { volumes };

@@ -9,6 +9,7 @@ import { certificatesCard } from "./app_certificates.js";
 import { CronProgram } from "./app_cron.js";
 import { AppLogs, ErrorLines } from "./app_logs.js";
 import { placementCard, privatePortsCard, risksCard } from "./app_placement.js";
+import { namesCard, onceCard, portsCard } from "./app_project.js";
 import { releaseCards } from "./app_releases.js";
 import { urlsCard } from "./app_urls.js";
 import { Variables } from "./app_variables.js";
@@ -35,13 +36,14 @@ import {
 export function Application({ name, tab, filter }) {
   /** @type {Query<AppView>} */
   const query = useQuery(url`apps/${name}`);
+  const project = query.data?.project;
   const live = query.data?.live;
   const problems = useProblems().data?.problems ?? [];
   const trouble = problemBadge(name, problems);
   return view(
     {
       title: name,
-      parents: [link("apps", "Applications")],
+      parents: [link("apps", "Applications"), ...project ? [`Project ${project}`] : []],
       actions: query.data?.siblings?.map((each) => link(url`apps/${each}`, each)),
       status: query.data?.maintenance ? h("span", { class: "badge doubtful" }, "in maintenance") : [
         trouble,
@@ -80,10 +82,16 @@ function Summary({ app, problems }) {
   const isWeb = traffic !== undefined || hadTraffic(history);
   const programs = all.data?.programs.filter((program) => program.app === app.name) ?? [];
   const workers = programs.flatMap((program) => program.workers);
+  const attention = problems.length > 0 && card("Needs attention", null, problemList(problems));
+  // With only `once` programs, nothing is meant to be running.
+  if (app.once && app.placement?.length === 0) {
+    return [attention, onceCard(app), h(ErrorLines, { app: app.name }), namesCard(app)];
+  }
   return [
-    problems.length > 0 && card("Needs attention", null, problemList(problems)),
+    attention,
     all.data && urlsCard(app, programs),
     privatePortsCard(app),
+    portsCard(app),
     (traffic || workers.length > 0) && stats({
       ...trafficStats(traffic, history),
       "Workers ready": readyOf(programs),
@@ -92,6 +100,8 @@ function Summary({ app, problems }) {
     isWeb && [rangePicker(history), box("columns charts", trafficCharts(history))],
     h(ErrorLines, { app: app.name }),
     card("Programs", cli("ps"), loaded(all, () => programTable(programs))),
+    onceCard(app),
+    namesCard(app),
     !isWeb && rangePicker(history),
     h(ProgramUsage, { kind: "app", name: app.name }),
     timelineCard(history),

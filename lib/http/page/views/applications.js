@@ -37,19 +37,35 @@ export function Applications() {
   const { data: attention } = useProblems();
   return view(
     { title: "Applications" },
-    card(
-      "All applications",
-      cli("releases"),
-      loaded(list, ({ apps }) => appsTable(apps, attention?.problems)),
-    ),
+    loaded(list, ({ apps }) => appCards("All applications", apps, attention?.problems)),
   );
+}
+
+/**
+ * A card for each project, and one for the other applications.
+ *
+ * @param {string} title That of the only card, if there are no projects.
+ * @param {readonly AppView[]} apps
+ * @param {readonly Problem[] | undefined} problems
+ */
+export function appCards(title, apps, problems) {
+  const projects = [...new Set(apps.flatMap(({ project }) => project ?? []))].sort();
+  if (projects.length === 0) return card(title, cli("releases"), appsTable(apps, problems));
+  const others = apps.filter(({ project }) => project === undefined);
+  return [
+    projects.map((project) => {
+      const own = apps.filter((app) => app.project === project);
+      return card(`Project ${project}`, cli("releases", { project }), appsTable(own, problems));
+    }),
+    others.length > 0 && card("Other applications", cli("releases"), appsTable(others, problems)),
+  ];
 }
 
 /**
  * @param {readonly AppView[]} apps
  * @param {readonly Problem[] | undefined} problems
  */
-export function appsTable(apps, problems) {
+function appsTable(apps, problems) {
   const rows = apps.map((app) => ({
     ...app,
     release: app.releases.find(({ state }) => state === "live"),

@@ -9,7 +9,7 @@ import { emptyState, problemList, useProblems } from "../problems.js";
 import { members, store } from "../store.js";
 import { Topology } from "../topology.js";
 import { risksCard } from "./app_placement.js";
-import { appsTable } from "./applications.js";
+import { appCards } from "./applications.js";
 import { hadTraffic, trafficCharts, trafficOf, trafficStats } from "./web_traffic.js";
 
 /** @import { Query } from "../api.js" */
@@ -58,7 +58,7 @@ export function Overview() {
       card("Topology", cli("members"), h(Topology, null)),
     ),
     deployed.length > 0 &&
-      card("Applications", cli("releases"), appsTable(deployed, attention.data?.problems)),
+      appCards("Applications", deployed, attention.data?.problems),
     isUnused && card(
       "Get started",
       null,
