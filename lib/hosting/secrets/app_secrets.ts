@@ -26,6 +26,8 @@ export interface Staging {
   readonly project: string;
   /** Whether it only compares, and stores nothing. */
   readonly isDryRun: boolean;
+  /** Whether its token lacks `admin`. */
+  readonly isRestricted: boolean;
 }
 
 /** Where the latest value of a secret came from. */
@@ -64,7 +66,8 @@ export interface SecretUsers {
   /**
    * On the master: calls `stage` while no deploy can start, and tells it which secrets must stay.
    *
-   * @throws {ClusterError} if the application is another project's, or is in a rollout.
+   * @throws {ClusterError} if the application is another project's, is in a rollout, or still
+   * needs an admin's first deploy.
    */
   admit?<Result>(
     staging: Staging,

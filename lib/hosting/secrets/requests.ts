@@ -73,7 +73,7 @@ export interface SecretsGrowth {
 
 /** The reply to `stage` and `compare`. */
 export interface SecretsStaged {
-  /** The names whose value the live release does not run with. */
+  /** The names of which the next deploy takes another version than the live one. */
   readonly changed: readonly string[];
   /** What the values add to the table. */
   readonly growth: SecretsGrowth;
@@ -128,8 +128,15 @@ const versions: Shape<SecretVersions> = byName(checkVersion);
 /** An admin's request. */
 export type SecretsRequest =
   | { op: "set"; app: string; values: SecretValues; keep?: boolean }
-  | { op: "stage"; app: string; project: string; values: SecretValues }
-  | { op: "compare"; app: string; project: string; values: SecretValues; alongside?: SecretsGrowth }
+  | { op: "stage"; app: string; project: string; values: SecretValues; replace?: boolean }
+  | {
+    op: "compare";
+    app: string;
+    project: string;
+    values: SecretValues;
+    replace?: boolean;
+    alongside?: SecretsGrowth;
+  }
   | { op: "delete"; app: string; name: string }
   | { op: "list"; app?: string }
   | { op: "rolled"; app: string; versions: SecretVersions };
@@ -137,8 +144,9 @@ export type SecretsRequest =
 /** Validates an admin's request. No error quotes a value. */
 export const SECRETS_REQUEST: Shape<SecretsRequest> = tagged("op", {
   set: object({ app, values }, { keep: boolean }),
-  stage: object({ app, project: app, values }),
+  stage: object({ app, project: app, values }, { replace: boolean }),
   compare: object({ app, project: app, values }, {
+    replace: boolean,
     alongside: object({ count: integer(0), bytes: integer(0) }),
   }),
   delete: object({ app, name }),

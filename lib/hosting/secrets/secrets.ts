@@ -353,9 +353,9 @@ export class Secrets implements Part, AppSecrets, SealedData {
 
   #stage(
     request: Extract<SecretsRequest, { op: "stage" | "compare" }>,
-    needsIsolation: boolean,
+    isRestricted: boolean,
   ): Promise<SecretsStaged> {
-    const staging = { ...request, isDryRun: request.op === "compare", needsIsolation };
+    const staging = { ...request, isDryRun: request.op === "compare", isRestricted };
     if (this.#users.admit === undefined) {
       throw new ClusterError("NOT_SUPPORTED", "This node has no projects");
     }

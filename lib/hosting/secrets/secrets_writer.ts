@@ -26,7 +26,7 @@ import {
   type SecretsTable,
   type SecretsWrite,
 } from "./secrets_table.ts";
-import { checkedGrowth, planStaging, sealedPlaceholder } from "./staging.ts";
+import { checkedGrowth, checkNoneOverwritten, planStaging, sealedPlaceholder } from "./staging.ts";
 
 /** A secret's version in a set, if it has one. A name may be `constructor`. */
 export function versionIn(versions: SecretVersions | undefined, name: string): number | undefined {
@@ -51,7 +51,8 @@ export interface WriterParts {
 /** The values that a project stages for one application. */
 export interface StagedValues extends Staging {
   readonly values: SecretValues;
-  readonly needsIsolation: boolean;
+  /** Whether it may overwrite values that an operator has set. */
+  readonly replace?: boolean;
   /** In a dry run: the growth of the project's other applications. */
   readonly alongside?: SecretsGrowth;
   /** Whether a secret that was staged earlier must stay, although `values` lacks it. */
@@ -231,6 +232,8 @@ export class SecretsWriter {
       const drop = this.#replaced(table, (row) => row.app === app && changed.includes(row.name));
       await this.#write(table, key, { revision: version, put, drop });
     }
+    const unchanged = Object.keys(values).filter((name) => !changed.includes(name));
+    if (unchanged.some((name) => latest.get(name)?.stagedBy)) await this.#unstage(app, unchanged);
     const versions = Object.keys(values).map((name) =>
       [name, changed.includes(name) ? version : latest.get(name)?.version as number] as const
     );
@@ -239,17 +242,26 @@ export class SecretsWriter {
     return { versions: Object.fromEntries(versions), changed, rolling: names };
   }
 
+  /** Marks these values as an operator's. They keep their versions, so nothing restarts. */
+  async #unstage(app: string, names: readonly string[]): Promise<void> {
+    const table = (await this.#table.read()).clone();
+    const put = table.latest(app).filter(({ name }) => names.includes(name))
+      .map(({ stagedBy: _project, ...row }) => row);
+    await this.#write(table, undefined, { put, drop: [] });
+  }
+
   async #stage(staged: StagedValues): Promise<SecretsStaged> {
-    const { app, project, needsIsolation, isDryRun } = staged;
+    const { app, project, isRestricted: needsIsolation, isDryRun } = staged;
     const table = await this.#readWithKey();
     const all = [...table.rows.values()];
     const { live = {} } = this.#inUse(app) ?? {};
-    const { changed, added, dropped } = planStaging({
+    const { changed, overwritten, added, dropped } = planStaging({
       rows: all.filter((row) => row.app === app),
       valueOf: (row) => row.isDeleted ? undefined : this.#open(table, row),
       isLive: ({ name, version }) => versionIn(live, name) === version,
       isNeeded: staged.isNeeded,
     }, staged.values);
+    if (!staged.replace) checkNoneOverwritten(app, overwritten);
     const encrypts = !isDryRun && added.length > 0;
     const key = encrypts ? this.#currentKey(table) ?? await this.#newKey() : undefined;
     const version = nextVersion(table, live);
@@ -404,7 +416,8 @@ export class SecretsWriter {
    * take the reserve, unless the latest versions alone grow beyond the limit.
    */
   #fitted(table: SecretsTable, write: SecretsWrite): SecretsWrite {
-    const all = [...table.rows.values(), ...write.put]
+    const put = write.put.map((row) => [idOf(row), row] as const);
+    const all = [...new Map([...table.rows, ...put]).values()]
       .filter((row) => !write.drop.includes(idOf(row)));
     if (bytesOf(all) <= SECRETS_BYTES) return write;
     const latest = latestOf(all);

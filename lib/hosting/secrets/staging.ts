@@ -22,8 +22,10 @@ export interface StoredSecrets {
 
 /** The changes after which the given values are the latest. */
 export interface StagingPlan {
-  /** The names whose value is not the live one. */
+  /** The names of which the next deploy takes another version than the live one. */
   readonly changed: string[];
+  /** Those among them that would lose a value which an operator has set. */
+  readonly overwritten: string[];
   /** The values that need a new version. */
   readonly added: [name: string, value: string][];
   /** The versions to delete. */
@@ -33,26 +35,40 @@ export interface StagingPlan {
 /** Plans the fewest changes. It also drops what earlier deploys have staged, and nothing needs. */
 export function planStaging(stored: StoredSecrets, values: SecretValues): StagingPlan {
   const byName = Map.groupBy(stored.rows, ({ name }) => name);
-  const plan: StagingPlan = { changed: [], added: [], dropped: [] };
+  const plan: StagingPlan = { changed: [], overwritten: [], added: [], dropped: [] };
   for (const [name, value] of Object.entries(values)) {
     const versions = byName.get(name) ?? [];
     const hasValue = (row?: SecretRow) => row !== undefined && stored.valueOf(row) === value;
     const live = versions.find(stored.isLive);
     const later = versions.filter(({ version }) => version > (live?.version ?? 0));
-    if (!hasValue(live)) plan.changed.push(name);
     if (hasValue(live) && later.every(isStaged)) {
       // The operator has undone an edit whose deploy failed. A new version would restart programs.
       plan.dropped.push(...later);
-    } else if (!hasValue(versions.at(-1))) {
-      plan.added.push([name, value]);
-      plan.dropped.push(...later.filter(isStaged));
+      continue;
     }
+    plan.changed.push(name);
+    const latest = versions.at(-1);
+    if (hasValue(latest)) continue;
+    plan.added.push([name, value]);
+    plan.dropped.push(...later.filter(isStaged));
+    if (latest && !latest.isDeleted && !isStaged(latest)) plan.overwritten.push(name);
   }
   for (const [name, versions] of byName) {
     if (Object.hasOwn(values, name) || stored.isNeeded(name)) continue;
     if (versions.every(isStaged)) plan.dropped.push(...versions);
   }
   return plan;
+}
+
+/** Secrets cannot be read back, so the cluster may have the only copy of an operator's value. */
+export function checkNoneOverwritten(app: string, names: readonly string[]): void {
+  if (names.length === 0) return;
+  throw new ClusterError(
+    "BAD_REQUEST",
+    `${app} has another value for ${names.join(", ")}, set with muster secret or ` +
+      "muster postgres link",
+    { details: { app, overwritten: [...names] } },
+  );
 }
 
 function isStaged({ stagedBy }: SecretRow): boolean {

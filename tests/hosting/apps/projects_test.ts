@@ -131,6 +131,49 @@ Deno.test("staged secrets are bounded, and go with the last release that names t
   await world.machines.until(done);
 });
 
+Deno.test("staging neither replaces nor deletes a value that an operator has set", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  const admin = new Caller(world);
+  const imported = world.start(["secret", "import", "shop", "-"], DESK, "A=own\n");
+  assertRun(await world.machines.until(imported.done), 0);
+  await assertRejects(() => admin.compare({ A: "file" }), Error, "another value for A,");
+  await assertRejects(() => admin.stage({ A: "file", B: "b" }), Error, "another value for A,");
+  assertEquals(await admin.secretNames(), "A");
+  await admin.stage({ A: "own", B: "b", C: "c" });
+  assertRun(await world.deploy(V1, { project: "mall", secrets: ["A", "B"] }), 0);
+
+  // The operator moves two values out of the file, which restarts nothing.
+  await setSecret(world, "B", "b");
+  await setSecret(world, "C", "c");
+  await assertRejects(() => admin.stage({ B: "default" }), Error, "another value for B,");
+  await admin.stage({ A: "file" }, { replace: true });
+  await admin.stage({ A: "edited" });
+  assertEquals([await admin.secretNames(), world.record?.rollouts.length], ["A,B,C", 1]);
+});
+
+Deno.test("staged values outlast a key rotation, and return after a restore", async () => {
+  using world = await DeployWorld.of([ACCEPTS]);
+  const file = { project: "mall", secrets: ["A"] };
+  await new Caller(world).stage({ A: "v1" });
+  assertRun(await world.deploy(V1, file), 0);
+  await new Caller(world).stage({ A: "v2" });
+  await world.succeed("ca", "--rotate");
+  await world.machines.pass(REPLACED_KEPT_MS + 2_000);
+  assertEquals(world.record?.rollouts.length, 1);
+  assertRun(await world.deploy({ version: "v2" }, file), 0);
+
+  await world.succeed("backup", "/backup");
+  world.process(1).kill();
+  world.nodes.clear();
+  assertRun(await world.machines.run(["restore", "/backup", "--data", "/data2"]), 0);
+  await world.found(2, ACCEPTS);
+  await world.succeed("resume", "--force");
+  assertEquals((await new Caller(world).stage({ A: "v2" })).changed, ["A"]);
+  assertRun(await world.deploy({ version: "v2" }, file), 0);
+  await world.runs("2:v2");
+  for (const { version, secrets } of world.started) assertEquals(secrets["A"], version);
+});
+
 Deno.test("a name stays its project's while it has releases, volumes or secrets", async () => {
   using world = await VolumeWorld.start();
   const admin = new Caller(world);
@@ -205,6 +248,8 @@ Deno.test("a deploy token stages and reads only for its own applications", async
   assertEquals(await filesFor(ci), [undefined, "shop"]);
   assertEquals(await filesFor(await Caller.with(world, "see")), [undefined, undefined]);
   await assertRejects(() => ci.compare({ A: "a" }, { app: "db" }), Error, "not let you deploy db");
+  // That would put a free name into a project of the token's choice.
+  await assertRejects(() => ci.stage({ A: "a" }, { app: "shed" }), Error, "An admin must make");
   assertEquals((await ci.stage({ A: "a" })).changed, []);
   assertEquals((await ci.stage({ A: "b" })).changed, ["A"]);
   assertMatch(await world.succeed("secret", "list", "--json"), /needsIsolation/);

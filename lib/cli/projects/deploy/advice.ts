@@ -21,6 +21,11 @@ const ERRORS: readonly Rewording[] = [
     pattern: /choose another name(, or delete .* --purge)\. To move it.*/,
     text: "use another --project, or give the service another application in x-muster$1",
   },
+  {
+    pattern: /has another value for (.+), set with .*/,
+    text: "$&: to keep it, add secrets: [$1] to the service in x-muster. " +
+      "To take the file's value, add --replace-secrets",
+  },
   { pattern: /and deploy with --image/, text: "and name its image in place of build" },
 ];
 

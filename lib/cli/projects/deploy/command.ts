@@ -15,6 +15,7 @@ const PROJECT_FLAGS: readonly Flag[] = [
     isRepeatable: true,
     summary: "let this service start without its earlier data",
   },
+  { name: "replace-secrets", summary: "let the Compose file replace secrets that you set" },
 ];
 
 /** `muster deploy`: puts a directory or a Compose project on the cluster. */

@@ -6,7 +6,7 @@ import {
   SECRETS_SERVICE,
   type SecretsStaged,
 } from "../../../hosting/secrets/mod.ts";
-import type { ParsedArguments } from "../../arguments/flags.ts";
+import { hasFlag, type ParsedArguments } from "../../arguments/flags.ts";
 import type { AppSession, DeploySteps, PlannedRelease } from "../../commands/apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import type { ConvertedApplication } from "../convert/mod.ts";
@@ -48,12 +48,13 @@ export function applicationOf({ file }: ConvertedApplication, image?: string): A
 
 /** Sends an application's secrets to the master. Without any, it returns `undefined`. */
 export async function sendSecrets(
-  { session: { client, signal }, project }: Deployment,
+  { args, session: { client, signal }, project }: Deployment,
   { name: app, secrets: values }: ConvertedApplication,
   request: { readonly op: "compare" | "stage" } & JsonObject,
 ): Promise<SecretsStaged | undefined> {
   if (Object.keys(values).length === 0) return undefined;
-  const body = { ...request, app, project: project.name, values };
+  const replace = hasFlag(args, "replace-secrets") && args.isOn("replace-secrets");
+  const body = { ...request, app, project: project.name, values, replace };
   const patience = { timeoutMs: SECRET_REQUEST_MS, tryMs: SECRET_REQUEST_MS, signal };
   return await client.askTogether(
     patience,

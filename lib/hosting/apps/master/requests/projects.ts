@@ -1,5 +1,5 @@
 /** What a project's deploy asks of the master before it deploys each application. */
-import type { JsonObject } from "../../../../base/core/mod.ts";
+import { ClusterError, type JsonObject } from "../../../../base/core/mod.ts";
 import type { AppSecrets, Staging } from "../../../secrets/mod.ts";
 import { APP_FIELDS_0_7_GATE } from "../../app_table.ts";
 import { APPS } from "../../limits.ts";
@@ -70,13 +70,17 @@ function projectApp(record: AppRecord): ProjectApp {
 export function admitStaging<Result>(
   { secrets, membership, state: { log } }: MasterDependencies,
   driver: Driver,
-  { app, project, isDryRun }: Staging,
+  { app, project, isDryRun, isRestricted }: Staging,
   stage: (isNeeded: (name: string) => boolean) => Promise<Result>,
 ): Promise<Result> {
   return driver.inTurn(async (apps) => {
     await secrets?.refresh();
     const record = apps.get(app) ?? newRecord(app);
     checkProject(ownerOf(record, secrets), { name: app, project });
+    // Staging gives a free name to a project, which only an admin may choose.
+    if (isRestricted && record.live === null) {
+      throw new ClusterError("FORBIDDEN", `An admin must make the first deploy of ${app}`);
+    }
     new MemberVersions(membership, driver.roster).check("apps-0.7", "A project needs");
     if (!isDryRun) {
       checkIdle(record);
