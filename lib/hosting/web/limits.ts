@@ -154,7 +154,9 @@ export const RELAY_QUIET_MS = 1_000;
 export const RELAY_SESSION_MS = 3_000;
 /** Bytes of an HTTP head up to which a relay follows the messages: twice what nginx accepts. */
 export const RELAY_HEAD_BYTES = 65_536;
-/** Unanswered requests on a connection up to which it does so: pipelining clients send a few. */
+/** Lines and fragments of a head that a relay follows: each costs about 60 bytes of memory. */
+export const RELAY_HEAD_PIECES = 1_024;
+/** Unanswered requests on a connection that a relay follows: pipelining clients send a few. */
 export const RELAY_PIPELINED = 64;
 /** Ports inside images that a member announces: they must fit in `PEER_ANNOUNCEMENT_BYTES`. */
 export const ANNOUNCED_PORTS = 512;
@@ -164,5 +166,7 @@ export const PUBLIC_CONNECTIONS = 2_000;
 export const PUBLIC_PORT_CONNECTIONS = 1_000;
 /** Clients of one published port from one IP address, so that one host cannot fill the port. */
 export const PUBLIC_ADDRESS_CONNECTIONS = 250;
-/** Outside clients that are being connected at once: a quarter of `PEER_DIALS`. */
+/** Milliseconds that a silent outside client outlasts the program's close: as `tcp_fin_timeout`. */
+export const PUBLIC_LINGER_MS = 60_000;
+/** Outside clients that are being connected to one peer at once: a quarter of `PEER_DIALS`. */
 export const PUBLIC_DIALS = 8;

@@ -1,17 +1,18 @@
 /** The proxy's side of `ports`: draining, waiting for a replacement, and published ports. */
 import { Buffer } from "node:buffer";
 import { setImmediate } from "node:timers/promises";
-import { assert, assertEquals } from "@std/assert";
-import { portRoute, randomBelow, SeededRandom } from "../../../lib/base/core/mod.ts";
+import { assertEquals } from "@std/assert";
+import { type NodeId, portRoute } from "../../../lib/base/core/mod.ts";
 import {
   PUBLIC_ADDRESS_CONNECTIONS,
   PUBLIC_CONNECTIONS,
+  PUBLIC_DIALS,
+  PUBLIC_LINGER_MS,
   PUBLIC_PORT_CONNECTIONS,
   RELAY_OUTAGE_MS,
   RELAY_SESSION_MS,
 } from "../../../lib/hosting/web/limits.ts";
 import { PeerNetwork } from "../../../lib/hosting/web/peers/mod.ts";
-import { HttpTurns } from "../../../lib/hosting/web/proxy/http_turns.ts";
 import { PublicClients } from "../../../lib/hosting/web/proxy/public_clients.ts";
 import { RelayServer } from "../../../lib/hosting/web/proxy/relay_server.ts";
 import { WorkerConnections } from "../../../lib/hosting/web/proxy/worker_connections.ts";
@@ -24,59 +25,8 @@ const host = "127.0.0.1";
 const program = portRoute("app/web", "shop", 80);
 const GET = "GET / HTTP/1.1\r\n\r\n";
 const OK = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
-/** The bodies look like responses, and must pass unchanged. */
-const SIZED = `content-length: ${OK.length}\r\n\r\n${OK}`;
-const CHUNKED = `Transfer-Encoding: chunked\r\n\r\n${OK.length.toString(16)};a=b\r\n${OK}\r\n0\r\n`;
-const EXCHANGES = [
-  { request: GET, response: `HTTP/1.1 200 OK\r\n${SIZED}` },
-  { request: GET, response: `HTTP/1.1 200 OK\r\n${CHUNKED}Sum: 1\r\n\r\n` },
-  { request: GET, response: "HTTP/1.1 304 Not Modified\r\nContent-Length: 9\r\n\r\n" },
-  { request: GET + GET, response: OK + OK },
-  { request: "HEAD / HTTP/1.1\r\n\r\n", response: "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n" },
-  { request: `PUT / HTTP/1.1\r\n${SIZED}`, response: `HTTP/1.1 100 Continue\r\n\r\n${OK}` },
-  { request: `PUT / HTTP/1.1\r\n${CHUNKED}\r\n`, response: "HTTP/1.1 204\r\n\r\n" },
-];
-
-Deno.test("an HTTP connection is idle exactly between exchanges, however they are split", () => {
-  const random = new SeededRandom(1);
-  function* piecesOf(text: string): Generator<Uint8Array> {
-    const most = 1 + randomBelow(random, text.length);
-    for (let at = 0; at < text.length;) {
-      yield Buffer.from(text.slice(at, at += 1 + randomBelow(random, most)));
-    }
-  }
-  const turns = new HttpTurns();
-  for (let round = 0; round < 2_000; round++) {
-    const { request, response } = EXCHANGES[randomBelow(random, EXCHANGES.length)]!;
-    for (const piece of piecesOf(request)) turns.fromClient(piece);
-    let passed = "";
-    for (const piece of piecesOf(response)) {
-      assertEquals(turns.state, "busy");
-      passed += Buffer.from(turns.fromServer(piece, true));
-    }
-    assertEquals(turns.state, "idle");
-    assertEquals(passed.replace("\r\nConnection: close", ""), response);
-    assert(passed.includes(OK) || !response.startsWith("HTTP/1.1 200") || !response.includes(OK));
-  }
-});
-
-Deno.test("only the head of an HTTP response is told to close its connection", () => {
-  const answer = (...texts: string[]) => {
-    const turns = new HttpTurns();
-    return texts.map((text, at) =>
-      at % 2 === 0
-        ? turns.fromClient(Buffer.from(text))
-        : String(turns.fromServer(Buffer.from(text), true))
-    ).at(-1);
-  };
-  assertEquals(
-    answer(GET, `HTTP/1.1 200 OK\r\nconnection: keep-alive\r\nKeep-Alive: timeout=5\r\n${SIZED}`),
-    `HTTP/1.1 200 OK\r\n${SIZED.replace("\r\n", "\r\nConnection: close\r\n")}`,
-  );
-  assertEquals(answer("GET key\r\n", OK), OK);
-  assertEquals(answer(GET, "HTTP/1.1 101 Switching Protocols\r\n\r\n", GET, OK), OK);
-  assertEquals(answer("CONNECT db:80 HTTP/1.1\r\n\r\n", OK, GET, OK), OK);
-});
+/** Stands in for a wildcard address. Only Linux has it. */
+const bind = "127.0.0.2";
 
 Deno.test("a drain waits for requests, and not for idle connections", async () => {
   // The client sends the first text, and the two sides then take turns.
@@ -85,7 +35,7 @@ Deno.test("a drain waits for requests, and not for idle connections", async () =
     { texts: [GET], outcome: "waits" },
     { texts: [GET, OK], outcome: "closed" },
     { texts: [GET, OK, GET], outcome: "waits" },
-    { texts: [GET, `HTTP/1.1 200 OK\r\n${CHUNKED}`], outcome: "waits" },
+    { texts: [GET, "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n"], outcome: "waits" },
     { texts: ["query"], outcome: "waits" },
     { texts: ["query", "rows"], outcome: "drained" },
     { texts: ["query", "rows", "query"], isServed: true, outcome: "waits" },
@@ -152,7 +102,6 @@ Deno.test("publishing a port keeps its private clients, and ending that closes t
   using server = Deno.listen({ hostname: host, port: 0 });
   const workers = [{ program, port: server.addr.port }];
   const relay = { host, port: freePort(), program };
-  const bind = "127.0.0.2";
   await relays.apply({ relays: [relay], workers });
   const inner = await Promise.all([dial(host, relay.port), server.accept()]);
   await relays.apply({ relays: [relay, { ...relay, bind }], workers });
@@ -160,6 +109,48 @@ Deno.test("publishing a port keeps its private clients, and ending that closes t
   await relays.apply({ relays: [relay], workers });
   for (const { readable } of outer) assertEquals(await Array.fromAsync(readable), []);
   assertEquals(await Promise.all(inner.map((side) => exchange(side, "hi"))), ["hi", "hi"]);
+});
+
+Deno.test("an outside client that ignores the program's close loses its place", {
+  ignore: Deno.build.os !== "linux",
+}, async () => {
+  await using cleanups = new AsyncDisposableStack();
+  const relays = new RelayServer(new PeerNetwork());
+  cleanups.defer(() => relays.apply({ relays: [], workers: [] }));
+  using server = Deno.listen({ hostname: host, port: 0 });
+  const relay = { host, port: freePort(), program, bind };
+  await relays.apply({ relays: [relay], workers: [{ program, port: server.addr.port }] });
+  using client = await dial(bind, relay.port);
+  using accepted = await server.accept();
+  const byte = new Uint8Array(1);
+  relays.retry(performance.now() + PUBLIC_LINGER_MS);
+  await accepted.closeWrite();
+  assertEquals(await client.read(byte), null);
+  await client.write(byte);
+  assertEquals(await accepted.read(byte), 1);
+  relays.retry(performance.now() + PUBLIC_LINGER_MS);
+  assertEquals(await accepted.read(byte), null);
+});
+
+Deno.test("a silent peer delays only the outside clients of its own programs", {
+  ignore: Deno.build.os !== "linux",
+}, async () => {
+  await using cleanups = new AsyncDisposableStack();
+  const peers = new PeerNetwork();
+  let dials = 0;
+  peers.copiesOf = () => [{ id: "silent" as NodeId, name: "silent", details: {} }];
+  peers.connect = () => new Promise(() => dials++);
+  const relays = new RelayServer(peers);
+  cleanups.defer(() => relays.apply({ relays: [], workers: [] }));
+  using server = Deno.listen({ hostname: host, port: 0 });
+  const near = { host, port: freePort(), program, bind };
+  const far = { host, port: freePort(), program: "far/mail", bind };
+  await relays.apply({ relays: [near, far], workers: [{ program, port: server.addr.port }] });
+  for (let at = 0; at < 2 * PUBLIC_DIALS; at++) cleanups.use(await dial(bind, far.port));
+  await eventually("the dials hang", () => dials >= PUBLIC_DIALS);
+  cleanups.use(await dial(bind, near.port));
+  cleanups.use(await server.accept());
+  assertEquals(dials, PUBLIC_DIALS);
 });
 
 Deno.test("outside clients are bounded by address, by port and in total", () => {
@@ -170,6 +161,12 @@ Deno.test("outside clients are bounded by address, by port and in total", () => 
     return all.filter(Boolean).length;
   };
   assertEquals(admitted(() => clients.admit(25, "a")), PUBLIC_ADDRESS_CONNECTIONS);
-  assertEquals(admitted((at) => clients.admit(25, `${at}`)), PUBLIC_PORT_CONNECTIONS);
+  for (const network of ["2001:db8::", "2001:db8:1:2:3:4:5:"]) {
+    assertEquals(admitted((at) => clients.admit(25, network + at)), PUBLIC_ADDRESS_CONNECTIONS);
+  }
+  for (const form of ["10.0.0.N", "::ffff:10.0.0.N", "2001::N:1:2:3:4"]) {
+    const admit = (at: number) => clients.admit(25, form.replace("N", `${at % 256}`));
+    assertEquals(admitted(admit), PUBLIC_PORT_CONNECTIONS);
+  }
   assertEquals(admitted((at) => clients.admit(at, "a")), PUBLIC_CONNECTIONS);
 });

@@ -1,14 +1,20 @@
 /**
  * Follows the HTTP/1 messages of a relayed connection (RFC 9112, section 6.3), so that a retiring
  * worker can be stopped between two requests. It holds no bytes back and refuses nothing: at the
- * first thing that it does not understand, it stops following.
+ * first thing that it does not understand, or that two parsers may read differently, it stops
+ * following, and changes nothing from then on.
  */
 import { Buffer } from "node:buffer";
-import { RELAY_HEAD_BYTES, RELAY_PIPELINED } from "../limits.ts";
+import { RELAY_HEAD_BYTES, RELAY_HEAD_PIECES, RELAY_PIPELINED } from "../limits.ts";
 
 const LINE_FEED = 10;
 const REQUEST_LINE = /^([A-Z-]+) \S+ HTTP\/1\.[01]\r\n/;
 const STATUS_LINE = /^HTTP\/1\.[01] (\d{3})\b/;
+const CRLF = "\r\n";
+const WHOLE_LINE = /^.*\r\n$/;
+const HEADER_LINE = /^[^\s:]+:/;
+const CHUNK_SIZE_LINE = /^[\da-f]{1,12}[ \t]*[;\r]/i;
+const FRAMING_HEADERS = /\n(?:content-length|transfer-encoding):.*/gi;
 const CONNECTION_HEADERS = /\r\n(?:connection|keep-alive):[^\r]*/gi;
 
 /** The length of a body in bytes, or how else it is framed. */
@@ -16,12 +22,14 @@ type Body = number | "chunked" | "unknown";
 
 /** Finds the ends of the messages in one direction. */
 class MessageScanner {
-  stage: "head" | "chunk-size" | "trailers" | "unknown" = "head";
+  stage: "head" | "chunk-size" | "chunk-end" | "trailers" | "unknown" = "head";
   readonly #onHead: (head: string) => Body;
-  /** The part of a head or line that has arrived. */
-  #text = "";
-  /** The length of its last line so far. */
-  #lineBytes = 0;
+  /** The complete lines of the head that is arriving. */
+  #head = "";
+  /** The part of a line that has arrived. */
+  #line = "";
+  /** How many strings those two were joined from. V8 keeps each of them. */
+  #pieces = 0;
   /** The bytes of a body or chunk that are still to come. */
   #left = 0;
 
@@ -30,7 +38,7 @@ class MessageScanner {
   }
 
   get isBetweenMessages(): boolean {
-    return this.stage === "head" && this.#text === "" && this.#left === 0;
+    return this.stage === "head" && this.#pieces === 0 && this.#left === 0;
   }
 
   scan(bytes: Uint8Array): void {
@@ -41,23 +49,32 @@ class MessageScanner {
       at += skipped;
       if (at === bytes.length) return;
       const end = bytes.indexOf(LINE_FEED, at) + 1 || bytes.length;
-      this.#text += textOf(bytes.subarray(at, end));
-      this.#lineBytes += end - at;
+      this.#line += textOf(bytes.subarray(at, end));
       at = end;
-      if (this.#text.length > RELAY_HEAD_BYTES) this.stage = "unknown";
+      const isTooLong = this.#head.length + this.#line.length > RELAY_HEAD_BYTES;
+      if (isTooLong || ++this.#pieces > RELAY_HEAD_PIECES) this.stage = "unknown";
       else if (bytes[end - 1] === LINE_FEED) this.#endLine();
     }
-    this.#text = "";
+    this.#head = this.#line = "";
   }
 
   #endLine(): void {
-    const isBlank = this.#lineBytes <= "\r\n".length;
-    this.#lineBytes = 0;
-    if (this.stage === "chunk-size") this.#beginChunk(parseInt(this.#text, 16));
-    else if (!isBlank) return;
-    else if (this.stage === "trailers") this.stage = "head";
-    else this.#beginBody(this.#onHead(this.#text));
-    this.#text = "";
+    const line = this.#line;
+    this.#line = "";
+    if (!WHOLE_LINE.test(line)) this.stage = "unknown";
+    else if (this.stage === "head") this.#addToHead(line);
+    else if (this.stage === "chunk-size") this.#beginChunk(line);
+    else if (this.stage === "chunk-end") this.stage = line === CRLF ? "chunk-size" : "unknown";
+    else if (line === CRLF) this.stage = "head";
+    if (this.#head === "") this.#pieces = 0;
+  }
+
+  #addToHead(line: string): void {
+    if (line === CRLF) {
+      this.#beginBody(this.#onHead(this.#head));
+      this.#head = "";
+    } else if (this.#head === "" || HEADER_LINE.test(line)) this.#head += line;
+    else this.stage = "unknown";
   }
 
   #beginBody(body: Body): void {
@@ -65,9 +82,11 @@ class MessageScanner {
     else this.stage = body === "chunked" ? "chunk-size" : "unknown";
   }
 
-  #beginChunk(size: number): void {
-    if (size > 0) this.#left = size + "\r\n".length;
-    else this.stage = size === 0 ? "trailers" : "unknown";
+  #beginChunk(line: string): void {
+    if (CHUNK_SIZE_LINE.test(line)) {
+      this.#left = parseInt(line, 16);
+      this.stage = this.#left > 0 ? "chunk-end" : "trailers";
+    } else this.stage = "unknown";
   }
 }
 
@@ -76,14 +95,17 @@ export class HttpTurns {
   readonly #requests = new MessageScanner((head) => this.#onRequest(head));
   readonly #responses = new MessageScanner((head) => this.#onResponse(head));
   /** The methods of the requests that have no final response yet, oldest first. */
-  readonly #methods: string[] = [];
+  readonly #methods: ("HEAD" | "other")[] = [];
   #hasHadRequest = false;
 
   /** It is `unknown` before the first request, for another protocol, and after an upgrade. */
   get state(): "idle" | "busy" | "unknown" {
     if (!this.#hasHadRequest || this.#hasGivenUp) return "unknown";
-    const isBetween = this.#requests.isBetweenMessages && this.#responses.isBetweenMessages;
-    return isBetween && this.#methods.length === 0 ? "idle" : "busy";
+    return this.#isBetweenMessages && this.#methods.length === 0 ? "idle" : "busy";
+  }
+
+  get #isBetweenMessages(): boolean {
+    return this.#requests.isBetweenMessages && this.#responses.isBetweenMessages;
   }
 
   get #hasGivenUp(): boolean {
@@ -96,12 +118,12 @@ export class HttpTurns {
 
   /**
    * Returns the bytes to pass on. With `shouldClose`, a response that begins with these bytes tells
-   * its client not to use the connection again.
+   * its client not to use the connection again, unless that is still sending: it would stop.
    */
   fromServer(bytes: Uint8Array, shouldClose: boolean): Uint8Array {
     if (!this.#hasHadRequest) this.#responses.stage = "unknown";
     if (this.#hasGivenUp) return bytes;
-    const beginsLastResponse = this.#responses.isBetweenMessages && this.#methods.length === 1;
+    const beginsLastResponse = this.#isBetweenMessages && this.#methods.length === 1;
     this.#responses.scan(bytes);
     return shouldClose && beginsLastResponse && !this.#hasGivenUp ? withClose(bytes) : bytes;
   }
@@ -110,7 +132,7 @@ export class HttpTurns {
     const method = REQUEST_LINE.exec(head)?.[1];
     if (method === undefined || method === "CONNECT") return "unknown";
     if (this.#methods.length >= RELAY_PIPELINED) return "unknown";
-    this.#methods.push(method);
+    this.#methods.push(method === "HEAD" ? "HEAD" : "other");
     this.#hasHadRequest = true;
     return declaredBody(head) ?? 0;
   }
@@ -126,20 +148,26 @@ export class HttpTurns {
 }
 
 function declaredBody(head: string): Body | undefined {
-  const coding = /\ntransfer-encoding:(.*)/i.exec(head)?.[1];
-  if (coding !== undefined) {
-    return coding.trim().toLowerCase() === "chunked" ? "chunked" : "unknown";
-  }
-  const length = /\ncontent-length:(.*)/i.exec(head)?.[1];
-  if (length === undefined) return undefined;
-  return /^\d{1,15}$/.test(length.trim()) ? Number(length) : "unknown";
+  const [header, second] = head.match(FRAMING_HEADERS) ?? [];
+  if (header === undefined) return undefined;
+  if (second !== undefined) return "unknown";
+  const length = /^\ncontent-length:[ \t]*(\d{1,15})[ \t]*$/i.exec(header)?.[1];
+  if (length !== undefined) return Number(length);
+  const isChunked = /^\ntransfer-encoding:[ \t]*chunked[ \t]*$/i.test(header);
+  const isHttp10 = /^(?:\S+ \S+ )?HTTP\/1\.0/.test(head);
+  return isChunked && !isHttp10 ? "chunked" : "unknown";
 }
 
 /** Sets `Connection: close`, if the bytes begin with the whole head of a final response. */
 function withClose(bytes: Uint8Array): Uint8Array {
   const head = /^HTTP\/1\.[01] [2-5].*(?:\r\n.+)*(?=\r\n\r\n)/.exec(textOf(bytes))?.[0];
   if (head === undefined) return bytes;
-  const closing = `${head.replaceAll(CONNECTION_HEADERS, "")}\r\nConnection: close`;
+  // The other options name headers that the client must not forward.
+  const kept = [...head.matchAll(/\nconnection:(.*)/gi)]
+    .flatMap(([, value]) => value?.match(/[^\s,]+/g) ?? [])
+    .filter((option) => !/^(?:keep-alive|close)$/i.test(option));
+  const options = [...kept, "close"].join(", ");
+  const closing = `${head.replaceAll(CONNECTION_HEADERS, "")}\r\nConnection: ${options}`;
   return Buffer.concat([Buffer.from(closing, "latin1"), bytes.subarray(head.length)]);
 }
 

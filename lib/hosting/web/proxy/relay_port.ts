@@ -8,7 +8,7 @@ import {
 import { RELAY_CONNECTIONS, RELAY_OUTAGE_MS, RELAY_WAIT_MS } from "../limits.ts";
 import type { Relay } from "../relay_types.ts";
 import type { Move } from "../types.ts";
-import type { PublicClients } from "./public_clients.ts";
+import { PublicClient, type PublicClients } from "./public_clients.ts";
 import { LocalEnd, splice } from "./splice.ts";
 import type { TcpCopies } from "./tcp_copies.ts";
 
@@ -39,8 +39,6 @@ export class RelayPort {
   readonly #copies: TcpCopies;
   readonly #publicClients: PublicClients;
   readonly #clients = new Set<LocalEnd>();
-  /** The outside clients among them, with their admissions. */
-  readonly #outsiders = new Map<LocalEnd, Disposable>();
   /** The clients for which no copy was ready, with the time at which each connected. */
   readonly #waiting = new Map<LocalEnd, number>();
   /** Since when its programs have had no ready worker, on hosts that are up. */
@@ -62,11 +60,12 @@ export class RelayPort {
     this.#published = [...new Set(published.map(({ program }) => program))];
     const wildcard = published.at(-1)?.bind;
     if (wildcard === this.#wildcard) return;
-    this.#wildcard = wildcard;
-    if (wildcard === undefined) this.#outsiders.forEach((_, client) => this.#drop(client));
     this.#listener?.close();
+    // A last client of the old socket must still be recognized as an outside one.
     await this.#accepting;
     this.#listener = undefined;
+    this.#wildcard = wildcard;
+    if (wildcard === undefined) this.#dropOutsiders(() => true);
   }
 
   /** Binds it if necessary, tries again for the clients that wait, and closes the late ones. */
@@ -75,6 +74,7 @@ export class RelayPort {
     if (this.#listener !== undefined) {
       this.#accepting ??= this.#accept(this.#listener).finally(() => this.#accepting = undefined);
     }
+    if (this.#wildcard !== undefined) this.#dropOutsiders((client) => client.isOverdue(now));
     const move = moves.find(({ app }) => this.#programs[0]?.startsWith(`${app}/`));
     const waitMs = Math.max(RELAY_WAIT_MS, move?.holdMs ?? 0);
     const isReplacing = this.#programs.some((route) => this.#copies.isExpected(route));
@@ -141,23 +141,29 @@ export class RelayPort {
   }
 
   #admit(connection: Deno.TcpConn): void {
-    const { host, port } = this.#address;
-    const isOutsider = this.#wildcard !== undefined &&
-      connection.localAddr.hostname.replace(/^::ffff:/, "") !== host;
-    const client = new LocalEnd(connection, isOutsider);
-    if (this.#clients.size >= RELAY_CONNECTIONS) return client.close();
-    if (isOutsider) {
-      const admission = this.#publicClients.admit(port, connection.remoteAddr.hostname);
-      if (admission === undefined) return client.close();
-      this.#outsiders.set(client, admission);
-    }
+    const client = this.#clients.size < RELAY_CONNECTIONS && this.#clientOf(connection);
+    if (!client) return connection.close();
     this.#clients.add(client);
     void this.#relay(client, performance.now());
   }
 
+  /** Returns `undefined` for an outside client for which there is no room. */
+  #clientOf(connection: Deno.TcpConn): LocalEnd | undefined {
+    const { host, port } = this.#address;
+    const isPrivate = this.#wildcard === undefined ||
+      connection.localAddr.hostname.replace(/^::ffff:/, "") === host;
+    if (isPrivate) return new LocalEnd(connection);
+    const admission = this.#publicClients.admit(port, connection.remoteAddr.hostname);
+    return admission && new PublicClient(connection, admission);
+  }
+
+  #dropOutsiders(shouldDrop: (client: PublicClient) => boolean): void {
+    for (const client of this.#clients) {
+      if (client instanceof PublicClient && shouldDrop(client)) this.#drop(client);
+    }
+  }
+
   #drop(client: LocalEnd): void {
-    this.#outsiders.get(client)?.[Symbol.dispose]();
-    this.#outsiders.delete(client);
     this.#waiting.delete(client);
     this.#clients.delete(client);
     client.close();
@@ -166,11 +172,10 @@ export class RelayPort {
   async #relay(client: LocalEnd, since: number): Promise<void> {
     // A member that is catching up may still have the port's previous owner too. It must not guess.
     const owners = new Set(this.#programs.map((program) => program.split("/")[0]));
-    const isOutsider = this.#outsiders.has(client);
-    const programs = isOutsider ? this.#published : this.#programs;
+    const outsiders = client instanceof PublicClient ? this.#publicClients : undefined;
+    const programs = outsiders ? this.#published : this.#programs;
     for (const program of owners.size === 1 ? programs : []) {
-      const connect = () => this.#copies.connect(program);
-      const server = await (isOutsider ? this.#publicClients.dials.run(connect) : connect());
+      const server = await this.#copies.connect(program, outsiders);
       if (server === undefined) continue;
       await splice(client, server);
       this.#copies.primaries.release(server);

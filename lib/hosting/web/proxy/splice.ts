@@ -35,12 +35,10 @@ export class LocalEnd implements RelayEnd {
   readonly #connection: Deno.TcpConn;
   #buffer = new Uint8Array(RELAY_FIRST_READ_BYTES);
 
-  /** With `isProbed`, TCP keep-alive ends it if the other host has vanished. */
-  constructor(connection: Deno.TcpConn, isProbed = false) {
+  constructor(connection: Deno.TcpConn) {
     this.#connection = connection;
     try {
       connection.setNoDelay(true);
-      if (isProbed) connection.setKeepAlive(true);
     } catch {
       // It has been reset already, which the first read reports.
     }

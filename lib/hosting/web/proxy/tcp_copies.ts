@@ -14,6 +14,7 @@ import type { IncomingStream, Peers, StreamService } from "../peers/mod.ts";
 import type { TcpWorker } from "../relay_types.ts";
 import { FramedStream } from "./framed_stream.ts";
 import { type Claim, PrimaryRoutes } from "./primary_routes.ts";
+import type { PublicClients } from "./public_clients.ts";
 import { LocalEnd, type RelayEnd, splice } from "./splice.ts";
 import { WorkerConnections } from "./worker_connections.ts";
 
@@ -59,12 +60,19 @@ export class TcpCopies implements StreamService {
     this.#count(program, -1);
   }
 
-  /** Tries each copy once, this member's first. No data has been sent, so that is safe. */
-  async connect(program: string): Promise<RelayEnd | undefined> {
+  /**
+   * Tries each copy once, this member's first. No data has been sent, so that is safe.
+   *
+   * @param outsiders given for an outside client, which waits for its turn to dial a peer.
+   */
+  async connect(program: string, outsiders?: PublicClients): Promise<RelayEnd | undefined> {
     if (this.#claimsOf(program).length > 0) return await this.primaries.connect(program);
     return await this.#connectHere(program) ?? await firstOf(
       this.#peers.copiesOf("tcp", program),
-      ({ id }) => this.#connectPeer(id, program),
+      ({ id }) => {
+        const connect = () => this.#connectPeer(id, program);
+        return outsiders?.dial(id, connect) ?? connect();
+      },
     );
   }
 
