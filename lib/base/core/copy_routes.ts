@@ -22,6 +22,14 @@ export function portRoute(program: string, project: string | undefined, port: nu
   return `${program} ${project ?? ""}:${port}`;
 }
 
+/**
+ * The {@linkcode portRoute} for the outside clients of a port of the hosts. Only versions that
+ * publish the port serve it, so a rollout never exposes a private one. No project is named `*`.
+ */
+export function publishedRoute(program: string, port: number): string {
+  return portRoute(program, "*", port);
+}
+
 /** Whether a route is a {@linkcode portRoute}. */
 export function isPortRoute(route: string): boolean {
   return / \S*:\d+$/.test(route);

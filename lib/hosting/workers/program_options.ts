@@ -123,6 +123,8 @@ export interface PortsPlan {
   readonly numbers: readonly number[];
   /** The one that must be open before a worker is ready. */
   readonly listen?: number;
+  /** The hosts' ports for outside clients. `listen` defaults to the program's. */
+  readonly published: readonly { readonly port: number; readonly listen?: number }[];
   /** The application's project, which is part of the routes. */
   readonly project?: string;
 }
@@ -200,7 +202,7 @@ export interface ProgramPlan {
   readonly static?: StaticPlan;
   /** Its private port, if it has one. */
   readonly tcp?: TcpOptions;
-  /** Set if it has `ports`, or `tcp` with `listen`. */
+  /** Set if it has `ports`, or `tcp` with `listen` or `bind`. */
   readonly ports?: PortsPlan;
   /** How long a new version must stay up in a reload. Default: 0. */
   readonly minHealthyMs?: Millis;

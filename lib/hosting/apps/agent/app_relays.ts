@@ -1,4 +1,4 @@
-import { ClusterError, isLoopback } from "../../../base/core/mod.ts";
+import { ClusterError, isLoopback, publishedRoute } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { portsPlanOf } from "../../workers/configuration/mod.ts";
 import type { Relay, RelayHold } from "../../workers/mod.ts";
@@ -142,11 +142,13 @@ export class AppRelays {
   /** Adds the ports that this member publishes. */
   #withPublished(release: ReleaseContents): Relay[] {
     const host = this.#dependencies.tcpHost;
-    const published = publishedPortsOf(release.application).map(({ port, bind, route }) => {
-      const isPublic = !isLoopback(bind) && !this.#state.isUntrusted;
-      return { host, port, program: route, ...isPublic && { bind } };
-    });
-    return [...this.of(release), ...published];
+    const relays = this.of(release);
+    for (const { program, port, bind, route } of publishedPortsOf(release.application)) {
+      relays.push({ host, port, program: route });
+      if (isLoopback(bind) || this.#state.isUntrusted) continue;
+      relays.push({ host, port, program: publishedRoute(program, port), bind });
+    }
+    return relays;
   }
 
   /** Holds these relays, and those of the release's `names`. */

@@ -36,7 +36,7 @@ export function privatePortsOf({ name: app, programs }: PortFields): PrivatePort
 export interface PublishedRoute extends PrivatePort {
   /** The address at which the hosts listen. */
   readonly bind: string;
-  /** Where it leads: the program's own name for `tcp.bind`, and otherwise a `portRoute`. */
+  /** Where private clients go: the program's name for `tcp.bind`, and otherwise a `portRoute`. */
   readonly route: string;
 }
 

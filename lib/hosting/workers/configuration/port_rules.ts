@@ -1,4 +1,5 @@
 /** The rules between a program's `tcp`, `ports` and `listen`. */
+import { isLoopback } from "../../../base/core/mod.ts";
 import type { PortsPlan } from "../program_options.ts";
 import type { FieldReader } from "./field_reader.ts";
 import type { ProgramEntry } from "./fields.ts";
@@ -17,8 +18,10 @@ export function checkPortFields(fields: FieldReader<ProgramEntry>): void {
 
 /** The ports inside a program's image that get routes, if it has any. */
 export function portsPlanOf({ tcp, ports, listen }: ProgramEntry): PortsPlan | undefined {
-  if (ports === undefined && (tcp === undefined || listen === undefined)) return undefined;
+  if (ports === undefined && (!tcp || (listen ?? tcp.bind) === undefined)) return undefined;
   const listed = (ports ?? []).map((port) => typeof port === "number" ? port : port.listen);
-  if (listen === undefined) return { numbers: [...new Set(listed)] };
-  return { numbers: [...new Set([listen, ...listed])], listen };
+  const published = [tcp, ...ports ?? []].filter((each) => typeof each === "object")
+    .filter(({ bind }) => bind !== undefined && !isLoopback(bind));
+  if (listen === undefined) return { numbers: [...new Set(listed)], published };
+  return { numbers: [...new Set([listen, ...listed])], published, listen };
 }

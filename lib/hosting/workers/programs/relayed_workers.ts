@@ -2,7 +2,13 @@
  * The ports inside the image of a program with `ports`. Each worker gets a port of the host for
  * each of them, to which the proxy relays the connections of the matching `portRoute`.
  */
-import { type Clock, type OwnNetwork, portRoute, sleep } from "../../../base/core/mod.ts";
+import {
+  type Clock,
+  type OwnNetwork,
+  portRoute,
+  publishedRoute,
+  sleep,
+} from "../../../base/core/mod.ts";
 import type { WebRole } from "../../web/mod.ts";
 import { PORT_POLL_LONGEST_MS, PORT_POLL_SHORTEST_MS } from "../limits.ts";
 import type { ProgramPlan } from "../program_options.ts";
@@ -80,7 +86,7 @@ export class RelayedWorkers {
   setActive(isActive: boolean): void {
     if (isActive) this.#role = "active";
     else if (this.#role === "active") this.#role = "standby";
-    for (const worker of this.#workers.values()) this.#publish(worker);
+    for (const worker of this.#workers.values()) this.#updateRoutes(worker);
   }
 
   setRouted(number: WorkerNumber, isRouted: boolean): void {
@@ -89,7 +95,7 @@ export class RelayedWorkers {
     if (worker === undefined) return;
     worker.routing?.abort();
     worker.routing = isRouted ? new AbortController() : undefined;
-    this.#publish(worker);
+    this.#updateRoutes(worker);
     worker.expectation?.[Symbol.dispose]();
     worker.expectation = undefined;
     if (worker.routing) void this.#findOpenPorts(number, worker, worker.routing.signal);
@@ -141,19 +147,27 @@ export class RelayedWorkers {
       const opened = closed()?.filter((port) => listening?.has(port)) ?? [];
       if (signal.aborted) return;
       for (const port of opened) worker.open.add(port);
-      if (opened.length > 0) this.#publish(worker);
+      if (opened.length > 0) this.#updateRoutes(worker);
       await sleep(this.#clock, pauseMs, signal);
       pauseMs = Math.min(1.25 * pauseMs, PORT_POLL_LONGEST_MS);
     }
   }
 
-  #publish({ ports, open, routing }: RelayedWorker): void {
-    const { plan } = this.#program;
+  #updateRoutes({ ports, open, routing }: RelayedWorker): void {
     const isRouted = routing !== undefined && this.#role !== "unused";
     const isStandby = this.#role === "standby";
     for (const [inside, port] of ports) {
-      const program = portRoute(plan.name, plan.ports?.project, inside);
-      this.#host.proxy?.relays.setReady({ program, port, isStandby }, isRouted && open.has(inside));
+      const isReady = isRouted && open.has(inside);
+      for (const program of this.#routesTo(inside)) {
+        this.#host.proxy?.relays.setReady({ program, port, isStandby }, isReady);
+      }
     }
+  }
+
+  #routesTo(inside: number): string[] {
+    const { name, ports } = this.#program.plan;
+    const published = ports?.published.filter(({ listen = this.#listen }) => listen === inside);
+    const outside = published?.map(({ port }) => publishedRoute(name, port)) ?? [];
+    return [portRoute(name, ports?.project, inside), ...outside];
   }
 }

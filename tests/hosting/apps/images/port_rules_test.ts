@@ -1,10 +1,13 @@
 import { assertArrayIncludes, assertEquals, assertThrows } from "@std/assert";
+import { publishedRoute } from "../../../../lib/base/core/mod.ts";
+import { AppRelays } from "../../../../lib/hosting/apps/agent/app_relays.ts";
 import {
   type Application,
   programsOf,
   readApplication,
 } from "../../../../lib/hosting/apps/config/mod.ts";
 import { claimsOf } from "../../../../lib/hosting/apps/master/checks/claims.ts";
+import type { Relay } from "../../../../lib/hosting/workers/mod.ts";
 import { isExclusive, leaving } from "../../../../lib/hosting/workers/switching/mod.ts";
 
 const SSH = { listen: 22, port: 2222, bind: "0.0.0.0" };
@@ -39,6 +42,19 @@ Deno.test("a deploy token's grant covers what is published, and where it leads",
     'the published port 25 of "::" for "web"',
     'the published port 2222 of "0.0.0.0" for port 22 of "web"',
   ]);
+});
+
+Deno.test("only a member that may vote lets outside clients in, and by a route of their own", async () => {
+  const local = { listen: 80, port: 8080, bind: "127.0.0.1" };
+  const application = read({ web: { ports: [SSH, local] } });
+  for (const isUntrusted of [false, true]) {
+    const held: Relay[] = [];
+    const nameRelays = { hold: (_: Application, relays: Relay[]) => void held.push(...relays) };
+    await new AppRelays({ running: null, isUntrusted }, { nameRelays } as never)
+      .during({ application } as never, () => Promise.resolve());
+    const outside = held.filter(({ bind }) => bind).map(({ program }) => program);
+    assertEquals(outside, isUntrusted ? [] : [publishedRoute("git/web", SSH.port)]);
+  }
 });
 
 Deno.test("a checked server overlaps with its successor, and stops before its database", () => {

@@ -2,6 +2,7 @@
  * The body of `ports_test.ts`, which runs it in a network namespace and an empty directory. One
  * nginx is the front. Another is the program behind it, and cuts its connections on SIGTERM.
  */
+import { setTimeout } from "node:timers/promises";
 import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { startProgram } from "../../../cli/harness.ts";
 import { busyboxLayer, layer, ociArchive } from "../../../support/images.ts";
@@ -21,6 +22,10 @@ server { listen 80; proxy_next_upstream off;
   location /fresh/ { proxy_pass http://app:8000/; }
   location /kept/ { proxy_pass http://pool/; proxy_http_version 1.1; proxy_set_header Connection ""; }
 }`;
+const WILDCARD = Deno.networkInterfaces().some(({ family }) => family === "IPv6")
+  ? "::"
+  : "0.0.0.0";
+const POLL_MS = 20;
 const PATHS = ["fresh/", "kept/", "kept/", "fresh/cgi-bin/slow", "kept/cgi-bin/slow"];
 
 function nginxImage(): Uint8Array {
@@ -94,9 +99,21 @@ async function underRequests(what: string, change: () => Promise<unknown>): Prom
 
 async function publishPorts(): Promise<void> {
   const ports = (port: number) => [{ listen: 8001, port, bind: "0.0.0.0" }];
-  const output = await deployApp({ tcp: { port: 2525, bind: "0.0.0.0" }, ports: ports(2222) });
+  const deployPrivate = () => deployApp({ tcp: { port: 2525 }, ports: [8001] });
+  await deployPrivate();
+  // The private versions before and after may have no password.
+  const exposed = new Set<string>();
+  let isOver = false;
+  const outsiders = [2222, 2525].map(async (port) => {
+    while (!isOver) {
+      await post(`127.0.0.9:${port}`).then((text) => exposed.add(text), () => {});
+      await setTimeout(POLL_MS);
+    }
+  });
+  const output = await deployApp({ tcp: { port: 2525, bind: WILDCARD }, ports: ports(2222) });
   assertStringIncludes(output, "app/main is published on port 2222");
-  assertEquals(await post("127.0.0.9:2525"), "v1");
+  assertEquals(await post("127.0.0.9:2525"), "v2");
+  if (WILDCARD === "::") assertEquals(await post("[::1]:2525"), "v2");
   assert(/^10\.\S+ 8001$/.test(await post("127.0.0.9:2222/peer")), "images trust 127.0.0.1");
   const refusals = { 2222: "published port of app/main", 22: "SSH server", 25: "a port from 1024" };
   for (const [port, reason] of Object.entries(refusals)) {
@@ -108,8 +125,11 @@ async function publishPorts(): Promise<void> {
   assertStringIncludes(await post("127.0.0.1:8001/peer"), " 8001");
   tunnel.signal();
   await tunnel.done;
-  await deployApp({});
+  await deployPrivate().finally(() => isOver = true);
+  await Promise.all(outsiders);
+  assertEquals([...exposed], ["v2"]);
   await assertRejects(() => post("127.0.0.9:2222"));
+  await deployApp({});
 }
 
 await publishPorts();
