@@ -134,8 +134,8 @@ Deno.test("staged secrets are bounded, and go with the last release that names t
 Deno.test("staging neither replaces nor deletes a value that an operator has set", async () => {
   using world = await DeployWorld.of([ACCEPTS]);
   const admin = new Caller(world);
-  const imported = world.start(["secret", "import", "shop", "-"], DESK, "A=own\n");
-  assertRun(await world.machines.until(imported.done), 0);
+  world.machines.files.set("/own.env", "A=own\n");
+  await world.succeed("secret", "import", "shop", "/own.env");
   await assertRejects(() => admin.compare({ A: "file" }), Error, "another value for A,");
   await assertRejects(() => admin.stage({ A: "file", B: "b" }), Error, "another value for A,");
   assertEquals(await admin.secretNames(), "A");
