@@ -142,6 +142,9 @@ const MARKS = {
 /** Marks the programs of a release that was deployed without `admin`, in the same way. */
 const ISOLATION_MARK = "needsIsolation";
 
+/** Marks those of a release in which a volume has a `seed`. Version 0.6.0 would ignore that. */
+const SEED_MARK = "needsSeed";
+
 /** The rule for {@linkcode isAppName}, for error messages. */
 export const APP_NAME_RULE: string = `expected ${APP_NAME.expected}`;
 
@@ -166,6 +169,8 @@ export function readApplication(given: unknown): Application {
     .filter((field) =>
       field === "standby" ? file.standby : Object.keys(top.value(field) ?? {}).length > 0
     );
+  const marks: string[] = used.map((field) => MARKS[field]);
+  if (Object.values(file.volumes ?? {}).some(({ seed }) => seed)) marks.push(SEED_MARK);
   const hooks = HOOKS.flatMap((hook) => {
     const given = file[hook];
     if (file.image && hook === "migrate" && typeof given === "string") {
@@ -184,7 +189,7 @@ export function readApplication(given: unknown): Application {
     ...hookTimeoutMs !== undefined && { hookTimeoutMs },
     programs: marked(
       withPortableSizes(file.standby ? withForwarding(programs) : programs),
-      used.map((field) => MARKS[field]),
+      marks,
     ),
     groups: top.value("groups"),
     queues: top.value("queues"),
@@ -448,7 +453,7 @@ function marked(programs: JsonObject, marks: readonly string[]): JsonObject {
     Object.entries(programs).map(([name, options]) => {
       if (!isJsonObject(options)) return [name, options];
       const fields = Object.entries(options)
-        .filter(([field]) => ![...Object.values(MARKS), ISOLATION_MARK].includes(field));
+        .filter(([field]) => ![...Object.values(MARKS), ISOLATION_MARK, SEED_MARK].includes(field));
       return [name, Object.fromEntries([...fields, ...marks.map((mark) => [mark, true])])];
     }),
   );
