@@ -204,6 +204,8 @@ export interface ProgramPlan {
   readonly tcp?: TcpOptions;
   /** Set if it has `ports`, or `tcp` with `listen` or `bind`. */
   readonly ports?: PortsPlan;
+  /** The programs that it reaches by host name, as `APP/NAME`. They affect the stop order. */
+  readonly namedPrograms?: readonly string[];
   /** How long a new version must stay up in a reload. Default: 0. */
   readonly minHealthyMs?: Millis;
   /** Set if two versions of it must never run at the same time on a member. */

@@ -2,11 +2,16 @@
 import { assert, assertEquals, assertNotEquals, assertRejects, assertThrows } from "@std/assert";
 import { SeededRandom } from "../../../lib/base/core/mod.ts";
 import { NameRelays } from "../../../lib/hosting/apps/agent/name_relays.ts";
-import { type Application, readApplication } from "../../../lib/hosting/apps/config/mod.ts";
+import {
+  type Application,
+  programsOf,
+  readApplication,
+} from "../../../lib/hosting/apps/config/mod.ts";
 import { FIRST_NAME_PORT, NAME_PORT_RANGE } from "../../../lib/hosting/apps/limits.ts";
 import { claimsOf } from "../../../lib/hosting/apps/master/checks/claims.ts";
 import { directoryOf } from "../../../lib/hosting/apps/peers/mod.ts";
 import type { Relay, RelayHold } from "../../../lib/hosting/web/mod.ts";
+import { leaving } from "../../../lib/hosting/workers/switching/mod.ts";
 
 const db = { program: "db/main", ports: [5432] };
 
@@ -112,4 +117,19 @@ Deno.test("a worker's own names need no relay, and the others avoid its ports", 
   const [other, own] = relays.hostsOf(application, "web/main", new Set([FIRST_NAME_PORT]));
   assertEquals(other?.ports[0]?.inside, FIRST_NAME_PORT + 1);
   assertEquals(own, { names: ["web"], isOwn: true, ports: [] });
+});
+
+Deno.test("a server with a volume stops before the data stores that it names", () => {
+  const main = { ports: [80], healthcheck: "true" };
+  const [program] = programsOf(fileWith({ programs: { main } }));
+  const servers = [
+    { name: "jobs", namedPrograms: ["jobs", "api", "db", "cache"], replace: "stop-first" },
+    { name: "api", namedPrograms: ["jobs", "api", "db", "cache"] },
+    { name: "db", namedPrograms: ["db"], replace: "stop-first" },
+    { name: "cache" },
+  ] as const;
+  const versions = servers.map((own) => ({ plan: { ...program!.plan, ...own }, idle: undefined }));
+  const stages = leaving(versions).stages
+    .map((stage) => stage.flatMap((task) => "version" in task ? task.version.plan.name : []));
+  assertEquals(stages, [[], ["api", "jobs"], ["cache", "db"], []]);
 });

@@ -193,7 +193,7 @@ export class AppPlans {
   #plan(program: AppProgram, deployment: Deployment, directory: string): ProgramPlan {
     const { release, secrets: pinned } = deployment;
     const { plan, plan: { cwd } } = program;
-    const { project } = release.application;
+    const { project, names } = release.application;
     const versions = programSecrets(release.application, program, pinned);
     const fetch = (signal: AbortSignal) => this.secretValues(versions, signal);
     const beforeStart = async (signal: AbortSignal) => {
@@ -211,6 +211,7 @@ export class AppPlans {
       ...plan.ports && project !== undefined && { ports: { ...plan.ports, project } },
       ...(plan.tcp ?? plan.ports) && { onHealthy: () => this.setup.noteReady(release, plan.name) },
       ...plan.tcp?.primary !== undefined && this.#localCopy(),
+      ...names && { namedPrograms: Object.values(names).map((each) => each.program) },
       ...override && { override },
       ...plan.static &&
         {

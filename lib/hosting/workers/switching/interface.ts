@@ -7,6 +7,7 @@ export interface Version {
   readonly plan: {
     readonly name: string;
     readonly after: readonly string[];
+    readonly namedPrograms?: readonly string[];
     readonly group: string | undefined;
     readonly replace?: "stop-first";
     readonly minHealthyMs?: Millis;

@@ -81,7 +81,7 @@ export function leaving<V extends Version>(outgoing: readonly V[]): Procedure<V>
 
 /**
  * The stages that stop all these versions. Programs may need a server until they end, and that may
- * need a database: a program with `tcp`, or a server that locks its files.
+ * need a data store.
  */
 function tcpLast<V extends Version>(type: "retire" | "leave", outgoing: readonly V[]): Task<V>[][] {
   const withNeeded = (versions: readonly V[]): Set<V> => {
@@ -93,12 +93,24 @@ function tcpLast<V extends Version>(type: "retire" | "leave", outgoing: readonly
   };
   const servers = outgoing.filter((version) => version.plan.tcp || isRelayedServer(version));
   const late = withNeeded(servers);
-  const last = withNeeded(servers.filter(({ plan }) => plan.tcp ?? plan.replace));
+  const last = withNeeded(servers.filter((server) => isDataStore(server, servers)));
   return [
     outgoing.filter((version) => !late.has(version)),
     outgoing.filter((version) => late.has(version) && !last.has(version)),
     outgoing.filter((version) => last.has(version)),
   ].map((versions) => dependentsFirst(type, versions));
+}
+
+/**
+ * Whether a server has `tcp`, locks its files, or is reached by host name. Programs of a project
+ * often all name each other, so only a name in one direction shows which is the client.
+ */
+function isDataStore(server: Version, servers: readonly Version[]): boolean {
+  if (server.plan.tcp) return true;
+  const names = (from: Version, to: Version) => from.plan.namedPrograms?.includes(to.plan.name);
+  const isClientOf = (from: Version, to: Version) => names(from, to) && !names(to, from);
+  if (servers.some((other) => isClientOf(server, other))) return false;
+  return server.plan.replace !== undefined || servers.some((other) => isClientOf(other, server));
 }
 
 /** Whether it is a daemon with `ports` whose readiness is checked, so that it can take over. */
