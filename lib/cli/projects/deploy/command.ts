@@ -18,6 +18,12 @@ const PROJECT_FLAGS: readonly Flag[] = [
   { name: "replace-secrets", summary: "let the Compose file replace secrets that you set" },
 ];
 
+/**
+ * The flags that no variable sets. A forgotten variable must not undeploy a service or override a
+ * refusal, and `MUSTER_PROFILE` is meant for nodes.
+ */
+const EXPLICIT_FLAGS: readonly string[] = ["prune", "allow-empty", "replace-secrets", "profile"];
+
 /** `muster deploy`: puts a directory or a Compose project on the cluster. */
 export const deployCommand: Command = {
   ...appCommand,
@@ -46,6 +52,15 @@ export const deployCommand: Command = {
     throw new UsageError(`--${stray.name} is for a Compose file: muster deploy compose.yaml`);
   },
 };
+
+function withoutVariables(args: ParsedArguments): ParsedArguments {
+  const counts = (name: string) => !EXPLICIT_FLAGS.includes(name) || hasFlag(args, name);
+  return {
+    ...args,
+    isOn: (name) => counts(name) && args.isOn(name),
+    texts: (name) => counts(name) ? args.texts(name) : [],
+  };
+}
 
 async function namesProject(args: ParsedArguments): Promise<boolean> {
   if (args.positionals.length === 0 && hasFlag(args, "file")) return true;
