@@ -68,7 +68,12 @@ class Shop {
     );
     host.write("shop/.env", `PASSWORD=${this.password}`);
     const access = ["--clusterip", host.node.address, "--token", this.token];
-    const environment = { MUSTER_REGISTRY_LOGIN: `${LOGIN.user}:${LOGIN.password}@${address}` };
+    const environment = {
+      MUSTER_REGISTRY_LOGIN: `${LOGIN.user}:${LOGIN.password}@${address}`,
+      // These must have no effect.
+      MUSTER_PRUNE: "true",
+      MUSTER_ALLOW_EMPTY: "store",
+    };
     const progress = (work: string) => {
       onProgress?.(work);
       return new ProgressLine(undefined, performance, work);
