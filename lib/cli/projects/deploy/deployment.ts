@@ -6,7 +6,7 @@ import {
   SECRETS_SERVICE,
   type SecretsStaged,
 } from "../../../hosting/secrets/mod.ts";
-import { hasFlag, type ParsedArguments } from "../../arguments/flags.ts";
+import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { AppSession, DeploySteps, PlannedRelease } from "../../commands/apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import type { ConvertedApplication } from "../convert/mod.ts";
@@ -53,7 +53,7 @@ export async function sendSecrets(
   request: { readonly op: "compare" | "stage" } & JsonObject,
 ): Promise<SecretsStaged | undefined> {
   if (Object.keys(values).length === 0) return undefined;
-  const replace = hasFlag(args, "replace-secrets") && args.isOn("replace-secrets");
+  const replace = args.isOn("replace-secrets");
   const body = { ...request, app, project: project.name, values, replace };
   const patience = { timeoutMs: SECRET_REQUEST_MS, tryMs: SECRET_REQUEST_MS, signal };
   return await client.askTogether(
