@@ -94,6 +94,7 @@ export async function installSoftware(
   }
   await installOptionalTools(session, host);
   await raisePipeQuota(session, host);
+  await warnOfOldPasta(session, host);
   if (needsBuild) await uploadBuild(session, software);
 }
 
@@ -154,6 +155,15 @@ async function installOptionalTools(session: Session, host: Host): Promise<void>
       warn(error.message);
     }
   }
+}
+
+async function warnOfOldPasta(session: Session, host: Host): Promise<void> {
+  const report = await session.step(host, "pasta");
+  if (report("outdated").length === 0) return;
+  session.warn(
+    `${host.destination}: its passt can stall large transfers to and from an "image": ` +
+      "if you deploy one, use a passt from 2025 or later, as in Debian 13",
+  );
 }
 
 /** A host that is itself a container may not, and works without it. */

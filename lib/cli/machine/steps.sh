@@ -343,6 +343,14 @@ step_pipes() {
   echo 'fs.pipe-user-pages-soft = 1048576' | write 644 "$file"
 }
 
+# Reports a pasta from before October 2024, which can hold back the end of a large transfer.
+# Debian 12's does not print its own version.
+step_pasta() {
+  case $(dpkg-query -W -f '${Version}' passt 2>/dev/null) in
+    *git202[0-3]* | *git20240*) say outdated ;;
+  esac
+}
+
 # unpack BUILD SHA256, with the package on standard input. A build's directory is whole or absent.
 step_unpack() {
   mkdir -p "$BUILDS"

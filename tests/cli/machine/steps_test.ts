@@ -54,6 +54,19 @@ test("the quota of pipes is raised only from the kernel's default", async (host)
   assertEquals(host.read("/etc/sysctl.d/30-muster.conf"), "fs.pipe-user-pages-soft = 1048576");
 });
 
+test("a pasta that can stall transfers is reported", async (host) => {
+  const rows = [
+    { query: "echo 0.0~git20230309.7c7625d-1", isOutdated: true },
+    { query: "echo 0.0~git20250503.587980c-2", isOutdated: false },
+    { query: "exit 1", isOutdated: false },
+  ];
+  for (const { query, isOutdated } of rows) {
+    host.write("/usr/local/sbin/dpkg-query", `#!/bin/sh\n${query}\n`);
+    const report = await host.step("pasta");
+    assertEquals([report("outdated").length > 0, report("ended")], [isOutdated, [""]]);
+  }
+});
+
 test("founding leaves no founding flag, and a member is never configured again", async (host) => {
   host.write("/etc/muster/muster.env", "MUSTER_HTTP=8080\nMUSTER_MAKE_MASTER_ON_ERROR=true\n");
   const founding = `set -e; grep -r MAKE_MASTER /run/systemd; mkdir -p /var/lib/muster

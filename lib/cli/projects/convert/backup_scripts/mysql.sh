@@ -37,7 +37,10 @@ until recipient </dev/null 2>/dev/null; do
 done
 
 clone=$target/.clone quote="'"
-printf '%s\n' "SET GLOBAL clone_valid_donor_list = '$host:$port';" \
+# Compression keeps the sender slower than the receiver. Old versions of pasta can otherwise hold
+# back the end of the transfer for ever.
+printf '%s\n' "SET GLOBAL clone_enable_compression = ON;" \
+  "SET GLOBAL clone_valid_donor_list = '$host:$port';" \
   "SET sql_mode = 'NO_BACKSLASH_ESCAPES';" \
   "CLONE INSTANCE FROM root@'$host':$port IDENTIFIED BY '${password//$quote/$quote$quote}'" \
   "DATA DIRECTORY = '${clone//$quote/$quote$quote}';" | recipient
