@@ -61,6 +61,7 @@ export const VOLUME_OPTIONS: readonly string[] = [
 /** A name that a secret can have. */
 export const SECRET_NAME: RegExp = /^[A-Za-z_]\w{0,127}$/;
 
+const NOT_A_STRING = /^(forward|listen|once|port|replicas|singleton|standby|workers|\w+Ms)$/;
 const PUBLISHED = /^(?:(?:([\d.]+):)?(\d+):)?(\d+)$/;
 
 const TYPES: Record<string, { accepts(value: unknown): boolean; expected: string }> = {
@@ -73,7 +74,7 @@ const TYPES: Record<string, { accepts(value: unknown): boolean; expected: string
   http: { accepts: isJsonObject, expected: "a mapping like {port: 8080}" },
   listen: {
     accepts: (value) => value === false || isInteger(value, 1, 65_535),
-    expected: "a port without quotes, or false",
+    expected: "a port, or false",
   },
   names: { accepts: (value) => isArrayOf(value, /./), expected: "a list of services" },
   once: { accepts: (value) => typeof value === "boolean", expected: "true or false" },
@@ -107,7 +108,8 @@ export const OPTION_NAMES: readonly string[] = [
 export function readOptions(given: unknown, report: Report): ServiceOptions {
   if (!isJsonObject(given ?? {})) report("refused", "x-muster", "expected a mapping, or false");
   const options: JsonObject = {};
-  for (const [name, value] of entriesOf(given)) {
+  for (const [name, written] of entriesOf(given)) {
+    const value = unquoted(name, written);
     const type = fieldOf(TYPES, name);
     if (!OPTION_NAMES.includes(name)) {
       report("refused", `x-muster.${name}`, `unknown option${suggestion(name, OPTION_NAMES)}`);
@@ -117,6 +119,15 @@ export function readOptions(given: unknown, report: Report): ServiceOptions {
   }
   for (const volume of volumeOptionsOf(options).values()) checkVolumeOptions(volume, report);
   return options;
+}
+
+/** Reads `"80"` and `"true"` as Compose does in its own keys, since a variable gives a string. */
+function unquoted(name: string, value: unknown): unknown {
+  if (isJsonObject(value) && /^(http|standby|tcp)$/.test(name)) {
+    return Object.fromEntries(entriesOf(value).map(([key, each]) => [key, unquoted(key, each)]));
+  }
+  const isLiteral = typeof value === "string" && /^(true|false|0|[1-9]\d{0,14})$/.test(value);
+  return isLiteral && NOT_A_STRING.test(name) ? JSON.parse(value) : value;
 }
 
 function checkVolumeOptions(options: JsonObject, report: Report): void {

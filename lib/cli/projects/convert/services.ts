@@ -66,7 +66,9 @@ function readService(
   const entry = fieldOf(objectOf(project.model["services"]), name);
   const settings = objectOf(entry);
   const given = fieldOf(objectOf(project.model["x-muster"]), name);
-  const options = given === false ? {} : readOptions(given, report);
+  // A variable and YAML's `!override` both give a string.
+  const isLeftOut = stringOf(given) === "false";
+  const options = isLeftOut ? {} : readOptions(given, report);
   if (project.misplacedOptions.includes(name) || "x-muster" in settings) {
     report("refused", "x-muster", `move it to the top level, as ${optionLine(name, "…")}`);
   }
@@ -79,7 +81,7 @@ function readService(
     name,
     settings,
     options,
-    state: given === false ? "left-out" : state,
+    state: isLeftOut ? "left-out" : state,
     environment: new Map(variables.map(([key, value]) => [key, stringOf(value)])),
     fromVariables: fieldOf(project.fromVariables, name) ?? {},
     config: fieldOf(images, name),

@@ -18,6 +18,9 @@ export function failureText(stderr: string, values: readonly string[]): string {
   const [, path, line = "a line"] = ENV_FILE_ERROR.exec(text) ?? [];
   const quotesFile = path !== undefined && !/^[^\n]*: (open|stat) \//.test(text);
   if (quotesFile) return `${line} of ${path} is not NAME=VALUE, or has an unfinished quote or \${`;
+  if (/^cannot override x-muster\S*$/.test(text)) {
+    return `${text}: write !override before its value`;
+  }
   // After this advice, the parser quotes the whole value, which may be a password with a `$`.
   const unquoted = text.replace(/(?<=escape any \$ with another \$)[^]*/, "");
   // The parser splits a port or a volume at its colons before it complains of one part.
@@ -57,7 +60,8 @@ export function unsetText(stderr: string, sources: VariableSources): string | un
 /** The variables that occur only in services that are disabled, or that `x-muster` leaves out. */
 function unusedVariables({ model, raw }: VariableSources): Set<string> {
   const isDeployed = (name: string) =>
-    Object.hasOwn(objectOf(model["services"]), name) && objectOf(model["x-muster"])[name] !== false;
+    Object.hasOwn(objectOf(model["services"]), name) &&
+    ![false, "false"].some((off) => objectOf(model["x-muster"])[name] === off);
   const services = sectionOf(raw, "services");
   const skipped = services.filter(([name]) => !isDeployed(name));
   const rest = { ...raw, services: services.filter(([name]) => isDeployed(name)) };

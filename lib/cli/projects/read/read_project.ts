@@ -10,7 +10,7 @@ import { failureText, unsetText } from "./messages.ts";
 import { itemsOf, mountSourcesOf, objectOf, parseModel, sectionOf } from "./model.ts";
 import { findParser, type Parser, type ParserRun } from "./parser.ts";
 import type { ComposeProject, ProjectOptions } from "./project.ts";
-import { variablesIn, variableUseOf } from "./variables.ts";
+import { variablesIn, variableUseOf, withoutPassedValues } from "./variables.ts";
 
 const AS_YAML = ["config", "--no-consistency"];
 const AS_JSON = ["config", "--format", "json"];
@@ -46,9 +46,12 @@ export async function readProject(
     const values = await valuesOf([...variablesIn(text + rawRun.stdout)], parser, files);
     throw invalid(files, failureText(run.stderr, [...values.values()]));
   }
+  await checkOptionsAreMerged(parser, flags, files);
 
   const services = new Map(sectionOf(model, "services"));
-  const rawServices = new Map(sectionOf(raw, "services"));
+  const rawServices = new Map(
+    sectionOf(raw, "services").map(([name, service]) => [name, withoutPassedValues(service, text)]),
+  );
   const outline = raw === undefined ? await outlineOf(parser, flags) : rawServices;
   const fromVariables = Array.from(
     services,
@@ -92,10 +95,29 @@ async function parseDeclaringVolumes(
   const undeclared = [...new Set(mountSourcesOf(isSuccess ? parseModel(stdout) : {}, "volume"))];
   if (!undeclared.every((name) => /^[\w.-]+$/.test(name))) return { run, undeclared: [] };
   const volumes = Object.fromEntries(undeclared.map((name) => [name, {}]));
-  const discovered = files.fileFlags.length === 0 ? files.composeFiles : [];
-  const more = [...discovered, "-"].map((file) => `--file=${file}`);
-  const declared = await parser([...flags, ...more, ...AS_JSON], JSON.stringify({ volumes }));
-  return { run: declared, undeclared };
+  const args = [...flags, ...inputAsOverride(files), ...AS_JSON];
+  return { run: await parser(args, JSON.stringify({ volumes })), undeclared };
+}
+
+/** Older parsers keep only the last file's `x-muster`, which would drop a domain or a standby. */
+async function checkOptionsAreMerged(
+  parser: Parser,
+  flags: readonly string[],
+  files: ProjectFiles,
+): Promise<void> {
+  const sections = files.text.match(/^\ufeff?["']?x-muster["']? *:/gm) ?? [];
+  if (sections.length < 2) return;
+  const args = [...flags, ...inputAsOverride(files), ...AS_JSON, "--no-consistency"];
+  const { isSuccess, stdout } = await parser(args, '{"x-muster": {"?": {}}}');
+  if (!isSuccess || Object.keys(objectOf(parseModel(stdout)["x-muster"])).length > 1) return;
+  const advice = "keep it in one file, or upgrade Docker Compose";
+  throw invalid(files, `this parser would use only the last file's x-muster: ${advice}`);
+}
+
+/** The flags that add the parser's input as the last file. */
+function inputAsOverride({ fileFlags, composeFiles }: ProjectFiles): string[] {
+  const discovered = fileFlags.length === 0 ? composeFiles : [];
+  return [...discovered, "-"].map((file) => `--file=${file}`);
 }
 
 function invalid({ composeFiles }: ProjectFiles, reason: string): UsageError {

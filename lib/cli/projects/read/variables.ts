@@ -8,6 +8,8 @@ import type { VariableUse } from "./project.ts";
 
 /** An escaped `$`, the start of `${NAME` with its operator, a plain `$NAME`, or a brace. */
 const TOKEN = /(\$\$|\$\{\w+(?::?[-+?])?|\$[A-Za-z_]\w*|[{}])/;
+/** An item of a YAML list that is only a name. */
+const BARE_NAME = /(?:-\s|[[,])\s*["']?([\w.-]+)["']?(?=\s*(?:[#,\]]|$))/gm;
 
 /** What a string of a Compose file gives if no variable is set: only the defaults are left. */
 export function withDefaults(template: string): string {
@@ -35,6 +37,25 @@ export function withDefaults(template: string): string {
 export function variablesIn(text: string): Set<string> {
   const matches = text.replaceAll("$$", " ").matchAll(/\$\{?([A-Za-z_]\w*)/g);
   return new Set(Array.from(matches, ([, name]) => String(name)));
+}
+
+/**
+ * Even without interpolation, the parser gives a bare `- NAME` its value: Compose 2.26 always, and
+ * later versions in an included file. This removes the entries that may have come about that way.
+ *
+ * @param text that of the Compose files, without those that they include or extend.
+ */
+export function withoutPassedValues(raw: JsonObject, text: string): JsonObject {
+  const { environment } = raw;
+  if (!Array.isArray(environment)) return raw;
+  const bareNames = new Set(Array.from(text.matchAll(BARE_NAME), ([, name]) => name));
+  const usesOtherFiles = /\b(include|extends)["']? *:/.test(text);
+  const isWritten = (line: string) => {
+    const [name = ""] = line.split("=");
+    if (bareNames.has(name)) return text.includes(line);
+    return !usesOtherFiles || text.includes(line.slice(name.length + 1));
+  };
+  return { ...raw, environment: environment.map(String).filter(isWritten) };
 }
 
 /**

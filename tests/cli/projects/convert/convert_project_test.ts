@@ -228,9 +228,18 @@ testRows([
     refused: /top level.*deploy.novel.*network_mode.*privileged.*process 1.*53\/udp/s,
   },
   {
+    name: "numbers and booleans in x-muster may come from variables",
+    services: { db: { privileged: true }, web: {} },
+    options: {
+      db: "false",
+      web: { listen: "81", once: "false", replicas: "2", http: { port: "8080" } },
+    },
+    fields: { "web.listen": 81, "web.once": undefined, "web.replicas": 2, "web.http.port": 8080 },
+  },
+  {
     name: "mistakes in x-muster get a suggestion",
     services: { shop: {} },
-    options: { shop: { domian: "a", replicas: "2" }, shpo: {} },
+    options: { shop: { domian: "a", replicas: "two" }, shpo: {} },
     refused: /mean "domain".*mean "shop".*replicas/s,
   },
   {

@@ -6,7 +6,11 @@ import { systemPorts } from "../../../../lib/base/io/mod.ts";
 import { UsageError } from "../../../../lib/cli/exit_code.ts";
 import { type ProjectOptions, readProject } from "../../../../lib/cli/projects/read/mod.ts";
 import { objectOf } from "../../../../lib/cli/projects/read/model.ts";
-import { variableUseOf, withDefaults } from "../../../../lib/cli/projects/read/variables.ts";
+import {
+  variableUseOf,
+  withDefaults,
+  withoutPassedValues,
+} from "../../../../lib/cli/projects/read/variables.ts";
 import { inFolder } from "../../../support/in_folder.ts";
 import { isInstalled } from "../../../support/is_installed.ts";
 
@@ -40,7 +44,7 @@ services:
   debug: { image: debug, profiles: [debug], environment: ["A=\${ONLY_FOR_DEBUG}"] }
 secrets: { key: { environment: PW } }
 `,
-  "part/cache.yaml": 'services: { cache: { image: cache, environment: ["A=${OWN}"] } }',
+  "part/cache.yaml": 'services: { cache: { image: cache, environment: ["A=${OWN}", OWN] } }',
   "part/.env": "OWN=included",
   ".env": "PW='hun ter$$2'",
   "settings": "D=from a file",
@@ -69,7 +73,7 @@ Deno.test(
         entrypoint: [],
         healthcheck: [1],
       });
-      assertEquals(project.fromVariables["cache"]?.environment, ["A"]);
+      assertEquals(project.fromVariables["cache"]?.environment, ["A", "OWN"]);
       assertEquals(objectOf(objectOf(project.model["secrets"])["key"])["content"], "hun ter$$2");
       assertEquals([project.misplacedOptions, project.disabledServices], [["web"], ["debug"]]);
       assertEquals(project.envFiles, [`${folder}/.env`, `${folder}/settings`]);
@@ -107,6 +111,19 @@ Deno.test(
     }),
 );
 
+Deno.test(
+  "x-muster in two files is merged or refused",
+  { ignore },
+  () =>
+    inFolder(async (folder) => {
+      const outcome = await read(folder, {
+        "compose.yaml": "services: { web: { image: web } }\nx-muster: { web: { standby: true } }",
+        "compose.override.yaml": "x-muster: { web: { listen: 80 } }",
+      }).then(({ model }) => JSON.stringify(model["x-muster"]), String);
+      assertMatch(outcome, /"listen":80,"standby":true|only the last file's x-muster/);
+    }),
+);
+
 Deno.test("an error names its cause, and never a secret", { ignore }, async () => {
   const cases = [
     { setting: 'command: "${TWO} $ONE"', env: "", error: /not set: ONE, TWO\./ },
@@ -125,6 +142,13 @@ Deno.test("an error names its cause, and never a secret", { ignore }, async () =
       assertMatch(message, error);
       assert(!message.includes("hunter2"), message);
     });
+  }
+});
+
+Deno.test("a value that Compose 2.26 has passed through is not written", () => {
+  const raw = { environment: ["PW=hunter2", "A=1"] };
+  for (const text of ["- PW # the password\r\n- A=1", '[A=1, "PW"]']) {
+    assertEquals(withoutPassedValues(raw, text), { environment: ["A=1"] });
   }
 });
 
