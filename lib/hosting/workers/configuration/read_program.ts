@@ -126,6 +126,15 @@ function supervisionOf(fields: FieldReader<ProgramEntry>, kind?: ProgramKind): S
   };
 }
 
+/**
+ * Whether a web worker that fails a check gets time to recover. An image made for Docker may close
+ * its port for a while, as Gitea does to set up its database.
+ */
+function isCheckedLikeDaemon({ http, ports, healthcheck, checkRestartMs }: ProgramEntry): boolean {
+  if ((ports ?? healthcheck) === undefined) return false;
+  return http?.health === undefined || checkRestartMs !== undefined;
+}
+
 function checksOf(
   fields: FieldReader<ProgramEntry>,
   kind?: ProgramKind,
@@ -138,9 +147,9 @@ function checksOf(
   // `CopyWorkers` runs its check.
   if (fields.given.tcp?.primary !== undefined) return {};
   const listens = kind === "daemon" && (fields.given.tcp ?? fields.given.listen) !== undefined;
-  const followsDaemonRules = kind === "daemon" || checkRestartMs !== undefined;
-  const isChecked = check !== undefined || listens ||
-    (healthcheck !== undefined && followsDaemonRules);
+  const isChecked = kind === "web"
+    ? isCheckedLikeDaemon(fields.given)
+    : listens || (check ?? healthcheck) !== undefined;
   if (!isChecked && checkRestartMs !== undefined) {
     const rule = 'it applies only to a daemon with "check" or "tcp", or with "healthcheck"';
     throw fields.wrong("checkRestartMs", rule);

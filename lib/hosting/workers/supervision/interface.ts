@@ -18,7 +18,7 @@ export interface SupervisionOptions {
   /** Whether the proxy relays connections to its `ports`, and drains them before a stop. */
   readonly isRelayed?: boolean;
   /**
-   * Set for a checked daemon, and for a web program whose `healthcheck` is enforced. After one
+   * Set for a checked daemon, and for some web programs in images. After one
    * failed check it is `failing`, and out of the rotation until one passes. It is replaced once it
    * has been failing for this long.
    */

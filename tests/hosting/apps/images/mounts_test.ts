@@ -91,7 +91,10 @@ class Member {
     await this.#images.prepare(release, signal);
     await this.#images.seed(release, signal);
     const base = { release: this.#release, home: this.#release, volumes: [this.volume] };
-    const isolation = this.#images.sandbox(release, base, setting.isHook ? undefined : "web");
+    const full = this.#images.sandbox(release, base, setting.isHook ? undefined : "web");
+    // A network takes time to set up, and matters here only because it writes `/etc/hosts`.
+    const { network: _network, ...image } = full.image!;
+    const isolation = "/etc/hosts" in mounts ? full : { ...full, image };
     const start = { command: ["sh", "-ec", script], isolation, secrets: { KEY, EMPTY: "" } };
     let out = "";
     const printed = Promise.withResolvers<void>();

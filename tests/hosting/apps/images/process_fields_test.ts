@@ -1,7 +1,7 @@
 /** Tests `entrypoint`, `substitute`, `setPort` and `healthcheck`, from the file to a real node. */
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import { foreignSyntaxWarnings } from "../../../../lib/hosting/apps/config/foreign_syntax.ts";
-import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
+import { programsOf, readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import { healthNotes, warningsOf } from "../../../../lib/hosting/apps/master/status/warnings.ts";
 import { freePort } from "../../../support/free_ports.ts";
 import { busyboxLayer, layer, ociArchive } from "../../../support/images.ts";
@@ -55,6 +55,22 @@ Deno.test("only references that nothing substitutes, and Docker's CMD, are warne
     foreignSyntaxWarnings(application).join("\n"),
     /^.*healthcheck starts with.*\n.* in B, which.*$/,
   );
+});
+
+Deno.test("a web worker with ports may close its port for a while, unless it has health", () => {
+  const cases = [
+    { program: { ports: [] }, graceMs: 300_000 },
+    { program: { ports: [], checkRestartMs: 9 }, graceMs: 9 },
+    { program: { healthcheck: "true" }, graceMs: 300_000 },
+    { program: { ports: [], http: { port: 80, health: "/up" } } },
+    { program: {} },
+  ];
+  for (const { program, graceMs } of cases) {
+    const web = { listen: 80, http: { port: 80 }, ...program };
+    const given = JSON.stringify({ name: "a", image: "a", programs: { web } });
+    const [read] = programsOf(readApplication(JSON.parse(given)));
+    assertEquals(read?.plan.supervision.checkRestartMs, graceMs, given);
+  }
 });
 
 Deno.test("a deploy does not warn of what healthcheck and stopGroup have solved", () => {
