@@ -72,7 +72,11 @@ export class ProjectRollouts {
   async #deploy(app: PlannedApp, images: ProjectImages, message: string): Promise<void> {
     const { context, steps } = this.#deployment;
     const session = this.#branch(app.name, labelOf(app));
-    if (app.changes.length === 0) return await session.sayOverrides(app.name);
+    if (app.changes.length === 0) {
+      // This deletes the staged values of an edit that has failed, and has been undone since.
+      await sendSecrets(this.#deployment, app, { op: "stage" });
+      return await session.sayOverrides(app.name);
+    }
     const release = { ...app.release, prepared: images.imageOf(app) };
     steps.sayLeftOut(session, release.packed);
     try {

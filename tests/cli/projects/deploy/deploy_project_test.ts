@@ -185,6 +185,15 @@ Deno.test(
         assertEquals(await shop.page(), "two hunter2-b started");
       });
 
+      await t.step("an undone edit of a secret leaves no staged value", async () => {
+        shop.password = "hunter2-c";
+        await shop.interrupt("upload");
+        assertMatch(await host.muster("secret list"), /waits for a deploy/);
+        shop.password = "hunter2-b";
+        assertMatch(await shop.deploy(0), /db, web unchanged$/);
+        assertNotMatch(await host.muster("secret list"), /waits for a deploy/);
+      });
+
       await t.step("no rename starts a service on empty data unasked", async () => {
         const { file } = shop;
         shop.file = file.replaceAll("rows", "lines");
