@@ -73,6 +73,9 @@ export const initCommand: Command = {
       const canRead = Deno.permissions.querySync({ name: "read" }).state === "granted";
       const dockerfile = DOCKERFILES.find((name) => canRead && existsSync(name));
       if (dockerfile !== undefined) return await initFrom(dockerfile, [], domains, context);
+      if (canRead && (await import("../projects/read/mod.ts")).composeFileIn(".")) {
+        throw new UsageError("A Compose file needs no init: try muster deploy --dry-run");
+      }
       throw new UsageError(`init needs a language (${LANGUAGES.join(", ")}), or --from FILE`);
     }
     if (domains.length > 0) throw needsWebProgram();
