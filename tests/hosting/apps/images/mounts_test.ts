@@ -133,7 +133,12 @@ Deno.test(
       };
 
       await step("they are read-only, keep their modes, and follow the image's links", async () => {
-        const mounts = { "/etc/conf/": "./conf", "/etc/hosts": "file", "/var/run/new/run": "run" };
+        const mounts = {
+          "/etc/conf/": "./conf",
+          "/etc/hosts": "file",
+          "/etc/passwd": "file",
+          "/var/run/new/run": "run",
+        };
         const script = `ls /etc/conf; cat /etc/hosts; /run/new/run
         ${cannotWrite("/etc/hosts", "/etc/conf/b")}`;
         const out = await member.run(script, { mounts, declared: ["/etc/conf"] });

@@ -82,7 +82,8 @@ export function entryOf(
 function accountScripts(image: ImageRoot, tools: HostTools): string[] {
   return (["passwd", "group"] as const).flatMap((file) => {
     const line = image.user[file];
-    if (line === undefined) return [];
+    const isMounted = image.files?.some(({ to }) => to === `/etc/${file}`);
+    if (line === undefined || isMounted) return [];
     const rest = `"$(${shellLine(tools.command("dd"))} if=/etc/${file} 2>/dev/null)"`;
     return `rest=${rest}; printf '%s\\n' ${shellQuoted(line)} "$rest" >/etc/${file}`;
   });
