@@ -121,12 +121,12 @@ Deno.test("a worker's own names need no relay, and the others avoid its ports", 
 
 Deno.test("a server with a volume stops before the data stores that it names", () => {
   const main = { ports: [80], healthcheck: "true" };
-  const [program] = programsOf(fileWith({ programs: { main } }));
+  const [program, unchecked] = programsOf(fileWith({ programs: { main, other: { ports: [80] } } }));
   const servers = [
     { name: "jobs", namedPrograms: ["jobs", "api", "db", "cache"], replace: "stop-first" },
     { name: "api", namedPrograms: ["jobs", "api", "db", "cache"] },
     { name: "db", namedPrograms: ["db"], replace: "stop-first" },
-    { name: "cache" },
+    { name: "cache", supervision: unchecked!.plan.supervision },
   ] as const;
   const versions = servers.map((own) => ({ plan: { ...program!.plan, ...own }, idle: undefined }));
   const stages = leaving(versions).stages

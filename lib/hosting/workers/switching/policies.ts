@@ -91,7 +91,7 @@ function tcpLast<V extends Version>(type: "retire" | "leave", outgoing: readonly
     }
     return all;
   };
-  const servers = outgoing.filter((version) => version.plan.tcp || isRelayedServer(version));
+  const servers = outgoing.filter((version) => isServer(version, outgoing));
   const late = withNeeded(servers);
   const last = withNeeded(servers.filter((server) => isDataStore(server, servers)));
   return [
@@ -101,14 +101,22 @@ function tcpLast<V extends Version>(type: "retire" | "leave", outgoing: readonly
   ].map((versions) => dependentsFirst(type, versions));
 }
 
-/**
- * Whether a server has `tcp`, locks its files, or is reached by host name. Programs of a project
- * often all name each other, so only a name in one direction shows which is the client.
- */
+/** A project's programs often all name each other, so only a name in one direction counts. */
+function isClientOf({ plan: client }: Version, { plan: server }: Version): boolean {
+  return client.namedPrograms?.includes(server.name) === true &&
+    !server.namedPrograms?.includes(client.name);
+}
+
+/** A daemon with `ports` and no check may never listen, so it counts only if it has a client. */
+function isServer(version: Version, all: readonly Version[]): boolean {
+  const { tcp, http, supervision: { isRelayed } } = version.plan;
+  if (tcp || isRelayedServer(version)) return true;
+  return isRelayed === true && !http && all.some((other) => isClientOf(other, version));
+}
+
+/** Whether a server has `tcp`, or else needs no other server, and locks its files or serves one. */
 function isDataStore(server: Version, servers: readonly Version[]): boolean {
   if (server.plan.tcp) return true;
-  const names = (from: Version, to: Version) => from.plan.namedPrograms?.includes(to.plan.name);
-  const isClientOf = (from: Version, to: Version) => names(from, to) && !names(to, from);
   if (servers.some((other) => isClientOf(server, other))) return false;
   return server.plan.replace !== undefined || servers.some((other) => isClientOf(other, server));
 }
