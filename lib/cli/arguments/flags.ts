@@ -20,6 +20,8 @@ export interface Flag {
   readonly isRepeatable?: boolean;
   /** Whether `true` or `false` may follow as a separate argument, as in the tutorial. */
   readonly mayBeFollowedByTruth?: boolean;
+  /** Whether only the command line sets it, and its `MUSTER_` variable is not read. */
+  readonly ignoresVariable?: boolean;
   /** One line for the help. */
   readonly summary: string;
 }
@@ -246,7 +248,7 @@ function addFromEnvironment(
   flag: Flag,
   environment: (variable: string) => string | undefined,
 ): string | undefined {
-  if (values.has(flag.name)) return undefined;
+  if (values.has(flag.name) || flag.ignoresVariable) return undefined;
   const spellings = [variableOf(flag.name), `MUSTER_${flag.name.toUpperCase()}`];
   const variable = spellings.find((each) => (environment(each) ?? "") !== "");
   if (variable === undefined) return undefined;
