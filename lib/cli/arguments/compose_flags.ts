@@ -11,8 +11,19 @@ export const COMPOSE_FLAGS: readonly Flag[] = [
     isRepeatable: true,
     summary: "a Compose file, which overrides those before it",
   },
-  { name: "project", value: "NAME", summary: "the Compose project (its name, or its directory's)" },
-  { name: "profile", value: "NAME", isRepeatable: true, summary: "enable this Compose profile" },
+  {
+    name: "project",
+    value: "PROJECT",
+    summary: "the Compose project (its name, or its directory's)",
+  },
+  {
+    name: "profile",
+    value: "NAME",
+    isRepeatable: true,
+    // `MUSTER_PROFILE` is meant for nodes.
+    ignoresVariable: true,
+    summary: "enable this Compose profile",
+  },
   {
     name: "env-file",
     value: "FILE",

@@ -1,6 +1,7 @@
 /**
  * The master knows nothing of Compose, so its advice names fields of `services.json`. These tables
  * reword it. They affect only the output, and a line that they do not know is printed as it is.
+ * `advice_test.ts` ties each pattern to the source of its message.
  */
 import { REGISTRY_LOGIN } from "../../../base/core/mod.ts";
 

@@ -6,8 +6,8 @@ import type { Command } from "../../command.ts";
 import { deployCommand as appCommand } from "../../commands/apps/mod.ts";
 import { UsageError } from "../../exit_code.ts";
 
-const PROJECT_FLAGS: readonly Flag[] = [
-  ...COMPOSE_FLAGS,
+/** A forgotten variable must not undeploy a service or override a refusal. */
+const EXPLICIT_FLAGS: readonly Flag[] = [
   { name: "prune", summary: "undeploy services that have left the Compose file" },
   {
     name: "allow-empty",
@@ -15,21 +15,23 @@ const PROJECT_FLAGS: readonly Flag[] = [
     isRepeatable: true,
     summary: "let this service start without its earlier data",
   },
+  {
+    name: "allow-change",
+    value: "NAME",
+    isRepeatable: true,
+    summary: "let this service lose a domain or standby, or change its database login",
+  },
   { name: "replace-secrets", summary: "let the Compose file replace secrets that you set" },
-];
+].map((flag) => ({ ...flag, ignoresVariable: true }));
 
-/**
- * The flags that no variable sets. A forgotten variable must not undeploy a service or override a
- * refusal, and `MUSTER_PROFILE` is meant for nodes.
- */
-const EXPLICIT_FLAGS: readonly string[] = ["prune", "allow-empty", "replace-secrets", "profile"];
+const PROJECT_FLAGS: readonly Flag[] = [...COMPOSE_FLAGS, ...EXPLICIT_FLAGS];
 
 /** `muster deploy`: puts a directory or a Compose project on the cluster. */
 export const deployCommand: Command = {
   ...appCommand,
   usage: [
     ...appCommand.usage,
-    "deploy FILE [--file FILE] [--project NAME] [--profile NAME] [--env-file FILE] [--prune]",
+    "deploy FILE [--file FILE] [--project PROJECT] [--profile NAME] [--env-file FILE] [--prune]",
   ],
   flags: [...appCommand.flags, ...PROJECT_FLAGS],
   details: `${appCommand.details}\n` +
@@ -42,10 +44,7 @@ export const deployCommand: Command = {
   ],
   async run(args, context) {
     if (await namesProject(args)) {
-      return await (await import("./deploy_project.ts")).deployProject(
-        withoutVariables(args),
-        context,
-      );
+      return await (await import("./deploy_project.ts")).deployProject(args, context);
     }
     const stray = PROJECT_FLAGS.find(({ name }) => hasFlag(args, name));
     if (stray === undefined) return await appCommand.run(args, context);
@@ -53,18 +52,9 @@ export const deployCommand: Command = {
   },
 };
 
-function withoutVariables(args: ParsedArguments): ParsedArguments {
-  const counts = (name: string) => !EXPLICIT_FLAGS.includes(name) || hasFlag(args, name);
-  return {
-    ...args,
-    isOn: (name) => counts(name) && args.isOn(name),
-    texts: (name) => counts(name) ? args.texts(name) : [],
-  };
-}
-
 async function namesProject(args: ParsedArguments): Promise<boolean> {
   if (args.positionals.length === 0 && hasFlag(args, "file")) return true;
-  const [path = "."] = args.positionals;
+  const path = args.positionals[0] || ".";
   if (/(^|[./])services\.json$/.test(path) || isFile(`${path}/services.json`)) return false;
   if (/\.ya?ml$/.test(path)) return true;
   try {

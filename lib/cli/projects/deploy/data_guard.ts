@@ -5,36 +5,35 @@
  * A volume belongs to one application, and is known by its name there. So renaming a service or a
  * volume leaves the data behind, as does telling the program to look in another directory.
  */
-import { isJsonObject, isWithin, type JsonObject } from "../../../base/core/mod.ts";
+import { isWithin, type JsonObject } from "../../../base/core/mod.ts";
 import type {
-  ImageConfig,
   ProjectApp,
   ProjectVolume,
   ReleaseImage,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { type ConvertedApplication, nestedVolumesOf } from "../convert/mod.ts";
+import { nestedVolumesOf } from "../convert/mod.ts";
+import {
+  changedSettings,
+  objectOf,
+  type ProgramSettings,
+  type WantedApp,
+} from "./changed_settings.ts";
 
 /** The variables with which common images are told where their data is. */
-const DATA_VARIABLE = /^PGDATA$|(^|_)DATA_?(DIR|DIRECTORY|FOLDER|PATH)$/;
-/** The same as an argument: of MySQL and MariaDB, etcd, MongoDB and Redis. */
-const DATA_ARGUMENT = /(?:^|\s)(--(?:data-?dir|dbpath|dir))[= ](\S+)/g;
+const DATA_VARIABLE =
+  /^PGDATA$|(^|_)(DATA|DATABASE|DB|SQLITE|STORAGE)_*(DIR|DIRECTORY|FOLDER|PATH)$/i;
+/** The same as an argument. With `--appendonly yes`, Redis ignores its existing snapshot. */
+const DATA_ARGUMENT = /(?:^|\s)(--(?:data-?dir|dbpath|dir|dbfilename|appendonly))[= ](\S+)/g;
+/** A variable's value that is the path or the URL of an SQLite database. */
+const DATABASE_FILE = /^(sqlite3?:|file:|\.?\/)\S*\.(db|sqlite3?)(?=\?|$)/;
 
-/** An application that is about to be deployed. */
-export interface WantedApp
-  extends Pick<ConvertedApplication, "name" | "services" | "file" | "secrets"> {
-  /** Its image, once that is known. */
-  readonly image?: Pick<ReleaseImage, "source" | "config">;
-  /** The secrets whose values differ from the live ones, once that is known. */
-  readonly changedSecrets?: readonly string[];
-}
-
-/** A reason why an application would not find its data. */
+/** A reason to refuse an application's deploy. */
 export interface Hazard {
   /** The application's services. */
   readonly services: readonly string[];
-  /** What would happen, and how to keep the data. It quotes no variable's value. */
+  /** What would happen, and how to avoid it. It quotes no variable's value. */
   readonly text: string;
-  /** Whether `--allow-empty` overrides it. The master never lets one volume replace another. */
+  /** Whether a flag overrides it. The master never lets one volume replace another. */
   readonly canBeAllowed: boolean;
 }
 
@@ -60,11 +59,16 @@ export function findHazards(
     const before = existing.find(({ name }) => name === app.name);
     const added = volumesOf(app.file).filter(({ name }) => !hasVolume(before?.volumes ?? [], name));
     const others = abandoned.filter(({ owner }) => owner !== before);
+    // A failed first deploy leaves an empty volume, which must not replace one that is in use.
+    const inUse = others.filter(({ isDeclared }) => isDeclared);
     // One edit often shows in several ways. The first kind that applies is the most specific.
     const kinds: Reason[][] = [
       before ? movedImageVolumes(app, before) : [],
       abandoned.filter(({ owner }) => owner === before).flatMap((old) => dropped(old, added)),
       added.flatMap((volume) => reassigned(app, volume, others)),
+      returningVolumes(app.file, before).flatMap((volume) =>
+        reassigned(app, volume, inUse, "as an earlier deploy left it")
+      ),
       before ? movedPaths(app, before) : [],
       before ? movedNestedVolumes(app, before) : [],
       before ? movedDataSettings(app, before) : [],
@@ -79,6 +83,12 @@ export function findHazards(
 export function volumesOf(file: JsonObject | undefined): Volume[] {
   return Object.entries(objectOf(file?.["volumes"]))
     .map(([name, options]) => ({ name, path: String(objectOf(options)["path"]) }));
+}
+
+/** The volumes of a file that its application has in the cluster, but does not run with. */
+export function returningVolumes(file: JsonObject, before: ProjectApp | undefined): Volume[] {
+  const unused = before?.volumes.filter(({ isDeclared }) => !isDeclared) ?? [];
+  return volumesOf(file).filter(({ name }) => hasVolume(unused, name));
 }
 
 /** A volume that was renamed, removed, or replaced with a mount. */
@@ -97,7 +107,12 @@ function dropped({ name, path, isDeclared, owner }: Abandoned, added: readonly V
 }
 
 /** A new volume that resembles one that another application gives up, as after a rename. */
-function reassigned(app: WantedApp, volume: Volume, others: readonly Abandoned[]): Reason[] {
+function reassigned(
+  app: WantedApp,
+  volume: Volume,
+  others: readonly Abandoned[],
+  state = "empty",
+): Reason[] {
   const repository = repositoryOf(app.image);
   const old = others.find(({ name }) => name === volume.name) ??
     others.find(({ path }) =>
@@ -107,7 +122,7 @@ function reassigned(app: WantedApp, volume: Volume, others: readonly Abandoned[]
   if (old === undefined) return [];
   const isSame = old.name === volume.name && old.path === volume.path;
   return allowable(
-    `the volume ${volume.name} would start empty, while ${old.owner.name}/${old.name} is left ` +
+    `the volume ${volume.name} would start ${state}, while ${old.owner.name}/${old.name} is left ` +
       `behind. After a rename, add x-muster: { ${app.services[0]}: { application: ` +
       `${old.owner.name} } }${isSame ? "" : ` and keep the volume ${old.name} at ${old.path}`}`,
   );
@@ -160,59 +175,26 @@ function movedImageVolumes({ image }: WantedApp, { live }: ProjectApp): Reason[]
   return allowable(`the new image keeps its data in ${to}, not in ${from}. Keep the earlier image`);
 }
 
-function movedDataSettings(app: WantedApp, { live }: ProjectApp): Reason[] {
-  const { application: oldFile, image: oldImage } = live ?? {};
-  if (!app.image || !oldFile || !oldImage || volumesOf(oldFile).length === 0) return [];
-  const oldPrograms = Object.keys(objectOf(oldFile["programs"]));
-  const programs = Object.keys(objectOf(app.file["programs"]));
-  // The old value of a secret cannot be read. It is known only if it equals the new one.
-  const unchanged = Object.fromEntries(
-    Object.entries(app.secrets).filter(([name]) => !app.changedSecrets?.includes(name)),
-  );
-  const moved = new Set<string>();
-  for (const program of programs) {
-    // A lone program may have been renamed.
-    const oldProgram = programs.length === 1 && oldPrograms.length === 1
-      ? oldPrograms[0] as string
-      : program;
-    if (!oldPrograms.includes(oldProgram)) continue;
-    const old = dataSettings(oldFile, oldProgram, oldImage.config, unchanged);
-    const now = dataSettings(app.file, program, app.image.config, app.secrets);
-    for (const name of [...old.keys(), ...now.keys()]) {
-      if (old.get(name) !== now.get(name)) moved.add(name);
-    }
-  }
-  return [...moved].flatMap((name) =>
-    allowable(`${name} has changed, in the file or the image. Set it to its earlier value`)
-  );
+function movedDataSettings(app: WantedApp, before: ProjectApp): Reason[] {
+  const volumes = volumesOf(before.live?.application);
+  return changedSettings(app, before, (settings) => dataSettings(settings, volumes)).flatMap((
+    name,
+  ) => allowable(`${name} has changed, in the file or the image. Set it to its earlier value`));
 }
 
-/** The variables and arguments that name a program's data directory, with their values. */
+/** The settings that tell a program where its data is, with their values. */
 function dataSettings(
-  file: JsonObject,
-  programName: string,
-  image: ImageConfig,
-  secrets: Readonly<Record<string, string>>,
+  { variables, command, workingDir }: ProgramSettings,
+  volumes: readonly Volume[],
 ): Map<string, string> {
-  const program = objectOf(objectOf(file["programs"])[programName]);
-  const expand = (value: unknown) =>
-    String(value).replace(/\$\{(\w+)\}/g, (reference, name) => secrets[name] ?? reference);
-  const variablesOf = (level: JsonObject): [string, unknown][] => [
-    ...Object.entries(objectOf(level["env"])),
-    ...wordsOf(level["secrets"]).map((name): [string, unknown] => [name, `\${${name}}`]),
-  ];
-  const variables = [...Object.entries(image.env), ...variablesOf(file), ...variablesOf(program)]
-    .filter(([name]) => DATA_VARIABLE.test(name));
-  const command = [
-    ...wordsOf(program["entrypoint"]),
-    ...wordsOf(program["command"] ?? [...image.cmd]),
-  ];
-  const flags = expand(command.join(" ")).matchAll(DATA_ARGUMENT).map((match) => match.slice(1));
-  return new Map(
-    [...variables, ...flags].map((
-      [name = "", value = ""],
-    ) => [name, expand(value).replace(/\/+$/, "")]),
-  );
+  const found = new Map<string, string>();
+  for (const [name, value] of variables) {
+    const path = DATA_VARIABLE.test(name) ? value : DATABASE_FILE.exec(value)?.[0];
+    if (path !== undefined) found.set(name, path);
+  }
+  for (const [, flag = "", value = ""] of command.matchAll(DATA_ARGUMENT)) found.set(flag, value);
+  if (volumes.some(({ path }) => isWithin(workingDir, path))) found.set("working_dir", workingDir);
+  return new Map(Array.from(found, ([name, value]) => [name, value.replace(/\/+$/, "")]));
 }
 
 function repositoryOf(image: Pick<ReleaseImage, "source"> | undefined): string | undefined {
@@ -225,12 +207,4 @@ function hasVolume(volumes: readonly Volume[], name: string): boolean {
 
 function allowable(text: string): Reason[] {
   return [{ text, canBeAllowed: true }];
-}
-
-function objectOf(value: unknown): JsonObject {
-  return isJsonObject(value) ? value : {};
-}
-
-function wordsOf(value: unknown): string[] {
-  return [value ?? []].flat().map(String);
 }

@@ -12,7 +12,7 @@ import type { Deployment } from "./deployment.ts";
 import { type Logins, ProjectImages, takeLogins } from "./images.ts";
 import { convertOrRefuse, planProject } from "./plan.ts";
 import { conversionReport, planLines, type PlanReport, planReport } from "./plan_report.ts";
-import { type AppResult, ProjectRollouts, resultsText } from "./rollouts.ts";
+import { type AppResult, orderAdvice, ProjectRollouts, resultsText } from "./rollouts.ts";
 
 /** The flags that only an application has, each with what a project does instead. */
 const APP_FLAGS: Readonly<Record<string, string>> = {
@@ -51,6 +51,8 @@ export async function deployProject(
   if (args.isOn("json")) {
     context.output.out(jsonLine({ project: project.name, ...report, warnings, applications }));
   }
+  const advice = orderAdvice(applications);
+  if (advice !== undefined) session.say(advice);
   session.say(`${project.name}: ${lastLine(applications, code, isDryRun)}`);
   return code;
 }

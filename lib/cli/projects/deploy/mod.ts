@@ -7,18 +7,20 @@
  * Nothing in the cluster changes before the rollouts. The command keeps no state of its own: a
  * repeated deploy compares the files with the cluster again, and skips what is up to date.
  *
- * | owns                                            | file                |
- * |-------------------------------------------------|---------------------|
- * | `muster deploy`, with the flags of a project    | `command.ts`        |
- * | the stages, in order                            | `deploy_project.ts` |
- * | what the stages share                           | `deployment.ts`     |
- * | looking up, building and pulling images         | `images.ts`         |
- * | edits that would part a service from its data   | `data_guard.ts`     |
- * | asking the master what would change             | `plan.ts`           |
- * | the plan as text and as JSON                    | `plan_report.ts`    |
- * | the master's advice, in a Compose user's terms  | `advice.ts`         |
- * | the rollouts, and how far they got              | `rollouts.ts`       |
- * | bounds                                          | `limits.ts`         |
+ * | owns                                            | file                  |
+ * |-------------------------------------------------|-----------------------|
+ * | `muster deploy`, with the flags of a project    | `command.ts`          |
+ * | the stages, in order                            | `deploy_project.ts`   |
+ * | what the stages share                           | `deployment.ts`       |
+ * | looking up, building and pulling images         | `images.ts`           |
+ * | edits that would part a service from its data   | `data_guard.ts`       |
+ * | changes that would break a running service      | `outage_guard.ts`     |
+ * | comparing settings with the live release's      | `changed_settings.ts` |
+ * | asking the master what would change             | `plan.ts`             |
+ * | the plan as text and as JSON                    | `plan_report.ts`      |
+ * | the master's advice, in a Compose user's terms  | `advice.ts`           |
+ * | the rollouts, and how far they got              | `rollouts.ts`         |
+ * | bounds                                          | `limits.ts`           |
  *
  * @module
  */

@@ -29,6 +29,7 @@ import {
   sendSecrets,
 } from "./deployment.ts";
 import type { ProjectImages } from "./images.ts";
+import { findOutages } from "./outage_guard.ts";
 
 /** An application, and what the deploy would do to it. */
 export interface PlannedApp extends ConvertedApplication {
@@ -47,13 +48,19 @@ export interface ProjectPlan {
   readonly apps: readonly PlannedApp[];
   /** The deployed applications whose services have left the file. */
   readonly orphans: readonly ProjectApp[];
-  /** The hazards that `--allow-empty` has accepted. */
+  /** The hazards that `--allow-empty` and `--allow-change` have accepted. */
   readonly allowed: readonly Hazard[];
   /** For a new project, the others that have the same services. */
   readonly similarProjects: readonly string[];
 }
 
 type ComparedApp = ConvertedApplication & { readonly changedSecrets: readonly string[] };
+
+/** The flags that override a refusal, each with that refusal's title. */
+const GUARDS = {
+  "allow-empty": "a service would start without its data",
+  "allow-change": "a change could break a running service",
+} as const;
 
 /** Converts a project. A `UsageError` lists all that is refused. */
 export function convertOrRefuse(
@@ -83,6 +90,7 @@ export async function planProject(
   // The master would refuse these too when the images are looked up, but with less advice.
   checkHazards(
     deployment,
+    "allow-empty",
     findHazards(draft.applications, view.apps).filter((each) => !each.canBeAllowed),
   );
   const configs = await images.resolve(draft.applications).catch((error) => {
@@ -92,7 +100,10 @@ export async function planProject(
   const compared = await compareSecrets(deployment, conversion);
   const wanted = compared.map((app) => ({ ...app, image: images.imageOf(app).image }));
   const hazards = findHazards(wanted, view.apps);
-  checkHazards(deployment, hazards);
+  const outages = findOutages(wanted, view.apps);
+  // A forgotten flag may cause both kinds, and only the first message suggests that cause.
+  checkHazards(deployment, "allow-change", outages);
+  checkHazards(deployment, "allow-empty", hazards);
   const apps: PlannedApp[] = [];
   for (const app of compared) {
     apps.push(
@@ -105,7 +116,7 @@ export async function planProject(
     conversion,
     apps,
     orphans: orphansOf(project, conversion, view),
-    allowed: hazards,
+    allowed: [...outages, ...hazards],
     similarProjects: view.apps.length === 0 ? await findSimilar(deployment, conversion) : [],
   };
 }
@@ -127,11 +138,13 @@ function liveImages(project: ComposeProject, view: ProjectView): Record<string, 
 
 function checkAllowedNames({ args }: Deployment, { services }: Conversion): void {
   const names = services.map(({ name }) => name);
-  const unknown = args.texts("allow-empty").find((name) => !names.includes(name));
-  if (unknown === undefined) return;
-  throw new UsageError(
-    `Invalid --allow-empty: there is no service "${unknown}"${suggestion(unknown, names)}`,
-  );
+  for (const flag of Object.keys(GUARDS)) {
+    const unknown = args.texts(flag).find((name) => !names.includes(name));
+    if (unknown === undefined) continue;
+    throw new UsageError(
+      `Invalid --${flag}: there is no service "${unknown}"${suggestion(unknown, names)}`,
+    );
+  }
 }
 
 function checkRoom({ project, applications }: Conversion, { apps, freeApps }: ProjectView): void {
@@ -145,8 +158,12 @@ function checkRoom({ project, applications }: Conversion, { apps, freeApps }: Pr
   );
 }
 
-function checkHazards({ args, project }: Deployment, hazards: readonly Hazard[]): void {
-  const allowed = args.texts("allow-empty");
+function checkHazards(
+  { args, project }: Deployment,
+  flag: keyof typeof GUARDS,
+  hazards: readonly Hazard[],
+): void {
+  const allowed = args.texts(flag);
   const refused = hazards.filter(({ services, canBeAllowed }) =>
     !canBeAllowed || !services.some((service) => allowed.includes(service))
   );
@@ -156,9 +173,9 @@ function checkHazards({ args, project }: Deployment, hazards: readonly Hazard[])
     refused.filter((each) => each.canBeAllowed).map(({ services }) => services[0]),
   );
   if (names.size > 0) {
-    lines.push(`If that is intended, add --allow-empty ${[...names].join()}. No volume is deleted`);
+    lines.push(`If that is intended, add --${flag} ${[...names].join()}. No volume is deleted`);
   }
-  const title = `Cannot deploy ${project.name}: a service would start without its data`;
+  const title = `Cannot deploy ${project.name}: ${GUARDS[flag]}`;
   throw new UsageError([title, ...lines].join("\n"));
 }
 

@@ -1,5 +1,4 @@
 /** A project's plan, as data for `--json` and as text. */
-import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
 import type { ProjectApp } from "../../../hosting/apps/protocol/mod.ts";
 import { formatTable, sanitize } from "../../terminal/mod.ts";
 import {
@@ -10,7 +9,7 @@ import {
 } from "../convert/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
 import { isAboutCluster, noteInComposeTerms } from "./advice.ts";
-import { volumesOf } from "./data_guard.ts";
+import { returningVolumes } from "./data_guard.ts";
 import type { PlannedApp, ProjectPlan } from "./plan.ts";
 
 /** A row of the plan. The optional fields need a cluster. */
@@ -84,7 +83,7 @@ export function planReport(
         `which has the same services, use --project ${other}`
       ),
       ...plan.allowed.map(({ services, text }) => `${services.join(", ")}: ${text.split(". ")[0]}`),
-      ...remarks(shown, (app) => [...app.release.plan.warnings ?? [], ...lostOptions(app)]),
+      ...remarks(shown, (app) => [...app.release.plan.warnings ?? [], ...uncheckedVolumes(app)]),
     ],
     advice: adviceOn(shown.filter(({ changes }) => flags.isDryRun || changes.includes("new"))),
   };
@@ -140,17 +139,8 @@ function adviceOn(apps: readonly PlannedApp[]): string[] {
 }
 
 /** The master's notes name each new volume, with its member. */
-function notesOn({ release: { plan, packed }, before, file }: PlannedApp): string[] {
-  const returning = volumesOf(file).filter(({ name }) =>
-    before?.volumes.some((volume) => volume.name === name && !volume.isDeclared)
-  );
-  return [
-    ...plan.notes,
-    ...returning.map(({ name }) =>
-      `The volume ${name} is used again, as an earlier deploy left it`
-    ),
-    ...packed.notes,
-  ];
+function notesOn({ release: { plan, packed } }: PlannedApp): string[] {
+  return [...plan.notes, ...packed.notes];
 }
 
 function keptImageNotes({ file, release: { prepared } }: PlannedApp): string[] {
@@ -171,17 +161,14 @@ function orphanNote({ name, volumes }: ProjectApp, prunes: boolean): string {
   return `${name} has left the file, and ${fate}${volumes.length > 0 ? "; its volumes stay" : ""}`;
 }
 
-/** What a service loses if the override file with `x-muster` is forgotten. */
-function lostOptions({ before, release: { request } }: PlannedApp): string[] {
-  const live = before?.live?.application ?? {};
-  const hasSite = (file: JsonObject) =>
-    Object.values(file["programs"] ?? {}).some((program) =>
-      isJsonObject(program) && program["http"]
-    );
-  const lost: string[] = [];
-  if (hasSite(live) && !hasSite(request.application)) lost.push("public site");
-  if (live["standby"] && !request.application["standby"]) lost.push("standby");
-  return lost.map((what) => `It loses its ${what}, which x-muster no longer has`);
+/**
+ * No live release says with which settings these volumes were used, so the guards cannot compare.
+ */
+function uncheckedVolumes({ file, before }: PlannedApp): string[] {
+  return returningVolumes(file, before).map(({ name }) =>
+    `The volume ${name} is used again, as an earlier deploy left it. Edits since then are not ` +
+    "checked: with another data directory, the service starts empty"
+  );
 }
 
 function hostLossOf(

@@ -1,5 +1,5 @@
 /** Carries out a project's plan, and says how far it got. */
-import { messageOf } from "../../../base/core/mod.ts";
+import { ClusterError, messageOf } from "../../../base/core/mod.ts";
 import { type AppSession, isOver } from "../../commands/apps/mod.ts";
 import { type Deployment, forEachApp, labelOf, sendSecrets } from "./deployment.ts";
 import type { ProjectImages } from "./images.ts";
@@ -89,6 +89,17 @@ export class ProjectRollouts {
       throw error;
     }
     session.say(`Release ${release.plan.release} is live`);
+    await this.#checkSecretsAreLive(app);
+  }
+
+  /** A rollout takes the latest staged values, which a concurrent deploy may have replaced. */
+  async #checkSecretsAreLive(app: PlannedApp): Promise<void> {
+    const { changed = [] } = await sendSecrets(this.#deployment, app, { op: "compare" }) ?? {};
+    if (changed.length === 0) return;
+    throw new ClusterError(
+      "ROLLOUT_CONFLICT",
+      `another deploy has changed ${changed.join(", ")} meanwhile`,
+    );
   }
 
   #branch(app: string, label: string): AppSession {
@@ -110,6 +121,17 @@ export class ProjectRollouts {
     if (rollout.step === "failed") return "failed";
     return rollout.kind === "undeploy" ? "undeployed" : "deployed";
   }
+}
+
+/**
+ * Docker restarts a program until the services that it needs are up. Here its failure holds them
+ * back, so repeating the deploy would not help.
+ */
+export function orderAdvice(results: readonly AppResult[]): string | undefined {
+  const [failed] = results.find(({ outcome }) => outcome === "failed")?.services ?? [];
+  const isIncomplete = results.some(({ outcome, live }) => outcome === "pending" && live === null);
+  if (failed === undefined || !isIncomplete) return undefined;
+  return `If ${failed} needs a service that has not started, add that to its depends_on`;
 }
 
 /** The services by outcome, like `db, web deployed; cache unchanged`. */

@@ -1,10 +1,9 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import type { JsonObject } from "../../../../lib/base/core/mod.ts";
-import {
-  findHazards,
-  volumesOf,
-  type WantedApp,
-} from "../../../../lib/cli/projects/deploy/data_guard.ts";
+import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
+import type { WantedApp } from "../../../../lib/cli/projects/deploy/changed_settings.ts";
+import { findHazards, volumesOf } from "../../../../lib/cli/projects/deploy/data_guard.ts";
+import { findOutages } from "../../../../lib/cli/projects/deploy/outage_guard.ts";
 import type {
   ImageConfig,
   ProjectApp,
@@ -26,7 +25,13 @@ interface Edit {
 
 function wanted(edit: Edit = {}): WantedApp {
   const { services = ["db"], volumes = { data: "/pg" }, source = "localhost:5000/pg:17" } = edit;
-  const config = { cmd: [], env: { PGDATA: "/pg" }, volumes: ["/pg"], ...edit.config };
+  const config = {
+    cmd: [],
+    env: { PGDATA: "/pg" },
+    volumes: ["/pg"],
+    ports: [5432],
+    ...edit.config,
+  };
   return {
     name: edit.name ?? `shop-${services[0]}`,
     services,
@@ -56,6 +61,27 @@ const KEPT = [{ name: "data", path: "/pg", isDeclared: false }];
 const UNDEPLOYED: ProjectApp = { name: "shop-db", isDeployed: false, volumes: KEPT };
 const SECRET_PATH: Edit = { fields: { secrets: ["PGDATA"] }, secrets: { PGDATA: "/pg/hunter2" } };
 const CACHE: Edit = { services: ["cache"], volumes: { dump: "/kv" }, source: "localhost:5000/kv" };
+
+const PASSWORD: Edit = {
+  fields: { secrets: ["POSTGRES_PASSWORD"] },
+  secrets: { POSTGRES_PASSWORD: "hunter2" },
+};
+const NEW_PASSWORD: Edit = { ...PASSWORD, changedSecrets: ["POSTGRES_PASSWORD"] };
+const PASSWORD_FILE: Edit = {
+  program: { env: { POSTGRES_PASSWORD_FILE: "/pw" }, mounts: { "/pw": { secret: "PW" } } },
+  secrets: { PW: "hunter2" },
+};
+const PRODUCTION: Edit = {
+  fields: { name: "shop-db", image: "pg", standby: true, uses: ["pg/postgres"] },
+  program: {
+    http: { domain: "shop.example.com" },
+    ports: [{ listen: 22, port: 2222, bind: "0.0.0.0" }],
+  },
+};
+/** A release has the file as `readApplication` has expanded it. */
+const LIVE_PRODUCTION = live({
+  fields: readApplication(wanted(PRODUCTION).file) as unknown as JsonObject,
+});
 
 const CASES: readonly {
   edit: string;
@@ -178,11 +204,68 @@ const CASES: readonly {
     after: [{ volumes: { data: "/pg", x: "/x" }, config: { volumes: ["/x"] } }],
     hazard: /data in \/x, not in \/pg/,
   },
+  {
+    edit: "a rename to a service whose first deploy has failed",
+    before: [live(), { ...UNDEPLOYED, name: "shop-pg" }],
+    after: [{ services: ["pg"] }],
+    hazard: /shop-db\/data is left behind/,
+  },
+  {
+    edit: "a working directory that leaves the volume",
+    before: [live({ config: { workingDir: "/pg" } })],
+    after: [{ program: { cwd: "/tmp" } }],
+    hazard: /^working_dir/,
+  },
+  { edit: "a working directory elsewhere", after: [{ program: { cwd: "/tmp" } }] },
+  {
+    edit: "--appendonly for an existing Redis",
+    after: [{ program: { command: ["--appendonly", "yes"] } }],
+    hazard: /^--appendonly/,
+  },
+  { edit: "another DB_PATH", after: [{ fields: { env: { DB_PATH: "/x" } } }], hazard: /^DB_PATH/ },
+  {
+    edit: "another SQLite file",
+    before: [live({ fields: { env: { URL: "file:/pg/a.db" } } })],
+    after: [{ fields: { env: { URL: "file:/pg/b.db" } } }],
+    hazard: /^URL/,
+  },
+  { edit: "new x-muster options", after: [PRODUCTION] },
+  { edit: "the same x-muster options", before: [LIVE_PRODUCTION], after: [PRODUCTION] },
+  {
+    edit: "a forgotten override file",
+    before: [LIVE_PRODUCTION],
+    after: [{}],
+    hazard: /shop.example.com, the port 2222, its standby, its use of pg\/postgres/,
+  },
+  {
+    edit: "the override file of another project",
+    before: [LIVE_PRODUCTION],
+    after: [{ ...PRODUCTION, program: { http: { domain: "staging.example.com" } } }],
+    hazard: /lose the domain shop.example.com/,
+  },
+  { edit: "the same password", before: [live(PASSWORD)], after: [PASSWORD] },
+  {
+    edit: "another password for a database",
+    before: [live(PASSWORD)],
+    after: [NEW_PASSWORD],
+    hazard: /^POSTGRES_PASSWORD would change/,
+  },
+  {
+    edit: "another password in a file",
+    before: [live(PASSWORD_FILE)],
+    after: [{ ...PASSWORD_FILE, changedSecrets: ["PW"] }],
+    hazard: /^POSTGRES_PASSWORD_FILE would change/,
+  },
+  {
+    edit: "another password for a client",
+    before: [live(PASSWORD)],
+    after: [{ ...NEW_PASSWORD, config: { ports: [80] } }],
+  },
 ];
 
 for (const { edit, before = [live()], after, hazard, isFinal } of CASES) {
-  Deno.test(`the data guard ${hazard ? "refuses" : "accepts"} ${edit}`, () => {
-    const found = findHazards(after.map(wanted), before);
+  Deno.test(`the guards ${hazard ? "refuse" : "accept"} ${edit}`, () => {
+    const found = [findHazards, findOutages].flatMap((find) => find(after.map(wanted), before));
     if (hazard === undefined) return assertEquals(found, []);
     assertEquals(found.map(({ canBeAllowed }) => canBeAllowed), [!isFinal]);
     assertMatch(found[0]!.text, hazard);

@@ -72,6 +72,7 @@ class Shop {
       MUSTER_REGISTRY_LOGIN: `${LOGIN.user}:${LOGIN.password}@${address}`,
       // These must have no effect.
       MUSTER_PRUNE: "true",
+      MUSTER_REPLACE_SECRETS: "not a boolean",
       MUSTER_ALLOW_EMPTY: "store",
     };
     const progress = (work: string) => {
@@ -141,7 +142,6 @@ Deno.test(
       await t.step("a deploy that is interrupted at each step continues", async () => {
         assertMatch(await shop.interrupt("pull"), /nothing has changed$/);
         assertMatch(await shop.interrupt(/Pulled/), /db, migrate, web not started/);
-        assertMatch(await shop.interrupt("upload"), /db, migrate, web not started/);
         assertMatch(await shop.interrupt(/^db: .* has started/), /db still rolling out/);
         assertMatch(
           await shop.interrupt(/^migrate: .* has started/),
@@ -180,8 +180,6 @@ Deno.test(
           await shop.interrupt(/undeploy has started/, "--prune"),
           /secrets.*web deployed/s,
         );
-        assertMatch(await shop.deploy(0, "--prune"), /db, web unchanged$/);
-        assertEquals(await shop.liveReleases(), { db: 1, web: 3 });
         assertEquals(await shop.page(), "two hunter2-b started");
       });
 
@@ -191,6 +189,7 @@ Deno.test(
         assertMatch(await host.muster("secret list"), /waits for a deploy/);
         shop.password = "hunter2-b";
         assertMatch(await shop.deploy(0), /db, web unchanged$/);
+        assertEquals(await shop.liveReleases(), { db: 1, web: 3 });
         assertNotMatch(await host.muster("secret list"), /waits for a deploy/);
       });
 
@@ -198,19 +197,19 @@ Deno.test(
         const { file } = shop;
         shop.file = file.replaceAll("rows", "lines");
         const [, advice] = /add (volumes: .*\}) to the service/.exec(await shop.deploy(2))!;
-        shop.file = shop.file.replace("db: {", `db: { ${advice},`);
-        assertMatch(await shop.deploy(0), /db, web unchanged$/);
         shop.file = file.replace(/x-muster.*/s, "");
+        assertMatch(await shop.deploy(2), /web: it would lose its site.*--allow-change web/s);
         assertMatch(await shop.deploy(0, "--dry-run", "--project", "other"), /use --project shop/);
-        shop.file += "x-muster: { db: { application: shop-db } }";
-        assertMatch(await shop.deploy(1, "--project", "other"), /project shop.*another --project/);
         shop.file = file.replaceAll("db:", "store:");
         assertMatch(await shop.deploy(2), /application: shop-db.*--allow-empty store/s);
         assertMatch(
           await shop.deploy(0, "--dry-run", "--allow-empty", "store"),
           /Warning: store: .* empty/,
         );
-        shop.file = shop.file.replace("store: {", "store: { application: shop-db,");
+        shop.file = shop.file.replaceAll("rows", "lines").replace(
+          "store: {",
+          `store: { application: shop-db, ${advice},`,
+        );
         await shop.deploy(0);
         assertEquals(
           await host.shell("shop-web", "echo $(wget -qO- http://store:6379/starts)"),

@@ -1,7 +1,12 @@
-import { assertEquals, assertRejects } from "@std/assert";
+import { assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { ClusterError } from "../../../../lib/base/core/mod.ts";
 import type { ConvertedApplication } from "../../../../lib/cli/projects/convert/mod.ts";
 import { forEachApp } from "../../../../lib/cli/projects/deploy/deployment.ts";
+import {
+  type AppResult,
+  orderAdvice,
+  ProjectRollouts,
+} from "../../../../lib/cli/projects/deploy/rollouts.ts";
 import { eventually } from "../../../support/eventually.ts";
 
 function app(name: string, ...needs: string[]): ConvertedApplication {
@@ -31,4 +36,27 @@ Deno.test("three applications go at once, after their dependencies, until one fa
   for (const { resolve } of started.values()) resolve();
   await assertRejects(() => all, ClusterError, "cache: It crashed");
   assertEquals(started.has("search"), false);
+});
+
+Deno.test("a failure that holds back a new service suggests depends_on", () => {
+  const web: AppResult = { app: "shop-web", services: ["web"], outcome: "failed", live: null };
+  const api: AppResult = { app: "shop-api", services: ["api"], outcome: "pending", live: null };
+  assertMatch(orderAdvice([web, api])!, /^If web needs .* depends_on$/);
+  assertEquals(orderAdvice([web, { ...api, live: 1 }]), undefined);
+});
+
+Deno.test("a deploy fails if a concurrent one has replaced its staged secrets", async () => {
+  const nothing = () => Promise.resolve();
+  // The master still reports a difference after the rollout.
+  const client = { askTogether: () => Promise.resolve({ changed: ["KEY"] }) };
+  const deployment = {
+    args: { isOn: () => false },
+    project: { name: "shop" },
+    session: { client, branch: () => ({ say: nothing }) },
+    steps: { sayLeftOut: nothing, sendRelease: nothing },
+  };
+  const web = { ...app("web"), secrets: { KEY: "a" }, changes: ["secrets"], release: { plan: {} } };
+  const rollouts = new ProjectRollouts(deployment as never, { apps: [web] } as never);
+  const images = { pull: nothing, imageOf: nothing };
+  await assertRejects(() => rollouts.run(images as never, ""), ClusterError, "has changed KEY");
 });

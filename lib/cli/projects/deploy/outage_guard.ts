@@ -1,0 +1,81 @@
+/**
+ * Finds the changes that would roll out successfully, and still break a running project. Most come
+ * from a forgotten `-f`, `--project` or `--env-file`. Nothing here does I/O.
+ */
+import type { JsonObject } from "../../../base/core/mod.ts";
+import { type Application, publishedPortsOf } from "../../../hosting/apps/config/mod.ts";
+import type { ProjectApp } from "../../../hosting/apps/protocol/mod.ts";
+import {
+  changedSettings,
+  objectOf,
+  type ProgramSettings,
+  stringsOf,
+  type WantedApp,
+} from "./changed_settings.ts";
+import type { Hazard } from "./data_guard.ts";
+
+/**
+ * The variables that database images read only on an empty volume. The image's port tells a server
+ * from a client that has the same `env_file`.
+ */
+const SETUP_VARIABLES: Readonly<Record<number, RegExp>> = {
+  3306: /^(MYSQL|MARIADB)_(USER|(ROOT_)?PASSWORD|DATABASE)$/,
+  5432: /^POSTGRES_(USER|PASSWORD|DB)$/,
+  27017: /^MONGO_INITDB_ROOT_(USERNAME|PASSWORD)$/,
+};
+
+/** Compares the applications of a deploy with their live releases. */
+export function findOutages(
+  wanted: readonly WantedApp[],
+  existing: readonly ProjectApp[],
+): Hazard[] {
+  return wanted.flatMap((app) => {
+    const before = existing.find(({ name }) => name === app.name);
+    const texts = before ? [...lostOptions(app, before), ...changedLogins(app, before)] : [];
+    return texts.map((text) => ({ services: app.services, text, canBeAllowed: true }));
+  });
+}
+
+function lostOptions({ file }: WantedApp, { live }: ProjectApp): string[] {
+  if (live?.application === undefined) return [];
+  const lost = optionsOf(live.application).difference(optionsOf(file));
+  if (lost.size === 0) return [];
+  return [`it would lose ${[...lost].join(", ")}. Check for a missing -f or --project`];
+}
+
+/** Describes what `x-muster` gives an application, as far as others rely on it. */
+function optionsOf(file: JsonObject): Set<string> {
+  const sites = Object.values(objectOf(file["programs"]))
+    .flatMap((program) => objectOf(program)["http"] ?? []).map(objectOf);
+  const domains = sites.flatMap((site) => stringsOf(site["domain"] ?? site["hosts"]));
+  return new Set([
+    ...sites.length > 0 ? ["its site"] : [],
+    ...domains.map((domain) => `the domain ${domain.toLowerCase()}`),
+    ...publishedPortsOf(file as unknown as Application).map(({ port }) => `the port ${port}`),
+    ...file["standby"] ? ["its standby"] : [],
+    ...stringsOf(file["uses"]).map((used) => `its use of ${used}`),
+  ]);
+}
+
+function changedLogins(app: WantedApp, before: ProjectApp): string[] {
+  const patterns = (app.image?.config.ports ?? []).flatMap((port) => SETUP_VARIABLES[port] ?? []);
+  const changed = changedSettings(app, before, (settings) => loginOf(settings, patterns));
+  if (changed.length === 0) return [];
+  return [
+    `${changed.join(", ")} would change, which an existing database ignores. Clients and backups ` +
+    "could no longer log in: restore the earlier value, or first make that change in the database",
+  ];
+}
+
+/** These images also read each variable from the file that `NAME_FILE` names. */
+function loginOf(
+  { variables, secretFiles }: ProgramSettings,
+  patterns: readonly RegExp[],
+): Map<string, string> {
+  const login = new Map<string, string>();
+  for (const [name, value] of variables) {
+    if (!patterns.some((pattern) => pattern.test(name.replace(/_FILE$/, "")))) continue;
+    login.set(name, secretFiles.get(value) ?? value);
+  }
+  return login;
+}
