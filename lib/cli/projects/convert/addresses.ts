@@ -43,8 +43,7 @@ function siteAddresses({ domain, http = {} }: ServiceOptions): ServiceAddress[] 
   const scheme = domains || http["tls"] ? "https" : "http";
   const port = http["port"] === undefined ? "" : `:${stringOf(http["port"])}`;
   const isPublic = http["bind"] !== LOOPBACK;
-  return stringsOf(domains ?? http["hosts"] ?? (isPublic ? "*" : LOOPBACK)).flatMap((host) =>
-    stringsOf(http["paths"] ?? "")
-      .map((path) => ({ isPublic, address: `${scheme}://${host}${port}${path}` }))
-  );
+  const path = stringOf(http["path"]);
+  return stringsOf(domains ?? http["hosts"] ?? (isPublic ? "*" : LOOPBACK))
+    .map((host) => ({ isPublic, address: `${scheme}://${host}${port}${path}` }));
 }

@@ -159,6 +159,11 @@ testRows([
     options: { web: { ...SITE.web, standby: true, volumes: { "/data": { backup: false } } } },
   },
   {
+    name: "two services can share a domain by path",
+    services: { api: {}, web: {} },
+    options: { ...SITE, api: { ...SITE.web, http: { path: "/api" } } },
+  },
+  {
     name: "two services cannot have one address",
     services: { api: {}, web: {} },
     options: { ...SITE, api: SITE.web },
