@@ -4,7 +4,7 @@
  */
 import type { AppMemberView, AppView } from "../../hosting/apps/protocol/mod.ts";
 import type { Subject } from "./problem.ts";
-import { programSubject } from "./program_rules.ts";
+import { onlyFailsCheck, programSubject } from "./program_rules.ts";
 import { returnedCopyAdvice, standbyFaults } from "./standby_rules.ts";
 import { CLUSTER, command, downIds, namesText, problemId, type Symptom } from "./symptom.ts";
 import { type DownMembers, unavailableId, volumeFaults } from "./volume_rules.ts";
@@ -100,19 +100,20 @@ function* memberFaults(app: AppView, { programs }: ClusterContext): Iterable<Fau
   if (failing.length > 0) yield fault("APP_FAILING", "is failing", failing);
 }
 
-function* missingReplicas(app: AppView, { down }: ClusterContext): Iterable<Fault> {
+function* missingReplicas(app: AppView, { down, programs }: ClusterContext): Iterable<Fault> {
   for (const { program, mode, wanted, missing } of app.placement ?? []) {
     // `volume_rules.ts` reports the missing copies of a replicated volume.
     if (missing === 0 || mode === "copies") continue;
     const name = `${app.name}/${program}`;
     const members = placedOn(app, program);
     const noun = mode === "replicas" ? "replicas" : "members";
+    const isRunning = onlyFailsCheck(name, programs.get(app.name));
     yield {
       code: "REPLICAS_MISSING",
       subject: programSubject(name),
       severity: missing === wanted ? "critical" : "warning",
       message: missing === wanted
-        ? `${name} runs nowhere`
+        ? `${name} ${isRunning ? "has no healthy worker" : "runs nowhere"}`
         : `${name} is missing ${missing} of its ${wanted} ${noun}`,
       next: command("why", name),
       members,

@@ -8,10 +8,11 @@ import type { Subject } from "./problem.ts";
 import { type MemberReport, type Reports, samplesOf, type SurveyHistory } from "./reports.ts";
 import { command, namesText, problemId, type Symptom } from "./symptom.ts";
 
+const FAILS_CHECK = "fails its check";
 /** The failure states, worst first. A program alternates among them, so they are one problem. */
 const FAILURES = [
   { metric: "muster_program_crash_looping", text: "is crash-looping" },
-  { metric: "muster_program_check_failing", text: "fails its check" },
+  { metric: "muster_program_check_failing", text: FAILS_CHECK },
   { metric: "muster_program_unready", text: "has no ready worker" },
 ];
 
@@ -34,6 +35,11 @@ export function* failingPrograms({ members }: Reports): Iterable<Symptom> {
       message: `${program} ${worst.text} on ${namesText(failing)}`,
     };
   }
+}
+
+/** Whether the worst failure of `APP/PROGRAM` is its check. It then runs, and may still serve. */
+export function onlyFailsCheck(program: string, symptoms: readonly Symptom[] = []): boolean {
+  return symptoms.some(({ message }) => message.startsWith(`${program} ${FAILS_CHECK}`));
 }
 
 /**

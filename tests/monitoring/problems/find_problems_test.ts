@@ -203,6 +203,16 @@ Deno.test("a dead host or a low disk hides no unrelated crash loop, but a full d
   assertEquals(rootCausesIn({ metrics: [LOOPING, ...disk(0)] }), ["DISK_LOW:ada"]);
 });
 
+Deno.test("a program that only fails its check is not said to run nowhere", () => {
+  const apps = [{ placement: [{ program: "web", wanted: 1, missing: 1 }] }];
+  const messageWith = (...metrics: Metric[]) =>
+    findProblems(reportsOf({ apps, metrics })).problems
+      .find(({ code }) => code === "REPLICAS_MISSING")?.message;
+  const failing: Metric = ["muster_program_check_failing", 1, WEB];
+  assertEquals(messageWith(RUNNING, failing), "shop/web has no healthy worker");
+  assertEquals(messageWith(LOOPING), "shop/web runs nowhere");
+});
+
 Deno.test("applications that use each other still have a root cause", () => {
   const placement = [{ program: "web", wanted: 1, missing: 1 }];
   const apps = [

@@ -68,8 +68,10 @@ function placementProblems(
     : !isCounted || rolloutOf(record) !== undefined;
   if (missing === 0 || isExplained || mode === "copies") return [];
   const noun = mode === "replicas" ? "replicas" : "members";
+  const entry = releaseOf(record, record.live)?.application.programs[program];
+  const mayServe = entry?.["healthcheck"] && placed.some(({ state }) => state === "failing");
   const what = missing === wanted
-    ? "runs nowhere"
+    ? mayServe ? "has no healthy worker" : "runs nowhere"
     : `is missing ${missing} of its ${wanted} ${noun}`;
   const starting = placed.filter(({ state }) => state === "starting").map(({ name }) => name);
   const why = down.length > 0
