@@ -28,6 +28,7 @@ import {
 } from "./machines/mediawiki.ts";
 import { packageFor } from "./machines/packages.ts";
 import { until } from "./machines/shell.ts";
+import { awaitRounds, holderOf, listVolumes } from "./machines/volumes.ts";
 import { isInLab } from "./support/network_lab.ts";
 
 /** The pause between the uploads that keep the volumes changing during rounds. */
@@ -86,7 +87,7 @@ async function loseEachHost(): Promise<void> {
   let remaining: Machine[] = [...servers];
   do {
     const volumes = await awaitRoundsUnderWrites();
-    const holders = [holderOf(volumes, "wiki"), holderOf(volumes, "kv")];
+    const holders = [holderOf(servers, volumes, "wiki"), holderOf(servers, volumes, "kv")];
     const lost = holders.find((each) => remaining.includes(each)) ?? remaining[0] as Machine;
     await losePower(lost, volumes);
     remaining = remaining.filter((each) => each !== lost);
@@ -95,7 +96,7 @@ async function loseEachHost(): Promise<void> {
 
 async function losePower(lost: Machine, volumes: readonly VolumeView[]): Promise<void> {
   const survivors = servers.filter((each) => each !== lost);
-  const held = ["wiki", "kv"].filter((app) => holderOf(volumes, app) === lost);
+  const held = ["wiki", "kv"].filter((app) => holderOf(servers, volumes, app) === lost);
   // Cut the network first, or the kernel would send TCP resets, unlike in a real power failure.
   const heal = lab.network.cut(lost.address);
   const lostAt = performance.now();
@@ -113,7 +114,7 @@ async function losePower(lost: Machine, volumes: readonly VolumeView[]): Promise
   await lost.reachable();
   await checkSite([lost]);
   await until(async () => {
-    for (const { app, previousCopies = [] } of await listVolumes()) {
+    for (const { app, previousCopies = [] } of await listVolumes(laptop)) {
       const isKept = previousCopies.some(({ member }) => member.name === lost.name);
       assert(isKept || !held.includes(app), `${lost.name} has no previous copy for ${app}`);
     }
@@ -123,12 +124,12 @@ async function losePower(lost: Machine, volumes: readonly VolumeView[]): Promise
 }
 
 async function upgrade(): Promise<void> {
-  const holder = holderOf(await awaitRounds(), "wiki");
+  const holder = holderOf(servers, await awaitRounds(laptop), "wiki");
   const words = `upgrade ${await packageFor(laptop, "next")}`;
   uploads.push(await upload(holder));
   assertNotMatch(await machine(words), /not ready to take over/);
   await checkSite(servers);
-  assertEquals(holderOf(await awaitRounds(), "wiki").name, holder.name);
+  assertEquals(holderOf(servers, await awaitRounds(laptop), "wiki").name, holder.name);
   lab.passed("an upgrade causes no failover, and loses no upload");
 
   await holder.run("dpkg --purge rsync; mv /srv/packages/rsync.deb /srv");
@@ -137,17 +138,17 @@ async function upgrade(): Promise<void> {
   await until(async () => assertMatch(await laptop.run("muster volume list 2>&1"), /rsync/));
   await holder.run("mv /srv/rsync.deb /srv/packages");
   assertMatch(await machine(words), /installing rsync/);
-  await awaitRounds();
+  await awaitRounds(laptop);
   lab.passed("an upgrade only warns if rsync is unavailable; the next one installs it");
 }
 
 async function removeHolder(): Promise<void> {
-  const holder = holderOf(await listVolumes(), "wiki");
+  const holder = holderOf(servers, await listVolumes(laptop), "wiki");
   await laptop.refused(`muster machine remove ${holder.name} --force`, /holds the volume/);
   uploads.push(await upload(holder));
   await machine(`remove ${holder.name}`);
   await checkSite(servers.filter((each) => each !== holder));
-  await awaitRounds();
+  await awaitRounds(laptop);
   lab.passed("removing the holder loses no upload, and the other two hosts have both copies");
 }
 
@@ -165,34 +166,11 @@ async function awaitRoundsUnderWrites(): Promise<VolumeView[]> {
   const write = async (): Promise<void> => {
     for (; isWaiting; await delay(UPLOAD_PAUSE_MS)) await upload(servers[0]);
   };
-  const [volumes] = await Promise.all([awaitRounds().finally(() => isWaiting = false), write()]);
+  const [volumes] = await Promise.all([
+    awaitRounds(laptop).finally(() => isWaiting = false),
+    write(),
+  ]);
   return volumes;
-}
-
-/** Waits until each standby is ready and has all writes so far, and returns the volumes. */
-function awaitRounds(): Promise<VolumeView[]> {
-  const startedAt = performance.now();
-  return until(async () => {
-    const elapsedMs = performance.now() - startedAt;
-    const volumes = await listVolumes();
-    for (const { app, standby } of volumes) {
-      const isCurrent = standby?.state === "ready" && (standby.ageMs ?? Infinity) < elapsedMs;
-      assert(isCurrent, `The standby of ${app} is ${JSON.stringify(standby)}`);
-    }
-    return volumes;
-  });
-}
-
-async function listVolumes(): Promise<VolumeView[]> {
-  return JSON.parse(await laptop.run("muster volume list --json")).volumes;
-}
-
-function holderOf(volumes: readonly VolumeView[], app: string): Machine {
-  const copies = volumes.find((volume) => volume.app === app)?.copies;
-  const current = copies?.find(({ state }) => state === "current");
-  const holder = servers.find(({ name }) => name === current?.member.name);
-  assert(holder, `${app} has no holder: ${JSON.stringify(copies)}`);
-  return holder;
 }
 
 /** Runs `muster machine WORDS` on the laptop, and returns its output and warnings. */

@@ -8,7 +8,7 @@
 import { layer, type TestImage } from "../../../tests/support/images.ts";
 import { debianWith } from "./layers.ts";
 
-const PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+export const PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 const START_POSTGRES = `#!/bin/bash
 set -eu

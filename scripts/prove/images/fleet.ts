@@ -10,10 +10,15 @@ import { sh, succeeded, until } from "../machines/shell.ts";
 import { CLIENT_HOST } from "../support/network_lab.ts";
 
 const RESTIC_ENV = `RESTIC_PASSWORD=${crypto.randomUUID()}`;
+/** The names that lead to a public registry inside the lab. */
+const PUBLIC_NAMES = ["docker.io", "registry-1.docker.io", "ghcr.io"];
+
+/** A private registry has a login. A public one has none, and answers to `PUBLIC_NAMES`. */
+export type RegistryAccess = "private" | "public";
 
 /**
- * The machines of one scenario of the images proof: the servers, the operator's laptop that runs
- * the `muster` commands, and a private image registry.
+ * The machines of one scenario with images: the servers, the operator's laptop that runs
+ * the `muster` commands, and an image registry.
  */
 export class Fleet implements AsyncDisposable {
   readonly lab: Lab;
@@ -29,12 +34,15 @@ export class Fleet implements AsyncDisposable {
   }
 
   /** Starts the registry and a laptop. */
-  static async open(lab: Lab): Promise<Fleet> {
+  static async open(lab: Lab, access: RegistryAccess): Promise<Fleet> {
     const directory = Deno.makeTempDirSync({ prefix: "muster-prove-" });
     const tls = { certificate: `${directory}/ca.crt`, key: `${directory}/key` };
+    const names = [`IP:${CLIENT_HOST}`, ...PUBLIC_NAMES.map((name) => `DNS:${name}`)].join();
     await sh(`openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=registry -days 1 \
-      -addext subjectAltName=IP:${CLIENT_HOST} -keyout ${tls.key} -out ${tls.certificate}`);
-    const registry = await Registry.start({ address: `${CLIENT_HOST}:0`, tls, hasLogin: true });
+      -addext subjectAltName=${names} -keyout ${tls.key} -out ${tls.certificate}`);
+    const hasLogin = access === "private";
+    const address = `${CLIENT_HOST}:${hasLogin ? 0 : 443}`;
+    const registry = await Registry.start({ address, tls, hasLogin });
     await (await lab.laptop()).skipNpx();
     return new Fleet(lab, registry, directory);
   }
@@ -50,7 +58,10 @@ export class Fleet implements AsyncDisposable {
   server(name: string): Promise<Machine> {
     return this.lab.server(name, undefined, ({ root, address }) =>
       sh(`cd ${this.#directory}
-        install -D -m 644 -t ${root}/etc/containers/certs.d/${this.registry.address} ca.crt
+        echo ${CLIENT_HOST} ${PUBLIC_NAMES.join(" ")} >> ${root}/etc/hosts
+        for name in ${this.registry.address} ${PUBLIC_NAMES.join(" ")}; do
+          install -D -m 644 -t ${root}/etc/containers/certs.d/$name ca.crt
+        done
         install -d -o ${ROOT_ID} -g ${ROOT_ID} ${address} ${root}/etc/containers
         mount --mkdir --bind ${address} ${root}/var/lib/muster`));
   }
@@ -64,19 +75,21 @@ export class Fleet implements AsyncDisposable {
   }
 
   /**
-   * Backs up to a new storage server, destroys all other machines, and restores the backup on a new
-   * server called `name`, which it returns.
+   * Backs up to a new storage server, destroys all other machines, and restores the backup on new
+   * servers with these names, which it returns.
    */
-  async recoverAs(name: string): Promise<Machine> {
+  async recoverAs(...names: string[]): Promise<Machine[]> {
     const nas = await this.lab.server("nas");
     const repository = `sftp:guest@${nas.address}:backups --sftp-key ~/.ssh/id_ed25519`;
-    await this.laptop.run(`${RESTIC_ENV} muster backups setup ${repository}; muster backups run`);
+    await this.laptop.run(`${RESTIC_ENV} muster backups setup ${repository}`);
+    await this.laptop.backUp();
     await this.lab.destroyAllBut(nas);
-    const [server, laptop] = await Promise.all([this.server(name), this.lab.laptop()]);
+    const booting = names.map((name) => this.server(name));
+    const [laptop, ...servers] = await Promise.all([this.lab.laptop(), ...booting]);
     await laptop.skipNpx();
-    await this.machine(`init ${name} --from ${repository}`);
+    await this.machine(`init ${names.join(" ")} --from ${repository}`);
     await laptop.run("muster resume");
-    return server;
+    return servers;
   }
 
   /** Puts an image into the registry, and returns its reference. */

@@ -52,4 +52,9 @@ layer postgres 'postgresql-common gosu libnss-wrapper' '
   echo "listen_addresses = '"'*'"'" >>/usr/share/postgresql/17/postgresql.conf.sample
   install -d -o postgres -g postgres -m 1777 /var/lib/postgresql/data /run/postgresql'
 layer rails 'ruby-railties ruby-activerecord ruby-sqlite3 puma tzdata' ''
+layer python 'python3-psycopg2 python3-pymysql python3-redis' ''
+layer redis redis-server ''
+layer mariadb 'mariadb-server mariadb-backup' '
+  rm -rf /var/lib/mysql/* /etc/mysql/mariadb.conf.d/*
+  install -d -m 1777 /run/mysqld'
 rm -rf base root

@@ -9,6 +9,17 @@ import { build, buildImages, cachePath, SERVER_IMAGE } from "../machines/images.
 const SCRIPT = "scripts/prove/images/layers.sh";
 const LAYERS = cachePath("layers", SCRIPT);
 
+type LayerName =
+  | "mariadb"
+  | "nginx"
+  | "node22"
+  | "node24"
+  | "php"
+  | "postgres"
+  | "python"
+  | "rails"
+  | "redis";
+
 /** Builds the layers, unless they are in the cache. */
 export async function buildLayers(): Promise<void> {
   await buildImages();
@@ -16,8 +27,6 @@ export async function buildLayers(): Promise<void> {
 }
 
 /** The Debian base layer and the layer that adds `name`, as tar archives. */
-export function debianWith(
-  name: "node22" | "node24" | "nginx" | "php" | "postgres" | "rails",
-): Uint8Array[] {
+export function debianWith(name: LayerName): Uint8Array[] {
   return ["debian", name].map((each) => Deno.readFileSync(`${LAYERS}/${each}.tar`));
 }

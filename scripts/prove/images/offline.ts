@@ -1,4 +1,5 @@
 import { assertNotMatch } from "@std/assert";
+import type { Machine } from "../machines/machine.ts";
 import { until } from "../machines/shell.ts";
 import { nodejs, scratch } from "./catalog.ts";
 import { type Fleet, serves, webOn } from "./fleet.ts";
@@ -55,7 +56,7 @@ export async function proveOffline(fleet: Fleet): Promise<void> {
   await serves(ada, 3022, pageOf(22, "ada"));
   lab.passed("without the registry: a replica and a singleton leave a dead host, which returns");
 
-  const edsger = await fleet.recoverAs("edsger");
+  const [edsger] = await fleet.recoverAs("edsger") as [Machine];
   await serves(edsger, 3022, pageOf(22, "edsger"));
   await serves(edsger, 3024, pageOf(24, "edsger"));
   await serves(edsger, 3000, /from scratch/);

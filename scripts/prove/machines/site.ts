@@ -109,7 +109,8 @@ export function underDirectLoad(
   return withoutFailures(loads, action);
 }
 
-async function withoutFailures(
+/** Runs an action, then stops the loads. No request may have failed. Returns their number. */
+export async function withoutFailures(
   loads: readonly Load[],
   action: () => Promise<unknown>,
 ): Promise<number> {

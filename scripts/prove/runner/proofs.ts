@@ -146,6 +146,11 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     needs: [...SERVERS, "docker-registry", "/bin/busybox"],
     short: ["web"],
   },
+  compose: {
+    script: "compose.ts",
+    needs: [...SERVERS, "docker-registry", "docker-compose", "pebble"],
+    short: ["changes"],
+  },
   workflows: {
     script: "workflows.ts",
     needs: [...LAB, "python3", "postgresql"],

@@ -1,0 +1,23 @@
+/**
+ * Proves that Compose projects work on three Debian 13 servers that `muster machine` has set up.
+ *
+ *     deno run -A scripts/prove/compose.ts [--verbose] [SCENARIO...]
+ *
+ * It runs all of `SCENARIOS` by default, and needs root, `debootstrap`, `docker-registry`, `pebble`
+ * and a statically linked `docker-compose`. It shares its cached layers with `images.ts`.
+ *
+ * @module
+ */
+import { proveChanges } from "./compose/changes.ts";
+import { proveGuide } from "./compose/guide.ts";
+import { proveHostLoss } from "./compose/host_loss.ts";
+import { BLOG, BOARD } from "./compose/stacks.ts";
+import { runScenarios, type Scenarios } from "./images/scenarios.ts";
+
+const SCENARIOS: Scenarios = {
+  "guide": proveGuide,
+  "changes": proveChanges,
+  "host-loss": (fleet) => proveHostLoss(fleet, [BOARD, BLOG]),
+};
+
+await runScenarios(SCENARIOS, "public");

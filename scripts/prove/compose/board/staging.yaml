@@ -1,0 +1,2 @@
+x-muster:
+  proxy: { http: { port: 8082, bind: 0.0.0.0 } }

@@ -1,0 +1,39 @@
+/** The Compose projects of the proof. */
+import type { TestImage } from "../../../tests/support/images.ts";
+import { nginx, postgres } from "../images/catalog.ts";
+import { mariadb, notes, redis } from "./catalog.ts";
+import { notesAt, type NoteSite } from "./visitor.ts";
+
+/** A Compose project, with what it takes to run and use it. */
+export interface Stack {
+  readonly name: string;
+  /** Has `compose.yaml`, and a `production.yaml` that gives every volume a standby. */
+  readonly directory: string;
+  /** Its images, by their repository and tag in the registry. */
+  readonly images: Readonly<Record<string, () => TestImage>>;
+  readonly site: NoteSite;
+}
+
+/** The public ports in the override files. */
+export const PORTS = { board: 8080, blog: 8081, staging: 8082, cache: 16379 } as const;
+
+/** nginx in front of a program, whose notes pass through Redis and a worker to PostgreSQL. */
+export const BOARD: Stack = {
+  name: "board",
+  directory: `${import.meta.dirname}/board`,
+  images: {
+    "acme/notes:1": () => notes("1"),
+    "library/nginx:1": () => nginx("1"),
+    "library/postgres:17": postgres,
+    "library/redis:8": redis,
+  },
+  site: notesAt({ port: PORTS.board, hosts: [] }),
+};
+
+/** A public program with uploaded files, and MariaDB. */
+export const BLOG: Stack = {
+  name: "blog",
+  directory: `${import.meta.dirname}/blog`,
+  images: { "acme/notes:1": () => notes("1"), "library/mariadb:11": mariadb },
+  site: notesAt({ port: PORTS.blog, hosts: [] }),
+};
