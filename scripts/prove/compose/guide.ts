@@ -52,7 +52,7 @@ export async function proveGuide(fleet: Fleet): Promise<void> {
     );
     await runBlock();
     await until(async () => assertEquals(await workersOn(servers, "all"), []));
-    await run(DEPLOY);
+    await run(`${DEPLOY} --pull`);
     await visitor.check(servers);
     lab.passed("the notes outlast a new image, a refused rename, a rollback and an undeploy");
   }
