@@ -87,3 +87,18 @@ Deno.test(
       assertEquals(await server.query("select n from counts"), [{ n: 1 }]);
     }),
 );
+
+Deno.test("a plain copy fails if a server writes elsewhere in the volume", () =>
+  inFolder(async (folder) => {
+    const [volume, output] = [`${folder}/volume`, `${folder}/output`];
+    const table = `${volume}/configured/table`;
+    await bash('mkdir -p "$1/configured" "$2"; echo row >"$3"', [volume, output, table]);
+    const args = ["127.0.0.1", "0", volume, volume];
+    const env = { TMPDIR: folder, MUSTER_BACKUP_DIR: output, TABLE: table };
+    const script = backupScript("mariadb");
+    await bash(script, args, env);
+    assertEquals(Deno.readTextFileSync(`${output}/configured/table`), "row\n");
+
+    const writer = 'cp() { command cp "$@"; echo row >>"$TABLE"; }\n';
+    await assertRejects(() => bash(writer + script, args, env), Error, "files changed");
+  }));

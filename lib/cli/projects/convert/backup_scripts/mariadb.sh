@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # A backup with mariadb-backup, prepared so that the server can start on it.
 finish_if_stopped ibtmp1
+copy_rest "$volume"
 
 MYSQL_PWD=$(setting MARIADB_ROOT_PASSWORD)
 [ -n "$MYSQL_PWD" ] || MYSQL_PWD=$(setting MYSQL_ROOT_PASSWORD)

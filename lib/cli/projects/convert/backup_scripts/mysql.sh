@@ -2,6 +2,7 @@
 # MySQL's image has no tool for physical backups, and a volume cannot be restored from a dump. So a
 # temporary server fetches a copy with the clone plugin.
 finish_if_stopped ibtmp1
+copy_rest "$volume"
 
 password=$(setting MYSQL_ROOT_PASSWORD)
 donor() {

@@ -5,6 +5,7 @@ for tablespace in "$data"/pg_tblspc/*; do
   fail "it cannot copy the tablespace $tablespace"
 done
 finish_if_stopped postmaster.pid
+copy_rest "$volume"
 
 user=$(setting POSTGRES_USER)
 PGPASSWORD=$(setting POSTGRES_PASSWORD)

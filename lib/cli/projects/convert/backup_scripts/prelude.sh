@@ -29,15 +29,20 @@ copy_rest() {
   done
 }
 
-# Takes the name of a file that the server deletes when it stops. Without that file, a plain copy is
-# consistent, and ends the script.
-finish_if_stopped() {
-  local before
-  before=$(stat -c %y "$data")
-  if [ -e "$data/$1" ]; then return; fi
-  cp -a "$data/." "$target"
-  [ "$(stat -c %y "$data")" = "$before" ] || fail "the server started during the backup"
-  exit 0
+# Prints a value that changes with any file of the volume.
+fingerprint() {
+  find "$volume/" -exec stat -c '%n %s %y' {} + | sha256sum
 }
 
-copy_rest "$volume"
+# Takes the name of a file that the server deletes when it stops. Without that file, it makes a
+# plain copy and ends the script. A running server may be configured to keep the file elsewhere, so
+# the copy counts only if nothing has changed meanwhile.
+finish_if_stopped() {
+  local before
+  if [ -e "$data/$1" ]; then return; fi
+  before=$(fingerprint)
+  cp -a "$volume/." "$MUSTER_BACKUP_DIR"
+  [ "$(fingerprint)" = "$before" ] ||
+    fail "files changed during the backup: the server has just started, or runs without $data/$1"
+  exit 0
+}
