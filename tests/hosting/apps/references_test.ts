@@ -60,6 +60,23 @@ Deno.test("an address or password in another application counts as a use", async
   assertEquals(await referencesTo(shop, successor).toData(), []);
 });
 
+Deno.test("a published port counts, but not the same number behind another's names", async () => {
+  const image = { image: "postgres:17" };
+  const env = { DB_PORT: "5432" };
+  const names = { db: { program: "blog-db/main", ports: [5432] } };
+  const others = [
+    recordOf("reports", { env }),
+    recordOf("blog-web", { env }, { ...image, project: "blog", names }),
+  ];
+  const published = { ports: [{ listen: 5432, port: 5432, bind: "127.0.0.1" }] };
+  for (const program of [published, { tcp: { port: 5432 } }]) {
+    const db = recordOf("shop-db", program, image);
+    for (const record of [db, undeployed(db)]) {
+      assertEquals(await referencesTo(record, ...others).toData(), ["release 1 of reports"]);
+    }
+  }
+});
+
 Deno.test("a certificate is shared with every application that has or had its name", () => {
   const site = (name: string, host: string) =>
     recordOf(name, { http: { port: 443, hosts: [host], tls: "auto" } });

@@ -4,7 +4,7 @@
  */
 import type { AppSecrets } from "../../../secrets/mod.ts";
 import { autoHosts } from "../../certificate_users.ts";
-import { type Application, privatePortsOf } from "../../config/mod.ts";
+import { type Application, privatePortsOf, publishedPortsOf } from "../../config/mod.ts";
 import { FORMER_ADDRESSES } from "../../limits.ts";
 import type { AppRequest, LinkUsers } from "../../protocol/mod.ts";
 import { type Addresses, type AppRecord, type Release, rolloutOf } from "../../records.ts";
@@ -68,18 +68,19 @@ export class References {
       .map(({ name }) => name);
   }
 
-  /** What reaches the application's data through a private port, or by a volume's path. */
+  /** What reaches the application's data through a port of the hosts, or by a volume's path. */
   async toData(): Promise<string[]> {
     const app = this.#record.name;
     const reassigned = declaredByOthers(app, this.#others).flatMap(portsOf);
     const ports = addressesOf(this.#record).ports.filter((port) => !reassigned.includes(port));
     const found = [
       ...this.#releasesWhere(({ uses = [] }) => uses.some((used) => used.startsWith(`${app}/`))),
-      ...await this.#search([
-        `/volumes/${app}/[\\w-]+/data\\b`,
-        ...ports.flatMap(portPatterns),
-      ]),
+      ...await this.#search([`/volumes/${app}/[\\w-]+/data\\b`]),
     ];
+    for (const port of ports) {
+      const unrelated = this.#others.filter((other) => hasOwnServer(other, port, app));
+      found.push(...await this.#search(portPatterns(port), unrelated));
+    }
     return [...new Set(found)];
   }
 
@@ -95,19 +96,22 @@ export class References {
   }
 
   /** The secrets and releases that match any of these regular expressions. */
-  async #search(patterns: readonly string[]): Promise<string[]> {
+  async #search(patterns: readonly string[], skipped: AppRecord[] = []): Promise<string[]> {
     if (patterns.length === 0) return [];
     const pattern = new RegExp(patterns.join("|"), "i");
     const secrets = (await this.#secrets?.matching(pattern) ?? [])
-      .filter(({ app }) => !this.#ignored.has(app))
+      .filter(({ app }) => !this.#ignored.has(app) && !skipped.some(({ name }) => name === app))
       .map(({ app, name }) => `the secret ${name} of ${app}`);
-    const releases = this.#releasesWhere((file) => pattern.test(searchableText(file)));
+    const releases = this.#releasesWhere((file) => pattern.test(searchableText(file)), skipped);
     return [...new Set(secrets), ...releases];
   }
 
   /** The newest matching release of each other application. */
-  #releasesWhere(matches: (application: Application) => boolean): string[] {
-    return this.#others.flatMap((other) => {
+  #releasesWhere(
+    matches: (application: Application) => boolean,
+    skipped: AppRecord[] = [],
+  ): string[] {
+    return this.#others.filter((other) => !skipped.includes(other)).flatMap((other) => {
       const release = usableReleases(other).find(({ application }) => matches(application));
       return release === undefined ? [] : `release ${release.number} of ${other.name}`;
     });
@@ -130,7 +134,19 @@ function searchableText(application: Application): string {
 }
 
 function portsOf(application: Application): number[] {
-  return privatePortsOf(application).map(({ port }) => port);
+  return [...privatePortsOf(application), ...publishedPortsOf(application)].map(({ port }) => port);
+}
+
+/**
+ * Whether an application's `names` lead to this port, and not to that of `purged`. Its
+ * `DB_PORT=5432` then means its own project's database.
+ */
+function hasOwnServer(record: AppRecord, port: number, purged: string): boolean {
+  const releases = usableReleases(record);
+  return releases.length > 0 && releases.every(({ application: { names = {} } }) => {
+    const servers = Object.values(names).filter(({ ports = [] }) => ports.includes(port));
+    return servers.length > 0 && !servers.some(({ program }) => program.startsWith(`${purged}/`));
+  });
 }
 
 /** The ways in which a client's configuration refers to a private port. */
