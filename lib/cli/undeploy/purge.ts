@@ -129,7 +129,7 @@ export class Deletion {
   async deleteData(): Promise<string[]> {
     if (this.#pending("login", "database").length > 0) {
       // Undeploys take a while, in which the plan may have become outdated.
-      if (this.#plan.isDeployed || this.#scope.alongside) await this.checkUnchanged();
+      if (this.#plan.isDeployed || this.#scope.alongside) await this.#checkAfterUndeploy();
       await this.#deleteDatabases();
     }
     return [...new Set([...await this.#deleteOnMaster(), ...this.#plan.unknown])];
@@ -153,6 +153,16 @@ export class Deletion {
     throw new ClusterError("FAILED", [reason, ...current.unknown].join("; "));
   }
 
+  /** Another application of the project counts as a user once it has been deployed again. */
+  async #checkAfterUndeploy(): Promise<void> {
+    const { alongside } = this.#scope;
+    if (alongside !== undefined) {
+      const { apps } = await this.#session.ask({ op: "list" });
+      this.#scope.alongside = alongside.filter((app) => !apps.some(({ name }) => name === app));
+    }
+    await this.checkUnchanged();
+  }
+
   /**
    * A server knows nothing of deploys, so the login is disabled before the last check. A release
    * that starts after that check cannot write anything that the drop would lose.
@@ -164,7 +174,7 @@ export class Deletion {
       await linkOf(login).disable();
       this.#record(login);
     }
-    await this.checkUnchanged().catch((cause) => {
+    await this.#checkAfterUndeploy().catch((cause) => {
       if (logins.length === 0) throw cause;
       const reason = `${messageOf(cause)}. To enable the login again, repeat muster postgres link`;
       throw new ClusterError("FAILED", reason, { cause });

@@ -6,7 +6,9 @@ import "../../../lib/cli/completion/mod.ts";
 import { OVERVIEW_LINES } from "../../../lib/cli/limits.ts";
 import "../../../lib/cli/programs/project_logs.ts";
 import type { StandardStreams } from "../../../lib/cli/terminal/standard_streams.ts";
+import { Link } from "../../../lib/cli/undeploy/databases.ts";
 import "../../../lib/cli/undeploy/mod.ts";
+import { PurgeRequests } from "../../../lib/hosting/apps/master/requests/purge.ts";
 import { Assessment } from "../../../lib/hosting/apps/master/status/mod.ts";
 import { assertRun, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
 import { fileOn, VolumeWorld } from "../../hosting/apps/volume_world.ts";
@@ -126,7 +128,8 @@ Deno.test("--project selects applications by their field", async (test) => {
     }
   });
 
-  await test.step("--follow picks up new services, and status stays short with ten", async () => {
+  await test.step("followers pick up new services, and status stays short with ten", async () => {
+    const watcher = world.start(["ps", ...SHOP, "--watch"], DESK + 2);
     const follower = world.start([...search, "-f", "-n", "1"], DESK + 1);
     await machines.until(follower.line(/shop-web ran/));
     await deploy(world, "shop-old", {});
@@ -135,6 +138,9 @@ Deno.test("--project selects applications by their field", async (test) => {
     follower.signal();
     const { out } = await machines.until(follower.done);
     assertEquals(migrations(out)?.split(" ").sort(), [..."abcdefgh", "mail", "shop-web"]);
+    watcher.signal();
+    const watched = (await machines.until(watcher.done)).out;
+    assert(/^h\//m.test(watched) && !watched.includes("shop-old"), watched);
     const status = await machines.run(["status", ...ACCESS], { isTerminal: true });
     assert(status.code === 0 && status.out.split("\n").length <= OVERVIEW_LINES, status.out);
   });
@@ -228,4 +234,37 @@ Deno.test("undeploy --project keeps data until one confirmed purge", async (test
     await machines.pass(10_000);
     assertRun(await world.run("ps", ...SHOP), 1, "Without --project, muster ps needs no master");
   });
+});
+
+Deno.test("a purge keeps the database of a service that is deployed again meanwhile", async () => {
+  using world = await DeployWorld.of([["--deploys"]]);
+  for (const name of ["shop-web", "shop-worker"]) await deploy(world, name);
+  using _servers = inject(
+    PurgeRequests.prototype,
+    "leftovers",
+    (leftovers) =>
+      async function (this: PurgeRequests, ...args) {
+        return { ...await leftovers.apply(this, args), servers: ["db"] };
+      },
+  );
+  using _items = inject(Link.prototype, "items", () => ({ alongside = [] } = {}) => {
+    const reason = alongside.includes("shop-worker") ? undefined : "it is used by shop-worker";
+    const item = { name: "shop-web", server: "db", reason };
+    return Promise.resolve([{ kind: "database", ...item }, { kind: "login", ...item }]);
+  });
+  const disabling = Promise.withResolvers<void>();
+  const redeployed = Promise.withResolvers<void>();
+  using _disable = inject(Link.prototype, "disable", () => () => {
+    disabling.resolve();
+    return redeployed.promise;
+  });
+  using _drop = inject(Link.prototype, "drop", () => () => Promise.resolve());
+
+  const { done } = world.start(["undeploy", ...SHOP, "--purge", "--yes"], DESK + 1);
+  await world.machines.until(disabling.promise);
+  await deploy(world, "shop-worker");
+  redeployed.resolve();
+  const run = await world.machines.until(done);
+  assert(!run.out.includes("Deleted"), run.out);
+  assertRun(run, 1, "database shop-web in db has changed");
 });
