@@ -107,7 +107,8 @@ async function addSecondProject({ lab, laptop }: Fleet): Promise<void> {
   const resolved = await laptop.attempt(`${exec} getent hosts db board-db board-db-1 web`);
   assertMatch(resolved.stdout, /^\S+\s+db$/);
   await laptop.run("muster undeploy staging-db");
-  await laptop.refused(`${exec} /app/notes.py migrate`, /connection to server at "db"/);
+  // The program prints its password, and `exec` passes output on unchanged.
+  await laptop.refused(`${exec} /app/notes.py migrate > /dev/null`, /connection to server at "db"/);
   await laptop.run("muster undeploy --project staging");
   lab.passed("a second project cannot take the first one's ports, or reach its database by name");
 }
