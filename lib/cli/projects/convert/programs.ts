@@ -88,7 +88,11 @@ function userOf({ service, volumes, mounts }: Draft): string | undefined {
   if (!/^(root|0)(:|$)/.test(user)) return user;
   // The image's user has another home directory, where every restart would discard the data.
   const paths = [...volumes.map(({ path }) => path), ...mounts.map(({ target }) => target)];
-  if (paths.some((path) => isWithin(path, "/root"))) return user;
+  if (paths.some((path) => isWithin(path, "/root"))) {
+    const remedy = "if its entrypoint loops in gosu, remove user and mount that elsewhere";
+    report("note", "user", `it stays root, because it has a volume or mount in /root: ${remedy}`);
+    return user;
+  }
   const advice = `if it insists on root, add ${optionLine(name, "user: 0")}`;
   report("note", "user", `it runs as an ordinary user, who owns every file: ${advice}`);
   return undefined;

@@ -74,6 +74,7 @@ testRows([
     services: { web: { user: "root", volumes: [volume("data", "/root")] } },
     images: { web: { user: "node" } },
     fields: { "web.user": "root" },
+    noted: /stays root/,
   },
   {
     name: "an image's name only suggests that it must be process 1",
