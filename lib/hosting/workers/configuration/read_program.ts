@@ -151,7 +151,8 @@ function checksOf(
     ? isCheckedLikeDaemon(fields.given)
     : listens || (check ?? healthcheck) !== undefined;
   if (!isChecked && checkRestartMs !== undefined) {
-    const rule = 'it applies only to a daemon with "check" or "tcp", or with "healthcheck"';
+    const rule = 'it applies only to a daemon with "check", "healthcheck", "tcp" or "listen", ' +
+      'or to a web program with "healthcheck" or "ports"';
     throw fields.wrong("checkRestartMs", rule);
   }
   return {

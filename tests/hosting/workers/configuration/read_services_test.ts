@@ -44,7 +44,7 @@ Deno.test("singleton, check and stopSignal are refused where they have no meanin
     [{ after: ["one"] }, "may run on another member"],
     [{ check: "true" }, '"protocol": "none"'],
     [{ check: "true", http: { port: 80 } }, '"health"'],
-    [{ protocol: "none", checkRestartMs: 1 }, 'with "check" or "tcp"'],
+    [{ protocol: "none", checkRestartMs: 1 }, '"tcp" or "listen", or to a web program'],
     [{ stopSignal: "INT" }, '"SIGINT"'],
   ];
   for (const [fields, message] of cases) {
