@@ -77,5 +77,9 @@ function loginOf(
     if (!patterns.some((pattern) => pattern.test(name.replace(/_FILE$/, "")))) continue;
     login.set(name, secretFiles.get(value) ?? value);
   }
+  // Writing out a default changes nothing.
+  const user = login.get("POSTGRES_USER_FILE") || login.get("POSTGRES_USER") || "postgres";
+  if (login.get("POSTGRES_DB") === user) login.delete("POSTGRES_DB");
+  if (user === "postgres") login.delete("POSTGRES_USER");
   return login;
 }

@@ -243,6 +243,15 @@ const CASES: readonly {
     after: [{ ...PRODUCTION, program: { http: { domain: "staging.example.com" } } }],
     hazard: /lose the domain shop.example.com/,
   },
+  {
+    edit: "PostgreSQL's default user and database, written out",
+    after: [{ fields: { env: { POSTGRES_USER: "postgres", POSTGRES_DB: "postgres" } } }],
+  },
+  {
+    edit: "a user for a database that had the default",
+    after: [{ fields: { env: { POSTGRES_USER: "shop", POSTGRES_DB: "shop" } } }],
+    hazard: /^POSTGRES_USER would change/,
+  },
   { edit: "the same password", before: [live(PASSWORD)], after: [PASSWORD] },
   {
     edit: "another password for a database",
