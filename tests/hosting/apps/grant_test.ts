@@ -149,17 +149,21 @@ const FREE_FEATURES = "schema cache cache.ttlMs cache.key cache.shared";
 /**
  * The fields that affect only the application itself, by prefix. Those of queues and schedules do
  * so only for a queue of its own. `name` is what the right applies to, and `environmentOf` can
- * never change.
+ * never change. Only an admin's `formerProject` changes `project`.
  */
 const FREE: Record<string, string> = {
   "": `name $schema env secrets groups groups.*.singleton volumes volumes.*.path volumes.*.perMember
     install build build.command build.outputs migrate hookTimeoutMs environments environmentOf
-    ephemeral`,
+    ephemeral project formerProject volumes.*.seed`,
+  "image.": "args context target",
+  "runtime.": "args context target",
+  "programs.*.healthcheck.": "command intervalMs retries timeoutMs",
   "volumes.*.archive.": "path flush replay",
   "programs.*.": `command workers concurrency queue protocol env maxMemory startTimeoutMs
     drainTimeoutMs stopTimeoutMs hungAfterMs minHealthyMs replace after group fenced perService
     stopSignal check checkRestartMs singleton replicas etcd tcp.primary listen user
     static static.directory static.fallback static.notFound static.headers
+    entrypoint healthcheck mounts once setPort stopGroup substitute
     secrets watch cron timeZone timeoutMs sendAhead ${FREE_FEATURES}`,
   "programs.*.perService.*.": FREE_FEATURES,
   "programs.*.http.": `health tls.certSecret tls.keySecret trustedProxies assets accessLog
@@ -180,6 +184,25 @@ const COPIED: JsonObject = {
   name: "db",
   volumes: { data: { path: "data", copies: 3, backup: "x" } },
   programs: { main: { command: "x", tcp: { port: 1, primary: "http://127.0.0.1:$PORT" } } },
+};
+
+/** Like `CLAIMS`, but applied to `IN_IMAGE`. */
+const IMAGE_CLAIMS: Record<string, Excess> = {
+  "names": ["names.kv", { program: "kv/kv", ports: [1] }, 'port 1 of "kv/kv"'],
+  "names.*.program": ["names.db.program", "db/other", 'port 5432 of "db/other"'],
+  "names.*.ports": ["names.db.ports", [1], 'port 1 of "db/db"'],
+  "programs.*.ports": ["programs.main.ports", [81], 'port 81 of "main"'],
+  "programs.*.ports[].listen": ["programs.main.ports.0.listen", 23, "for port 23"],
+  "programs.*.ports[].port": ["programs.main.ports.0.port", 2223, "published port 2223"],
+  "programs.*.ports[].bind": ["programs.main.ports.0.bind", "::", '2222 of "::"'],
+  "programs.*.tcp.bind": ["programs.main.tcp.bind", "::", 'published port 25 of "::"'],
+};
+const IN_IMAGE: JsonObject = {
+  name: "git",
+  project: "forge",
+  image: "git",
+  names: { db: { program: "db/db", ports: [5432] } },
+  programs: { main: { tcp: { port: 25 }, ports: [{ listen: 22, port: 2222, bind: "127.0.0.1" }] } },
 };
 
 function changed(values: Record<string, Json | undefined>, given = GRANTED): Application {
@@ -209,15 +232,20 @@ Deno.test("every field either is held to the grant, or affects only its applicat
   const free = Object.entries(FREE)
     .flatMap(([prefix, names]) => names.split(/\s+/).map((name) => prefix + name));
   const fields = listFields(APPLICATION_FIELDS).map(({ path }) => path);
-  assertEquals([...free, ...Object.keys({ ...CLAIMS, ...COPY_CLAIMS })].sort(), fields.sort());
+  assertEquals(
+    [...free, ...Object.keys({ ...CLAIMS, ...COPY_CLAIMS, ...IMAGE_CLAIMS })].sort(),
+    fields.sort(),
+  );
   for (const [path, value, claim] of Object.values(CLAIMS).flat()) {
     const file = changed({ [path]: value });
     assertThrows(() => checkGrant(shop, file, [shop, blog]), ClusterError, claim, path);
     checkGrant(recordOf(changed({}), file), file, [blog]);
   }
-  for (const [path, value, claim] of Object.values(COPY_CLAIMS)) {
-    const file = changed({ [path]: value }, COPIED);
-    assertThrows(() => checkGrant(recordOf(changed({}, COPIED)), file, []), ClusterError, claim);
+  for (const [claims, granted] of [[COPY_CLAIMS, COPIED], [IMAGE_CLAIMS, IN_IMAGE]] as const) {
+    for (const [path, value, claim] of Object.values(claims)) {
+      const file = changed({ [path]: value }, granted);
+      assertThrows(() => checkGrant(recordOf(changed({}, granted)), file, []), ClusterError, claim);
+    }
   }
 });
 

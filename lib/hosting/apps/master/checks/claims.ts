@@ -92,11 +92,13 @@ export function* claimsOf(
   }
 }
 
-/** The numbers of private `ports` are no claims: they exist only in the program's own network. */
 function* imagePortsOf({ name, tcp }: ProgramPlan, { ports }: ProgramEntry): Generator<Claim> {
   const published = (port: number, bind: string) => `the published port ${port} of ${quoted(bind)}`;
   if (tcp?.bind) yield { text: `${published(tcp.port, tcp.bind)} for ${quoted(name)}` };
   if (ports !== undefined) yield { text: `"ports" for ${quoted(name)}` };
+  for (const port of ports?.filter((each) => typeof each === "number") ?? []) {
+    yield { text: `port ${port} of ${quoted(name)}` };
+  }
   for (const { listen, port, bind } of ports?.filter((each) => typeof each === "object") ?? []) {
     yield { text: `${published(port, bind)} for port ${listen} of ${quoted(name)}` };
   }
