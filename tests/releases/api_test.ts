@@ -35,7 +35,8 @@ Deno.test("every field that the last release lacks names the version that added 
   const marked = now.filter(({ field }) => String(field.since) === VERSION).map(({ path }) => path);
   const paths = now.map(({ path }) => path);
   assertEquals(before.filter((path) => !paths.includes(path)), []);
-  const isMarked = (path: string) => marked.some((each) => `${path}.`.startsWith(`${each}.`));
+  const isMarked = (path: string) =>
+    marked.some((each) => [".", "[]"].some((next) => `${path}.`.startsWith(each + next)));
   assertEquals(paths.filter((path) => !before.includes(path) && !isMarked(path)), []);
 });
 

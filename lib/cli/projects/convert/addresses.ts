@@ -44,6 +44,8 @@ function siteAddresses({ domain, http = {} }: ServiceOptions): ServiceAddress[] 
   const port = http["port"] === undefined ? "" : `:${stringOf(http["port"])}`;
   const isPublic = http["bind"] !== LOOPBACK;
   const path = stringOf(http["path"]);
-  return stringsOf(domains ?? http["hosts"] ?? (isPublic ? "*" : LOOPBACK))
+  // Without `bind`, the proxy listens only at each member's own address.
+  const bind = stringOf(http["bind"] ?? "MEMBER");
+  return stringsOf(domains ?? http["hosts"] ?? (["0.0.0.0", "::"].includes(bind) ? "*" : bind))
     .map((host) => ({ isPublic, address: `${scheme}://${host}${port}${path}` }));
 }

@@ -29,9 +29,10 @@ export async function readProject(
   if (Deno.permissions.querySync({ name: "read" }).state !== "granted") {
     throw new ClusterError("NOT_PERMITTED", "A Compose file needs --allow-read and --allow-run");
   }
+  const processes = await processesOf(context.ports());
   const files = findFiles(options);
   const { directory, text, notes } = files;
-  const parser = await findParser(await processesOf(context.ports()), directory);
+  const parser = await findParser(processes, directory);
   const flags = projectFlags(options, files);
 
   const { run, undeclared } = await parseDeclaringVolumes(parser, flags, files);
