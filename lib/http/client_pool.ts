@@ -32,6 +32,8 @@ export class ClientPool {
   readonly #check: (token: string) => Promise<void>;
   /** By token, least recently used first. */
   readonly #clients = new Map<string | undefined, PooledClient>();
+  /** Connections that have left the pool, and have not closed yet. */
+  readonly #closing = new Set<Promise<void>>();
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -82,11 +84,12 @@ export class ClientPool {
     return this.#clients.get(token)?.connected;
   }
 
-  /** Closes all connections, permanently. */
-  stop(): void {
+  /** Closes all connections, permanently, and resolves when the last has closed. */
+  async stop(): Promise<void> {
     this.#isStopped = true;
     this.#timer?.cancel();
     for (const token of [...this.#clients.keys()]) this.#close(token);
+    await Promise.all(this.#closing);
   }
 
   #open(token: string | undefined): PooledClient {
@@ -133,8 +136,11 @@ export class ClientPool {
 
   #close(token: string | undefined): void {
     const pooled = this.#clients.get(token);
+    if (pooled === undefined) return;
     this.#clients.delete(token);
-    void pooled?.client.then((client) => client.close(), () => {});
+    const closing = pooled.client.then((client) => client.close(), () => {});
+    this.#closing.add(closing);
+    void closing.then(() => this.#closing.delete(closing));
   }
 }
 

@@ -156,8 +156,7 @@ export class HttpPart implements Part {
     this.#stopListening();
     this.#lag?.stop();
     this.#feeds.stop();
-    this.#clients.stop();
-    await this.#listener?.close();
+    await Promise.all([this.#clients.stop(), this.#listener?.close()]);
   }
 
   status(): JsonObject {
