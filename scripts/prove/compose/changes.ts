@@ -69,7 +69,7 @@ export async function proveChanges(fleet: Fleet): Promise<void> {
 
   assertEquals([...commandLines.matches], []);
   await checkSecrets(fleet);
-  lab.passed("no password is in a command line, an output, a log, or a file of the nodes");
+  lab.passed("no password is in a sampled command line, Muster's output, a log, or a node's file");
 }
 
 async function checkPorts({ address: hostname }: Machine): Promise<void> {

@@ -47,7 +47,7 @@ export async function proveHostLoss(fleet: Fleet, stacks: readonly Stack[]): Pro
     }
   });
   await checkSites(restored);
-  lab.passed("deploying the same files from a new laptop then changes and restarts nothing");
+  lab.passed("deploying the same files from a new laptop then repeats only one-time services");
 
   /** Takes holders first, so that as many losses as possible need a failover. */
   async function loseEachHost(): Promise<void> {

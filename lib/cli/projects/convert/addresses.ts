@@ -17,7 +17,11 @@ export function checkAddresses(drafts: readonly Draft[]): void {
   const owners = new Map<string, string>();
   for (const { service: { name, options, report } } of drafts) {
     for (const { address } of hostAddresses(options)) {
-      const key = address.replace(LOOPBACK, "*").replace(/^http:\/\/(?=\*:\d+$)/, "");
+      const bind = stringOf(options.http?.["bind"] ?? "MEMBER");
+      const key = address.replace(`//${bind}:`, "//*:").replace(LOOPBACK, "*").replace(
+        /^http:\/\/(?=\*:\d+$)/,
+        "",
+      );
       const owner = owners.get(key) ?? name;
       if (owner !== name && key !== "*:0") {
         report("refused", "x-muster", `${owner} also has ${address}`);

@@ -79,7 +79,7 @@ function loginOf(
   }
   // Writing out a default changes nothing.
   const user = login.get("POSTGRES_USER_FILE") || login.get("POSTGRES_USER") || "postgres";
-  if (login.get("POSTGRES_DB") === user) login.delete("POSTGRES_DB");
-  if (user === "postgres") login.delete("POSTGRES_USER");
+  if (!login.has("POSTGRES_USER_FILE")) login.set("POSTGRES_USER", user);
+  if (!login.has("POSTGRES_DB_FILE")) login.set("POSTGRES_DB", login.get("POSTGRES_DB") || user);
   return login;
 }

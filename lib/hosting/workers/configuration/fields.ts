@@ -645,8 +645,8 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   },
   checkRestartMs: {
     ...milliseconds(1, CHECK_RESTART_MAX_MS),
-    description: "How long a program with `check`, `tcp` or `ports` may fail before a restart. " +
-      "A `healthcheck` causes restarts only if this is set.",
+    description: "How long a daemon with `check`, `tcp` or `listen`, or a web program with " +
+      "`ports`, may fail before a restart. A `healthcheck` causes restarts only if this is set.",
     default: CHECK_RESTART_MS,
     since: "0.5.0",
   },

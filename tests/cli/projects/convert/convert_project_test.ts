@@ -171,6 +171,12 @@ testRows([
     refused: /api also has https:/,
   },
   {
+    name: "a site and a published port cannot have one number",
+    services: { api: {}, web: {} },
+    options: { api: { publish: ["8080:80"] }, web: { listen: 80, http: { port: 8080 } } },
+    refused: /api also has http:\/\/MEMBER:8080/,
+  },
+  {
     name: "jobs run once, and servers keep running",
     services: {
       a: {},

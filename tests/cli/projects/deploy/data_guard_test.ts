@@ -250,7 +250,7 @@ const CASES: readonly {
   {
     edit: "a user for a database that had the default",
     after: [{ fields: { env: { POSTGRES_USER: "shop", POSTGRES_DB: "shop" } } }],
-    hazard: /^POSTGRES_USER would change/,
+    hazard: /^POSTGRES_USER, POSTGRES_DB would change/,
   },
   { edit: "the same password", before: [live(PASSWORD)], after: [PASSWORD] },
   {
