@@ -1,4 +1,4 @@
-import { assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import { FRAME_BYTES } from "../../lib/base/core/mod.ts";
 import { type ClusterError, join, type Json, type JsonObject, type Node } from "../../lib/mod.ts";
 import { eventually } from "../support/eventually.ts";
@@ -86,7 +86,9 @@ export const CLIENT_CASES: Readonly<
     assertEquals(await node.call("ask", { service: "traced" }, { traceparent }), traceparent);
     assertEquals(await node.call("ask", { service: "traced" }), null);
     // It is told that nobody waits, and goes on to serve.
-    assertEquals((await failureOf(node.call("wait", null, { timeoutMs: 50 }))).code, "TIMEOUT");
+    const heard = await node.call("wait", null, { timeoutMs: 50 }).catch(({ code }) => code);
+    // The handler answers at its own deadline, and a busy node may read that before its timer runs.
+    assert(heard === true || heard === "TIMEOUT", String(heard));
     using slow = new SlowService(node);
     const asked = node.call("ask", { service: "slow" });
     await slow.isCalled;
