@@ -65,6 +65,10 @@ export class Holder {
       // A request in flight may be from before this member could have the lease.
       await this.#renewal;
       if (this.#lease.leftMs === 0) await this.#renew();
+    } else if (!assignment().standby && this.#lease.leftMs < LEASE_RENEW_MS + LEASE_CALL_MS) {
+      // Without a record, an idle holder stops renewing. What is left of its lease could end before
+      // the next renewal, which would kill the new process.
+      await this.#renew();
     }
     const { handover, member, needsAdoption } = assignment().standby ?? {};
     if (handover?.step === "stop") return `is being moved to ${member?.name}`;
