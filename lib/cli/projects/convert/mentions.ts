@@ -4,7 +4,7 @@ import { COMPOSE_FILE, type Mount } from "./mounted_files.ts";
 import { healthTestOf, ownWordsOf, type Service } from "./services.ts";
 import { entriesOf, portsAmong, stringOf } from "./values.ts";
 
-/** A text that configures a service. It may contain secrets. */
+/** A string that configures a service. It may contain secrets. */
 export interface SettingText {
   /** Where it is, for findings: a key like `environment.DB_HOST`, or a file in the image. */
   readonly setting: string;

@@ -33,7 +33,7 @@ export function withDefaults(template: string): string {
   return result;
 }
 
-/** The names of the variables that a text uses. */
+/** The names of the variables that a string uses. */
 export function variablesIn(text: string): Set<string> {
   const matches = text.replaceAll("$$", " ").matchAll(/\$\{?([A-Za-z_]\w*)/g);
   return new Set(Array.from(matches, ([, name]) => String(name)));
