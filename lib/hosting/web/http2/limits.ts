@@ -1,0 +1,24 @@
+/** Header fields of a request. Each cookie is one, and browsers keep 180 for a site. */
+export const HTTP2_REQUEST_FIELDS = 256;
+/** Header fields of a response: all that fit the size that we announce, at 32 bytes each. */
+export const HTTP2_RESPONSE_FIELDS = 2_048;
+/** Frames of one header block, as in nghttp2: over four times `REQUEST_HEADER_BYTES`. */
+export const HTTP2_BLOCK_FRAMES = 9;
+/** Literal fields of one block, beyond which the connection ends: they take a millisecond. */
+export const HTTP2_BLOCK_LITERALS = 4_096;
+/** Bytes of a body that a peer may send ahead: 5 MB/s at a round trip of 50 ms. */
+export const HTTP2_RECEIVE_WINDOW_BYTES = 262_144;
+/** Bytes of credit that are worth a WINDOW_UPDATE: most of the window stays usable. */
+export const HTTP2_CREDIT_BYTES = 65_536;
+/** Bytes of a stream's unsent body at which its writer must wait: two full frames. */
+export const HTTP2_QUEUED_BYTES = 32_768;
+/** Pieces of that body at which it must wait too, because each may keep a larger buffer alive. */
+export const HTTP2_QUEUED_PIECES = 64;
+/** Bytes of a new output buffer: room for a small response. */
+export const HTTP2_FIRST_OUTPUT_BYTES = 256;
+/** Units of work in one `receive`, which take about 0.3 ms. Parsing a header byte is one unit. */
+export const HTTP2_RECEIVE_WORK = 32_768;
+/** Units of work for a frame, so that one `receive` handles at most 256. */
+export const HTTP2_FRAME_WORK = 128;
+/** Units of work for a header field beyond its bytes: creating and checking two strings. */
+export const HTTP2_FIELD_WORK = 16;

@@ -1,0 +1,131 @@
+import type { Buffer } from "node:buffer";
+import type { Connection } from "./connection.ts";
+import { allowedTrailers, isInterim } from "./fields.ts";
+import { FLAG, FRAME, HEAD_BYTES, PAYLOAD_BYTES } from "./frames.ts";
+import type { Stream } from "./stream.ts";
+
+/**
+ * Turns our messages into frames. Heads are written at once, like control frames. Bodies wait until
+ * the driver takes output, so that they never delay those, and a reset can still drop them.
+ */
+export class Sender {
+  readonly #connection: Connection;
+  /** The IDs of streams whose END_STREAM is written but not taken. */
+  #ending: number[] = [];
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+  }
+
+  get hasOutput(): boolean {
+    return this.#connection.writer.length > 0 || this.#canSendData;
+  }
+
+  get #canSendData(): boolean {
+    return this.#connection.sendWindow > 0 && !this.#connection.scheduler.isEmpty;
+  }
+
+  sendHead(stream: Stream, fields: readonly string[], isEnd: boolean): void {
+    this.#writeFields(stream, fields);
+    if (isInterim(fields)) return;
+    stream.outgoing = "body";
+    if (isEnd) this.end(stream, undefined);
+  }
+
+  sendData(stream: Stream, bytes: Uint8Array): boolean {
+    stream.body.push(bytes);
+    this.#connection.scheduler.update(stream);
+    stream.isBlocked = stream.body.isFull;
+    return !stream.isBlocked;
+  }
+
+  end(stream: Stream, trailers: readonly string[] | undefined): void {
+    stream.outgoing = "ending";
+    stream.isBlocked = false;
+    stream.trailers = trailers && allowedTrailers(trailers);
+    if (stream.body.length === 0) this.#writeEnd(stream);
+  }
+
+  takeOutput(limit: number): Buffer | undefined {
+    if (!this.hasOutput) return undefined;
+    const { writer } = this.#connection;
+    const room = limit - writer.length;
+    if (room > 0 && this.#canSendData) this.#writeBodies(room);
+    const output = writer.take(room > 0 ? writer.length : limit);
+    if (this.#ending.length > 0) this.#reportEnds();
+    return output;
+  }
+
+  /** The heads of DATA frames take no room, or a chunk of `limit` bytes would need two writes. */
+  #writeBodies(room: number): void {
+    const connection = this.#connection;
+    const { writer, scheduler } = connection;
+    this.#reserve(Math.min(room, connection.sendWindow));
+    while (room > 0 && this.#canSendData) {
+      const stream = scheduler.takeNext();
+      const window = Math.min(stream.sendWindow, connection.sendWindow);
+      const payloadStart = writer.length + HEAD_BYTES;
+      this.#writeData(stream, Math.min(stream.body.length, window, room, PAYLOAD_BYTES));
+      if (stream.outgoing === "ending" && stream.body.length === 0) this.#writeEnd(stream);
+      room -= writer.length - payloadStart;
+      scheduler.update(stream);
+      if (stream.isBlocked && !stream.body.isFull) {
+        stream.isBlocked = false;
+        connection.events.push({ type: "writable", stream: stream.id });
+      }
+    }
+  }
+
+  /** Grows the buffer once, so that bodies are copied once. */
+  #reserve(room: number): void {
+    const { writer, scheduler: { queue } } = this.#connection;
+    let bytes = 0;
+    for (const stream of queue) bytes += Math.min(stream.body.length, stream.sendWindow);
+    bytes = Math.min(bytes, room);
+    writer.reserve(bytes + HEAD_BYTES * (queue.length + Math.floor(bytes / PAYLOAD_BYTES)));
+  }
+
+  #writeFields(stream: Stream, fields: readonly string[]): void {
+    const { writer, encoder } = this.#connection;
+    stream.lastFrameStart = writer.beginHeaders(stream.id);
+    encoder.encode(fields);
+    writer.endHeaders(stream.id, stream.lastFrameStart);
+    stream.lastFrameEnd = writer.position;
+  }
+
+  #writeData(stream: Stream, bytes: number): void {
+    const { writer } = this.#connection;
+    stream.lastFrameStart = writer.position;
+    writer.head(FRAME.data, 0, stream.id, bytes);
+    stream.body.moveTo(writer, bytes);
+    stream.lastFrameEnd = writer.position;
+    stream.sendWindow -= bytes;
+    this.#connection.sendWindow -= bytes;
+  }
+
+  /** Neither trailers nor an empty DATA frame need any window (RFC 9113, 6.9.1). */
+  #writeEnd(stream: Stream): void {
+    const { writer } = this.#connection;
+    if (stream.trailers?.length) this.#writeFields(stream, stream.trailers);
+    else if (stream.lastFrameStart < writer.taken) this.#writeData(stream, 0);
+    writer.addFlag(stream.lastFrameStart, FLAG.endStream);
+    this.#ending.push(stream.id);
+  }
+
+  /** A stream stays open until its end is taken, so a peer that never reads runs out of streams. */
+  #reportEnds(): void {
+    const connection = this.#connection;
+    const ending = this.#ending;
+    this.#ending = [];
+    for (const id of ending) {
+      const stream = connection.streams.get(id);
+      if (stream === undefined) continue;
+      if (stream.lastFrameEnd > connection.writer.taken) this.#ending.push(id);
+      else if (stream.incoming === "ended") connection.close(stream, undefined);
+      else {
+        stream.outgoing = "ended";
+        connection.events.push({ type: "sent", stream: id });
+      }
+    }
+  }
+}
