@@ -20,6 +20,7 @@ export const PURE_PATHS: readonly string[] = [
   "lib/hosting/apps/rollout/",
   "lib/hosting/apps/standby/rules/",
   "lib/hosting/certificates/schedule.ts",
+  "lib/hosting/web/http2/",
   "lib/hosting/workers/supervision/",
   "lib/hosting/workers/switching/",
   "lib/messaging/etcd/engine/election.ts",
@@ -44,6 +45,7 @@ export const PURE_PATHS: readonly string[] = [
 
 /** The exceptions within `PURE_PATHS`. */
 export const IMPURE_FILES: readonly string[] = [
+  "lib/hosting/web/http2/session.ts",
   "lib/monitoring/problems/mod.ts",
   "lib/monitoring/problems/survey.ts",
 ];
@@ -202,6 +204,8 @@ export function importFaults(path: string, specifier: string): string[] {
   if (!(capability in MAY_IMPORT)) return [`give "${capability}" a row in MAY_IMPORT`];
   const target = new URL(specifier, `file:///${path}`).pathname.slice(1);
   const imported = capabilityOf(target);
+  // `Buffer` does no I/O, and only it decodes Latin-1 quickly.
+  if (capability === "web" && specifier === "node:buffer") return [];
   if (!specifier.startsWith(".") || imported === "std") {
     return isPure(path) ? [`${capability} is pure, and ${specifier} is not of the program`] : [];
   }
