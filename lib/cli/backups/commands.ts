@@ -42,8 +42,8 @@ const listCommand: Command = {
   summary: "list the backups in the repository",
   usage: ["backups list [FLAGS]"],
   flags: TASK_FLAGS,
-  details: "Includes those of the clusters that this one was restored from. SIZE counts the " +
-    "files of volumes and releases, before compression and deduplication.",
+  details: "Includes the backups of the clusters that this cluster was restored from. SIZE " +
+    "counts the files of volumes and releases, before compression and deduplication.",
   examples: [["muster backups list", "the times for --at, and the ids for --backup"]],
   arguments: [0, 0],
   async run(args, context) {
@@ -72,8 +72,8 @@ const runCommand: Command = {
   summary: "make a backup now",
   usage: ["backups run [FLAGS]"],
   flags: TASK_FLAGS,
-  details: "It waits for one that is in progress, and then makes another. It exits with 1 unless " +
-    "that is complete. Ctrl-C does not stop it.",
+  details: "If a backup is in progress, the command waits for it, and then makes another. It " +
+    "exits with 1 unless the new backup is complete. Ctrl-C does not stop the backup.",
   examples: [["muster backups run && muster deploy", "before a risky change"]],
   arguments: [0, 0],
   async run(args, context) {
@@ -88,8 +88,8 @@ const verifyCommand: Command = {
   summary: "read a backup back, and check it",
   usage: ["backups verify [--at TIME] [--backup ID] [FLAGS]"],
   flags: [...RUN_FLAGS, ...TASK_FLAGS],
-  details: "The master downloads all of it, and compares it with its checksums. It exits with 1 " +
-    "if the backup is damaged or partial.",
+  details: "The master downloads the whole backup, and compares it with its checksums. It exits " +
+    "with 1 if the backup is damaged or partial.",
   examples: [["muster backups verify", "the latest one"]],
   arguments: [0, 0],
   async run(args, context) {
@@ -113,8 +113,9 @@ const forgetCommand: Command = {
   usage: ["backups forget APP[/VOLUME] [FLAGS]"],
   flags: TASK_FLAGS,
   details:
-    "They are otherwise kept for ever. Backups of the whole cluster that hold it stay until " +
-    "they expire. It needs an admin token, and cannot be undone.",
+    "These last backups are otherwise kept for ever. Backups of the whole cluster that hold the " +
+    "application or volume stay until they expire. The command needs an admin token, and " +
+    "cannot be undone.",
   examples: [
     ["muster backups forget shop", "its releases and all its volumes"],
     ["muster backups forget shop/uploads", "one volume"],

@@ -32,8 +32,8 @@ export const alertsCommand: Command = {
   summary: "send problems to a chat, ntfy, mail or a webhook",
   usage: ["alerts [list|add|test|remove|silence] [ARGUMENTS] [FLAGS]"],
   flags: [],
-  details: "A secured cluster sends each problem that has lasted a minute to every channel, " +
-    "then a daily reminder, and its end.",
+  details: "A secured cluster sends each problem that has lasted a minute to every channel. It " +
+    "then sends a daily reminder, and a message when the problem is resolved.",
   examples: [
     ["muster alerts add team", "asks for a URL without showing it"],
     ["muster alerts", "the same as muster alerts list"],
@@ -61,10 +61,11 @@ const addCommand: Command = {
     { name: "replace", summary: "replace the channel of that name" },
     ...CLIENT_FLAGS,
   ],
-  details: "Give a webhook of Slack, Discord, Teams, Mattermost, Rocket.Chat or Google Chat, " +
-    "a Telegram bot's sendMessage URL, an ntfy topic, or " +
+  details: "Give a webhook of Slack, Discord, Teams, Mattermost, Rocket.Chat or Google Chat, a " +
+    "Telegram bot's sendMessage URL, an ntfy topic, or " +
     "smtp://USER:PASSWORD@HOST?from=ADDRESS&to=ADDRESS. Any other URL gets JSON. The master " +
-    "sends a test message, and stores the URL only if that is accepted. It needs an admin token.",
+    "sends a test message, and stores the URL only if the message is accepted. It needs an admin " +
+    "token.",
   examples: [
     ["muster alerts add team", "asks for the URL without showing it"],
     ["muster alerts add pulse --heartbeat < url.txt", "for a service that notices silence"],
@@ -122,7 +123,7 @@ const testCommand: Command = {
   summary: "send a test message to one channel, or to all",
   usage: ["alerts test [NAME] [FLAGS]"],
   flags: CLIENT_FLAGS,
-  details: "It exits with 1 unless every channel accepts it. Silences do not apply.",
+  details: "It exits with 1 unless every channel accepts the message. Silences do not apply.",
   examples: [["muster alerts test team", "if it works, waiting messages follow"]],
   arguments: [0, Infinity],
   async run(args, context) {
@@ -154,8 +155,8 @@ const silenceCommand: Command = {
   usage: ["alerts silence DURATION [SUBJECT] [FLAGS]"],
   flags: CLIENT_FLAGS,
   details: "SUBJECT is a member, an application, APP/PROGRAM, or the subject of a current " +
-    "problem. What its problems cause is silent too. Problems that outlast the silence are " +
-    "sent then. Heartbeats continue.",
+    "problem. The effects of its problems are silenced too. Problems that are still open when " +
+    "the silence ends are sent then. Heartbeats continue.",
   examples: [
     ["muster alerts silence 2h ada", "before work on that host"],
     ["muster alerts silence 0 ada", "ends that silence"],

@@ -29,8 +29,8 @@ export const caCommand: Command = {
     "new admin token, which becomes the only valid token, and lists the secrets to change.\n" +
     "Rotation needs no downtime: members first trust both CAs, then get new certificates, and " +
     "finally drop the old CA. It waits up to ten minutes for offline members (not at all with " +
-    "--stolen). Start a member that missed it once with a new --token; it keeps its identity. " +
-    "Without --stolen, tokens survive three rotations.",
+    "--stolen). If a member missed the rotation, start it once with a new --token; it keeps its " +
+    "identity. Without --stolen, tokens survive three rotations.",
   examples: [
     ["muster ca --export > ca.pem", "for client libraries, or openssl s_client -CAfile"],
     ["muster ca", "show the active CA and the rotation's progress"],

@@ -44,9 +44,11 @@ export const callCommand: Command = {
     "JSON, starts like an object, array or string, or is a dash; otherwise they are NODE and " +
     "SERVICE. The default body is null, and a dash reads it from stdin. Put a body like -5 " +
     "after --. Every node offers the services echo and info.\n" +
-    "A call that never started is retried on other members. One that may have run is retried " +
-    "only with --idempotent or an idempotent policy. With NODE, no other member is tried.\n" +
-    'A stream has no timeout by default. With --json its lines are {"chunk":…} and {"result":…}.',
+    "A call that never started is retried on other members. A call that may have run is " +
+    "retried only with --idempotent or an idempotent policy. With NODE, no other member is " +
+    "tried.\n" +
+    'A stream has no timeout by default. With --json its lines are {"chunk":…} and ' +
+    '{"result":…}.',
   examples: [
     [`muster call greet '{"name":"Ada"}'`, "any member that offers greet"],
     ["muster call 127.0.0.1:8002 info", "that member, without a body"],

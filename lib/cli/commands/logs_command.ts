@@ -72,9 +72,9 @@ export const logsCommand: Command = {
   ],
   details: "Members store the output of deployed programs, hooks and cron runs, and this merges " +
     "it by time. A search exits with 1 if a member did not answer. A program wins over an " +
-    "application of the same name; APP/ is always the application. Of a program that is not " +
-    "deployed, a node keeps the last 200 lines of each worker and of its predecessor. With --json, " +
-    "each line is an object.",
+    "application of the same name; APP/ is always the application. For a program that is not " +
+    "deployed, a node keeps the last 200 lines of each worker and of its predecessor. With " +
+    "--json, each line is an object.",
   examples: [
     ["muster logs greet --follow", "all of its workers in the cluster"],
     ["muster logs greet#2 -n 100", "one worker"],

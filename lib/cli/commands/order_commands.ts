@@ -16,8 +16,8 @@ export const startCommand: Command = {
   summary: "start a stopped program",
   usage: ["start PROGRAM [--node NODE]", "start --group GROUP [--node NODE]"],
   flags: [GROUP_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
-  details: "Also starts workers that are in crash backoff. The command fails if the first " +
-    "worker does, but the node keeps retrying.",
+  details: "Also starts workers that are in crash backoff. The command fails if the first worker " +
+    "fails to start, but the node keeps retrying.",
   examples: [
     ["muster start greet", "on all members that have it"],
   ],

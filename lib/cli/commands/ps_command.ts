@@ -52,10 +52,11 @@ export const psCommand: Command = {
     "queued calls. A worker in the state waiting has exited and restarts after a backoff. " +
     "MEMORY and CPU include child processes, and need --allow-run=ps on the node. With --json " +
     "--watch, each refresh is one line. A program that muster stop has stopped is in the state " +
-    "stopped, and one that muster scale has changed gets a line with its configured workers.\n\n" +
-    "Web programs get a second table. Its counts start when the port opens, and continue across " +
-    "reloads; REQ/S, P50 and P99 cover the last ten seconds. ABORTED counts requests whose " +
-    "clients left before the response.",
+    "stopped, and a program that muster scale has changed gets a line with its configured " +
+    "workers.\n\n" +
+    "Web programs get a second table. Its counts start when the port opens, and continue " +
+    "across reloads; REQ/S, P50 and P99 cover the last ten seconds. ABORTED counts requests " +
+    "whose clients left before the response.",
   examples: [
     ["muster ps", "the whole cluster"],
     ["muster ps --watch", "refresh every second"],

@@ -35,14 +35,14 @@ export const reloadCommand: Command = {
     ...CLIENT_FLAGS,
   ],
   details: "Replaces the workers one member at a time. Each new worker is ready before the old " +
-    "one stops, except for a daemon. The new version must stay up for the program's " +
-    "minHealthyMs before the next member is touched. If it fails, the reload stops, prints the " +
-    "worker's last output, and exits with 1.\n" +
-    "With --config, the node at --clusterip (127.0.0.1:8001), which must be on this machine " +
-    "unless it joined with a --join token, starts, replaces, scales and stops programs to match " +
-    "its file. Unchanged programs keep running. After an invalid file or a failing new program, " +
-    "the previous programs run on. With --all or --node, it works from anywhere, and each " +
-    "member reads its own file.",
+    "one stops, except for a daemon. The new version must stay up for the program's minHealthyMs " +
+    "before the next member is touched. If it fails, the reload stops, prints the worker's last " +
+    "output, and exits with 1.\n" +
+    "With --config, the node at --clusterip (127.0.0.1:8001) starts, replaces, scales and stops " +
+    "programs to match its file. That node must be on this machine, unless it joined with a " +
+    "--join token. Unchanged programs keep running. After an invalid file or a failing new " +
+    "program, the previous programs run on. With --all or --node, it works from anywhere, and " +
+    "each member reads its own file.",
   examples: [
     ["muster reload greet", "after its files have changed"],
     ["muster reload greet --node node2", "on one member, as a canary"],

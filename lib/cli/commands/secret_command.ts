@@ -43,8 +43,9 @@ export const secretCommand: Command = {
 
 const DETACH_FLAG: Flag = { name: "detach", summary: "do not wait for the rollout" };
 const ROLLOUT_DETAILS = "Programs that use a changed secret are replaced as in a deploy. If that " +
-  "fails, the command exits with 1 and they keep the previous value, also after a restart. It " +
-  "also exits with 1, naming the member, if one is unreachable and may still use that value.";
+  "fails, the command exits with 1 and the programs keep the previous value, also after a " +
+  "restart. If a member is unreachable and may still use the previous value, the command names " +
+  "it and also exits with 1.";
 
 const setCommand: Command = {
   name: "secret set",
@@ -78,7 +79,8 @@ const importCommand: Command = {
   summary: "set every variable of a .env file as a secret",
   usage: ["secret import APP FILE [FLAGS]"],
   flags: [DETACH_FLAG, ...CLIENT_FLAGS],
-  details: "Sets all of them or none, with one rollout. Secrets that the file lacks are kept. " +
+  details: "Sets all of the file's secrets or none, with one rollout. Secrets that the file " +
+    "lacks are kept. " +
     ROLLOUT_DETAILS,
   examples: [
     ["muster secret import shop .env", "unchanged values replace no program"],
@@ -137,8 +139,9 @@ const deleteCommand: Command = {
   summary: "delete a secret that the live release does not name",
   usage: ["secret delete APP NAME [FLAGS]"],
   flags: [DETACH_FLAG, ...CLIENT_FLAGS],
-  details: "A rollback to a release that names it is refused until it is set again. With " +
-    '"secrets": "*", the programs are replaced as for a new value, and keep it if that fails.',
+  details: "A rollback to a release that names the secret is refused until the secret is set " +
+    'again. With "secrets": "*", the programs are replaced as for a new value. If that fails, ' +
+    "they keep the secret.",
   examples: [["muster secret delete shop OLD_API_KEY", "after a deploy without it"]],
   arguments: [2, 2],
   async run(args, context) {

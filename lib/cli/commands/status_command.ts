@@ -54,8 +54,8 @@ export const statusCommand: Command = {
     "There, health is 0 when the node responds on time, and grows with its delays. On the " +
     "master, lag is the number of log entries that each replica is behind. notes warn of " +
     "problems such as a lost or fragile quorum. isolating lists the members with --isolate. " +
-    "What would stop if a member failed, the age of backups, and the cluster's problems with " +
-    "their causes follow on standard error. The exit code is 0 whenever the node answers; use " +
+    "Standard error then shows what would stop if a member failed, the age of backups, and the " +
+    "cluster's problems with their causes. The exit code is 0 whenever the node answers; use " +
     "muster health for health checks. --cluster queries every member that is not dead, and " +
     "exits with 1 if any does not answer within --timeout.",
   examples: [

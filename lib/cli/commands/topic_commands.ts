@@ -111,7 +111,8 @@ export const subscribeCommand: Command = {
   ],
   details: "In a pattern, * matches one token and a final > matches one or more. Quote it for " +
     'the shell. The command writes "ready" to stderr once it is subscribed. It reports the ' +
-    "number of events that it missed, and continues through another member if its own is lost.",
+    "number of events that it missed, and continues through another member if the contacted " +
+    "member is lost.",
   examples: [
     ["muster subscribe 'orders.>'", "orders.new, orders.eu.paid and so on"],
     ["muster subscribe orders.new --group billing --json", "a share of the events"],

@@ -36,8 +36,9 @@ export const txCommand: Command = {
   summary: "inspect and resolve distributed transactions",
   usage: ["tx list|show|abort|in-doubt|resolve|forget [ARGUMENTS] [FLAGS]"],
   flags: [],
-  details: "Applications start transactions with transact(). These commands are for those that " +
-    "are stuck. ID is a transaction's id, or the id of one of its branches as a database lists it.",
+  details: "Applications start transactions with transact(). These commands are for transactions " +
+    "that are stuck. ID is a transaction's id, or the id of one of its branches as a database " +
+    "lists it.",
   examples: [
     ["muster tx list", "unfinished transactions"],
     ["muster tx in-doubt", "those that need an operator"],

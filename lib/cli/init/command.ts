@@ -40,14 +40,14 @@ export const initCommand: Command = {
     summary: "serve the converted web program at this name, over HTTPS",
   }, ...COMPOSE_FLAGS],
   ignoresVariables: true,
-  details: "The project has a service, a queue worker, a test, a services.json with its " +
-    "JSON Schema, and its own copy of this version's client library. It is named after DIR, by " +
+  details: "The project has a service, a queue worker, a test, a services.json with its JSON " +
+    "Schema, and its own copy of this version's client library. It is named after DIR, by " +
     "default the current directory. If one of its files exists, nothing is written; an existing " +
-    ".gitignore is kept. With --from, it writes a services.json, and names each setting " +
-    "that it could not carry over, with its line. The file's content tells its format. " +
-    "For a Procfile or Dockerfile, DIR is by default the directory that has it. Without " +
-    "arguments, it converts the Dockerfile in the current directory. A Compose file " +
-    "gives APP.services.json for each application, and APP.env with its secrets.",
+    ".gitignore is kept. With --from, it writes a services.json, and names each setting that it " +
+    "could not carry over, with its line. The format is detected from the file's content. For a " +
+    "Procfile or Dockerfile, DIR is by default the directory that has it. Without arguments, it " +
+    "converts the Dockerfile in the current directory. A Compose file gives APP.services.json " +
+    "for each application, and APP.env with its secrets.",
   examples: [
     ["muster init typescript shop", "create the directory shop"],
     ["muster init go", "use the current directory"],

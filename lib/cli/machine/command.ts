@@ -148,9 +148,9 @@ const REMOVE: Omit<Command, "run"> = {
     summary: "if it is down, recover or give up its volumes without asking",
   }, CONTEXT_FLAG],
   details: "NODE is a member's name, id or address, or its [USER@]HOST. A running member that " +
-    "holds a volume without a standby is refused. For one that is down, it shows which standby, " +
-    "backup or copy replaces each volume and what is lost, asks, and recovers them. The host " +
-    "keeps its data directory.",
+    "holds a volume without a standby is refused. If the member is down, the command shows which " +
+    "standby, backup or copy replaces each volume, and what is lost. It then asks for " +
+    "confirmation, and recovers the volumes. The host keeps its data directory.",
   examples: [["muster machine remove alan", ""]],
   arguments: [1, 1],
 };

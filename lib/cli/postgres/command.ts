@@ -68,8 +68,9 @@ const createCommand: Command = {
     ON_FLAG,
     ...FLAGS,
   ],
-  details: "With fewer members than copies, the others are added as members join. It is safe to " +
-    "repeat, and after muster undeploy, with --port, it starts the same data again.",
+  details: "With fewer members than copies, the remaining copies are added as members join. The " +
+    "command is safe to repeat. After muster undeploy, run it with --port to start the database " +
+    "again with its data.",
   examples: [["muster postgres create db --copies 1", "for a cluster of one host"]],
   arguments: [1, 1],
   run: create,
@@ -83,9 +84,9 @@ const shellCommand: Command = {
     { name: "node", value: "NODE", summary: "run it on this member, which needs no quorum" },
     CLUSTER_FLAG,
   ],
-  details: "Connects as the superuser, or with APP to its database and in its role. APP can " +
-    "also be any database that the status lists. The arguments after -- go to psql, and so does " +
-    "standard input.",
+  details: "Connects as the superuser, or, if you give APP, to that application's database and " +
+    "in its role. APP can also be any database that the status lists. The arguments after -- go " +
+    "to psql, and so does standard input.",
   examples: [
     ["muster postgres shell db shop", "a prompt"],
     ["muster postgres shell db -- -c 'select version()'", "one statement"],
@@ -148,8 +149,8 @@ const setCommand: Command = {
     { name: "release-slot", value: "NAME", summary: "undo that, so that the slot can be dropped" },
     ...FLAGS,
   ],
-  details: "A SETTING is NAME=VALUE, and an empty value resets it. If one needs a restart, the " +
-    "copies restart one at a time. If the change breaks a copy, it is undone.",
+  details: "A SETTING is NAME=VALUE, and an empty value resets it. If a setting needs a restart, " +
+    "the copies restart one at a time. If the change breaks a copy, it is undone.",
   examples: [
     ["muster postgres set db work_mem=16MB shared_buffers=2GB", "on all copies"],
     ["muster postgres set db", "what has been set"],

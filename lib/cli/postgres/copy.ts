@@ -13,8 +13,8 @@ export const copyCommand: Command = {
   usage: ["postgres copy DB SOURCE APP [--as NAME] [--yes] [FLAGS]"],
   flags: LOAD_FLAGS,
   details: "SOURCE and APP are applications or databases in DB. OTHER/SOURCE is on the server " +
-    "OTHER. Both applications keep running, and then APP's connections end once. The replaced " +
-    "database is kept until you drop it.",
+    "OTHER. Both applications keep running. APP's connections are closed once, when its database " +
+    "is replaced. The replaced database is kept until you drop it.",
   examples: [
     ["muster postgres copy db shop shop-staging", "refresh staging"],
     ["muster postgres copy db18 db/shop shop", "to a server with a newer version"],

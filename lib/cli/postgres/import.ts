@@ -9,9 +9,9 @@ export const importCommand: Command = {
   summary: "replace an application's database with a dump",
   usage: ["postgres import DB APP FILE [--as NAME] [--yes] [FLAGS]"],
   flags: LOAD_FLAGS,
-  details: "FILE comes from pg_dump --format custom, and - reads standard input. The " +
-    "application keeps running while the dump loads, and then its connections end once. The " +
-    "replaced database is kept until you drop it.",
+  details: "FILE comes from pg_dump --format custom, and - reads standard input. The application " +
+    "keeps running while the dump loads. Its connections are closed once, when the database is " +
+    "replaced. The replaced database is kept until you drop it.",
   examples: [
     ["muster postgres import db shop shop.dump", "asks before it replaces shop's database"],
     ["muster postgres import db shop shop.dump --as trial", "beside that database"],

@@ -36,8 +36,8 @@ export const restoreCommand: Command = {
     ...LOAD_FLAGS,
   ],
   details: "muster postgres status shows the times that can be restored. The application keeps " +
-    "running, and then its connections end once. The replaced database is kept until you drop " +
-    "it, and the server's other databases are not touched.\n" +
+    "running. Its connections are closed once, when the database is replaced. The replaced " +
+    "database is kept until you drop it, and the server's other databases are not touched.\n" +
     "After a restore of the cluster or the volume, --at latest brings back the writes that " +
     "followed that backup.",
   examples: [

@@ -30,8 +30,9 @@ export const unlinkCommand: Command = {
     { name: "as", value: "NAME", summary: "the secret that has the URL (DATABASE_URL)" },
     ...FLAGS,
   ],
-  details: "Its connections end at once, and the secrets with this link's URLs are deleted. " +
-    "Applications that share its databases keep working. The original link undoes it.",
+  details: "The application's connections end at once, and the secrets with this link's URLs are " +
+    "deleted. Applications that share its databases keep working. To undo this, repeat the " +
+    "original link command.",
   examples: [["muster postgres unlink db shop-staging", "before muster postgres drop"]],
   arguments: [2, 2],
   run: unlink,

@@ -43,8 +43,8 @@ export const resumeCommand: Command = {
   ],
   details: "A cluster that was restored from a repository starts nothing by itself, because it " +
     "has the secrets of the original. This waits for its data, starts the live releases without " +
-    "migrate, and resumes the queues and schedules that were not paused. Those that an old token " +
-    "defined then run with yours.\n" +
+    "migrate, and resumes the queues and schedules that were not paused. Queues and schedules " +
+    "that a token of the old cluster defined then run with your token.\n" +
     "With APP, only that application starts, with its queues, schedules and cron. Transactions, " +
     "certificate orders and backups wait for the whole cluster.\n" +
     "Before the secrets have been fetched, --force without APP gives up the whole recovery.\n" +

@@ -83,9 +83,10 @@ const moveCommand: Command = {
   details: "The application's programs are stopped during the copy. They start on NODE if their " +
     '"on" matches it, or where they were if the copy fails. If they do not stay up on NODE, the ' +
     "exit code is 1, and you can move the volume back. Old copies stay until you delete them. " +
-    "Ctrl-C does not stop a move; a move to the member that it comes from does.\n" +
-    'With "standby", all volumes move together, and the programs stop only for the last ' +
-    "changes. No write is lost, and the member that they leave becomes the standby.",
+    "Ctrl-C does not stop a move. To cancel it, move the volume to the member that it comes " +
+    "from.\n" +
+    'With "standby", all volumes move together, and the programs stop only for the last changes. ' +
+    "No write is lost, and the member that they leave becomes the standby.",
   examples: [["muster volume move shop/uploads grace", "waits until the programs run on grace"]],
   arguments: [2, 2],
   async run(args, context) {

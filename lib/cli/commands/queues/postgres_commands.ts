@@ -8,7 +8,8 @@ export const POSTGRES_COMMANDS: readonly Command[] = [
     name: "queue schema",
     usage: ["queue schema"],
     summary: "print the SQL that creates or upgrades the PostgreSQL schema",
-    details: "Nodes with --queues apply it themselves if their database user may.",
+    details: "Nodes with --queues apply this SQL themselves if their database user has the " +
+      "privileges.",
     examples: [["muster queue schema", "to review it, or to pipe it to psql"]],
     arguments: [0, 0],
     flags: [],

@@ -35,9 +35,10 @@ export const deployCommand: Command = {
   ],
   flags: [...appCommand.flags, ...PROJECT_FLAGS],
   details: `${appCommand.details}\n` +
-    "FILE is a Compose file. A DIR that has one, and no services.json, means the same. Each " +
-    "service becomes the application PROJECT-SERVICE, and only those that have changed are " +
-    "deployed. After a failure or an interruption, run the command again to continue.",
+    "FILE is a Compose file. You can also give a DIR that has a Compose file and no " +
+    "services.json. Each service becomes the application PROJECT-SERVICE, and only those that " +
+    "have changed are deployed. After a failure or an interruption, run the command again to " +
+    "continue.",
   examples: [
     ...appCommand.examples ?? [],
     ["muster deploy compose.yaml --project shop", "every service of a Compose file"],
