@@ -312,7 +312,7 @@ const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
   },
   perMember: {
     ...BOOLEAN,
-    description: "Gives each member a separate one that starts empty, as for a cache.",
+    description: "Gives each member a separate volume that starts empty, as for a cache.",
     default: false,
   },
   copies: {
@@ -369,7 +369,8 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
   },
   project: {
     ...APP_NAME,
-    description: "Groups applications. A deploy never replaces one of another project.",
+    description: "Groups applications. A deploy never replaces an application of another " +
+      "project.",
     whenAbsent: "none",
     isApplicationOnly: true,
     since: "0.7.0",
@@ -423,8 +424,8 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
   standby: {
     schema: { type: ["boolean", "object"] },
     expected: 'true, false, or an object like {"afterMs": 60000}',
-    description: "Copies the volumes asynchronously to another member, which takes over if " +
-      "theirs fails; it needs `--isolate`.",
+    description: "Copies the volumes asynchronously to a second member, which takes over if the " +
+      "first member fails. It needs `--isolate`.",
     default: false,
     isApplicationOnly: true,
     since: "0.7.0",

@@ -67,7 +67,7 @@ export const IMAGE_SOURCE_FIELD: Omit<Field<ImageSource>, "description"> = {
       },
       expected: 'an object of strings or null, like {"VERSION": "2"}',
       hiddenValueAdvice: "write numbers and booleans in quotes",
-      description: "With `dockerfile`: the build arguments. `null` takes one from the " +
+      description: "With `dockerfile`: the build arguments. `null` takes the value from the " +
         "environment of `muster deploy`, and keeps it out of the release.",
       default: {},
       since: "0.7.0",

@@ -372,7 +372,7 @@ const HTTP_FIELDS: FieldTable<HttpEntry> = {
   basicAuth: {
     ...string('the name of a secret of user:password lines, like "TESTERS"', SECRET_NAME),
     hiddenValueAdvice: SECRET_ADVICE,
-    description: "A secret of `user:password` lines, one of which every request needs.",
+    description: "A secret of `user:password` lines. Every request needs one of these logins.",
     whenAbsent: "the site is public",
     isApplicationOnly: true,
     since: "0.6.0",
@@ -558,7 +558,8 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   },
   sendAhead: {
     ...BOOLEAN,
-    description: "Lets short calls wait at a busy worker: faster, but its crash fails them too.",
+    description: "Lets short calls wait at a busy worker. This is faster, but the waiting calls " +
+      "fail too if the worker crashes.",
     default: false,
     flag: "--send-ahead",
     since: "0.5.0",
@@ -673,7 +674,8 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
         ...integer(1, 65_535),
         expected: "a port from 1 to 65535",
         mistakes: PORT_MISTAKES,
-        description: "Where its application, and each that `uses` it, reaches it on any member.",
+        description: "The port at which the program is reached on any member, by its own " +
+          "application and by applications that have it in `uses`.",
         isRequired: true,
       },
       bind: {
@@ -691,16 +693,16 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
         },
         expected: `an object like {"PORT": 15440, "API_PORT": 15450}, with at most ${COPY_PORTS} ` +
           "names that end in PORT",
-        description: "Variables that get a free port. The copies reach that of copy N at the " +
-          "given port plus N.",
+        description: "Variables that each get a free port to listen on. The copies reach copy " +
+          "N's port at the given port plus N.",
         since: "0.6.0",
       },
       primary: {
         ...string('a URL like "http://127.0.0.1:$API_PORT/primary"', {
           pattern: "^http://127\\.0\\.0\\.1:\\$(\\w+|\\{\\w+\\})(/[!-~]{0,256})?$",
         }),
-        description: "With `copies`: where a worker answers 200 while it is the primary, to " +
-          "which `port` then leads.",
+        description: "With `copies`: the URL at which a worker answers 200 while it is the " +
+          "primary. `port` leads to that worker.",
         since: "0.6.0",
       },
     },
@@ -779,7 +781,8 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     expected: `an array of at most ${PORTS_PER_PROGRAM} ports, like ` +
       '[9090, {"listen": 22, "port": 2222, "bind": "0.0.0.0"}]',
     mistakes: PORT_MISTAKES,
-    description: "With `image`: the ports that `names` lead to. An object also publishes one.",
+    description: "With `image`: the ports that `names` lead to. An entry that is an object also " +
+      "publishes its port.",
     default: [],
     isApplicationOnly: true,
     since: "0.7.0",
@@ -865,8 +868,8 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   },
   stopGroup: {
     ...BOOLEAN,
-    description: "With `image`: whether all its processes get the stop signal, or as in Docker " +
-      "only the first.",
+    description: "With `image`: whether all its processes get the stop signal. With `false`, " +
+      "only the first process does, as in Docker.",
     default: true,
     isApplicationOnly: true,
     since: "0.7.0",
@@ -882,8 +885,8 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   },
   replicas: {
     ...integer(1, REPLICAS),
-    description:
-      "Runs it on this many of the members that match `on`, and replaces one that fails.",
+    description: "Runs it on this many of the members that match `on`, and moves a replica whose " +
+      "member fails.",
     whenAbsent: "all of them",
     isApplicationOnly: true,
     since: "0.5.0",
