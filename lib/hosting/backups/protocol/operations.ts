@@ -78,13 +78,14 @@ export const BACKUP_OPERATIONS = {
     rights: ["operate"],
   }),
   verify: operation({
-    description: "Starts to read back the latest run, or that of `at` or `id`.",
+    description: "Starts to read back the latest run, or the run that `at` or `id` selects.",
     request: object({ task }, { at, id }),
     reply: theTask,
     rights: ["operate"],
   }),
   "restore-volume": operation({
-    description: "Starts to replace a volume with its latest backup, or that of `at` or `id`.",
+    description: "Starts to replace a volume with the backup that `at` or `id` selects, by " +
+      "default the latest.",
     request: object({ task, app: name, volume: name }, {
       at,
       id,
@@ -101,7 +102,8 @@ export const BACKUP_OPERATIONS = {
     rights: ["admin"],
   }),
   replay: operation({
-    description: "Starts a volume's `replay` command for such a plan. It stops unless followed.",
+    description: "Starts a volume's `replay` command for a plan from `plan-replay`. It stops " +
+      "unless the caller polls with `follow`.",
     request: object({
       task,
       app: name,

@@ -133,7 +133,7 @@ export const QUEUE_OPERATIONS = {
     wakes: true,
   }),
   delete: operation({
-    description: "Deletes a queue; one with unfinished or dead jobs only with `force`.",
+    description: "Deletes a queue. A queue with unfinished or dead jobs needs `force`.",
     request: object({ queue }, { force: boolean }),
     reply: reply<{ count: number }>("`{count}` of deleted jobs"),
     rights: ["operate"],
@@ -359,7 +359,7 @@ export const QUEUE_OPERATIONS = {
     }),
     reply: reply<{ jobs: EnqueuedJob[] }>(ENQUEUED),
     rights: ["consume", {
-      description: "those of each part of `then`",
+      description: "the rights for each part of `then`",
       needs: ({ then }: { then: JobEffects }) => needsOfEffects(then),
     }],
     http: "POST /queues/:queue/complete",

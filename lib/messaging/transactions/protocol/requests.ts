@@ -44,7 +44,7 @@ const done = batch(object({ queue: queueName, token: shortId }, { result: jobRes
 const effects: Shape<TxEffects> = object({}, { ...EFFECT_FIELDS, done });
 const jobEffects = { jobs: EFFECT_FIELDS.jobs, done };
 const effectRights = {
-  description: "those of each effect",
+  description: "the rights for each effect",
   needs: ({ effects = {} }: { effects?: TxEffects }): Need[] => [
     ...needsOfEffects(effects),
     ...effects.done?.map(({ queue }): Need => ({ action: "consume", name: queue })) ?? [],
@@ -79,7 +79,7 @@ export const TX_OPERATIONS = {
     rights: ["transact", effectRights],
   }),
   stage: operation({
-    description: "Adds `jobs` and `done` to another's transaction. Never repeat it.",
+    description: "Adds `jobs` and `done` to another caller's transaction. Never repeat it.",
     request: object({ tx: string, effects: object({}, jobEffects) as Shape<TxEffects> }),
     reply: reply<null>("`null`"),
     rights: [effectRights],
