@@ -350,7 +350,8 @@ export const METRICS: readonly MetricKind[] = [
   {
     name: "muster_program_layer_in_memory",
     type: "gauge",
-    help: "Whether a program keeps the small layer that it got on a disk that is no longer full",
+    help: "Whether a program's writable layer is still in memory, although the disk is no longer " +
+      "full",
     labels: ["program"],
   },
   {
