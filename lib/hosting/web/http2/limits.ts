@@ -4,7 +4,7 @@ export const HTTP2_REQUEST_FIELDS = 256;
 export const HTTP2_RESPONSE_FIELDS = 2_048;
 /** Frames of one header block, as in nghttp2: over four times `REQUEST_HEADER_BYTES`. */
 export const HTTP2_BLOCK_FRAMES = 9;
-/** Literal fields of one block, beyond which the connection ends: they take a millisecond. */
+/** Literal fields of one block, beyond which the connection ends: they take about 2 ms. */
 export const HTTP2_BLOCK_LITERALS = 4_096;
 /** Bytes of a body that a peer may send ahead: 5 MB/s at a round trip of 50 ms. */
 export const HTTP2_RECEIVE_WINDOW_BYTES = 262_144;
