@@ -45,7 +45,6 @@ export const PURE_PATHS: readonly string[] = [
 
 /** The exceptions within `PURE_PATHS`. */
 export const IMPURE_FILES: readonly string[] = [
-  "lib/hosting/web/http2/session.ts",
   "lib/monitoring/problems/mod.ts",
   "lib/monitoring/problems/survey.ts",
 ];

@@ -32,8 +32,14 @@ export const REUSE_MS = 500;
  * trusted to keep connections open. Servers that recycle their processes mostly do so sooner.
  */
 export const TRUSTED_RESPONSES = 10_000;
-/** Bytes of a response body that are joined to its head as a string: one plain write is cheaper. */
-export const JOINED_BODY_BYTES = 4_096;
+/** Bytes of output that start a write before the turn ends, and of one HTTP/2 write: one read. */
+export const WRITE_BYTES = 65_536;
+/** Bytes of an HTTP/1 body that wait before reading stops. Only reading shows that a client left. */
+export const HTTP1_WAITING_BODY_BYTES = 65_536;
+/** Bytes of heads or chunks that are parsed at once: at worst about 3,000 tiny chunks. */
+export const HTTP1_SLICE_BYTES = 16_384;
+/** Heads and chunks of one read after which other connections get a turn: about a millisecond. */
+export const HTTP1_READ_EVENTS = 512;
 /** Client addresses whose worker a route remembers: five times the connections, in about 3 MB. */
 export const AFFINITY_ADDRESSES = 50_000;
 /** Access log lines per report, which makes 1,000 a second: the node has to store them. */
@@ -66,25 +72,7 @@ export const HTTP2_UNPACED_RESETS = 100;
 export const HTTP2_RESETS_PER_SECOND = 500;
 /** Milliseconds of that rate that can be saved up or owed, so a flood's effect ends with it. */
 export const HTTP2_PACING_MS = 1_000;
-/** Header fields of an HTTP/2 request. Each cookie is one, and browsers keep 180 for a site. */
-export const HTTP2_HEADER_FIELDS = 256;
-/** Frames of one header block, as in nghttp2: over four times `REQUEST_HEADER_BYTES`. */
-export const HTTP2_HEADER_FRAMES = 9;
-/** Bytes of a body that a client may send ahead: 5 MB/s at a round trip of 50 ms. */
-export const HTTP2_WINDOW_BYTES = 262_144;
-/** Bytes that an HTTP/2 worker may leave unread: twice the largest window that gRPC opens. */
-export const HTTP2_UNREAD_BYTES = 33_554_432;
-/** Bytes of one connection that are parsed in a turn of the event loop: one TLS record. */
-export const HTTP2_READ_BYTES = 16_384;
-/** Bytes of that at first, and after a slow turn: a few requests. */
-export const HTTP2_READ_LEAST_BYTES = 512;
-/** Microseconds of parsing that make a turn slow: several times what a record of a body takes. */
-export const HTTP2_READ_MICROSECONDS = 500;
-/** Milliseconds of parsing one connection's backlog before it rests: too short to notice. */
-export const HTTP2_BURST_MS = 2;
-/** Bytes of one write to a client. Responses wait while more than that is unsent. */
-export const HTTP2_WRITE_BYTES = 65_536;
-/** Unsent bytes at which a client's input waits too. A single download stays below it. */
+/** Bytes of unsent headers and control frames at which input waits: the heads of 100 responses. */
 export const HTTP2_BACKLOG_BYTES = 262_144;
 
 /** Client connections: about 200 MB when idle, and up to two file descriptors each. */

@@ -21,8 +21,9 @@
  * | the command that starts it; its entry point   | `proxy_entry.ts`     |
  * | the messages between the two                  | `messages.ts`        |
  * | what it knows of the other members' proxies   | `peer_plan.ts`       |
- * | string encodings on TLS sockets               | `tls_strings.ts`     |
- * | an HTTP/2 session with a worker               | `http2/mod.ts`       |
+ * | HTTP/1 messages, on llhttp                    | `http1/mod.ts`       |
+ * | HTTP/2, as a pure state machine               | `http2/mod.ts`       |
+ * | the sockets below both                        | `transport/mod.ts`   |
  * | limits                                        | `limits.ts`          |
  *
  * `proxy/` and `peers/` are the code of the process. The node never loads them.

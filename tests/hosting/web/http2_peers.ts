@@ -29,6 +29,12 @@ export function connectTls(port: number, protocol = "h2"): tls.TLSSocket {
   return tls.connect(port, "127.0.0.1", options).on("error", () => {});
 }
 
+/** After GOAWAY, Deno would free the session within its parser, and crash (denoland/deno#36788). */
+export function deferDestroy(session: http2.Http2Session): void {
+  const destroy = session.destroy.bind(session);
+  session.destroy = (...args) => void setImmediate(() => destroy(...args));
+}
+
 /** A stream, and what has arrived on it. */
 export class Call {
   readonly stream: http2.ClientHttp2Stream;
@@ -59,9 +65,7 @@ export class Http2Client implements Disposable {
       createConnection: () => isSecure ? connectTls(port) : connect(port, "127.0.0.1"),
     };
     this.session = http2.connect("https://app.test", options).on("error", () => {});
-    // See denoland/deno#36788.
-    const destroy = this.session.destroy.bind(this.session);
-    this.session.destroy = (...args) => void setImmediate(() => destroy(...args));
+    deferDestroy(this.session);
   }
 
   /** `line` is the method and the path. A POST stays open for its body. */

@@ -7,7 +7,8 @@ import { buffer } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { LOG_LINES_PER_REPORT, TRUSTED_RESPONSES } from "../../../lib/hosting/web/limits.ts";
 import type { HttpOptions } from "../../../lib/hosting/web/mod.ts";
-import { Upstream, type WorkerConnection } from "../../../lib/hosting/web/proxy/upstream.ts";
+import type { WorkerConnection } from "../../../lib/hosting/web/proxy/message_types.ts";
+import { Upstream } from "../../../lib/hosting/web/proxy/upstream.ts";
 import { secondsUntil } from "../../../scripts/prove/support/deployed_shop.ts";
 import { eventually } from "../../support/eventually.ts";
 import { freePort } from "../../support/free_ports.ts";
@@ -363,7 +364,7 @@ test("a connection is reused for a POST only while the worker's record is clean"
     upstream.closeIdle();
     const connection = await new Promise<WorkerConnection>((...ends) => upstream.connect(...ends));
     for (let each = 0; each < count; each++) upstream.responded(headers);
-    connection.socket.emit("free");
+    upstream.keep(connection);
     return connection;
   };
   const reuses = async (...given: Parameters<typeof idleAfter>) => {

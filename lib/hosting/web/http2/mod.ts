@@ -31,11 +31,9 @@
  * | header compression                         | `hpack_decoder.ts`, `hpack_encoder.ts` |
  * | its tables and its Huffman code            | `hpack_table.ts`, `huffman.ts`         |
  * | limits                                     | `limits.ts`                            |
- * | sessions of `node:http2`                   | `session.ts`                           |
  *
  * @module
  */
 export { ERROR_CODES } from "./frames.ts";
 export type { Http2Event, Http2Role } from "./interface.ts";
 export { Http2Machine } from "./machine.ts";
-export { deferDestroy, onEndStream, workerSession } from "./session.ts";

@@ -1,7 +1,6 @@
-import type { IncomingHttpHeaders } from "node:http";
 import type { Asset } from "./assets.ts";
 import { fileHeaders, type FileResponse, fileResponse } from "./file_response.ts";
-import type { ProxyRequest } from "./headers.ts";
+import type { HeaderMap, ProxyRequest } from "./message_types.ts";
 
 /** The headers that say which other origins may use a file. */
 const CROSS_ORIGIN = /^(?:access-control-|cross-origin-|timing-allow-origin$|vary$)/;
@@ -10,7 +9,7 @@ const CROSS_ORIGIN = /^(?:access-control-|cross-origin-|timing-allow-origin$|var
 export function assetResponse(
   asset: Asset,
   request: ProxyRequest,
-  workers: IncomingHttpHeaders,
+  workers: HeaderMap,
 ): FileResponse {
   const kept = Object.entries(workers).filter(([name]) => CROSS_ORIGIN.test(name));
   const headers = { ...Object.fromEntries(kept), ...fileHeaders(asset.path) };

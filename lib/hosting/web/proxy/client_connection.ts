@@ -1,7 +1,8 @@
-import { STATUS_CODES } from "node:http";
 import type { Socket } from "node:net";
 import { formatAddress } from "../../../base/core/mod.ts";
+import type { Channel } from "../transport/mod.ts";
 import type { Origin } from "./headers.ts";
+import type { ProxyRequest, ProxyResponse } from "./message_types.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 
@@ -15,6 +16,8 @@ export interface InFlight {
   sweep(now: number): void;
   /** Looks for a worker again, if it is waiting for one. */
   wake(): void;
+  /** The client has room for more of the response. */
+  onClientDrained(): void;
   /** Fails it if it is incomplete, because the connection's further input is unreadable. */
   truncate(): void;
   /** Breaks it off, so that the client sees it fail. Other HTTP/2 streams go on. */
@@ -23,13 +26,19 @@ export interface InFlight {
   finish(): void;
 }
 
-/** What a connection needs from its HTTP/2 session. */
-export interface Multiplexer {
+/** Makes the exchange for a request that has arrived. */
+export type ExchangeFactory = (request: ProxyRequest, response: ProxyResponse) => InFlight;
+
+/** What a connection needs from its version of HTTP. */
+export interface Protocol {
+  readonly channel: Channel;
+  sweep(now: number, headersMs: number): void;
+}
+
+/** The same for HTTP/2. */
+export interface Multiplexer extends Protocol {
   /** The name in the TLS handshake; empty without SNI. */
   readonly serverName: string;
-  /** Since when output has been waiting for the client, if any is. */
-  readonly writingSince: number | undefined;
-  sweep(now: number): void;
   /** Sends GOAWAY, and closes the connection after its streams have finished. */
   close(): void;
 }
@@ -43,15 +52,15 @@ export class ClientConnection implements Origin {
   /** Set if the client is a member that forwards requests for the application `owner`. */
   readonly hop: { readonly member: string; readonly owner: string | undefined } | undefined;
   isSecure = false;
+  /** One of these two is set once its version is known. */
+  http1: Protocol | undefined;
   http2: Multiplexer | undefined;
-  /** In order of arrival. In HTTP/1, only the first has started. */
+  /** The requests that have started: in HTTP/1, at most one. */
   readonly requests: InFlight[] = [];
   /** The TCP socket, also below TLS. */
   readonly socket: Socket;
   /** The socket that carries HTTP: the same, or the TLS socket above it. */
   carrier: Socket;
-  /** The requests that arrived while it was closing. */
-  discarded = 0;
   /** The `idleTimeoutMs` of the program that it last reached. */
   idleMs: number | undefined;
   #idleSince = performance.now();
@@ -59,8 +68,6 @@ export class ClientConnection implements Origin {
   #stage: "new" | "used" | "lingering" = "new";
   /** Set while its TLS handshake waits. */
   #handshake: { mustWait(now: number): boolean; proceed(): void } | undefined;
-  /** The status that answers unreadable input, after the requests before it. */
-  #refusal: number | undefined;
   #trust: readonly [ProxyRoute, boolean] | undefined;
 
   constructor(socket: Socket) {
@@ -69,46 +76,25 @@ export class ClientConnection implements Origin {
     this.localAddress = unmapped(socket.localAddress);
     this.authority = formatAddress({ host: this.localAddress, port: socket.localPort ?? 0 });
     this.port = String(socket.localPort);
-    socket.on("error", () => socket.destroy());
+    socket.on("error", () => this.destroy());
     socket.on("close", () => {
       for (const request of this.requests.splice(0)) request.finish();
     });
   }
 
-  /** Whether it can carry another response. */
-  get isOpen(): boolean {
-    return this.carrier.writable && this.socket.writable;
-  }
-
+  /** Starts a request. */
   add(request: InFlight): void {
-    if (this.requests.push(request) === 1 || this.http2 !== undefined) request.start();
+    this.requests.push(request);
+    request.start();
   }
 
-  /** Removes the request that has finished, and starts the next. */
+  /** Removes a request that has finished. */
   remove(request: InFlight, now: number): void {
     const index = this.requests.indexOf(request);
     if (index < 0) return;
     this.requests.splice(index, 1);
     this.#idleSince = this.#respondedAt = now;
     if (this.#stage === "new") this.#stage = "used";
-    if (this.http2 !== undefined) return;
-    // A response may have ended the connection. The client then knows that the rest was not run.
-    if (!this.isOpen) this.requests.length = 0;
-    else if (this.requests.length > 0) this.requests[0]?.start();
-    else if (this.#refusal !== undefined) this.#sendRefusal(this.#refusal);
-  }
-
-  /** Answers input that the parser has given up on, and closes. */
-  refuse(status: number): void {
-    // `node:http` repeats a timeout until the connection is gone, and adds a listener each time.
-    this.carrier.removeAllListeners("error").on("error", () => this.socket.destroy());
-    if (this.#refusal !== undefined) return;
-    this.#refusal = status;
-    // The listeners of `node:http` would feed a parser that another connection may have by now.
-    this.carrier.removeAllListeners("data").removeAllListeners("end");
-    this.carrier.on("data", () => {}).on("end", () => this.carrier.end()).resume();
-    if (this.requests.length === 0) this.#sendRefusal(status);
-    else this.requests.at(-1)?.truncate();
   }
 
   /**
@@ -119,13 +105,20 @@ export class ClientConnection implements Origin {
     if (this.#stage === "lingering") return;
     this.#stage = "lingering";
     this.#idleSince = performance.now();
-    this.carrier.end().resume();
+    const channel = (this.http1 ?? this.http2)?.channel;
+    channel?.end();
+    channel?.resume();
+  }
+
+  /** Closes it at once. A TLS socket must not outlive the socket below it, and closes that too. */
+  destroy(): void {
+    this.carrier.destroy();
   }
 
   /** Closes it, with a reset if a request is in flight: a FIN completes an HTTP/1.0 response. */
   cut(): void {
     if (this.requests.length > 0 && this.socket.writable) this.socket.resetAndDestroy();
-    else this.socket.destroy();
+    this.destroy();
   }
 
   isTrustedBy(route: ProxyRoute): boolean {
@@ -150,18 +143,16 @@ export class ClientConnection implements Origin {
     }
     const { http2, requests } = this;
     if (http2 !== undefined) {
-      if (now - (http2.writingSince ?? now) > limits.sendMs) return this.cut();
+      if (now - (http2.channel.writingSince ?? now) > limits.sendMs) return this.cut();
       if (isClosing && (this.#stage !== "new" || requests.length > 0)) http2.close();
-      http2.sweep(now);
     }
+    (http2 ?? this.http1)?.sweep(now, limits.headersMs);
     if (requests.length > 0) {
-      for (const request of requests.slice(0, http2 === undefined ? 1 : undefined)) {
-        request.sweep(now);
-      }
+      for (const request of [...requests]) request.sweep(now);
       return;
     }
     // The last responses may still be on their way.
-    if (http2?.writingSince !== undefined && this.#stage === "used") return;
+    if (http2?.channel.writingSince !== undefined && this.#stage === "used") return;
     const { headersMs, lingerMs, closingIdleMs } = limits;
     // An HTTP/2 client writes while it reads. A closed socket would answer that with a reset, and
     // drop what the kernel has yet to send.
@@ -170,13 +161,7 @@ export class ClientConnection implements Origin {
     const limitMs = this.#stage === "used" ? idleMs : this.#stage === "new" ? headersMs : lingerMs;
     if (now - this.#idleSince <= (isClosing ? closingIdleMs : limitMs)) return;
     if (this.#stage === "used" && !isClosing) (http2 ?? this).close();
-    else this.socket.destroy();
-  }
-
-  #sendRefusal(status: number): void {
-    const head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n`;
-    if (this.isOpen) this.carrier.write(`${head}Content-Length: 0\r\n\r\n`);
-    this.close();
+    else this.destroy();
   }
 }
 

@@ -1,17 +1,9 @@
 import { Buffer } from "node:buffer";
 import {
-  type ClientRequest,
-  type IncomingMessage,
-  type ServerResponse,
-  STATUS_CODES,
-} from "node:http";
-import type { Socket } from "node:net";
-import {
   BODY_LEAST_BYTES,
   ENDLESS_RESPONSE_MS,
   FIRST_WORKER_MS,
   HOP_GRACE_MS,
-  JOINED_BODY_BYTES,
   MAINTENANCE_RETRY_SECONDS,
   RESPONSE_MS,
 } from "../limits.ts";
@@ -19,21 +11,29 @@ import { assetResponse, unconditional } from "./asset_response.ts";
 import type { Asset } from "./assets.ts";
 import { removeCredentials, withPrivateCaching } from "./basic_auth.ts";
 import type { ClientConnection, InFlight } from "./client_connection.ts";
-import { asIncoming, type FileResponse } from "./file_response.ts";
+import type { FileResponse } from "./file_response.ts";
+import { streamFile } from "./file_source.ts";
 import {
   addForwardedPrefix,
   forwardedHeaders,
-  type ProxyRequest,
+  headerMap,
   readHead,
   type RequestHead,
   requestHeaders,
   responseHeaders,
-  trailersOf,
+  withLowerCaseNames,
 } from "./headers.ts";
 import { refusalOf, REFUSED_STREAM_HEADER } from "./hop.ts";
-import { Http2Response } from "./http2_response.ts";
-import { RefusedStream } from "./http2_upstream.ts";
 import type { ListeningPort } from "./listening_port.ts";
+import type {
+  BodySource,
+  ProxyRequest,
+  ProxyResponse,
+  ResponseHead,
+  ResponseListener,
+  WorkerConnection,
+  WorkerFailure,
+} from "./message_types.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 import { redirectOrChallenge } from "./redirects.ts";
@@ -41,16 +41,16 @@ import { logAccess, logProblem } from "./request_log.ts";
 import { workerTarget } from "./request_path.ts";
 import { awaitsRoute } from "./starting_sites.ts";
 import type { StaticSite } from "./static_site.ts";
-import { Upstream, type WorkerConnection } from "./upstream.ts";
-import { readinessOf, TOO_LARGE, WorkerChoice } from "./worker_choice.ts";
+import { type BodyBounds, MALFORMED_BODY, Upload } from "./upload.ts";
+import { type Dial, Upstream } from "./upstream.ts";
+import { readinessOf, WorkerChoice } from "./worker_choice.ts";
 
 const UP_PATH = /^\/\.muster\/up(?:\?|$)/;
 /** What is logged for a client that left before the response, as in nginx. */
 const CLIENT_LEFT = 499;
 const STARTING = "The program is starting";
-const MALFORMED_BODY = "The request body is malformed";
+const CONTINUE = /\b100-continue\b/i;
 const INVALID_RESPONSE = "The worker sent an invalid response";
-const UNASKED_UPGRADE = `${INVALID_RESPONSE} (an upgrade that was not requested)`;
 
 /** What a request needs from its server. */
 export interface ExchangeContext {
@@ -68,14 +68,12 @@ export interface ExchangeContext {
  * so "not sent" is certain. No connection is chosen until the body begins, because workers wait
  * only a few seconds for it. Another member can take the place of a worker: see `hop.ts`.
  */
-export class Exchange implements InFlight {
+export class Exchange implements InFlight, ResponseListener {
   readonly #context: ExchangeContext;
   readonly #port: ListeningPort;
   readonly #client: ClientConnection;
   readonly #request: ProxyRequest;
-  readonly #response: ServerResponse | Http2Response;
-  /** The client's socket, if it asked for an upgrade. */
-  readonly #tunnel: Socket | undefined;
+  readonly #response: ProxyResponse;
   readonly #choice: WorkerChoice;
   #head!: RequestHead;
   #startedAt = 0;
@@ -89,26 +87,29 @@ export class Exchange implements InFlight {
   /** Set once the worker is asked for the headers of a file like this asset, in its place. */
   #probe: { readonly asset: Asset; readonly path: string } | undefined;
 
-  // The current attempt. Events of an earlier one are ignored.
+  // The current attempt.
   #upstream: Upstream | undefined;
-  #socket: Socket | undefined;
-  #outgoing: ClientRequest | undefined;
-  /** The worker's response. Its head is held back until its body begins, or the next sweep. */
-  #incoming: IncomingMessage | undefined;
-  /** A static site's file, or what is sent instead of the worker's 404. */
-  #file: IncomingMessage | undefined;
+  #dial: Dial | undefined;
+  #worker: WorkerConnection | undefined;
+  #upload: Upload | undefined;
+  /** The response's head. It is held back until its body begins, or the next sweep. */
+  #incoming: ResponseHead | undefined;
+  /** The worker, a static site's file, or the file that is sent instead of the worker's 404. */
+  #source: BodySource | undefined;
   #isReused = false;
   /** Whether a worker may have any of the request. */
   #wasSent = false;
   /** When the worker last accepted a part of the request. */
   #sentAt = 0;
 
-  /** The start of the period in which the body must advance, and its bytes since. */
+  /** The start of the period in which the body must advance, and its bytes until then. */
   #bodySince = 0;
   #bodyBytes = 0;
   #hasContinued = false;
   /** Since when the client has not read, while the response is waiting for it. */
   #blockedSince: number | undefined;
+  /** When the response, or the client's direction of a tunnel, ended. The rest must follow. */
+  #endedAt: number | undefined;
   /** 0 until the response has begun. */
   #status = 0;
   #latencyMs = 0;
@@ -120,25 +121,29 @@ export class Exchange implements InFlight {
     port: ListeningPort,
     client: ClientConnection,
     request: ProxyRequest,
-    response: ServerResponse | Http2Response,
-    tunnel?: Socket,
+    response: ProxyResponse,
   ) {
     this.#context = context;
     this.#port = port;
     this.#client = client;
     this.#request = request;
     this.#response = response;
-    this.#tunnel = tunnel;
-    this.#choice = new WorkerChoice(context.limits, port, client, tunnel);
+    this.#choice = new WorkerChoice(context.limits, port, client);
   }
 
   start(): void {
     this.#startedAt = performance.now();
-    this.#response.on("finish", () => this.finish());
+    const { headers: { expect }, httpVersion } = this.#request;
+    if (expect !== undefined && httpVersion === "1.1" && !CONTINUE.test(expect)) {
+      return this.#answer(417, "Only 100-continue can be expected");
+    }
     const head = readHead(this.#request);
     if (typeof head === "string") return this.#answer(400, head);
     this.#head = head;
     if (this.#isTruncated) return this.truncate();
+    if (head.hasBody || this.#request.isUpgrade) {
+      this.#request.body.onReadable = () => this.#onRequestBody();
+    }
     this.#route(this.#startedAt);
   }
 
@@ -154,7 +159,10 @@ export class Exchange implements InFlight {
     if (isStarting) return this.#awaitRoute(now);
     this.#isDuplex = head.hasBody && head.bodyBytes === undefined && this.#choice.isForHttp2(head);
     if (this.#isDuplex) this.#head = { ...head, waitsForBody: false };
-    else if (head.hasBody && !head.expectsContinue && !this.#client.hop) this.#awaitBody();
+    else if (head.hasBody && !head.expectsContinue && !this.#client.hop) {
+      const { length, isComplete } = this.#request.body;
+      this.#isAwaitingBody = length === 0 && !isComplete;
+    }
     this.#dispatch(now);
   }
 
@@ -178,14 +186,14 @@ export class Exchange implements InFlight {
   }
 
   cut(): void {
-    if (this.#response instanceof Http2Response) this.#response.reset();
-    else this.#client.cut();
+    this.#abandon();
+    this.#response.cut();
   }
 
   truncate(): void {
-    if (this.#request.complete || this.#response.writableEnded) return;
+    if (this.#request.body.isComplete || this.#endedAt !== undefined) return;
     this.#isTruncated = true;
-    if (this.#startedAt > 0) this.#answer(400, MALFORMED_BODY);
+    if (this.#startedAt > 0) this.#answer(MALFORMED_BODY.status, MALFORMED_BODY.reason);
   }
 
   wake(now: number = performance.now()): void {
@@ -198,21 +206,30 @@ export class Exchange implements InFlight {
     const { limits } = this.#context;
     if (this.#isAwaitingRoute) return this.#route(now);
     if (this.#choice.isWaiting) return this.wake(now);
-    if (this.#response instanceof Http2Response && this.#response.isQueued) {
+    if (this.#response.isQueued) {
       this.#blockedSince &&= now;
+      this.#endedAt &&= now;
     }
-    if (now - (this.#blockedSince ?? now) > limits.sendMs) return this.cut();
+    // The client of a tunnel may stop reading for as long as it likes.
+    const waitingSince = this.#endedAt ?? (this.#status === 101 ? undefined : this.#blockedSince);
+    if (now - (waitingSince ?? now) > limits.sendMs) return this.cut();
     if (this.#isAwaitingBody && now - this.#startedAt > limits.bodyMs) {
       return this.#answer(408, "The request body is too slow");
     }
     if (this.#delaysHandover(now)) return this.cut();
     if (this.#upstream === undefined || this.#status === 101) return;
-    if (this.#incoming !== undefined && this.#begin(this.#incoming)) this.#response.flushHeaders();
+    if (this.#incoming === undefined || this.#begin()) this.#sweepAttempt(now);
+  }
+
+  /** Enforces the timeout of the side whose turn it is: for the body, or for the response's head. */
+  #sweepAttempt(now: number): void {
+    const { limits } = this.#context;
+    const { bytes = 0, isBlocked = false } = this.#upload ?? {};
     const isClientsTurn = this.#head.hasBody && this.#wasSent &&
-      !this.#request.complete && !this.#request.isPaused();
-    if (!isClientsTurn || this.#bodyBytes >= BODY_LEAST_BYTES) {
+      !this.#request.body.isComplete && !isBlocked;
+    if (!isClientsTurn || bytes - this.#bodyBytes >= BODY_LEAST_BYTES) {
       this.#bodySince = now;
-      this.#bodyBytes = 0;
+      this.#bodyBytes = bytes;
     }
     if (isClientsTurn) {
       this.#sentAt = now;
@@ -223,7 +240,7 @@ export class Exchange implements InFlight {
       }
     } else if (this.#status === 0) {
       const timeoutMs = this.#choice.route?.options.responseTimeoutMs ?? RESPONSE_MS;
-      if (now - this.#sentAt <= timeoutMs + (this.#upstream.peer ? HOP_GRACE_MS : 0)) return;
+      if (now - this.#sentAt <= timeoutMs + (this.#upstream?.peer ? HOP_GRACE_MS : 0)) return;
       const problem = "The worker did not respond in time";
       this.#logProblem(problem);
       this.#answer(504, problem);
@@ -276,19 +293,6 @@ export class Exchange implements InFlight {
     this.#answer(status, reason);
   }
 
-  #awaitBody(): void {
-    // An empty body may have ended while the request waited for its route.
-    if (this.#request.readableEnded) return;
-    this.#isAwaitingBody = true;
-    const begun = () => {
-      this.#request.off("readable", begun).off("end", begun);
-      if (!this.#isAwaitingBody) return;
-      this.#isAwaitingBody = false;
-      this.#dispatch(performance.now());
-    };
-    this.#request.on("readable", begun).on("end", begun);
-  }
-
   /** Sends the request to a worker, lets it wait for one, or refuses it. */
   #dispatch(now: number): void {
     const chosen = this.#choice.choose(this.#head, now, !this.#isAwaitingBody);
@@ -311,125 +315,123 @@ export class Exchange implements InFlight {
       idle.usedAt = now;
       return this.#send(idle);
     }
-    const socket: Socket = this.#socket = upstream.connect(
+    this.#dial = upstream.connect(
       (connection) => this.#send(connection),
-      (error) => this.#failWith(socket, error),
+      (error) => this.onFailure("lost", error.message),
     );
   }
 
-  #send(connection: WorkerConnection): void {
+  #send(worker: WorkerConnection): void {
     const request = this.#request;
-    const socket = this.#socket = connection.socket;
+    this.#dial = undefined;
+    this.#source = this.#worker = worker;
     const route = this.#choice.route as ProxyRoute;
     const isTrusted = this.#client.isTrustedBy(route);
     const headers = this.#client.hop === undefined
       ? requestHeaders(request, this.#head, this.#client, isTrusted)
       : forwardedHeaders(request);
     if (this.#choice.isProtected && route.forwarding === undefined) removeCredentials(headers);
-    if (this.#tunnel !== undefined) {
-      headers.push("Connection", "Upgrade", "Upgrade", request.headers.upgrade as string);
+    if (request.isUpgrade) {
+      headers.push("Connection", "Upgrade", "Upgrade", request.headers["upgrade"] as string);
     }
     let { path } = this.#probe ?? this.#head;
     if (route.prefix !== "" && route.forwarding === undefined) {
       path = workerTarget(path, route.prefix, route.options.stripPath === true);
       if (route.options.stripPath) addForwardedPrefix(headers, route.prefix);
     }
-    let outgoing: ClientRequest;
     try {
-      outgoing = this.#outgoing = this.#probe
-        ? connection.request("HEAD", path, unconditional(headers))
-        : connection.request(request.method as string, path, headers);
+      if (this.#probe) worker.request("HEAD", path, unconditional(headers), this);
+      else worker.request(request.method, path, headers, this);
     } catch {
       return this.#answer(400, "The request cannot be forwarded");
     }
     this.#servedBy = this.#upstream;
     this.#wasSent = this.#upstream?.peer === undefined || !this.#head.waitsForBody;
-    outgoing.maxHeadersCount = 0;
-    outgoing.on("error", (error) => this.#failWith(socket, error));
-    outgoing.on("response", (incoming) => this.#receive(socket, incoming));
-    if (this.#tunnel !== undefined) {
-      outgoing.on("upgrade", (incoming, _socket, rest) => this.#upgrade(socket, incoming, rest));
-    } else {
-      // An upgrade that nobody asked for closes the request without an error.
-      outgoing.on("close", () => {
-        if (this.#incoming === undefined) this.#fail(socket, UNASKED_UPGRADE, true);
-      });
-    }
-    if (!this.#head.hasBody) outgoing.end();
-    else if (this.#upstream?.peer === undefined) this.#sendBody(outgoing);
-    else outgoing.once("information", () => this.#sendBody(outgoing)).flushHeaders();
+    if (!this.#head.hasBody) worker.end();
+    else if (this.#upstream?.peer === undefined) this.#sendBody();
+    else worker.flushHead();
   }
 
-  #sendBody(outgoing: ClientRequest): void {
-    if (this.#outgoing !== outgoing) return;
-    const request = this.#request;
+  #sendBody(): void {
     this.#wasSent = true;
-    if (this.#client.hop) (this.#response as ServerResponse).writeProcessing();
-    if (this.#head.expectsContinue) {
-      outgoing.once("continue", () => this.#continue()).flushHeaders();
+    if (this.#client.hop) this.#response.inform(102);
+    if (this.#request.headers["expect"] !== undefined) this.#worker?.flushHead();
+    const maxBytes = this.#choice.route?.options.maxBodyBytes;
+    this.#startUpload({ declaredBytes: this.#head.bodyBytes, maxBytes });
+  }
+
+  #startUpload(bounds: BodyBounds): void {
+    this.#upload = new Upload(this.#request.body, this.#worker as WorkerConnection, bounds);
+    this.#onRequestBody();
+  }
+
+  /** Handles the arrival of a part of the request's body, or of its end. */
+  #onRequestBody(): void {
+    if (this.#isAwaitingBody) {
+      this.#isAwaitingBody = false;
+      return this.#dispatch(performance.now());
     }
-    // In HTTP/2, frames end a body. A worker would read any excess as another request.
-    const { bodyBytes } = this.#head;
-    let bytes = 0;
-    const end = () => bytes < (bodyBytes ?? 0) ? this.#answer(400, MALFORMED_BODY) : outgoing.end();
-    if (request.readableEnded) return void end();
-    const limit = this.#choice.route?.options.maxBodyBytes ?? Infinity;
-    // Once the attempt is over, the rest of the body is discarded.
-    request.on("data", (chunk: Buffer) => {
-      this.#bodyBytes += chunk.length;
-      if (this.#outgoing !== outgoing) return;
-      bytes += chunk.length;
-      if (bytes > (bodyBytes ?? Infinity)) this.#answer(400, MALFORMED_BODY);
-      else if (bytes > limit) this.#answer(TOO_LARGE.status, TOO_LARGE.reason);
-      else if (!outgoing.write(chunk)) request.pause();
-    });
-    request.on("end", () => this.#outgoing === outgoing && end());
-    outgoing.on("drain", () => {
-      this.#sentAt = performance.now();
-      request.resume();
-    });
+    // A worker may never close its half of a tunnel.
+    if (this.#status === 101 && this.#request.body.isComplete) this.#endedAt ??= performance.now();
+    const refusal = this.#upload?.advance();
+    if (refusal !== undefined) this.#answer(refusal.status, refusal.reason);
+  }
+
+  onWorkerDrained(): void {
+    if (!this.#upload?.isBlocked) return;
+    this.#upload.isBlocked = false;
+    this.#sentAt = performance.now();
+    this.#onRequestBody();
+  }
+
+  onInformation(status: number): void {
+    // Only another member's 102 can arrive before the upload has started.
+    if (this.#head.hasBody && this.#upload === undefined) this.#sendBody();
+    else if (status === 100 && this.#head.expectsContinue) this.#continue();
   }
 
   #continue(): void {
     if (this.#status !== 0 || this.#hasContinued) return;
     this.#hasContinued = true;
-    this.#response.writeContinue();
+    this.#response.inform(100);
   }
 
-  #receive(socket: Socket, incoming: IncomingMessage): void {
-    incoming.on("error", (error) => this.#failWith(socket, error));
-    if (this.#socket !== socket) return;
-    const { headers, statusCode = 0 } = incoming;
-    const encoding = headers["transfer-encoding"]?.toLowerCase() ?? "chunked";
-    if (statusCode < 200 || encoding !== "chunked") {
-      const what = statusCode < 200 ? `status ${statusCode}` : "unsupported Transfer-Encoding";
-      return this.#fail(socket, `${INVALID_RESPONSE} (${what})`, true);
-    }
+  onResponse(incoming: ResponseHead): void {
+    const { headers, status } = incoming;
+    if (status === 101) return this.#openTunnel(incoming);
     if (this.#upstream?.peer && REFUSED_STREAM_HEADER in headers) return this.#refuse();
     const refusal = this.#upstream?.peer && refusalOf(incoming);
-    if (refusal && !this.#request.readableDidRead) {
+    if (refusal && !this.#request.body.wasRead) {
       this.#choice.exclude(this.#upstream as Upstream, refusal === "lost");
       this.#abandon();
       return this.#dispatch(performance.now());
     }
     this.#upstream?.responded(headers);
-    const assets = statusCode === 404 ? this.#choice.route?.assets : undefined;
+    const assets = status === 404 ? this.#choice.route?.assets : undefined;
     const asset = this.#probe?.asset ?? assets?.find(this.#request.method, this.#head.path);
-    if (asset === undefined) this.#relay(incoming);
-    else this.#serveAsset(socket, asset, incoming);
+    if (asset !== undefined) return this.#serveAsset(asset, incoming);
+    this.#incoming = incoming;
+    if (this.#isDuplex || isEventStream(incoming)) this.#begin();
   }
 
-  #serveAsset(socket: Socket, asset: Asset, { headers }: IncomingMessage): void {
+  /** Until the worker has agreed, nothing that follows the request may reach it. */
+  #openTunnel(incoming: ResponseHead): void {
+    this.#incoming = incoming;
+    if (this.#begin()) this.#startUpload({});
+  }
+
+  #serveAsset(asset: Asset, { headers }: ResponseHead): void {
     // Static file servers such as WhiteNoise add CORS headers only to the files that they have.
-    const lacksCors = this.#request.headers.origin && !headers["access-control-allow-origin"];
+    const lacksCors = this.#request.headers["origin"] && !headers["access-control-allow-origin"];
     const path = lacksCors && !this.#probe && this.#head.isRepeatable && asset.sibling();
     if (path) {
       this.#probe = { asset, path };
       this.#abandon();
       return this.#dispatch(performance.now());
     }
+    this.#worker?.destroy();
+    this.#worker = this.#upload = undefined;
     this.#streamFile(assetResponse(asset, this.#request, headers), "an asset of another release");
-    socket.destroy();
   }
 
   #serveSite(site: StaticSite): void {
@@ -438,58 +440,52 @@ export class Exchange implements InFlight {
     const { status, headers, body } = reply;
     if (body !== undefined && !Buffer.isBuffer(body)) return this.#streamFile(reply, "a file");
     this.#responseBytes = body?.length ?? 0;
-    this.#writeHead(status, STATUS_CODES[status], headers);
-    this.#end(body);
+    this.#writeHead(status, undefined, headers);
+    if (body !== undefined) this.#response.write(body);
+    this.#end();
   }
 
-  #streamFile(reply: FileResponse, what: string): void {
-    const file: IncomingMessage = this.#file = asIncoming(reply).on("error", (error) => {
-      if (this.#incoming !== file) return;
+  #streamFile({ status, headers, body = [] }: FileResponse, what: string): void {
+    this.#incoming = {
+      status,
+      reason: undefined,
+      headers: headerMap(headers),
+      rawHeaders: headers,
+    };
+    this.#source = streamFile(body, this, (error) => {
       this.#logProblem(`Cannot read ${what} (${error.message})`);
       this.#answer(502, "The file cannot be read");
     });
-    this.#relay(file);
   }
 
-  #relay(incoming: IncomingMessage): void {
-    const response = this.#response;
-    this.#incoming = incoming;
-    const isLive = this.#isDuplex || isEventStream(incoming);
-    if (isLive && this.#begin(incoming)) response.flushHeaders();
-    incoming.on("data", (chunk: Buffer) => {
-      if (this.#incoming === incoming) this.#begin(incoming);
-      if (this.#incoming !== incoming) return;
-      const isSmall = this.#responseBytes === 0 && chunk.length <= JOINED_BODY_BYTES;
-      this.#responseBytes += chunk.length;
-      const hasRoom = response.write(isSmall ? chunk.toString("latin1") : chunk, "latin1");
-      if (hasRoom || this.#blockedSince !== undefined) return;
-      incoming.pause();
-      this.#blockedSince = performance.now();
-      response.once("drain", () => {
-        this.#blockedSince = undefined;
-        incoming.resume();
-      });
-    });
-    incoming.on("end", () => {
-      if (this.#incoming === incoming) this.#begin(incoming);
-      if (this.#incoming !== incoming) return;
-      // The connection returns to its pool by itself, unless the request is still being sent. Some
-      // servers send a body after a HEAD, which would be read as the response to the next request.
-      const isClean = this.#request.method !== "HEAD" || this.#upstream?.peer !== undefined;
-      if (this.#outgoing?.writableEnded && isClean) this.#socket = undefined;
-      this.#abandon();
-      if (incoming.rawTrailers.length > 0) response.addTrailers(trailersOf(incoming));
-      this.#end();
-    });
+  onBody(bytes: Uint8Array): void {
+    if (!this.#begin()) return;
+    if (this.#status !== 101) this.#responseBytes += bytes.length;
+    if (this.#response.write(bytes) || this.#blockedSince !== undefined) return;
+    this.#source?.pause();
+    this.#blockedSince = performance.now();
   }
 
-  /** Writes the head of the worker's response. Returns false if it is written or invalid. */
-  #begin(incoming: IncomingMessage, ...extra: string[]): boolean {
-    if (this.#status !== 0) return false;
+  onClientDrained(): void {
+    if (this.#blockedSince === undefined) return;
+    this.#blockedSince = undefined;
+    this.#source?.resume();
+  }
+
+  onEnd(trailers: string[]): void {
+    // The connection is no longer ours to close.
+    this.#source = undefined;
+    if (!this.#begin()) return;
+    this.#abandon();
+    this.#end(trailers.length > 0 ? withLowerCaseNames(trailers) : undefined);
+  }
+
+  /** Writes the response's head, unless that is done. Returns false if the head is invalid. */
+  #begin(): boolean {
+    if (this.#status !== 0) return true;
+    const incoming = this.#incoming as ResponseHead;
     try {
-      const headers = responseHeaders(incoming);
-      headers.push(...extra);
-      this.#writeHead(incoming.statusCode as number, incoming.statusMessage, headers);
+      this.#writeHead(incoming.status, incoming.reason, responseHeaders(incoming));
       return true;
     } catch {
       this.#logProblem(`${INVALID_RESPONSE} (a forbidden character in its head)`);
@@ -498,43 +494,22 @@ export class Exchange implements InFlight {
     }
   }
 
-  #writeHead(status: number, message: string | undefined, headers: string[]): void {
+  #writeHead(status: number, reason: string | undefined, headers: string[], closes = false): void {
     // Without a 100, nobody knows whether the client's next bytes are the body or a new request.
-    const isAmbiguous = this.#request.headers.expect !== undefined && !this.#hasContinued;
-    if (isAmbiguous || this.#context.isStopping || !this.#port.isListening) {
-      this.#response.shouldKeepAlive = false;
-    }
+    const isAmbiguous = this.#request.headers["expect"] !== undefined && !this.#hasContinued;
+    const isLast = closes || isAmbiguous || this.#request.isUpgrade || this.#context.isStopping ||
+      !this.#port.isListening;
     const sent = this.#choice.isProtected ? withPrivateCaching(headers) : headers;
-    this.#response.writeHead(status, message, sent);
+    this.#response.writeHead(status, reason, sent, isLast);
     this.#status = status;
     this.#latencyMs = performance.now() - this.#startedAt;
   }
 
   /** Ends the response, and discards the rest of the request. */
-  #end(body?: Buffer | string): void {
-    if (!this.#request.complete) this.#request.removeAllListeners("readable").on("data", () => {});
-    this.#request.resume();
-    this.#blockedSince ??= performance.now();
-    this.#response.end(body);
-  }
-
-  #upgrade(socket: Socket, incoming: IncomingMessage, rest: Buffer): void {
-    const client = this.#tunnel as Socket;
-    const protocol = incoming.headers.upgrade ?? "";
-    if (this.#socket !== socket) return;
-    if (!this.#begin(incoming, "Connection", "Upgrade", "Upgrade", protocol)) return;
-    this.#response.flushHeaders();
-    (this.#response as ServerResponse).detachSocket(client);
-    if (rest.length > 0) socket.unshift(rest);
-    socket.pipe(client).pipe(socket);
-    // A worker may never close its half.
-    client.on("end", () => this.#blockedSince ??= performance.now());
-    socket.on("close", () => {
-      // The client still gets what the worker sent, but it cannot keep the connection.
-      this.#abandon();
-      this.#blockedSince = performance.now();
-      this.#client.close();
-    });
+  #end(trailers?: string[]): void {
+    this.#request.body.discard();
+    this.#endedAt = performance.now();
+    this.#response.end(trailers);
   }
 
   /**
@@ -542,7 +517,7 @@ export class Exchange implements InFlight {
    * itself, since it does not keep the body.
    */
   #refuse(): void {
-    if (!(this.#response instanceof Http2Response)) {
+    if (this.#response.refuse === undefined) {
       const mark = this.#client.hop ? [REFUSED_STREAM_HEADER, "refused"] : [];
       return this.#answer(503, "The worker refused the request", mark);
     }
@@ -552,20 +527,15 @@ export class Exchange implements InFlight {
     this.#response.refuse();
   }
 
-  #failWith(socket: Socket, error: Error & { code?: string }): void {
-    if (error instanceof RefusedStream && this.#socket === socket) {
+  onFailure(failure: WorkerFailure, reason: string): void {
+    // The client of a tunnel still gets what the worker sent.
+    if (this.#status === 101) return this.onEnd([]);
+    if (failure === "refused") {
       if (this.#head.hasBody) return this.#refuse();
       this.#wasSent = false;
     }
-    const { code, message } = error;
-    const isInvalid = code?.startsWith("HPE_") === true;
-    const problem = `${isInvalid ? INVALID_RESPONSE : "The worker failed"} (${message})`;
-    this.#fail(socket, problem, isInvalid);
-  }
-
-  /** Handles the failure of an attempt. What follows a complete response does not matter. */
-  #fail(socket: Socket, problem: string, isInvalidResponse: boolean): void {
-    if (this.#socket !== socket || this.#incoming?.complete) return;
+    const isInvalidResponse = failure === "invalid";
+    const problem = `${isInvalidResponse ? INVALID_RESPONSE : "The worker failed"} (${reason})`;
     const upstream = this.#upstream as Upstream;
     const wasSent = this.#wasSent;
     const isFinal = this.#status !== 0 || (wasSent && !this.#head.isRepeatable);
@@ -582,18 +552,14 @@ export class Exchange implements InFlight {
 
   /** Ends the current attempt or wait, if there is one. */
   #abandon(): void {
-    const socket = this.#socket;
     this.#choice.stopWaiting();
     this.#stopAwaitingRoute();
     this.#isAwaitingBody = this.#wasSent = false;
     this.#upstream?.release();
-    this.#upstream =
-      this.#socket =
-      this.#outgoing =
-      this.#incoming =
-        undefined;
-    socket?.destroy();
-    this.#file?.destroy();
+    this.#dial?.destroy();
+    this.#source?.destroy();
+    this.#upstream = this.#dial = this.#worker = undefined;
+    this.#upload = this.#incoming = this.#source = undefined;
   }
 
   /** Responds in the proxy's own name. If a response has begun, a cut shows it to be incomplete. */
@@ -601,16 +567,18 @@ export class Exchange implements InFlight {
     this.#abandon();
     if (this.#status !== 0) return this.cut();
     this.#choice.countHere();
-    const body = page ?? `${reason}\n`;
+    const body = page ?? Buffer.from(`${reason}\n`);
     const type = page ? "text/html; charset=utf-8" : "text/plain";
     const headers = ["Content-Type", type, "Cache-Control", "no-store", ...more];
     if (status === 503) headers.push("Retry-After", `${page ? MAINTENANCE_RETRY_SECONDS : 1}`);
-    if (status === 400 || status === 408 || status === 413) this.#response.shouldKeepAlive = false;
-    this.#writeHead(status, STATUS_CODES[status], [...headers, "Content-Length", `${body.length}`]);
-    this.#end(body);
+    headers.push("Content-Length", `${body.length}`);
+    const closes = status === 400 || status === 408 || status === 413;
+    this.#writeHead(status, undefined, headers, closes);
+    this.#response.write(body);
+    this.#end();
   }
 }
 
-function isEventStream(response: IncomingMessage | undefined): boolean {
+function isEventStream(response: ResponseHead | undefined): boolean {
   return response?.headers["content-type"]?.startsWith("text/event-stream") === true;
 }

@@ -1,9 +1,7 @@
 import type { Buffer } from "node:buffer";
-import type { IncomingMessage } from "node:http";
-import { Readable } from "node:stream";
 import mime from "npm:mime@4.1.2";
 import { parse as parseRange } from "npm:range-parser@2.0.0";
-import type { ProxyRequest } from "./headers.ts";
+import type { ProxyRequest } from "./message_types.ts";
 
 /** The code of `parseRange` for valid ranges that lie beyond the end. */
 const UNSATISFIABLE = 2;
@@ -26,7 +24,7 @@ export interface ServedFile {
 /** A response with a file. */
 export interface FileResponse {
   readonly status: number;
-  /** Alternating names and values. A `content-length` comes last. */
+  /** Alternating names and values. */
   readonly headers: string[];
   readonly body: FileBody | undefined;
 }
@@ -58,18 +56,6 @@ export function fileResponse(
   if (status !== 304) headers.push("content-length", `${end - start}`);
   const isEmpty = request.method === "HEAD" || start === end;
   return { status, headers, body: isEmpty ? undefined : file.read(start, end) };
-}
-
-/** Presents a response as a worker's. */
-export function asIncoming({ status, headers, body = [] }: FileResponse): IncomingMessage {
-  const length = headers.at(-2) === "content-length" ? headers.at(-1) : undefined;
-  return Object.assign(Readable.from(body, { objectMode: false }), {
-    statusCode: status,
-    complete: true,
-    rawTrailers: [],
-    headers: { "content-length": length },
-    rawHeaders: headers,
-  }) as unknown as IncomingMessage;
 }
 
 /** RFC 9110, 13.2.2 and 14. Several ranges, or an invalid one, select the whole file. */

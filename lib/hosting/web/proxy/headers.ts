@@ -1,5 +1,4 @@
-import type { IncomingMessage } from "node:http";
-import type { Readable } from "node:stream";
+import type { HeaderMap, ProxyRequest, ResponseHead } from "./message_types.ts";
 
 /** Headers that describe one connection (RFC 9110, section 7.6.1). */
 export const HOP_BY_HOP: ReadonlySet<string> = new Set([
@@ -11,14 +10,11 @@ const FORWARDING = /^(?:x[-_]forwarded[-_]|x[-_]real[-_]ip$|forwarded$)/;
 const HOST = /^([\w.-]*|\[[\da-f:.]+\])(?::\d{0,5})?$/i;
 /** A target in absolute form, whose host replaces the `Host` header (RFC 9112, 3.2.2). */
 const ABSOLUTE = /^https?:\/\/([^/?]+)\/?(.*)$/i;
-/** For other methods, `node:http` would send a request without a length as chunked. */
+/** With other methods, a server may demand a length (RFC 9110, 8.6). */
 const BODILESS: ReadonlySet<string> = new Set(["GET", "HEAD", "DELETE", "OPTIONS", "TRACE"]);
+/** The headers that the proxy reads, and that cannot be lists. The first of each counts. */
+const SINGLE: ReadonlySet<string> = new Set(["authorization", "content-type", "host"]);
 const NONE: readonly string[] = [];
-
-/** A client's request: an `IncomingMessage`, or an HTTP/2 stream in the same form. */
-export type ProxyRequest =
-  & Readable
-  & Pick<IncomingMessage, "method" | "url" | "httpVersion" | "headers" | "rawHeaders" | "complete">;
 
 /** What the proxy needs from a request's headers. */
 export interface RequestHead {
@@ -51,17 +47,29 @@ export interface Origin {
   readonly port: string;
 }
 
+/** Indexes alternating names and values. A repeated header becomes a list. */
+export function headerMap(fields: readonly string[]): HeaderMap {
+  const headers: HeaderMap = Object.create(null);
+  for (let index = 0; index < fields.length; index += 2) {
+    const name = (fields[index] as string).toLowerCase();
+    const earlier = headers[name];
+    if (earlier === undefined) headers[name] = fields[index + 1];
+    else if (!SINGLE.has(name)) headers[name] = `${earlier}, ${fields[index + 1]}`;
+  }
+  return headers;
+}
+
 /**
  * Checks what the parser lets through and a worker might read differently.
  *
  * @returns the reason for a 400, if the request is invalid.
  */
 export function readHead(request: ProxyRequest): RequestHead | string {
-  const { headers, rawHeaders, httpVersion, method, url = "" } = request;
+  const { headers, rawHeaders, httpVersion, method, url } = request;
   if (httpVersion !== "1.1" && httpVersion !== "1.0") return "Only HTTP/1.0 and 1.1 are supported";
   const absolute = url.startsWith("/") ? undefined : ABSOLUTE.exec(url);
   if (absolute === null) return "The request target must be a path or an HTTP URL";
-  const authority = absolute?.[1] ?? headers.host;
+  const authority = absolute?.[1] ?? headers["host"];
   let hosts = 0;
   for (let index = 0; index < rawHeaders.length; index += 2) {
     const name = rawHeaders[index] as string;
@@ -82,13 +90,13 @@ export function readHead(request: ProxyRequest): RequestHead | string {
     path: absolute === undefined ? url : `/${absolute[2]}`,
     authority,
     host: host.endsWith(".") ? host.slice(0, -1) : host,
-    forwardedFor: headers["x-forwarded-for"] as string | undefined,
-    authorization: headers.authorization,
+    forwardedFor: headers["x-forwarded-for"],
+    authorization: headers["authorization"],
     hasBody,
     bodyBytes: length === undefined ? undefined : Number(length),
     isRepeatable: (method === "GET" || method === "HEAD") && !hasBody,
-    expectsContinue: hasBody && headers.expect !== undefined && httpVersion === "1.1",
-    waitsForBody: hasBody && headers.expect === undefined,
+    expectsContinue: hasBody && headers["expect"] !== undefined && httpVersion === "1.1",
+    waitsForBody: hasBody && headers["expect"] === undefined,
   };
 }
 
@@ -96,8 +104,8 @@ export function readHead(request: ProxyRequest): RequestHead | string {
  * Whether a request's `Upgrade` is passed on. An HTTP/2 tunnel would carry requests that the proxy
  * cannot check, so such a request is served over HTTP/1.1.
  */
-export function isUpgrade({ method, headers }: IncomingMessage): boolean {
-  return method === "GET" && !/h2|http/i.test(headers.upgrade ?? "") &&
+export function mayUpgrade(method: string, headers: HeaderMap): boolean {
+  return method === "GET" && !/h2|http/i.test(headers["upgrade"] ?? "") &&
     headers["transfer-encoding"] === undefined && !(Number(headers["content-length"]) > 0);
 }
 
@@ -110,7 +118,7 @@ export function requestHeaders(
 ): string[] {
   const { rawHeaders, headers } = request;
   const authority = head.authority ?? origin.authority;
-  const named = connectionOptions(headers.connection);
+  const named = connectionOptions(headers["connection"]);
   const result = ["Host", authority];
   let chain = "";
   for (let index = 0; index < rawHeaders.length; index += 2) {
@@ -135,7 +143,7 @@ export function requestHeaders(
   const length = headers["content-length"];
   if (length !== undefined) result.push("Content-Length", length);
   else if (head.hasBody) result.push("Transfer-Encoding", "chunked");
-  else if (!BODILESS.has(request.method as string)) result.push("Content-Length", "0");
+  else if (!BODILESS.has(request.method)) result.push("Content-Length", "0");
   return result;
 }
 
@@ -158,8 +166,8 @@ export function addForwardedPrefix(headers: string[], prefix: string): void {
 }
 
 /** The headers for the client, as alternating names and values. */
-export function responseHeaders({ rawHeaders, headers }: IncomingMessage): string[] {
-  const named = connectionOptions(headers.connection);
+export function responseHeaders({ status, rawHeaders, headers }: ResponseHead): string[] {
+  const named = connectionOptions(headers["connection"]);
   const result: string[] = [];
   for (let index = 0; index < rawHeaders.length; index += 2) {
     const name = rawHeaders[index] as string;
@@ -167,19 +175,16 @@ export function responseHeaders({ rawHeaders, headers }: IncomingMessage): strin
     if (key === "content-length" || HOP_BY_HOP.has(key) || named.includes(key)) continue;
     result.push(name, rawHeaders[index + 1] as string);
   }
-  // Last, because `node:http` re-encodes a `Content-Disposition` that follows it.
+  // The length is kept, whatever `Connection` names.
   const length = headers["content-length"];
   if (length !== undefined) result.push("Content-Length", length);
+  if (status === 101) result.push("Connection", "Upgrade", "Upgrade", headers["upgrade"] ?? "");
   return result;
 }
 
-/** A response's trailers. Repeated ones stay apart: grpc-go cannot read joined binary values. */
-export function trailersOf({ rawTrailers }: IncomingMessage): [string, string][] {
-  const trailers: [string, string][] = [];
-  for (let index = 0; index < rawTrailers.length; index += 2) {
-    trailers.push([(rawTrailers[index] as string).toLowerCase(), rawTrailers[index + 1] as string]);
-  }
-  return trailers;
+/** For trailers. Repeated ones stay apart: grpc-go cannot read joined binary values. */
+export function withLowerCaseNames(fields: readonly string[]): string[] {
+  return fields.map((each, index) => index % 2 === 0 ? each.toLowerCase() : each);
 }
 
 /** The header names that a `Connection` header declares hop-by-hop. */

@@ -8,12 +8,12 @@
  * - A body follows only a 102, which says that a worker is connected. A refused request can
  *   therefore be repeated without a copy of its body.
  */
-import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
 import { FIRST_WORKER_MS } from "../limits.ts";
 import type { Peer } from "../peers/mod.ts";
 import { ClientConnection } from "./client_connection.ts";
 import type { CopyDetails } from "./forwarding.ts";
+import type { ResponseHead } from "./message_types.ts";
 import type { ProxyLimits } from "./proxy_limits.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 
@@ -54,7 +54,7 @@ export function localCopies(
 }
 
 /** The refusal that a peer's response is, if it is one. */
-export function refusalOf({ headers }: IncomingMessage): Refusal | undefined {
+export function refusalOf({ headers }: ResponseHead): Refusal | undefined {
   return headers[REFUSAL_HEADER] as Refusal | undefined;
 }
 
@@ -71,7 +71,7 @@ export class HopConnection extends ClientConnection {
 
   /** TLS has no reset, and the framing shows that a response is incomplete. */
   override cut(): void {
-    this.socket.destroy();
+    this.destroy();
   }
 
   override isTrustedBy(): boolean {

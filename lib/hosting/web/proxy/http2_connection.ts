@@ -1,149 +1,182 @@
-import type { Buffer } from "node:buffer";
-// An older Deno lacks `performServerHandshake`, and must get as far as `checkRuntime`.
-import http2, { constants, type ServerHttp2Session, type ServerHttp2Stream } from "node:http2";
-import { nextTick } from "node:process";
-import { deferDestroy } from "../http2/mod.ts";
-import {
-  HTTP2_RESETS,
-  HTTP2_RESETS_MS,
-  HTTP2_STREAMS,
-  HTTP2_UNPACED_RESETS,
-  HTTP2_WINDOW_BYTES,
-  REQUEST_HEADER_BYTES,
-} from "../limits.ts";
-import type { ClientConnection, InFlight, Multiplexer } from "./client_connection.ts";
-import type { ProxyRequest } from "./headers.ts";
-import type { Field } from "./hpack.ts";
-import { Http2HeaderFilter } from "./http2_header_filter.ts";
+import { ERROR_CODES, type Http2Event } from "../http2/mod.ts";
+import { HTTP2_RESETS, HTTP2_RESETS_MS, HTTP2_UNPACED_RESETS } from "../limits.ts";
+import { type Channel, type Http2Listener, Http2Transport } from "../transport/mod.ts";
+import { BodyBuffer } from "./body_buffer.ts";
+import type {
+  ClientConnection,
+  ExchangeFactory,
+  InFlight,
+  Multiplexer,
+} from "./client_connection.ts";
 import { translateRequest } from "./http2_request.ts";
 import { Http2Response } from "./http2_response.ts";
 import type { Http2Streams } from "./http2_streams.ts";
-import { Http2Transport } from "./http2_transport.ts";
 
-const SESSION_OPTIONS = {
-  settings: {
-    maxConcurrentStreams: HTTP2_STREAMS,
-    initialWindowSize: HTTP2_WINDOW_BYTES,
-    // Above our own limit, so that a visitor with too many cookies gets a 431 and not an error.
-    maxHeaderListSize: 2 * REQUEST_HEADER_BYTES,
-  },
-  // Workers may repeat any header.
-  strictSingleValueFields: false,
-};
-
-type ExchangeFactory = (request: ProxyRequest, response: Http2Response) => InFlight;
-
-interface Upload {
-  readonly stream: ServerHttp2Stream;
-  readonly response: Http2Response;
-  readonly exchange: InFlight;
+/** A stream with a valid head. */
+interface Stream {
+  readonly body: BodyBuffer;
+  /** These two are set once it is admitted. It then has a place in `Http2Streams`. */
+  response: Http2Response | undefined;
+  exchange: InFlight | undefined;
+  isMalformed: boolean;
+  /** Whether the whole response has left while the client is still sending. */
+  isAnsweredEarly: boolean;
 }
 
-/** The HTTP/2 session of a client's connection. Each of its streams becomes a request. */
-export class Http2Connection implements Multiplexer {
+/** HTTP/2 on a client's connection. Each of its streams becomes a request. */
+export class Http2Connection implements Multiplexer, Http2Listener {
   readonly serverName: string;
+  readonly channel: Channel;
   readonly #client: ClientConnection;
-  readonly #streams: Http2Streams;
+  readonly #allStreams: Http2Streams;
   readonly #exchangeFor: ExchangeFactory;
   readonly #transport: Http2Transport;
-  readonly #session: ServerHttp2Session;
-  /** The streams that the client did not end with their headers. */
-  readonly #uploads = new Map<number, Upload>();
-  /** The fields, or the status of the refusal, of streams that the session has yet to announce. */
-  readonly #arriving = new Map<number, Field[] | number>();
+  readonly #streams = new Map<number, Stream>();
   #resets = 0;
   #resetsSince = performance.now();
 
-  constructor(client: ClientConnection, streams: Http2Streams, exchangeFor: ExchangeFactory) {
+  constructor(client: ClientConnection, allStreams: Http2Streams, exchangeFor: ExchangeFactory) {
     this.serverName = ((client.carrier as { servername?: string }).servername || "").toLowerCase();
     this.#client = client;
-    this.#streams = streams;
+    this.#allStreams = allStreams;
     this.#exchangeFor = exchangeFor;
-    const headers = new Http2HeaderFilter({
-      request: (id, fields) => this.#arriving.set(id, fields ?? 431),
-      malformedTrailers: (id) => {
-        if (this.#arriving.has(id)) this.#arriving.set(id, 400);
-        else this.#uploads.get(id)?.exchange.truncate();
-      },
-      failed: (code) => this.#session.destroy(new Error("Invalid header frames"), code),
+    this.#transport = new Http2Transport(client.carrier, "server", this);
+    this.channel = this.#transport.channel;
+    this.#delayInput(allStreams.pace(client.address, 0));
+    client.socket.on("close", () => {
+      this.#countResets([...this.#streams.keys()].filter((id) => this.#isCutShort(id)).length);
+      for (const id of this.#streams.keys()) this.#remove(id);
     });
-    const filter = (slice: Buffer) => headers.filter(slice);
-    this.#transport = new Http2Transport(client, () => this.#countUnseen(), filter);
-    this.#transport.readAt = streams.pace(client.address, 0);
-    const session = this.#session = http2.performServerHandshake(this.#transport, SESSION_OPTIONS);
-    deferDestroy(session, () => this.#countUnseen());
-    session.setLocalWindowSize(HTTP2_WINDOW_BYTES);
-    session.on("error", () => {});
-    session.on("stream", (stream: ServerHttp2Stream) => {
-      stream.on("error", () => {});
-      // A reset that arrived with the headers shows only a tick later. No worker need hear of it.
-      nextTick(() => this.#admit(stream));
-    });
-  }
-
-  get writingSince(): number | undefined {
-    return this.#transport.writingSince;
   }
 
   close(): void {
-    this.#session.close();
+    this.#transport.machine.goAway();
+    this.#transport.schedule();
   }
 
   sweep(now: number): void {
-    if (now - this.#resetsSince > HTTP2_RESETS_MS) [this.#resets, this.#resetsSince] = [0, now];
-    this.#countUnseen();
+    if (now - this.#resetsSince > HTTP2_RESETS_MS) {
+      this.#resets = 0;
+      this.#resetsSince = now;
+    }
     // After an early refusal, this tells the client to stop sending (RFC 9113, 8.1). After a
     // success, curl goes on sending and would take it for a failure.
-    for (const { stream, response } of this.#uploads.values()) {
-      if (response.statusCode >= 300 && stream.state.localClose === 1) stream.close();
+    for (const { isAnsweredEarly, response } of this.#streams.values()) {
+      if (isAnsweredEarly && response && response.status >= 300) {
+        response.reset(ERROR_CODES.noError);
+      }
     }
   }
 
-  #admit(stream: ServerHttp2Stream): void {
-    const id = stream.id as number;
-    const fields = this.#arriving.get(id);
-    if (fields === undefined) return stream.close(constants.NGHTTP2_REFUSED_STREAM);
-    this.#arriving.delete(id);
-    if (stream.closed || !this.#client.isOpen) return this.#countReset();
-    const request = typeof fields === "number" ? fields : translateRequest(stream, fields);
-    if (typeof request === "number") {
-      stream.respond({ ":status": request }, { endStream: true });
-      return this.#countReset();
+  onEvents(events: readonly Http2Event[]): void {
+    let resets = 0;
+    for (const event of events) {
+      if (event.type === "closed" && this.#isCutShort(event.stream)) resets++;
+      this.#handle(event);
     }
-    if (!this.#streams.reserve(this.#client.requests.length)) {
-      stream.close(constants.NGHTTP2_REFUSED_STREAM);
-      return this.#countReset();
+    if (resets > 0) this.#countResets(resets);
+    // No worker need hear of a request that was reset, or proved malformed, in the same read.
+    for (const event of events) if (event.type === "head") this.#admit(event.stream, event.fields);
+  }
+
+  onFinished(): void {
+    this.#client.close();
+  }
+
+  #handle(event: Http2Event): void {
+    const id = event.stream;
+    const stream = this.#streams.get(id);
+    switch (event.type) {
+      case "head":
+        return this.#add(id, event.isEnd);
+      case "oversized":
+        return this.#reject(id, 431);
+      case "data":
+        return stream?.body.push(event.bytes);
+      case "end":
+        return stream?.body.end();
+      case "malformed":
+        this.#reject(id, 400);
+        if (stream !== undefined) stream.isMalformed = true;
+        return stream?.exchange?.truncate();
+      case "writable":
+        return stream?.exchange?.onClientDrained();
+      case "sent":
+        // A rejected request has no exchange that could time out.
+        if (stream?.exchange === undefined) this.#reset(id, ERROR_CODES.noError);
+        else stream.isAnsweredEarly = true;
+        return;
+      case "closed":
+        return this.#remove(id);
     }
-    const response = new Http2Response(stream, this.#transport);
-    const exchange = this.#exchangeFor(request, response);
-    // A stream that was reset with NO_ERROR would stay until its body is read.
-    stream.on("aborted", () => nextTick(() => stream.destroy()));
-    stream.on("close", () => {
-      this.#uploads.delete(id);
-      this.#streams.release();
-      exchange.finish();
-      if (!response.writableEnded) this.#countReset();
+  }
+
+  #add(id: number, isEnd: boolean): void {
+    const body = new BodyBuffer((bytes) => {
+      this.#transport.machine.consumed(id, bytes);
+      this.#transport.schedule();
     });
-    if (!request.complete) {
-      this.#uploads.set(id, { stream, response, exchange });
-      // A reset also ends the body. The worker must not take it for complete.
-      stream.on("end", () => stream.closed && exchange.finish());
-    }
-    this.#client.add(exchange);
+    if (isEnd) body.end();
+    this.#streams.set(id, {
+      body,
+      response: undefined,
+      exchange: undefined,
+      isMalformed: false,
+      isAnsweredEarly: false,
+    });
   }
 
-  /** Deno refuses some streams without an event. It has announced the others by the next turn. */
-  #countUnseen(): void {
-    if (this.#arriving.size === 0) return;
-    this.#countReset(this.#arriving.size);
-    this.#arriving.clear();
+  #admit(id: number, fields: readonly string[]): void {
+    const stream = this.#streams.get(id);
+    if (stream === undefined || stream.isMalformed || !this.channel.isOpen) return;
+    const request = translateRequest(fields, stream.body);
+    if (typeof request === "number") {
+      stream.body.discard();
+      return this.#reject(id, request);
+    }
+    const hasPlace = this.#allStreams.reserve(this.#client.requests.length);
+    if (!hasPlace) return this.#reset(id, ERROR_CODES.refusedStream);
+    stream.response = new Http2Response(this.#transport, id, request.method);
+    stream.exchange = this.#exchangeFor(request, stream.response);
+    this.#client.add(stream.exchange);
+  }
+
+  #reject(id: number, status: number): void {
+    const { machine } = this.#transport;
+    if (status === 400) machine.rejectMalformed(id);
+    else machine.sendHeaders(id, [":status", `${status}`], true);
+    this.#transport.schedule();
+  }
+
+  #reset(id: number, code: number): void {
+    this.#transport.machine.reset(id, code);
+    this.#transport.schedule();
+  }
+
+  #remove(id: number): void {
+    const exchange = this.#streams.get(id)?.exchange;
+    this.#streams.delete(id);
+    if (exchange === undefined) return;
+    this.#allStreams.release();
+    exchange.finish();
+  }
+
+  /** Whether a stream that closes was rejected, or has not had its whole response. */
+  #isCutShort(id: number): boolean {
+    const stream = this.#streams.get(id);
+    return stream?.response?.isEnded !== true || stream.isMalformed;
   }
 
   /** Resets evade the limit on streams (CVE-2023-44487), so they have their own. */
-  #countReset(count = 1): void {
+  #countResets(count: number): void {
     this.#resets += count;
-    if (this.#resets > HTTP2_RESETS) this.#client.socket.destroy();
-    const readAt = this.#streams.pace(this.#client.address, count);
-    if (this.#resets > HTTP2_UNPACED_RESETS) this.#transport.readAt = readAt;
+    const readAt = this.#allStreams.pace(this.#client.address, count);
+    if (this.#resets > HTTP2_RESETS) this.#client.destroy();
+    else if (this.#resets > HTTP2_UNPACED_RESETS) this.#delayInput(readAt);
+  }
+
+  #delayInput(until: number): void {
+    const ms = until - performance.now();
+    if (ms > 0) this.channel.delay(ms);
   }
 }

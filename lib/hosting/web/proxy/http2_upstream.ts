@@ -1,16 +1,16 @@
-import type { Buffer } from "node:buffer";
-import { EventEmitter } from "node:events";
-import type { ClientRequest, IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http";
-import { type ClientHttp2Session, type ClientHttp2Stream, constants } from "node:http2";
-import { connect, type Socket } from "node:net";
-import { Readable } from "node:stream";
-import { onEndStream, workerSession } from "../http2/mod.ts";
-import { REUSE_MS } from "../limits.ts";
-import { HOP_BY_HOP } from "./headers.ts";
-import { Upstream, type WorkerConnection } from "./upstream.ts";
-
-/** The worker has refused a stream, and so has not processed it (RFC 9113, 8.7). */
-export class RefusedStream extends Error {}
+import type { Socket } from "node:net";
+import { ERROR_CODES, type Http2Event } from "../http2/mod.ts";
+import { type Http2Listener, Http2Transport } from "../transport/mod.ts";
+import { BodyBuffer } from "./body_buffer.ts";
+import { headerMap, HOP_BY_HOP } from "./headers.ts";
+import type {
+  ConnectionPool,
+  ResponseHead,
+  ResponseListener,
+  WorkerConnection,
+  WorkerFailure,
+} from "./message_types.ts";
+import { Upstream } from "./upstream.ts";
 
 /**
  * A worker that speaks HTTP/2 without TLS. Each request in flight has its own connection, as in
@@ -22,31 +22,42 @@ export class Http2Upstream extends Upstream {
     return this.popIdle(now);
   }
 
-  override connect(
-    connected: (connection: WorkerConnection) => void,
-    failed: (error: Error) => void,
-  ): Socket {
-    const socket = connect(this.port, "127.0.0.1").setNoDelay(true);
-    return socket.once("error", failed).once("connect", () => {
-      socket.off("error", failed);
-      if (!socket.destroyed) connected(new Http2WorkerConnection(socket, this.idle));
-    });
+  protected override connectionOn(socket: Socket): WorkerConnection {
+    return new Http2WorkerConnection(socket, this);
   }
 }
 
-class Http2WorkerConnection implements WorkerConnection {
+/** The request in flight on a connection. */
+interface Call {
+  readonly stream: number;
+  readonly listener: ResponseListener;
+  /** The response's body. It holds at most a window, and may outlast the socket. */
+  readonly body: BodyBuffer;
+  trailers: string[];
+  hasResponded: boolean;
+  isRequestEnded: boolean;
+  isPaused: boolean;
+  isClosed: boolean;
+}
+
+class Http2WorkerConnection implements WorkerConnection, Http2Listener {
   readonly socket: Socket;
   usedAt: number = performance.now();
-  readonly #session: ClientHttp2Session;
-  readonly #idle: WorkerConnection[];
+  readonly #pool: ConnectionPool;
+  readonly #transport: Http2Transport;
+  #call: Call | undefined;
 
-  constructor(socket: Socket, idle: WorkerConnection[]) {
+  constructor(socket: Socket, pool: ConnectionPool) {
     this.socket = socket;
-    this.#idle = idle;
-    this.#session = workerSession(socket);
+    this.#pool = pool;
+    this.#transport = new Http2Transport(socket, "client", this);
+    this.#transport.channel.ignoresWriteErrors = true;
+    socket.on("error", (error) => this.#fail("lost", error.message));
+    socket.on("close", () => this.#fail("lost", "it closed the connection"));
   }
 
-  request(method: string, path: string, headers: string[]): ClientRequest {
+  request(method: string, path: string, headers: string[], listener: ResponseListener): void {
+    const transport = this.#transport;
     const fields = [":method", method, ":scheme", "http", ":path", path, "te", "trailers"];
     let hasBody = false;
     for (let at = 0; at < headers.length; at += 2) {
@@ -56,112 +67,132 @@ class Http2WorkerConnection implements WorkerConnection {
       if (name === "host") fields.unshift(":authority", value);
       else if (!HOP_BY_HOP.has(name) && name !== "http2-settings") fields.push(name, value);
     }
-    const stream = this.#session.request(fields as unknown as OutgoingHttpHeaders, {
-      endStream: !hasBody,
+    const stream = transport.machine.request(fields, !hasBody);
+    transport.schedule();
+    const body = new BodyBuffer((bytes) => {
+      transport.machine.consumed(stream, bytes);
+      transport.schedule();
     });
-    const release = () => void this.#idle.push(this);
-    return new Http2WorkerRequest(stream, this.socket, release) as unknown as ClientRequest;
+    this.#call = {
+      stream,
+      listener,
+      body,
+      trailers: [],
+      hasResponded: false,
+      isRequestEnded: !hasBody,
+      isPaused: false,
+      isClosed: false,
+    };
   }
 
-  isReusable(now: number): boolean {
-    const { closed, destroyed } = this.#session;
-    return now - this.usedAt < REUSE_MS && this.socket.writable && !closed && !destroyed;
-  }
-}
+  /** `request` has sent it. */
+  flushHead(): void {}
 
-/** The part of `ClientRequest` that the proxy uses, for an HTTP/2 stream. */
-class Http2WorkerRequest extends EventEmitter {
-  writableEnded = false;
-  readonly #stream: ClientHttp2Stream;
-  readonly #socket: Socket;
-  #hasResponded = false;
-  /** Whether the worker has sent END_STREAM. */
-  #hasEnded = false;
-
-  /** `release` is called once the whole response has been read. */
-  constructor(stream: ClientHttp2Stream, socket: Socket, release: () => void) {
-    super();
-    this.#stream = stream;
-    this.#socket = socket;
-    onEndStream(stream, () => this.#hasEnded = true);
-    stream.on("error", (error) => this.#fail(error));
-    stream.on("continue", () => this.emit("continue"));
-    stream.on("close", () => this.#hasResponded || this.#fail());
-    stream.on("response", (fields: IncomingHttpHeaders, flags: number, raw: string[]) => {
-      this.#hasResponded = true;
-      const isEmpty = (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0;
-      this.emit("response", this.#responseOf(fields, raw, isEmpty).on("end", release));
-    });
-  }
-
-  /** The session has sent them. */
-  flushHeaders(): void {}
-
-  /** The session writes whatever the worker's window allows, so the socket has a say too. */
-  write(chunk: Buffer): boolean {
+  write(bytes: Uint8Array): boolean {
     // A worker may finish its response and read no further.
-    if (!this.#stream.writable) return true;
-    this.#stream.write(chunk);
-    return this.#hasRoom();
+    if (this.#call === undefined || this.#call.isClosed) return true;
+    this.#transport.schedule();
+    return this.#transport.machine.sendData(this.#call.stream, bytes);
   }
 
   end(): void {
-    this.writableEnded = true;
-    if (this.#stream.writable) this.#stream.end();
+    if (this.#call === undefined || this.#call.isRequestEnded) return;
+    this.#call.isRequestEnded = true;
+    this.#transport.machine.end(this.#call.stream);
+    this.#transport.schedule();
   }
 
-  #hasRoom(): boolean {
-    const full = [this.#stream, this.#socket].find((each) => each.writableNeedDrain);
-    (full as EventEmitter | undefined)?.once("drain", () => this.#hasRoom() && this.emit("drain"));
-    return full === undefined;
+  pause(): void {
+    if (this.#call !== undefined) this.#call.isPaused = true;
   }
 
-  #fail(error = new Error(`it reset the stream with code ${this.#stream.rstCode}`)): void {
-    const isRefused = !this.#hasResponded &&
-      this.#stream.rstCode === constants.NGHTTP2_REFUSED_STREAM;
-    this.emit("error", isRefused ? new RefusedStream(error.message) : error);
+  resume(): void {
+    if (this.#call === undefined) return;
+    this.#call.isPaused = false;
+    queueMicrotask(() => this.#deliver());
   }
 
-  /**
-   * Wraps the stream as an HTTP/1 response. `rawHeaders` comes from `raw`, without its leading
-   * `:status`, because the parsed headers merge repeated fields.
-   */
-  #responseOf(
-    { ":status": status, ...headers }: IncomingHttpHeaders,
-    raw: string[],
-    isEmpty: boolean,
-  ): Readable {
-    const stream = this.#stream;
-    // HTTP/1.1 has trailers only without a length. See `Http2Response` for the other case.
-    if (headers.trailer || headers["content-type"]?.startsWith("application/grpc")) {
-      if (isEmpty) headers["content-length"] = "0";
-      else delete headers["content-length"];
+  destroy(): void {
+    this.#call = undefined;
+    this.socket.destroy();
+  }
+
+  isReusable(now: number): boolean {
+    const { channel, machine } = this.#transport;
+    return now - this.usedAt < this.#pool.reuseMs && channel.isOpen && machine.canRequest;
+  }
+
+  onEvents(events: readonly Http2Event[]): void {
+    for (const event of events) {
+      if (event.stream === this.#call?.stream) this.#handle(event, this.#call);
     }
-    const response = Object.assign(new Readable({ read: () => stream.resume() }), {
-      statusCode: Number(status),
-      headers,
-      rawHeaders: raw.slice(2),
-      complete: false,
-      rawTrailers: [] as string[],
-    });
-    stream.on("trailers", (_fields, _flags, raw?: string[]) => response.rawTrailers = raw ?? []);
-    // What a worker sent before it closed is at most a window, and must outlast the session.
-    const socket = this.#socket;
-    const rescue = () => stream.resume();
-    socket.once("close", rescue);
-    stream.on("close", () => socket.off("close", rescue));
-    stream.on("data", (chunk) => response.push(chunk) || socket.destroyed || stream.pause());
-    const hasBody = stream.sentHeaders[":method"] !== "HEAD" &&
-      ![204, 304].includes(Number(status));
-    let missing = hasBody ? Number(headers["content-length"] ?? 0) : 0;
-    stream.on("data", (chunk) => missing -= chunk.length);
-    stream.on("end", () => {
-      const isDelimited = this.#hasEnded || !hasBody || headers["content-length"] !== undefined;
-      if (missing > 0 || !isDelimited) return this.#fail();
-      response.complete = true;
-      response.push(null);
-    });
-    stream.on("close", () => response.complete || this.#fail());
-    return response;
+    this.#deliver();
   }
+
+  onFinished(): void {
+    this.socket.destroy();
+  }
+
+  #handle(event: Http2Event, call: Call): void {
+    switch (event.type) {
+      case "head": {
+        const head = responseHead(event.fields, event.isEnd);
+        if (head.status < 200) return call.listener.onInformation(head.status);
+        call.hasResponded = true;
+        if (event.isEnd) call.body.end();
+        return call.listener.onResponse(head);
+      }
+      case "data":
+        call.body.push(event.bytes);
+        return this.#deliver();
+      case "end":
+        call.trailers = event.trailers;
+        return call.body.end();
+      case "writable":
+        return call.listener.onWorkerDrained();
+      case "oversized":
+        return this.#fail("invalid", "its headers are too large");
+      case "malformed":
+        return this.#fail("invalid", event.reason);
+      case "closed": {
+        call.isClosed = true;
+        if (call.body.isComplete) return call.listener.onWorkerDrained();
+        const isRefused = !call.hasResponded && event.resetCode === ERROR_CODES.refusedStream;
+        const reason = `its stream was reset with code ${event.resetCode}`;
+        return this.#fail(isRefused ? "refused" : "lost", reason);
+      }
+    }
+  }
+
+  /** Passes on what has arrived of the response's body, and then its end. */
+  #deliver(): void {
+    const call = this.#call;
+    if (call === undefined || call.isPaused) return;
+    const bytes = call.body.take();
+    if (bytes !== undefined) call.listener.onBody(bytes);
+    if (this.#call !== call || !call.body.isComplete) return;
+    this.#call = undefined;
+    if (call.isClosed) this.#pool.keep(this);
+    else this.destroy();
+    call.listener.onEnd(call.trailers);
+  }
+
+  /** What follows a complete response does not matter. */
+  #fail(failure: WorkerFailure, reason: string): void {
+    const call = this.#call;
+    if (call === undefined || call.body.isComplete) return;
+    this.destroy();
+    call.listener.onFailure(failure, reason);
+  }
+}
+
+/** Presents the fields of a response, which begin with `:status`, as an HTTP/1.1 head. */
+function responseHead(fields: readonly string[], isEmpty: boolean): ResponseHead {
+  const rawHeaders = fields.slice(2);
+  const headers = headerMap(rawHeaders);
+  // HTTP/1.1 has trailers only without a length. See `Http2Response` for an empty body.
+  if (headers["trailer"] || headers["content-type"]?.startsWith("application/grpc")) {
+    headers["content-length"] = isEmpty ? "0" : undefined;
+  }
+  return { status: Number(fields[1]), reason: undefined, headers, rawHeaders };
 }

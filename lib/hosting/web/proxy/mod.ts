@@ -1,5 +1,6 @@
 /**
- * The proxy process, built on `node:http`, which unlike `fetch` passes paths and bodies unchanged.
+ * The proxy process. It speaks HTTP on sockets, through `../http1` and `../http2`: `fetch` would
+ * change paths and bodies, and `node:http` and `node:http2` take several times the CPU time.
  *
  *     ProxyServer ─► ListeningPort ─► ClientConnection ─► Exchange ─► ProxyRoute ─► Upstream
  *
@@ -8,21 +9,22 @@
  * | reading commands and writing reports            | `node_channel.ts`        |
  * | executing commands; accepting connections       | `proxy_server.ts`        |
  * | waiting for connections to finish               | `drains.ts`              |
- * | parsing HTTP/1; admitting its requests          | `http1_server.ts`        |
  * | a port's sockets, and its routes by host name   | `listening_port.ts`      |
  * | a client's connection, and its timeouts         | `client_connection.ts`   |
  * | which clients wait for a site that is starting  | `starting_sites.ts`      |
  * | challenges and redirects on port 80             | `redirects.ts`           |
  * | loading and proving a certificate               | `certificate.ts`         |
- * | TLS with back-pressure                          | `tls_termination.ts`     |
- * | an HTTP/2 session, and its limit on resets      | `http2_connection.ts`    |
+ * | the TLS handshake                               | `tls_termination.ts`     |
+ * | a client's HTTP/1 requests, and their order     | `http1_connection.ts`    |
+ * | framing a response to one                       | `http1_response.ts`      |
+ * | a client's HTTP/2 streams, and their resets     | `http2_connection.ts`    |
  * | the limits on the streams of all clients        | `http2_streams.ts`       |
- * | back-pressure and fairness below that session   | `http2_transport.ts`     |
- * | keeping header blocks from that session         | `http2_header_filter.ts` |
- * | decoding those blocks                           | `hpack.ts`               |
  * | a stream as an HTTP/1.1 request                 | `http2_request.ts`       |
  * | writing a response to a stream                  | `http2_response.ts`      |
  * | one request: retries, streaming and upgrades    | `exchange.ts`            |
+ * | what it needs from either side                  | `message_types.ts`       |
+ * | a body that waits to be passed on               | `body_buffer.ts`         |
+ * | passing a request's body to its worker          | `upload.ts`              |
  * | choosing a request's worker, or waiting for one | `worker_choice.ts`       |
  * | checking its password                           | `basic_auth.ts`          |
  * | choosing another member for it                  | `forwarding.ts`          |
@@ -36,9 +38,11 @@
  * | its files, in a release or in development       | `site_files.ts`          |
  * | verifying and caching files of releases         | `stored_files.ts`        |
  * | media types, conditions and ranges              | `file_response.ts`       |
+ * | streaming a file                                | `file_source.ts`         |
  * | ambiguous paths, and stripping a prefix         | `request_path.ts`        |
  * | how well a host and a prefix match              | `site_rank.ts`           |
  * | maintenance pages and `redirectFrom`            | `own_answers.ts`         |
+ * | an HTTP/1.1 connection to a worker              | `http1_upstream.ts`      |
  * | a worker that speaks HTTP/2                     | `http2_upstream.ts`      |
  * | validating and rewriting headers                | `headers.ts`             |
  * | a route's options and workers                   | `proxy_route.ts`         |

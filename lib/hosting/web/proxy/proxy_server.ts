@@ -22,7 +22,7 @@ import { Drains } from "./drains.ts";
 import { Exchange, type ExchangeContext } from "./exchange.ts";
 import { Forwarding } from "./forwarding.ts";
 import { HopConnection, localCopies } from "./hop.ts";
-import { Http1Server } from "./http1_server.ts";
+import { Http1Connection } from "./http1_connection.ts";
 import { Http2Connection } from "./http2_connection.ts";
 import { Http2Streams } from "./http2_streams.ts";
 import { ListeningPort } from "./listening_port.ts";
@@ -50,9 +50,6 @@ export class ProxyServer implements ExchangeContext {
   /** The other members' proxies. */
   readonly peers: PeerNetwork = new PeerNetwork();
   readonly #warn: (message: string) => void;
-  readonly #http: Http1Server;
-  /** For other members' connections, from the first one on. */
-  #hopHttp: Http1Server | undefined;
   readonly #forwarding: Forwarding;
   #facts: MemberFacts = {};
   readonly #routes = new Map<number, { route: ProxyRoute; port: ListeningPort }>();
@@ -76,7 +73,6 @@ export class ProxyServer implements ExchangeContext {
     this.limits = limits;
     this.#capacity = limits.connections;
     this.#warn = warn;
-    this.#http = new Http1Server(this, REQUEST_HEADER_BYTES);
     this.#forwarding = new Forwarding(this.peers, () => this.#ports.forEach(wakeRequests));
     this.peers.serve("http", {
       ready: () => localCopies(this.#listening().map(({ route }) => route), this.isStopping),
@@ -312,10 +308,9 @@ export class ProxyServer implements ExchangeContext {
     port.connections.add(client);
     socket.on("close", () => port.connections.delete(client));
     socket.setKeepAlive(true, TCP_KEEPALIVE_MS);
-    const serve = (carrier: Socket) => this.#http.serve(port, client, carrier);
     const isPlain = !port.hasHttp2Workers && port.routes.every((route) => !route.isSecure) &&
       !port.facts.startingSites?.length;
-    if (isPlain) return serve(socket);
+    if (isPlain) return this.#serveHttp1(port, client);
     // Routes with and without TLS may share a port, as when a reload turns it on.
     const ended = () => socket.destroy();
     socket.once("end", ended).once("data", (first: Buffer) => {
@@ -324,8 +319,7 @@ export class ProxyServer implements ExchangeContext {
       if (client.isSecure) return this.#acceptTls(port, client);
       if (port.hasHttp2Workers && first.toString("latin1", 0, 3) === HTTP2_PREFACE) {
         this.#serveHttp2(port, client);
-      } else serve(socket);
-      socket.resume();
+      } else this.#serveHttp1(port, client);
     });
   }
 
@@ -348,9 +342,8 @@ export class ProxyServer implements ExchangeContext {
       const secure = client.carrier = terminateTls(socket, contextFor, port.offersHttp2, whenReady);
       secure.once("secure", () => {
         if (secure.alpnProtocol === "h2") this.#serveHttp2(port, client);
-        else this.#http.serve(port, client, secure);
+        else this.#serveHttp1(port, client);
       });
-      socket.resume();
     });
   }
 
@@ -375,9 +368,19 @@ export class ProxyServer implements ExchangeContext {
     const limits = { ...this.limits, sendMs: HOP_STALL_MS, bodyMs: HOP_STALL_MS };
     // A stopping node keeps these connections until its ports close.
     const context = { limits, isStopping: false, isDrained: false, ports: this.#ports };
-    this.#hopHttp ??= new Http1Server(context, HOP_HEADER_BYTES);
-    this.#hopHttp.serve(port, client, socket);
-    socket.resume();
+    this.#serveHttp1(port, client, context);
+  }
+
+  #serveHttp1(
+    port: ListeningPort,
+    client: ClientConnection,
+    context: ExchangeContext = this,
+  ): void {
+    client.http1 = new Http1Connection(
+      client,
+      client.hop === undefined ? REQUEST_HEADER_BYTES : HOP_HEADER_BYTES,
+      (request, response) => new Exchange(context, port, client, request, response),
+    );
   }
 
   #serveHttp2(port: ListeningPort, client: ClientConnection): void {
@@ -406,7 +409,7 @@ export class ProxyServer implements ExchangeContext {
     for (const { connections } of this.#ports) {
       for (const client of connections) {
         if (client.requests.length > 0 || client.hop !== undefined) continue;
-        client.socket.destroy();
+        client.destroy();
         connections.delete(client);
         if (--excess < 0) return true;
       }
@@ -436,7 +439,7 @@ function wakeRequests({ routes, connections }: ListeningPort): void {
   for (const { requests } of connections) for (const each of requests) each.wake();
 }
 
-/** An older `node:http` is an emulation that cannot serve our sockets, and would just hang. */
+/** An older Deno lacks llhttp, and the native handles of sockets. */
 function checkRuntime(program: string): void {
   const [major = 0, minor = 0] = Deno.version.deno.split(".").map(Number);
   if (major > 2 || (major === 2 && minor >= 9)) return;

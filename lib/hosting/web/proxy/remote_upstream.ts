@@ -1,8 +1,8 @@
-import { Socket } from "node:net";
 import { HOP_REUSE_MS, REUSE_MS } from "../limits.ts";
 import type { Peer, Peers } from "../peers/mod.ts";
 import type { RequestHead } from "./headers.ts";
-import { Upstream, UpstreamConnection, type WorkerConnection } from "./upstream.ts";
+import type { WorkerConnection } from "./message_types.ts";
+import { type Dial, Upstream } from "./upstream.ts";
 
 /** Another member's copy of a program, in the place of a worker. */
 export class RemoteUpstream extends Upstream {
@@ -26,24 +26,20 @@ export class RemoteUpstream extends Upstream {
     const connection = this.popIdle(now);
     const isSafe = head.isRepeatable || head.waitsForBody;
     if (connection === undefined || isSafe || now - connection.usedAt < REUSE_MS) return connection;
-    connection.socket.destroy();
+    connection.destroy();
     return undefined;
   }
 
-  /** The stream exists only after a handshake, so an unconnected socket stands for the attempt. */
   override connect(
     connected: (connection: WorkerConnection) => void,
     failed: (error: Error) => void,
-  ): Socket {
-    const attempt = new Socket();
-    const isWanted = () => !attempt.destroyed;
-    this.#peers.connect(this.peer.id, "http", this.program, isWanted).then((socket) => {
-      if (attempt.destroyed) return void socket.destroy();
-      // As with a worker, the end of its input ends the connection.
-      socket.allowHalfOpen = false;
-      connected(new UpstreamConnection(this, this.idle, socket));
-      socket.resume();
-    }, failed);
-    return attempt;
+  ): Dial {
+    let isWanted = true;
+    this.#peers.connect(this.peer.id, "http", this.program, () => isWanted).then((socket) => {
+      if (!isWanted) socket.destroy();
+      else if (socket.destroyed) failed(new Error("it closed the connection"));
+      else connected(this.connectionOn(socket));
+    }, (error) => isWanted && failed(error));
+    return { destroy: () => isWanted = false };
   }
 }

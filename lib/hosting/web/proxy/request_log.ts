@@ -1,6 +1,7 @@
 /** The lines that requests add to their program's log. */
 import type { ClientConnection } from "./client_connection.ts";
-import type { ProxyRequest, RequestHead } from "./headers.ts";
+import type { RequestHead } from "./headers.ts";
+import type { ProxyRequest } from "./message_types.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 import type { Upstream } from "./upstream.ts";
 
@@ -34,7 +35,7 @@ export function logAccess(
       bytes,
       ms: ms.toFixed(1),
       upstream: nameOf(upstream),
-      traceparent: request.headers["traceparent"]?.toString(),
+      traceparent: request.headers["traceparent"],
     };
   });
 }

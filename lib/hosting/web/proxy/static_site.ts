@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import type { StaticPlan } from "../types.ts";
 import type { Assets } from "./assets.ts";
 import { fileHeaders, type FileResponse, fileResponse, type ServedFile } from "./file_response.ts";
-import type { ProxyRequest } from "./headers.ts";
+import type { ProxyRequest } from "./message_types.ts";
 import type { OwnAnswer } from "./own_answers.ts";
 import { AMBIGUOUS_PATH, decodePath, queryStart } from "./request_path.ts";
 import type { SiteFiles } from "./site_files.ts";

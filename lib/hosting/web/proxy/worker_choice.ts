@@ -1,5 +1,3 @@
-import type { Buffer } from "node:buffer";
-import type { Socket } from "node:net";
 import { HOP_RETRY_MS } from "../limits.ts";
 import { forwardedClient } from "./affinity.ts";
 import { certifies } from "./certificate.ts";
@@ -40,11 +38,9 @@ export class WorkerChoice {
   readonly #limits: ProxyLimits;
   readonly #port: ListeningPort;
   readonly #client: ClientConnection;
-  readonly #tunnel: Socket | undefined;
   #waitingSince: number | undefined;
   /** When it last waited on a held route. */
   #heldAt = 0;
-  #stopWatching: (() => void) | undefined;
   /** The workers that failed this request. */
   #failed = NONE;
   #failedAt = 0;
@@ -53,12 +49,10 @@ export class WorkerChoice {
   #wasLost = false;
   #hasWaitedAfterLoss = false;
 
-  /** `tunnel` is the client's socket, if it asked for an upgrade. */
-  constructor(limits: ProxyLimits, port: ListeningPort, client: ClientConnection, tunnel?: Socket) {
+  constructor(limits: ProxyLimits, port: ListeningPort, client: ClientConnection) {
     this.#limits = limits;
     this.#port = port;
     this.#client = client;
-    this.#tunnel = tunnel;
   }
 
   /**
@@ -175,7 +169,6 @@ export class WorkerChoice {
     if (!this.isWaiting) return;
     this.isWaiting = false;
     (this.traffic as Traffic).waiting--;
-    this.#stopWatching?.();
   }
 
   #chooseWorker(routes: readonly ProxyRoute[], head: RequestHead): Upstream | undefined {
@@ -280,7 +273,6 @@ export class WorkerChoice {
     if (now < until && hasRoom) {
       this.isWaiting = true;
       traffic.waiting++;
-      this.#stopWatching = this.#tunnel && watchForEnd(this.#tunnel);
       return undefined;
     }
     if (holdMs === 0) return NO_WORKER;
@@ -313,17 +305,4 @@ export function readinessOf(port: ListeningPort, host: string, localAddress: str
   const isUp = [...routes, ...held, ...remote].some((each) => each.isUp);
   const isMoving = routes.some((route) => port.moveOf(route));
   return isUp || isMoving ? { status: 200, reason: REPLACING } : NO_WORKER;
-}
-
-/**
- * Closes the paused socket of an upgrade if its client leaves, which only reading shows. Early
- * input is put back, and ends the watch. Returns the function that pauses the socket again.
- */
-function watchForEnd(socket: Socket): (() => void) | undefined {
-  if (socket.readableLength > 0) return undefined;
-  const ended = () => socket.destroy();
-  const received = (chunk: Buffer) => stop().unshift(chunk);
-  const stop = () => socket.off("data", received).off("end", ended).pause();
-  socket.on("data", received).on("end", ended).resume();
-  return stop;
 }

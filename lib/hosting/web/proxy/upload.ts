@@ -1,0 +1,46 @@
+import type { BodyBuffer } from "./body_buffer.ts";
+import type { WorkerConnection } from "./message_types.ts";
+import type { OwnAnswer } from "./own_answers.ts";
+import { TOO_LARGE } from "./worker_choice.ts";
+
+/** The answer to a body that breaks its framing or its length. */
+export const MALFORMED_BODY: OwnAnswer = { status: 400, reason: "The request body is malformed" };
+
+/** What a body is checked against. A tunnel has neither. */
+export interface BodyBounds {
+  readonly declaredBytes?: number | undefined;
+  readonly maxBytes?: number | undefined;
+}
+
+/** Passes a request's body to a worker, as fast as the worker reads it. */
+export class Upload {
+  /** The bytes that have been passed on. */
+  bytes = 0;
+  /** Whether it waits for the worker. */
+  isBlocked = false;
+  readonly #body: BodyBuffer;
+  readonly #worker: WorkerConnection;
+  readonly #bounds: BodyBounds;
+
+  constructor(body: BodyBuffer, worker: WorkerConnection, bounds: BodyBounds) {
+    this.#body = body;
+    this.#worker = worker;
+    this.#bounds = bounds;
+  }
+
+  /** Passes on what has arrived. Returns the answer to give if the body breaks its bounds. */
+  advance(): OwnAnswer | undefined {
+    if (this.isBlocked) return undefined;
+    const { declaredBytes, maxBytes = Infinity } = this.#bounds;
+    const piece = this.#body.take();
+    this.bytes += piece?.length ?? 0;
+    // The parsers check the length too. A worker would read any excess as another request.
+    if (this.bytes > (declaredBytes ?? Infinity)) return MALFORMED_BODY;
+    if (this.bytes > maxBytes) return TOO_LARGE;
+    const hasRoom = piece === undefined || this.#worker.write(piece);
+    if (!this.#body.isComplete) this.isBlocked = !hasRoom;
+    else if (this.bytes < (declaredBytes ?? 0)) return MALFORMED_BODY;
+    else this.#worker.end();
+    return undefined;
+  }
+}
