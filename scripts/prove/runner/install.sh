@@ -9,7 +9,7 @@ apt-get -qq update
 apt-get -qq install -y --no-install-recommends \
   apache2-bin attr bubblewrap build-essential busybox-static caddy chromium-headless-shell curl \
   debootstrap docker-registry etcd-client etcd-server gunicorn haproxy iproute2 jq \
-  libapache2-mod-php mariadb-server nginx openssh-client \
+  libapache2-mod-php mariadb-server nghttp2-client nginx openssh-client \
   openssl pebble php-cli postgresql procps python3-aiosmtpd redis-server restic rsync skopeo \
   uvicorn wrk
 scripts/dev/install_patroni.sh

@@ -56,6 +56,12 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     needs: LAB,
     short: ["--megabytes 256 --idle-minutes 1"],
   },
+  proxy: {
+    script: "proxy.ts",
+    isExclusive: true,
+    needs: [...LAB, "openssl", "npm", "curl", "nghttp", "h2load", "go", "chromium-headless-shell"],
+    short: ["--short"],
+  },
   serving: {
     script: "serving.ts",
     isExclusive: true,

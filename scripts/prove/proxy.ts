@@ -1,0 +1,55 @@
+/**
+ * Tests the HTTP proxy from outside, in a network that has only loopback. Exits with 1 if a check
+ * fails.
+ *
+ *     deno run -A scripts/prove/proxy.ts [--short] [--seed N] [--only REGEX] [SCENARIO…]
+ *
+ * - `clients`: curl, nghttp, h2load, Go, Chromium and grpc-js, against a proxy process.
+ * - `floods`: floods of small frames, chunks and requests, and peers that never read. The proxy
+ *   process must stay within a bound on its memory, and serve another client.
+ * - `fuzz`: the fuzzers of the quick tests for longer, in this process, from `--seed` on.
+ *
+ * All run by default. `--only` selects checks by name. `--short` takes about a minute. It needs
+ * root, openssl, npm and those clients.
+ *
+ * @module
+ */
+import { parseArgs } from "@std/cli/parse-args";
+import { clients, installGrpc } from "./proxy/clients.ts";
+import { floods } from "./proxy/floods.ts";
+import { fuzz } from "./proxy/fuzz.ts";
+import { Site } from "./proxy/site.ts";
+import { enterLoopbackNetwork } from "./support/network_lab.ts";
+
+const SCENARIOS = { clients, floods, fuzz };
+
+const { _: given, ...flags } = parseArgs(Deno.args, { boolean: ["short"], string: ["only"] });
+const { short, only = "" } = flags as { short?: boolean; only?: string };
+const names = given.length > 0 ? given.map(String) : Object.keys(SCENARIOS);
+if (!names.every((name) => Object.hasOwn(SCENARIOS, name))) {
+  console.error(`The scenarios are: ${Object.keys(SCENARIOS).join(", ")}`);
+  Deno.exit(2);
+}
+const checks = names.flatMap((name) => SCENARIOS[name as keyof typeof SCENARIOS](short === true))
+  .filter(({ name }) => new RegExp(only).test(name));
+if (checks.length === 0) {
+  console.error(`No check matches ${only}`);
+  Deno.exit(2);
+}
+if (names.includes("clients")) await installGrpc();
+await enterLoopbackNetwork();
+for (const name of ["NO_PROXY", "no_proxy"]) Deno.env.set(name, "*");
+
+await using site = await Site.start();
+for (const { name, run } of checks) {
+  const startedAt = performance.now();
+  try {
+    const figures = await run(site);
+    const seconds = ((performance.now() - startedAt) / 1_000).toFixed(1);
+    console.log(`${name}: ${figures ?? "ok"} (${seconds} s)`);
+  } catch (error) {
+    console.log(`${name}: FAILED`, error);
+    Deno.exitCode = 1;
+  }
+}
+console.log(Deno.exitCode === 0 ? "Passed" : "Failed");
