@@ -28,8 +28,11 @@ export interface ParserCallbacks {
 export interface Parser {
   /** Returns the number of bytes that it has parsed. */
   execute(input: Buffer): number | Error & { readonly code: string };
-  /** Tells it that the input has ended. */
-  finish(): void;
+  /**
+   * Ends a body that lasts until the connection closes. Within any other message it changes nothing
+   * and returns -1, unless parsing has failed.
+   */
+  finish(): number;
   initialize(type: number, resource: undefined, headBytes: number): void;
 }
 

@@ -1,7 +1,9 @@
-import type { Buffer } from "node:buffer";
+import { Buffer } from "node:buffer";
 import { HTTP1_READ_EVENTS, HTTP1_SLICE_BYTES } from "../limits.ts";
 import { createParser, METHOD_NAMES, type Parser } from "./llhttp.ts";
 import { hasField } from "./message_writer.ts";
+
+const CHUNKED_HEAD = Buffer.from("POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n");
 
 /** The first line and the headers of a request or a response. */
 export interface Http1Head {
@@ -48,6 +50,8 @@ export class MessageReader {
   #target = "";
   /** Set when llhttp has stopped at the end of a message with `isUpgrade`. */
   #isAtUpgrade = false;
+  /** Set when llhttp has stopped after the head of a request with `isUpgrade` and chunks. */
+  #isBeforeChunks = false;
 
   /** `headBytes` limits the head and the trailers of each message together. */
   constructor(type: "REQUEST" | "RESPONSE", headBytes: number) {
@@ -58,7 +62,7 @@ export class MessageReader {
 
   /**
    * Parses input, and returns how many bytes of it. It stops early after many events, and after a
-   * message with `isUpgrade`, where the caller decides whether the rest is HTTP.
+   * bodiless message with `isUpgrade`, where the caller decides whether the rest is HTTP.
    */
   read(input: Buffer): number {
     if (this.#isAtUpgrade) this.#parser = this.#createParser();
@@ -69,7 +73,9 @@ export class MessageReader {
       const rest = at === 0 ? input : input.subarray(at);
       const isCheap = rest.length <= HTTP1_SLICE_BYTES || this.#isInPlainBody();
       at += this.#execute(isCheap ? rest : rest.subarray(0, HTTP1_SLICE_BYTES));
+      if (this.#isBeforeChunks) this.#restartForChunks();
     }
+    if (this.stage === "body" && !this.#isInPlainBody()) this.#checkChunking();
     return at;
   }
 
@@ -96,10 +102,38 @@ export class MessageReader {
     const { message, code } = typeof result === "number"
       ? { message: "Parse Error", code: "" }
       : result;
-    const isTooLarge = code === "HPE_HEADER_OVERFLOW";
-    this.stage = "failed";
-    this.#events.push({ type: "error", reason: message, isTooLarge });
+    this.#fail(message, code === "HPE_HEADER_OVERFLOW");
     return input.length;
+  }
+
+  /**
+   * Hands a request's chunks to a parser that has seen no `Upgrade`. With that header, errors in
+   * the chunks can go unnoticed, and llhttp takes an unknown encoding to mean that there is no
+   * body. The body would then be read as the next request.
+   */
+  #restartForChunks(): void {
+    this.#isAtUpgrade = false;
+    this.#parser = this.#createParser();
+    this.#parser.execute(CHUNKED_HEAD);
+    // Drops the old parser's `end` and the new one's `head`.
+    this.#events.length -= 2;
+  }
+
+  /**
+   * Fails unless llhttp is waiting for more of a chunked body. It takes `chunked` with a trailing
+   * tab for another encoding, which the trimmed field does not show.
+   */
+  #checkChunking(): void {
+    const { length } = this.#events;
+    if (this.#parser.finish() !== 0) return;
+    // `finish` may have reported an end.
+    this.#events.length = length;
+    this.#fail("unsupported Transfer-Encoding", false);
+  }
+
+  #fail(reason: string, isTooLarge: boolean): void {
+    this.stage = "failed";
+    this.#events.push({ type: "error", reason, isTooLarge });
   }
 
   #createParser(): Parser {
@@ -140,7 +174,8 @@ export class MessageReader {
     this.#head = head;
     this.#events.push(head);
     const isInformational = head.status >= 100 && head.status < 200;
-    return this.skipsBody || isInformational ? 1 : 0;
+    this.#isBeforeChunks = head.isUpgrade && this.#type === "REQUEST" && !this.#isInPlainBody();
+    return this.skipsBody || isInformational || this.#isBeforeChunks ? 1 : 0;
   }
 
   #takeFields(): string[] {

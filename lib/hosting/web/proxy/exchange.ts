@@ -140,7 +140,11 @@ export class Exchange implements InFlight, ResponseListener {
     const head = readHead(this.#request);
     if (typeof head === "string") return this.#answer(400, head);
     this.#head = head;
-    if (this.#isTruncated) return this.truncate();
+    if (this.#isTruncated) {
+      // This only finds the route, whose log and statistics get the 400.
+      this.#choice.choose(head, this.#startedAt, false);
+      return this.truncate();
+    }
     if (head.hasBody || this.#request.isUpgrade) {
       this.#request.body.onReadable = () => this.#onRequestBody();
     }
@@ -221,7 +225,7 @@ export class Exchange implements InFlight, ResponseListener {
     if (this.#incoming === undefined || this.#begin()) this.#sweepAttempt(now);
   }
 
-  /** Enforces the timeout of the side whose turn it is: for the body, or for the response's head. */
+  /** Enforces the timeout of the side whose turn it is: for the body or the response's head. */
   #sweepAttempt(now: number): void {
     const { limits } = this.#context;
     const { bytes = 0, isBlocked = false } = this.#upload ?? {};

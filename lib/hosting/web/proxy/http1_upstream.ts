@@ -159,7 +159,9 @@ export class Http1WorkerConnection implements WorkerConnection, ChannelListener 
     this.#listener = undefined;
     // Some servers send a body after a HEAD, which would be read as the next response.
     const maySendMore = this.#reader.skipsBody && this.#pool.peer === undefined;
-    if (staysOpen && this.#isRequestEnded && !maySendMore) {
+    // llhttp obeys a `close` in these trailers too, and would reject the next response.
+    const mayClose = hasField(trailers, "connection") || hasField(trailers, "proxy-connection");
+    if (staysOpen && this.#isRequestEnded && !maySendMore && !mayClose) {
       this.#channel.resume();
       this.#pool.keep(this);
     } else this.destroy();
