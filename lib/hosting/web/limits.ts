@@ -34,7 +34,7 @@ export const REUSE_MS = 500;
 export const TRUSTED_RESPONSES = 10_000;
 /** Bytes of output that start a write before the turn ends, and of one HTTP/2 write: one read. */
 export const WRITE_BYTES = 65_536;
-/** Bytes of an HTTP/1 body that wait before reading stops. Only reading shows that a client left. */
+/** Bytes of an HTTP/1 body that wait before reading stops. Only a read shows that a client left. */
 export const HTTP1_WAITING_BODY_BYTES = 65_536;
 /** Bytes of heads or chunks that are parsed at once: at worst about 3,000 tiny chunks. */
 export const HTTP1_SLICE_BYTES = 16_384;
@@ -72,6 +72,8 @@ export const HTTP2_UNPACED_RESETS = 100;
 export const HTTP2_RESETS_PER_SECOND = 500;
 /** Milliseconds of that rate that can be saved up or owed, so a flood's effect ends with it. */
 export const HTTP2_PACING_MS = 1_000;
+/** Bytes that must leave within `PROXY_SEND_MS` for a response to keep waiting: one full frame. */
+export const HTTP2_PROGRESS_BYTES = 16_384;
 /** Bytes of unsent headers and control frames at which input waits: the heads of 100 responses. */
 export const HTTP2_BACKLOG_BYTES = 262_144;
 

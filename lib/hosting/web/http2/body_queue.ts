@@ -1,5 +1,5 @@
 import type { FrameWriter } from "./frame_writer.ts";
-import { HTTP2_QUEUED_BYTES, HTTP2_QUEUED_PIECES } from "./limits.ts";
+import { HTTP2_QUEUED_BYTES, HTTP2_QUEUED_PIECES, HTTP2_UNCOPIED_PIECES } from "./limits.ts";
 
 interface Piece {
   bytes: Uint8Array;
@@ -24,7 +24,8 @@ export class BodyQueue {
 
   push(bytes: Uint8Array): void {
     if (bytes.length === 0) return;
-    const piece = { bytes, next: undefined };
+    const kept = this.#pieces < HTTP2_UNCOPIED_PIECES ? bytes : new Uint8Array(bytes);
+    const piece = { bytes: kept, next: undefined };
     if (this.#last === undefined) this.#first = piece;
     else this.#last.next = piece;
     this.#last = piece;

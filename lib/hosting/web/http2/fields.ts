@@ -4,6 +4,8 @@ const VISIBLE = /^[!-~\x80-\xff]+$/;
 const LENGTH = /^0*\d{1,15}$/;
 const STATUS = /^(?!101)[1-9]\d\d$/;
 const URGENCY = /(?:^|[ \t,])u=([0-7])(?:$|[ \t,;])/;
+const INCREMENTAL = /(?:^|[ \t,])i(?:=\?1)?(?:$|[ \t,;])/;
+const PSEUDO_OR_UPPER_CASE = /^:|[A-Z]/;
 const CONNECTION_HEADERS: ReadonlySet<string> = new Set([
   "connection",
   "keep-alive",
@@ -31,6 +33,7 @@ export const DEFAULT_URGENCY = 3;
 export interface FieldSummary {
   contentLength: number | undefined;
   urgency: number;
+  isSequential: boolean;
 }
 
 /** Like `screenFields`, for a request with its pseudo-headers (RFC 9113, 8.3.1 and 8.5). */
@@ -49,26 +52,40 @@ export function screenRequest(fields: string[]): FieldSummary | string {
   const isComplete = isConnect
     ? seen === METHOD + AUTHORITY
     : (seen & ~AUTHORITY) === METHOD + SCHEME + PATH;
-  return isComplete ? screenFields(fields, at) : "a pseudo-header is missing or misplaced";
+  return isComplete
+    ? screenFields(fields, at, "request")
+    : "a pseudo-header is missing or misplaced";
 }
 
 /** Like `screenFields`, for a response with its status (8.3.2 and 8.6). */
 export function screenResponse(fields: string[]): FieldSummary | string {
   const hasStatus = fields[0] === ":status" && STATUS.test(fields[1] as string);
-  return hasStatus ? screenFields(fields, 2) : ":status is missing or invalid";
+  return hasStatus ? screenFields(fields, 2, "response") : ":status is missing or invalid";
 }
 
 /**
  * Checks the regular fields from `start` on (8.2), and removes those whose value starts or ends
- * with a blank. Returns a reason if they make the message malformed.
+ * with a blank. A response also loses those with a forbidden character. Returns a reason if the
+ * fields make the message malformed.
  */
-export function screenFields(fields: string[], start: number): FieldSummary | string {
-  const summary: FieldSummary = { contentLength: undefined, urgency: DEFAULT_URGENCY };
+export function screenFields(
+  fields: string[],
+  start: number,
+  kind: "request" | "response",
+): FieldSummary | string {
+  const summary: FieldSummary = {
+    contentLength: undefined,
+    urgency: DEFAULT_URGENCY,
+    isSequential: false,
+  };
   let kept = start;
   for (let at = start; at < fields.length; at += 2) {
     const name = fields[at] as string;
     const value = fields[at + 1] as string;
-    if (!isValidField(name, value)) return "a header field is invalid or forbidden";
+    if (!isValidField(name, value)) {
+      if (kind === "response" && isDroppable(name, value)) continue;
+      return "a header field is invalid or forbidden";
+    }
     if (hasOuterBlank(value)) continue;
     if (name === "content-length") {
       if (summary.contentLength !== undefined) return "content-length is repeated";
@@ -76,6 +93,7 @@ export function screenFields(fields: string[], start: number): FieldSummary | st
       summary.contentLength = Number(value);
     } else if (name === "priority") {
       summary.urgency = Number(URGENCY.exec(value)?.[1] ?? summary.urgency);
+      summary.isSequential = !INCREMENTAL.test(value);
     }
     fields[kept++] = name;
     fields[kept++] = value;
@@ -110,6 +128,11 @@ export function isInterim(fields: readonly string[]): boolean {
 function isValidField(name: string, value: string): boolean {
   return NAME.test(name) && VALUE.test(value) && !CONNECTION_HEADERS.has(name) &&
     (name !== "te" || value.toLowerCase() === "trailers");
+}
+
+/** As in nghttp2. Applications make such fields from their data, such as a file's name. */
+function isDroppable(name: string, value: string): boolean {
+  return NAME.test(name) ? !VALUE.test(value) : !PSEUDO_OR_UPPER_CASE.test(name);
 }
 
 function hasOuterBlank(value: string): boolean {

@@ -12,8 +12,10 @@ export const HTTP2_RECEIVE_WINDOW_BYTES = 262_144;
 export const HTTP2_CREDIT_BYTES = 65_536;
 /** Bytes of a stream's unsent body at which its writer must wait: two full frames. */
 export const HTTP2_QUEUED_BYTES = 32_768;
-/** Pieces of that body at which it must wait too, because each may keep a larger buffer alive. */
+/** Pieces of that body at which it must wait too, because each takes memory beyond its bytes. */
 export const HTTP2_QUEUED_PIECES = 64;
+/** Pieces of that body beyond which they are copied, because each may keep a whole read alive. */
+export const HTTP2_UNCOPIED_PIECES = 4;
 /** Bytes of a new output buffer: room for a small response. */
 export const HTTP2_FIRST_OUTPUT_BYTES = 256;
 /** Units of work in one `receive`, which take about 0.3 ms. Parsing a header byte is one unit. */

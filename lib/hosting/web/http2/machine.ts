@@ -99,7 +99,7 @@ export class Http2Machine {
   }
 
   /**
-   * Queues `bytes` without copying them. After the end of the message, it discards them.
+   * Queues `bytes`, which must not change. After the end of the message, it discards them.
    *
    * @returns false if the caller should wait for `writable` or `closed`.
    */
@@ -112,6 +112,17 @@ export class Http2Machine {
   end(id: number, trailers?: readonly string[]): void {
     const stream = this.#connection.streams.get(id);
     if (stream?.outgoing === "body") this.#sender.end(stream, trailers);
+  }
+
+  /** A count that grows as a stream's data is sent, or the data that it waits behind. */
+  progressBytes(id: number): number {
+    return this.#connection.streams.get(id)?.progressBytes ?? 0;
+  }
+
+  /** Moves a stream's queued data to the backlog, as far as the windows allow, before a `reset`. */
+  flush(id: number): void {
+    const stream = this.#connection.streams.get(id);
+    if (stream !== undefined) this.#sender.flush(stream);
   }
 
   /** Closes a stream and drops its queued data. A queued head still precedes the RST_STREAM. */

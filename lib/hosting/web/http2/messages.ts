@@ -85,6 +85,7 @@ function receiveHead(
     stream.incoming = "body";
     stream.expectedBytes = summary.contentLength;
     stream.urgency = summary.urgency;
+    stream.isSequential = summary.isSequential;
   } else if (!isInterim(fields)) {
     const hasNoBody = stream.isHeadRequest || fields[1] === "204" || fields[1] === "304";
     stream.incoming = "body";
@@ -103,7 +104,7 @@ function receiveTrailers(
 ): void {
   if (!isEnd) return malformed(connection, stream, "the trailers do not end the stream");
   if (fields === undefined) return malformed(connection, stream, "the trailers are too large");
-  const summary = screenFields(fields, 0);
+  const summary = screenFields(fields, 0, connection.isServer ? "request" : "response");
   if (typeof summary === "string") malformed(connection, stream, summary);
   else receiveEnd(connection, stream, fields);
 }

@@ -11,9 +11,10 @@
  *
  * ## Choices, and departures from the RFCs
  * - There is no server push, and no extended CONNECT.
- * - Only the urgency in a request's `priority` header orders responses (RFC 9218). Equally urgent
- *   ones take turns, whether or not they are incremental.
- * - A field whose value starts or ends with a blank is dropped, and its message stays valid.
+ * - Only a request's `priority` header orders responses (RFC 9218), and no frame does. A request
+ *   without it counts as incremental, so that gRPC streams take turns.
+ * - A field whose value starts or ends with a blank is dropped, and its message stays valid. So is
+ *   a response's field with a forbidden character.
  * - An oversized frame or an invalid priority ends the connection, and not only its stream.
  * - Connection credit returns at once, so only the streams' windows bound what a peer sends ahead.
  *

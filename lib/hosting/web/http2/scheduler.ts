@@ -1,6 +1,6 @@
 import type { Stream } from "./stream.ts";
 
-/** Orders the streams that have both data and window: by urgency, and then in turns. */
+/** Orders the streams that have both data and window. They take turns, unless one `overtakes`. */
 export class Scheduler {
   /** At most `HTTP2_STREAMS` long. */
   readonly #queue: Stream[] = [];
@@ -21,7 +21,7 @@ export class Scheduler {
     stream.isScheduled = true;
     const queue = this.#queue;
     let at = queue.length;
-    for (; at > 0 && (queue[at - 1] as Stream).urgency > stream.urgency; at--) {
+    for (; at > 0 && overtakes(stream, queue[at - 1] as Stream); at--) {
       queue[at] = queue[at - 1] as Stream;
     }
     queue[at] = stream;
@@ -39,4 +39,10 @@ export class Scheduler {
     stream.isScheduled = false;
     return stream;
   }
+}
+
+/** Within an urgency, sequential responses go first, in the order of requests (RFC 9218, 10). */
+function overtakes(stream: Stream, other: Stream): boolean {
+  if (stream.urgency !== other.urgency) return stream.urgency < other.urgency;
+  return stream.isSequential && (!other.isSequential || stream.id < other.id);
 }

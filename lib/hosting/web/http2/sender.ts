@@ -56,33 +56,44 @@ export class Sender {
     return output;
   }
 
+  flush(stream: Stream): void {
+    while (stream.isScheduled && this.#canSendData) this.#writeTurn(stream, PAYLOAD_BYTES);
+  }
+
   /** The heads of DATA frames take no room, or a chunk of `limit` bytes would need two writes. */
   #writeBodies(room: number): void {
-    const connection = this.#connection;
-    const { writer, scheduler } = connection;
-    this.#reserve(Math.min(room, connection.sendWindow));
+    const { writer, scheduler } = this.#connection;
+    const { queue } = scheduler;
+    const bytes = Math.min(room, this.#sendableBytes());
+    for (const stream of queue) stream.progressBytes += bytes;
+    // The buffer grows once, so that bodies are copied once.
+    writer.reserve(bytes + HEAD_BYTES * (queue.length + Math.floor(bytes / PAYLOAD_BYTES)));
     while (room > 0 && this.#canSendData) {
-      const stream = scheduler.takeNext();
-      const window = Math.min(stream.sendWindow, connection.sendWindow);
       const payloadStart = writer.length + HEAD_BYTES;
-      this.#writeData(stream, Math.min(stream.body.length, window, room, PAYLOAD_BYTES));
-      if (stream.outgoing === "ending" && stream.body.length === 0) this.#writeEnd(stream);
+      this.#writeTurn(scheduler.takeNext(), room);
       room -= writer.length - payloadStart;
-      scheduler.update(stream);
-      if (stream.isBlocked && !stream.body.isFull) {
-        stream.isBlocked = false;
-        connection.events.push({ type: "writable", stream: stream.id });
-      }
     }
   }
 
-  /** Grows the buffer once, so that bodies are copied once. */
-  #reserve(room: number): void {
-    const { writer, scheduler: { queue } } = this.#connection;
+  /** The queued bytes that the windows allow. */
+  #sendableBytes(): number {
+    const { scheduler, sendWindow } = this.#connection;
     let bytes = 0;
-    for (const stream of queue) bytes += Math.min(stream.body.length, stream.sendWindow);
-    bytes = Math.min(bytes, room);
-    writer.reserve(bytes + HEAD_BYTES * (queue.length + Math.floor(bytes / PAYLOAD_BYTES)));
+    for (const stream of scheduler.queue) bytes += Math.min(stream.body.length, stream.sendWindow);
+    return Math.min(bytes, sendWindow);
+  }
+
+  /** Writes one DATA frame, and the message's end if that is next. */
+  #writeTurn(stream: Stream, room: number): void {
+    const connection = this.#connection;
+    const window = Math.min(stream.sendWindow, connection.sendWindow);
+    this.#writeData(stream, Math.min(stream.body.length, window, room, PAYLOAD_BYTES));
+    if (stream.outgoing === "ending" && stream.body.length === 0) this.#writeEnd(stream);
+    connection.scheduler.update(stream);
+    if (stream.isBlocked && !stream.body.isFull) {
+      stream.isBlocked = false;
+      connection.events.push({ type: "writable", stream: stream.id });
+    }
   }
 
   #writeFields(stream: Stream, fields: readonly string[]): void {

@@ -27,6 +27,10 @@ export class Stream {
   sendWindow: number;
   /** From 0, the most urgent, to 7. */
   urgency = DEFAULT_URGENCY;
+  /** Whether the client has said that it can use only the whole response, as of a script. */
+  isSequential = false;
+  /** Bytes of any stream's DATA that were written while this one was scheduled. */
+  progressBytes = 0;
   /** Whether it is in the `Scheduler`'s queue. */
   isScheduled = false;
   /** Whether the driver waits for `writable`. */

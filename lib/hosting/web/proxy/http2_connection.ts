@@ -59,9 +59,10 @@ export class Http2Connection implements Multiplexer, Http2Listener {
       this.#resets = 0;
       this.#resetsSince = now;
     }
-    // After an early refusal, this tells the client to stop sending (RFC 9113, 8.1). After a
-    // success, curl goes on sending and would take it for a failure.
     for (const { isAnsweredEarly, response } of this.#streams.values()) {
+      response?.sweep();
+      // After an early refusal, this tells the client to stop sending (RFC 9113, 8.1). After a
+      // success, curl goes on sending and would take it for a failure.
       if (isAnsweredEarly && response && response.status >= 300) {
         response.reset(ERROR_CODES.noError);
       }
@@ -96,7 +97,8 @@ export class Http2Connection implements Multiplexer, Http2Listener {
       case "end":
         return stream?.body.end();
       case "malformed":
-        this.#reject(id, 400);
+        this.#transport.machine.rejectMalformed(id);
+        this.#transport.schedule();
         if (stream !== undefined) stream.isMalformed = true;
         return stream?.exchange?.truncate();
       case "writable":
@@ -141,10 +143,9 @@ export class Http2Connection implements Multiplexer, Http2Listener {
     this.#client.add(stream.exchange);
   }
 
+  /** Refuses a request that is valid HTTP/2. After PROTOCOL_ERROR, curl would show no status. */
   #reject(id: number, status: number): void {
-    const { machine } = this.#transport;
-    if (status === 400) machine.rejectMalformed(id);
-    else machine.sendHeaders(id, [":status", `${status}`], true);
+    this.#transport.machine.sendHeaders(id, [":status", `${status}`], true);
     this.#transport.schedule();
   }
 

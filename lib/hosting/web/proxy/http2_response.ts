@@ -1,4 +1,5 @@
 import { ERROR_CODES } from "../http2/mod.ts";
+import { HTTP2_PROGRESS_BYTES } from "../limits.ts";
 import type { Http2Transport } from "../transport/mod.ts";
 import type { ProxyResponse } from "./message_types.ts";
 
@@ -10,6 +11,11 @@ export class Http2Response implements ProxyResponse {
   readonly #transport: Http2Transport;
   readonly #stream: number;
   readonly #isForHead: boolean;
+  /** What remains of its `content-length`. */
+  #missingBytes = Infinity;
+  /** Whether the last sweep found progress, and the machine's count when one last did. */
+  #hasAdvanced = false;
+  #progressBytes = 0;
 
   constructor(transport: Http2Transport, stream: number, method: string) {
     this.#transport = transport;
@@ -19,7 +25,17 @@ export class Http2Response implements ProxyResponse {
 
   get isQueued(): boolean {
     const { channel, machine } = this.#transport;
-    return channel.writingSince !== undefined && machine.hasOutput;
+    return this.#hasAdvanced || (channel.writingSince !== undefined && machine.hasOutput);
+  }
+
+  /** Runs before its exchange's sweep, which reads `isQueued`. */
+  sweep(): void {
+    const progressBytes = this.#transport.machine.progressBytes(this.#stream);
+    this.#hasAdvanced = progressBytes - this.#progressBytes >= HTTP2_PROGRESS_BYTES;
+    if (this.#hasAdvanced) this.#progressBytes = progressBytes;
+    // An h2c worker may send its whole body long before it ends the stream. Ending ours with the
+    // last byte would close the connection of a worker that is about to.
+    if (this.#missingBytes === 0) this.end();
   }
 
   inform(status: number): void {
@@ -31,19 +47,19 @@ export class Http2Response implements ProxyResponse {
     if (status > 599) throw new RangeError("Invalid status");
     const fields = [":status", `${status}`];
     const hasNoContent = status === 204 || status === 205;
-    let isEmpty = hasNoContent || status === 304 || this.#isForHead;
     let hasDate = false;
     for (let index = 0; index < headers.length; index += 2) {
       const name = (headers[index] as string).toLowerCase();
       const value = headers[index + 1] as string;
       // HTTP/1.1 clients overlook these, but in HTTP/2 they make the response malformed.
       if (name === "http2-settings" || (name === "content-length" && hasNoContent)) continue;
-      // gRPC reads a status only from the frame that ends the stream.
-      isEmpty ||= name === "content-length" && Number(value) === 0;
+      if (name === "content-length") this.#missingBytes = Number(value);
       hasDate ||= name === "date";
       fields.push(name, value);
     }
     if (!hasDate) fields.push("date", new Date().toUTCString());
+    // gRPC reads a status only from the frame that ends the stream.
+    const isEmpty = hasNoContent || status === 304 || this.#isForHead || this.#missingBytes === 0;
     this.status = status;
     this.isEnded = isEmpty;
     this.#transport.machine.sendHeaders(this.#stream, fields, isEmpty);
@@ -52,6 +68,7 @@ export class Http2Response implements ProxyResponse {
 
   write(bytes: Uint8Array): boolean {
     if (this.isEnded) return true;
+    this.#missingBytes -= bytes.length;
     this.#transport.schedule();
     return this.#transport.machine.sendData(this.#stream, bytes);
   }
@@ -64,6 +81,7 @@ export class Http2Response implements ProxyResponse {
   }
 
   cut(): void {
+    this.#transport.machine.flush(this.#stream);
     this.reset(ERROR_CODES.internalError);
   }
 

@@ -33,6 +33,9 @@ interface Call {
   readonly listener: ResponseListener;
   /** The response's body. It holds at most a window, and may outlast the socket. */
   readonly body: BodyBuffer;
+  readonly isHead: boolean;
+  /** What remains of the response's length, if that is known. */
+  missingBytes: number;
   trailers: string[];
   hasResponded: boolean;
   isRequestEnded: boolean;
@@ -77,6 +80,8 @@ class Http2WorkerConnection implements WorkerConnection, Http2Listener {
       stream,
       listener,
       body,
+      isHead: method === "HEAD",
+      missingBytes: Infinity,
       trailers: [],
       hasResponded: false,
       isRequestEnded: !hasBody,
@@ -139,10 +144,13 @@ class Http2WorkerConnection implements WorkerConnection, Http2Listener {
         const head = responseHead(event.fields, event.isEnd);
         if (head.status < 200) return call.listener.onInformation(head.status);
         call.hasResponded = true;
+        const hasNoBody = call.isHead || head.status === 204 || head.status === 304;
+        call.missingBytes = hasNoBody ? 0 : Number(head.headers["content-length"] ?? Infinity);
         if (event.isEnd) call.body.end();
         return call.listener.onResponse(head);
       }
       case "data":
+        call.missingBytes -= event.bytes.length;
         call.body.push(event.bytes);
         return this.#deliver();
       case "end":
@@ -156,6 +164,8 @@ class Http2WorkerConnection implements WorkerConnection, Http2Listener {
         return this.#fail("invalid", event.reason);
       case "closed": {
         call.isClosed = true;
+        // The length shows that the response is whole, even without END_STREAM.
+        if (event.resetCode === ERROR_CODES.noError && call.missingBytes === 0) call.body.end();
         if (call.body.isComplete) return call.listener.onWorkerDrained();
         const isRefused = !call.hasResponded && event.resetCode === ERROR_CODES.refusedStream;
         const reason = `its stream was reset with code ${event.resetCode}`;

@@ -1,6 +1,6 @@
 import { connect, type Socket } from "node:net";
 import { type Clock, messageOf, setAwakeTimer } from "../../../base/core/mod.ts";
-import type { Http2Event } from "../../web/http2/mod.ts";
+import { ERROR_CODES, type Http2Event } from "../../web/http2/mod.ts";
 import type { HttpOptions } from "../../web/mod.ts";
 import { Http2Transport } from "../../web/transport/mod.ts";
 import { CHECK_TIMEOUT_MS } from "../limits.ts";
@@ -42,13 +42,18 @@ function sendRequest(socket: Socket, fields: string[], end: (failure?: string) =
     else if (event.type === "data") transport.machine.consumed(event.stream, event.bytes.length);
     else if (event.type === "malformed") end(`failed: ${event.reason}`);
     else if (event.type === "oversized") end("failed: its headers are too large");
-    else if (event.type === "closed" && event.resetCode !== undefined) {
-      end(`failed: its stream was reset with code ${event.resetCode}`);
-    } else if (event.type === "closed") end(status < 300 ? undefined : `answered ${status}`);
+    else if (event.type === "closed") end(failureOf(status, event.resetCode));
   };
   const transport = new Http2Transport(socket, "client", {
     onEvents: (events) => events.forEach(handle),
     onFinished: () => socket.destroy(),
   });
   transport.machine.request(fields, true);
+}
+
+function failureOf(status: number, resetCode: number = ERROR_CODES.noError): string | undefined {
+  if (status < 200 || resetCode !== ERROR_CODES.noError) {
+    return `failed: its stream was reset with code ${resetCode}`;
+  }
+  return status < 300 ? undefined : `answered ${status}`;
 }

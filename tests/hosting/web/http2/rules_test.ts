@@ -24,6 +24,10 @@ type Step = Buffer | ((machine: Http2Machine) => unknown) | string;
 
 const MAX = 2 ** 31 - 1;
 const FULL = "a".repeat(16_384);
+const BAD_CHARACTERS = [
+  ...["", "a b", "a:"].map((name) => [name, "1"]),
+  ...["\0", "a\r", "a\nb", "\x7f"].map((value) => ["a", value]),
+];
 const get = (id: number, ...extra: string[]) => headers(id, [...GET, ...extra], true);
 const upload = (id: number, ...extra: string[]) => headers(id, [...GET, ...extra]);
 const request = (method: string, isEnd = true): Step => (machine) =>
@@ -100,6 +104,23 @@ const SERVER_RULES: Record<string, Step[]> = {
     respond(5, 16_385),
     "closed 5 ok, closed 3 ok, closed 1 ok > headers 1, headers 3, headers 5, " +
     "data 5 16384, data 5 1 end, data 1 16384, data 3 1 end, data 1 1 end",
+  ],
+  "responses that are not incremental go one after another": [
+    get(1, "priority", "u=1"),
+    get(3, "priority", "u=1, i=?0"),
+    "head 1, head 3 >",
+    respond(3, 16_385),
+    respond(1, 16_385),
+    "closed 1 ok, closed 3 ok > headers 3, headers 1, " +
+    "data 1 16384, data 1 1 end, data 3 16384, data 3 1 end",
+  ],
+  "a flush saves what the windows allow from a reset": [
+    setting(4, 20_000),
+    get(1),
+    respond(1, 30_000),
+    (machine) => machine.flush(1),
+    (machine) => machine.reset(1, 2),
+    "head 1, closed 1 2 > settings ack, headers 1, data 1 16384, data 1 3616, reset 1 2",
   ],
   "a window can shrink below zero": [
     setting(4, 100, 3),
@@ -340,16 +361,15 @@ Deno.test("a connection begins with the preface and SETTINGS", () => {
 
 Deno.test("a malformed head ends only its stream", () => {
   const badFields = [
-    ...["A", "", "a b", "a:", ":status", ":protocol", ":path", "te"].map((name) => [name, "1"]),
+    ...["A", ":status", ":protocol", ":path", "te"].map((name) => [name, "1"]),
     ...["connection", "proxy-connection", "keep-alive", "upgrade", "transfer-encoding"].map((
       name,
     ) => [name, "1"]),
-    ...["\0", "a\r", "a\n", "\x7f"].map((value) => ["a", value]),
     ...["1", "+0", "", "0, 0", "9".repeat(30)].map((value) => ["content-length", value]),
     ["content-length", "0", "content-length", "0"],
   ];
   const requests = [
-    ...badFields.map((extra) => [...GET, ...extra]),
+    ...[...badFields, ...BAD_CHARACTERS].map((extra) => [...GET, ...extra]),
     ...[0, 2, 6].map((at) => GET.toSpliced(at, 2)),
     ...[1, 3, 5, 7].flatMap((at) => ["", "a b", "a\n"].map((value) => GET.with(at, value))),
     GET.toSpliced(6, 0, "a", "b"),
@@ -388,4 +408,24 @@ Deno.test("a field whose value starts or ends with a blank is dropped", () => {
     fields: [...GET, "b", "", "te", "trailers"],
     isEnd: true,
   }]);
+});
+
+Deno.test("a response's field with a forbidden character is dropped", () => {
+  const driver = Driver.connected("client");
+  driver.machine.request(GET, false);
+  const fields = [...BAD_CHARACTERS.flat(), "b", "1"];
+  const input = Buffer.concat([headers(1, [...OK, ...fields]), headers(1, fields, true)]);
+  assertEquals(driver.feed(input), [
+    { type: "head", stream: 1, fields: [...OK, "b", "1"], isEnd: false },
+    { type: "end", stream: 1, trailers: ["b", "1"] },
+  ]);
+});
+
+Deno.test("few of a body's queued pieces keep their read buffers alive", () => {
+  const driver = Driver.connected("client");
+  driver.machine.request(GET, false);
+  const read = Buffer.alloc(65_536, "a");
+  for (let at = 0; at < 10; at++) driver.machine.sendData(1, read.subarray(at, at + 1));
+  read.fill("b");
+  assertEquals(String(driver.frames().at(-1)?.payload), "bbbbaaaaaa");
 });
