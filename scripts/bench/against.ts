@@ -8,6 +8,7 @@ import type { QueueRates } from "./queue_load.mjs";
 import { median } from "./statistics.ts";
 import { WRITE_MEMBERS, WRITERS, writersOf } from "./writes.ts";
 import type { WriteSample } from "./write_load.ts";
+import { openDirect } from "./xatmi/direct.ts";
 
 /** One figure of two versions, measured in pairs. */
 export interface ComparedFigure {
@@ -47,6 +48,7 @@ const COMPARED: Readonly<Record<ComparedSection, Opening>> = {
   idle: openIdle,
   writes: openWrites,
   queues: openQueues,
+  direct: openDirect,
 };
 
 /**

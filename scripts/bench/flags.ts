@@ -40,7 +40,15 @@ export const SECTIONS = [
 ] as const;
 
 /** What it can measure of two versions. */
-export const COMPARED_SECTIONS = ["calls", "workers", "start", "idle", "writes", "queues"] as const;
+export const COMPARED_SECTIONS = [
+  "calls",
+  "workers",
+  "start",
+  "idle",
+  "writes",
+  "queues",
+  "direct",
+] as const;
 
 /** One of them. */
 export type ComparedSection = typeof COMPARED_SECTIONS[number];
@@ -109,7 +117,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   --rounds N      repetitions, alternating with the baseline; medians are printed (default: 5)
   --memory        writes to nodes without data directories (skips etcd, which always has one)
   --against REV   compare this tree with that revision, in paired runs (calls, workers, start, idle,
-                  writes, queues)
+                  writes, queues, direct)
   --json          one JSON document instead of tables
   -h, --help      this text`;
 

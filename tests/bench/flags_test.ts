@@ -57,7 +57,8 @@ Deno.test("what makes no sense is told in one line", () => {
     [["--rounds="], "--rounds : a number above 0 is meant"],
     [
       ["--against", "HEAD", "--only", "streams"],
-      "--only streams: with --against, one of calls, workers, start, idle, writes, queues is meant",
+      "--only streams: with --against, one of calls, workers, start, idle, writes, queues, direct " +
+      "is meant",
     ],
     [["--against="], "--against: a revision is meant, such as HEAD~1"],
     [["--fast"], "Unknown argument --fast (--help lists what there is)"],

@@ -4,10 +4,11 @@
  *
  * @module
  */
+import { fileURLToPath } from "node:url";
 import { Process } from "../contender.ts";
 import { median } from "../statistics.ts";
 import { layOut, whole } from "../table.ts";
-import { BODY_BYTES, build, HERE, WARM_UP_MS } from "./mod.ts";
+import { BODY_BYTES, build, WARM_UP_MS } from "./mod.ts";
 
 /** Calls a second of all clients together: the medians of all rounds. */
 export interface DirectResult {
@@ -22,17 +23,7 @@ const CLIENTS = [1, 4];
 /** Measures the three in turns. */
 export async function measureDirect(seconds: number, rounds: number): Promise<DirectResult[]> {
   await using stack = new AsyncDisposableStack();
-  const directory = await Deno.makeTempDir({ prefix: "muster-bench-" });
-  stack.defer(() => Deno.remove(directory, { recursive: true }));
-  await build(directory);
-  const node = stack.use(
-    new Process(["--allow-run", `${HERE}peer.ts`, "node", "1", `XATMI=${directory}/server`]),
-  );
-  const MUSTER_CLUSTERIP = (await node.lineLike(/^ready /)).slice("ready ".length);
-  const start = ([program, ...args]: string[], MUSTER_DIRECT = ""): Process => {
-    const env = { MUSTER_CLUSTERIP, MUSTER_CONTEXT: "none", MUSTER_DIRECT };
-    return stack.use(new Process({ command: [`${directory}/${program}`, ...args], env }));
-  };
+  const start = await startServer(stack, new URL("../../../", import.meta.url));
   const socket = crypto.randomUUID();
   await start(["bare_echo", "serve", socket]).lineLike(/^ready/);
   const results: DirectResult[] = [];
@@ -55,6 +46,55 @@ export async function measureDirect(seconds: number, rounds: number): Promise<Di
     results.push({ clients, bare, direct, throughNode });
   }
   return results;
+}
+
+/** The direct path alone, with the node and the C programs of the tree at `root`. */
+export async function openDirect(
+  root: URL,
+  { seconds }: { readonly seconds: number },
+): Promise<AsyncDisposable & { measure(): AsyncIterable<readonly [what: string, rate: number]> }> {
+  await using stack = new AsyncDisposableStack();
+  const start = await startServer(stack, root);
+  const clients = Array.from({ length: Math.max(...CLIENTS) }, () => start(["client", "XATMI"]));
+  // Not counted: the first calls go through the node, which then grants the direct path.
+  await rateOf(clients, seconds * 1_000);
+  const opened = stack.move();
+  return {
+    async *measure() {
+      for (const count of CLIENTS) {
+        yield [
+          `tpcall/s, ${count} clients`,
+          await rateOf(clients.slice(0, count), seconds * 1_000),
+        ];
+      }
+    },
+    [Symbol.asyncDispose]: () => opened.disposeAsync(),
+  };
+}
+
+/**
+ * Builds a tree's C programs, and starts its node with one XATMI server. Returns a function that
+ * starts one of the other programs. Disposing of `stack` stops them all.
+ */
+async function startServer(
+  stack: AsyncDisposableStack,
+  root: URL,
+): Promise<(command: string[], direct?: string) => Process> {
+  const directory = await Deno.makeTempDir({ prefix: "muster-bench-" });
+  stack.defer(() => Deno.remove(directory, { recursive: true }));
+  const sources = fileURLToPath(new URL("scripts/bench/xatmi/", root));
+  await build(directory, sources);
+  const node = stack.use(
+    new Process(
+      ["--allow-run", `${sources}peer.ts`, "node", "1", `XATMI=${directory}/server`],
+      root,
+    ),
+  );
+  const MUSTER_CLUSTERIP = (await node.lineLike(/^ready /)).slice("ready ".length);
+  return ([program, ...args], MUSTER_DIRECT = "") => {
+    const env = { MUSTER_CLUSTERIP, MUSTER_CONTEXT: "none", MUSTER_DIRECT };
+    return stack.use(new Process({ command: [`${directory}/${program}`, ...args], env }));
+  };
 }
 
 async function rateOf(clients: readonly Process[], durationMs: number): Promise<number> {

@@ -51,8 +51,8 @@ export async function measureXatmi(seconds: number, rounds: number): Promise<Xat
   }
 }
 
-/** Builds the libraries and the programs in a directory. */
-export async function build(cwd: string): Promise<void> {
+/** Builds the libraries and the programs in `cwd`. `sources` is `HERE` of any revision. */
+export async function build(cwd: string, sources: string = HERE): Promise<void> {
   const script = `
     make -s -j2 -C "$0../../clients/c" install PREFIX="$PWD" BUILD="$PWD/build"
     export CFLAGS=-O2 PKG_CONFIG_PATH="$PWD/lib/pkgconfig"
@@ -60,7 +60,7 @@ export async function build(cwd: string): Promise<void> {
     cc $CFLAGS -o bare_echo "$0bare_echo.c"
     bin/buildserver -o server -f "$0server.c"
     bin/buildclient -o client -f "$0client.c"`;
-  const { success } = await new Deno.Command("sh", { args: ["-ec", script, HERE], cwd }).spawn()
+  const { success } = await new Deno.Command("sh", { args: ["-ec", script, sources], cwd }).spawn()
     .status;
   if (!success) throw new Error("Cannot build the C programs: see Install in docs/c.md");
 }
