@@ -18,8 +18,8 @@ int muster_direct_open(const char *name, bool listens);
 void muster_direct_close(int fd);
 /* Returns whether all was written. */
 bool muster_direct_send(int fd, const char *bytes, size_t length);
-/* Reads once. Returns false at the end of the input, or beyond DIRECT_BYTES. */
-bool muster_direct_read(int fd, muster_buffer *buffer, int flags);
+/* Reads once, without waiting. Returns false at the end of the input, or beyond DIRECT_BYTES. */
+bool muster_direct_read(int fd, muster_buffer *buffer);
 /* Compares in constant time. */
 bool muster_starts_with_secret(const muster_buffer *buffer, const char *secret);
 int64_t muster_microseconds(clockid_t clock);

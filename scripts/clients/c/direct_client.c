@@ -11,7 +11,6 @@
 #include <string.h>
 #include <sys/random.h>
 #include <sys/socket.h>
-#include <sys/time.h>
 #include <unistd.h>
 
 enum {
@@ -19,7 +18,6 @@ enum {
     BUSY_CALLS = 64, /* within BUSY_MS, before a client asks: a ticket costs about three calls */
     BUSY_MS = 1000,
     TICKET_MS = 250, /* the longest wait for a ticket, and at most half of the call's time */
-    READ_MS = 100,   /* a socket's timeout, which spares most calls a poll */
 };
 
 /* The calls of one service with one inbox, and their ticket if they have one. */
@@ -85,14 +83,12 @@ static bool is_busy(muster_route *route, int64_t now) {
 
 /* The worker has connected before the node answers. Anyone else may have too, hence the proof. */
 static bool accept_worker(muster_route *route, int listener) {
-    const struct timeval patience = {.tv_usec = READ_MS * 1000};
     const char *key = muster_string_at(route->ticket, "key");
     route->line.end = 0;
     route->fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
     const char *proof = muster_string_at(route->ticket, "proof");
-    return route->fd >= 0 && muster_direct_read(route->fd, &route->line, MSG_DONTWAIT) &&
+    return route->fd >= 0 && muster_direct_read(route->fd, &route->line) &&
            route->line.end == strlen(proof) && muster_starts_with_secret(&route->line, proof) &&
-           setsockopt(route->fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) == 0 &&
            muster_direct_send(route->fd, key, strlen(key));
 }
 
@@ -146,10 +142,11 @@ static char *read_line(muster_route *route, int64_t deadline, bool *is_unread) {
     route->line.end = 0;
     for (;;) {
         int left = muster_ms_until(deadline);
-        bool is_near = left < 2 * READ_MS;
-        if (is_near) poll(&(struct pollfd){route->fd, POLLIN, 0}, 1, left);
+        /* A blocking recv would save a system call, but Linux also wakes it when the worker reads
+         * the call. This thread would then preempt the worker, which runs at a lower priority. */
+        poll(&(struct pollfd){route->fd, POLLIN, 0}, 1, left);
         errno = 0;
-        bool is_open = muster_direct_read(route->fd, &route->line, is_near ? MSG_DONTWAIT : 0);
+        bool is_open = muster_direct_read(route->fd, &route->line);
         *is_unread = !is_open && errno == ECONNRESET && route->line.end == 0;
         char *end = memchr(route->line.data, '\n', route->line.end);
         if (end) {

@@ -39,8 +39,9 @@ bool muster_direct_send(int fd, const char *bytes, size_t length) {
     return send(fd, bytes, length, MSG_NOSIGNAL | MSG_DONTWAIT) == (ssize_t)length;
 }
 
-bool muster_direct_read(int fd, muster_buffer *buffer, int flags) {
-    ssize_t count = recv(fd, muster_reserve(buffer, DIRECT_BYTES + 1), DIRECT_BYTES + 1, flags);
+bool muster_direct_read(int fd, muster_buffer *buffer) {
+    char *room = muster_reserve(buffer, DIRECT_BYTES + 1);
+    ssize_t count = recv(fd, room, DIRECT_BYTES + 1, MSG_DONTWAIT);
     if (count < 0) return errno == EAGAIN || errno == EINTR;
     buffer->end += (size_t)count;
     return count > 0 && muster_length(buffer) <= DIRECT_BYTES;

@@ -274,7 +274,7 @@ static cJSON *start_call(ticket *each, char *line, bool *is_lossy) {
 /* Returns false if the ticket must end. `*message` stays NULL until a whole call has arrived. */
 static bool read_call(ticket *each, cJSON **message, bool *is_lossy) {
     muster_buffer *line = &each->line;
-    if (!muster_direct_read(each->fd, line, 0)) return false;
+    if (!muster_direct_read(each->fd, line)) return false;
     if (!each->is_verified) {
         const char *key = muster_string_at(each->terms, "key");
         if (muster_length(line) < strlen(key)) return true;

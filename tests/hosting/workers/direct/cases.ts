@@ -36,6 +36,12 @@ function socketsOf(pid: unknown): number {
   return new Deno.Command("find", { args }).outputSync().stdout.length;
 }
 
+/** How often a process's main thread has gone to sleep. */
+function sleepsOf(pid: number): number {
+  const { stdout } = new Deno.Command("cat", { args: [`/proc/${pid}/status`] }).outputSync();
+  return Number(/^voluntary_ctxt_switches:(.*)/m.exec(new TextDecoder().decode(stdout))?.[1]);
+}
+
 /** Keeps clients calling until `work` has ended. */
 async function underLoad(
   clients: Peer[],
@@ -68,6 +74,21 @@ async function checkOlderClient({ node, serve }: Scene, sendAhead: boolean): Pro
     return await isGranted(!sendAhead);
   });
   if (!sendAhead) assertEquals(await isGranted(false), false);
+}
+
+/** Checks that a C client sleeps once for a call that has to wait behind others. */
+export async function checkWakeUps({ serve, connect }: Scene): Promise<void> {
+  const calls = 20;
+  await serve();
+  const client = connect();
+  async function sleepsPerCall(): Promise<number> {
+    await client.callDirectly("pid");
+    const before = sleepsOf(client.child.pid);
+    assertMatch(`${await client.call(1, calls)}`, /^\d+$/);
+    return (sleepsOf(client.child.pid) - before) / calls;
+  }
+  // On a loaded machine, slow calls move to the node, which adds sleeps. So it may take retries.
+  await underLoad([connect(), connect()], 1, () => until(async () => await sleepsPerCall() < 1.5));
 }
 
 /** What each library must do. */

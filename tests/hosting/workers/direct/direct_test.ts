@@ -9,7 +9,7 @@ import { LocalCluster } from "../../../support/local_cluster.ts";
 import { outputOf } from "../../../support/npm_package.ts";
 import { ProcessCluster } from "../../../support/process_cluster.ts";
 import { until } from "../../../messaging/transactions/support.ts";
-import { LIBRARY_CASES, NODE_CASES, type Scene } from "./cases.ts";
+import { checkWakeUps, LIBRARY_CASES, NODE_CASES, type Scene } from "./cases.ts";
 import { type Built, Peer } from "./peers.ts";
 import { checkProtocol } from "./protocol_checks.ts";
 
@@ -119,6 +119,8 @@ testWith(["cc", "cJSON", "go"], "clients call workers directly", async (folder, 
   }
   await test.step("a frozen node's tickets end, and a killed one leaves no worker", () =>
     checkLostNode(go, c));
+  await test.step("a client wakes for the reply, not when its call is read", () =>
+    play(c, c, checkWakeUps));
   await test.step("a cancelled context cancels the handler", () => play(c, go, checkCancellation));
   await test.step({
     name: "an isolated worker takes direct calls",
