@@ -47,9 +47,17 @@ const xatmi_type *xatmi_type_of(const void *data, size_t *size) {
     return type;
 }
 
+/* Each call needs a buffer at both ends, and glibc's calloc bypasses its per-thread cache. */
+static char *allocate_zeroed(size_t size) {
+    if (size > SMALLEST_BUFFER_BYTES) return calloc(1, size);
+    char *data = malloc(size);
+    if (data) explicit_bzero(data, size); /* With memset, the compiler would call calloc again. */
+    return data;
+}
+
 char *xatmi_new_buffer(const xatmi_type *type, size_t size) {
     if (type->name && size < SMALLEST_BUFFER_BYTES) size = SMALLEST_BUFFER_BYTES;
-    char *data = size > BUFFER_BYTES ? NULL : calloc(1, size);
+    char *data = size > BUFFER_BYTES ? NULL : allocate_zeroed(size);
     if (!data) return NULL;
     entry *added = xatmi_allocated(malloc(sizeof *added));
     pthread_mutex_lock(&mutex);
