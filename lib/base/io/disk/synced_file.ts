@@ -1,5 +1,5 @@
 /** File handles with which the store syncs and prefetches without blocking the event loop. */
-import { PREFETCH_BYTES } from "./limits.ts";
+import { Prefetcher } from "./prefetcher.ts";
 
 /** A file that can be made durable on this thread or on another. */
 export interface Syncable {
@@ -22,15 +22,17 @@ export function prefetchStep(prefetch: () => Promise<unknown>): Syncable {
 export class SyncedFile implements Syncable {
   readonly #file: Deno.FsFile;
   /**
-   * A second handle, for background work. The kernel reports a write error only once per handle, so
-   * of two overlapping syncs on one handle, one could wrongly succeed.
+   * A second handle, for background syncs. The kernel reports a write error only once per handle,
+   * so of two overlapping syncs on one handle, one could wrongly succeed.
    */
   readonly #background: Deno.FsFile;
+  readonly #prefetcher: Prefetcher;
 
   constructor(path: string) {
     // Windows syncs only what is open for writing.
     this.#file = Deno.openSync(path, { read: true, write: true });
     this.#background = Deno.openSync(path, { read: true, write: true });
+    this.#prefetcher = new Prefetcher(path);
   }
 
   /** Whether the file has been unlinked. */
@@ -52,19 +54,9 @@ export class SyncedFile implements Syncable {
     this.#file.writeSync(bytes);
   }
 
-  /**
-   * Loads a range into the page cache on another thread. Even a write blocks on a busy disk if it
-   * changes part of a page that is not cached.
-   */
-  async prefetch(position: number, length: number): Promise<void> {
-    const buffer = new Uint8Array(Math.min(length, PREFETCH_BYTES));
-    await this.#background.seek(position, Deno.SeekMode.Start);
-    let left = length;
-    while (left > 0) {
-      const bytesRead = await this.#background.read(buffer);
-      if (bytesRead === null) return;
-      left -= bytesRead;
-    }
+  /** Loads a range into the page cache: see `Prefetcher`. */
+  prefetch(position: number, length: number): Promise<void> {
+    return this.#prefetcher.load(position, length);
   }
 
   sync(): void {
@@ -78,5 +70,6 @@ export class SyncedFile implements Syncable {
   close(): void {
     this.#file.close();
     this.#background.close();
+    this.#prefetcher.close();
   }
 }

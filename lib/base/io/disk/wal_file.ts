@@ -1,4 +1,5 @@
 import { PREFETCH_BYTES } from "./limits.ts";
+import { Prefetcher } from "./prefetcher.ts";
 import { SyncedFile } from "./synced_file.ts";
 
 const HEADER_BYTES = 32;
@@ -11,6 +12,12 @@ const STRIDE_FRAMES = 8;
 export class WalFile extends SyncedFile {
   /** The last frame that was found with the header's salts, and where it starts. */
   #found = { salts: 0n, frames: 0, position: 0 };
+  readonly #headerPrefetcher: Prefetcher;
+
+  constructor(path: string) {
+    super(path);
+    this.#headerPrefetcher = new Prefetcher(path);
+  }
 
   /** The WAL's contents; empty if there is none. */
   static read(database: string): Uint8Array {
@@ -43,8 +50,10 @@ export class WalFile extends SyncedFile {
 
   /** Prefetches what the next commits read and overwrite. */
   async prefetchEnd(): Promise<void> {
-    await this.prefetch(0, HEADER_BYTES);
-    await this.prefetch(this.#found.position, PREFETCH_BYTES);
+    await Promise.allSettled([
+      this.#headerPrefetcher.load(0, HEADER_BYTES),
+      this.prefetch(this.#found.position, PREFETCH_BYTES),
+    ]);
   }
 
   /** Prefetches what a checkpoint reads. */
@@ -61,6 +70,11 @@ export class WalFile extends SyncedFile {
     sum.add(0, 24);
     sum.store(24);
     this.writeAt(0, bytes);
+  }
+
+  override close(): void {
+    super.close();
+    this.#headerPrefetcher.close();
   }
 }
 

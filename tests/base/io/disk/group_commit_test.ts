@@ -8,6 +8,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { ClusterError, randomBelow, SeededRandom } from "../../../../lib/base/core/mod.ts";
 import { DatabaseFile } from "../../../../lib/base/io/disk/database_file.ts";
 import { DATABASE_FILE, RECORD_FILE } from "../../../../lib/base/io/disk/folder_files.ts";
+import { Prefetcher } from "../../../../lib/base/io/disk/prefetcher.ts";
 import { SpaceReserve } from "../../../../lib/base/io/disk/space_reserve.ts";
 import { SqliteStore } from "../../../../lib/base/io/disk/sqlite_store.ts";
 import { SyncedFile } from "../../../../lib/base/io/disk/synced_file.ts";
@@ -39,7 +40,7 @@ class StalledDisk {
       this.#durable.set(name, this.#read(name));
     }
     this.#replace(SpaceReserve.prototype, "checkpointPages", { get: () => 12 });
-    this.#replace(SyncedFile.prototype, "prefetch", { value: () => this.prefetched });
+    this.#replace(Prefetcher.prototype, "load", { value: () => this.prefetched });
     const begin = (file: object) => this.#beginSync(fileNameOf(file));
     for (const { prototype } of [SyncedFile, DatabaseFile]) {
       this.#replace(prototype, "syncInBackground", {
@@ -194,6 +195,30 @@ Deno.test("a commit waits for the prefetch, and succeeds even if the prefetch fa
   prefetch.reject(new Error("Input/output error"));
   await disk.endSync();
   assertEquals([isDurable, disk.failures], [true, []]);
+});
+
+Deno.test("a commit starts all its prefetches at once, with one read for each", async () => {
+  using cleanup = new DisposableStack();
+  const folder = Deno.makeTempDirSync();
+  cleanup.defer(() => Deno.removeSync(folder, { recursive: true }));
+  const store = new SqliteStore(folder);
+  cleanup.defer(() => store.close());
+  const { prototype } = Deno.FsFile;
+  const { read } = prototype;
+  cleanup.defer(() => prototype.read = read);
+  let reads = 0;
+  prototype.read = function (buffer) {
+    reads++;
+    return read.call(this, buffer);
+  };
+  const durable = Promise.withResolvers<void>();
+  store.syncInBackground(durable.reject);
+  store.persist({ vote: { term: 1, votedFor: null } });
+  const readsAtOnce = reads;
+  store.whenDurable(durable.resolve);
+  await durable.promise;
+  // The WAL's header, the WAL's end and the record.
+  assertEquals([readsAtOnce, reads], [3, 3]);
 });
 
 Deno.test("the WAL is kept if a checkpoint's pages never reach the disk", async () => {
