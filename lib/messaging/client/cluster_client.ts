@@ -1,11 +1,13 @@
 import {
   type Address,
+  CALL_TIMEOUT_MAX_MS,
   CALL_TIMEOUT_MS,
   checkCallback,
   ClusterError,
   type ClusterId,
   type Json,
   type JsonObject,
+  LEADER_WAIT_MS,
   type Message,
   type Millis,
   type NodeId,
@@ -46,6 +48,7 @@ import type { QueueInfo, ScheduleInfo } from "../queues/protocol/mod.ts";
 import { remoteQueues } from "./remote_queues.ts";
 import { FailoverClient } from "./failover_client.ts";
 import { ClientEngine } from "./client_engine.ts";
+import { WRITE_IN_DOUBT_MS } from "./limits.ts";
 import {
   type Handlers,
   type Offer,
@@ -431,6 +434,12 @@ class ClientRoute implements StateRoute {
 
   get isStopped(): boolean {
     return this.#isOver();
+  }
+
+  /** Only a retry can tell what became of a write in doubt, so that is worth a longer wait. */
+  retryMs(hasDeadline: boolean, isInDoubt: boolean): Millis {
+    if (hasDeadline) return CALL_TIMEOUT_MAX_MS;
+    return isInDoubt ? WRITE_IN_DOUBT_MS : LEADER_WAIT_MS;
   }
 
   replicas(): readonly NodeId[] {

@@ -116,6 +116,39 @@ Deno.test("a state that is not ready yet is waited for as long as an election ma
   await members.comesTo(client.close());
 });
 
+Deno.test("a stall is waited out until the caller's timeout, or for 7 s by a write in doubt", async () => {
+  const done = { ok: true, revision: 2, result: { type: "put", entry: null } };
+  const refusal: Message = { type: "error", code: "NO_QUORUM", message: "no", retryable: true };
+  // The last attempt gets a whole second, even if less is left.
+  const table = [
+    { stallMs: 4_000, code: undefined, withinMs: 8_000 },
+    { stallMs: 60_000, code: "TIMEOUT", withinMs: 8_000 },
+    { stallMs: 60_000, refusal, code: "NO_QUORUM", withinMs: 4_000 },
+    { stallMs: 60_000, isRead: true, code: "TIMEOUT", withinMs: 4_000 },
+    { stallMs: 60_000, timeoutMs: 3_500, code: "TIMEOUT", withinMs: 4_500 },
+    { stallMs: 9_000, timeoutMs: 30_000, code: undefined, withinMs: 30_000 },
+    { stallMs: 9_000, timeoutMs: 30_000, isRead: true, code: undefined, withinMs: 30_000 },
+  ];
+  for (const row of table) {
+    const sequences = new Set<unknown>();
+    const { members, client } = await connected((_, message) => {
+      if (opensSession(message)) return { type: "reply", body: OPENED };
+      const { command } = (message["body"] ?? {}) as { command?: JsonObject };
+      if (command?.["type"] === "put") sequences.add(command["sequence"]);
+      if (members.street.clock.now() >= row.stallMs) return { type: "reply", body: done };
+      return row.refusal;
+    });
+    const options = { timeoutMs: row.timeoutMs };
+    const request = row.isRead ? client.kv.get("k", options) : client.kv.put("k", 1, options);
+    const failing = request.then(() => undefined, (error: ClusterError) => error.code);
+    const [code, tookMs] = await members.comesTo(failing);
+    const about = `${JSON.stringify(row)} took ${tookMs} ms`;
+    assertEquals([code, tookMs <= row.withinMs], [row.code, true], about);
+    assertEquals([...sequences], row.isRead ? [] : [1], about);
+    await members.comesTo(client.close());
+  }
+});
+
 Deno.test("a watcher ignores message types of later versions", async () => {
   const { members, client } = await connected(() => ({ type: "watch", members: [] }));
   const events = client.watch();

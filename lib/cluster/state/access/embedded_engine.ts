@@ -69,6 +69,8 @@ export interface StateRoute {
   readonly isMajorityDead: boolean;
   /** The leader; `undefined` while none is known. */
   readonly leader: NodeId | undefined;
+  /** How long to retry a read or write. Default: `LEADER_WAIT_MS`, as members promise clients. */
+  retryMs?(hasDeadline: boolean, isInDoubt: boolean): Millis;
   /** The replicas for stale reads, with this node first if it is one. */
   replicas(): readonly NodeId[];
   /**
@@ -97,7 +99,7 @@ export interface StateRoute {
 
 /**
  * The engine for state replicated by the cluster's voters. It sends requests to the leader and
- * retries for up to `LEADER_WAIT_MS`, or until the caller's deadline.
+ * retries for up to the route's `retryMs`, or until the caller's deadline.
  *
  * Commands are numbered within a session, so that retries are applied once. A command that was sent
  * but got no reply fails with `outcome: "unknown"` in the error's details.
@@ -248,7 +250,8 @@ export class EmbeddedEngine implements StateEngine {
       const triedAt = clock.now();
       let failure: unknown;
       if (node !== undefined) {
-        const leftMs = Math.min(leaderlessSince + LEADER_WAIT_MS, caller.at) - triedAt;
+        const retryMs = this.#retryMs(request, caller, doubt);
+        const leftMs = Math.min(leaderlessSince + retryMs, caller.at) - triedAt;
         try {
           return await this.#try(node, request, tryMs(request, leftMs), caller);
         } catch (error) {
@@ -267,11 +270,16 @@ export class EmbeddedEngine implements StateEngine {
       const hasNobodyToAsk = node === undefined || isNotReady(failure);
       // Members that restart together find each other within `NO_QUORUM_WAIT_MS`.
       const isHopeless = hasNobodyToAsk && route.isMajorityDead && waitedMs >= NO_QUORUM_WAIT_MS;
-      const isLate = waitedMs >= LEADER_WAIT_MS;
+      const isLate = waitedMs >= this.#retryMs(request, caller, doubt);
       if (isHopeless || (isLate && !isSilence(failure))) throw this.#noLeaderError(failure);
       if (isLate || caller.isOver) throw this.#timeoutError(caller, failure);
       await this.#pause(caller.signal);
     }
+  }
+
+  #retryMs(request: StateRequest, caller: CallerDeadline, doubt: Doubt): Millis {
+    if (request.op === "watch") return LEADER_WAIT_MS;
+    return this.#route.retryMs?.(caller.at < Infinity, doubt.isUnknown) ?? LEADER_WAIT_MS;
   }
 
   /** Sends a request to one node, batching commands that have no signal or trace context. */

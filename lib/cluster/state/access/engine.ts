@@ -30,7 +30,8 @@ export interface AskOptions {
   signal?: AbortSignal | undefined;
   /**
    * Milliseconds until the request fails, with `NO_QUORUM` if there is no majority and otherwise
-   * `TIMEOUT`. Default: it fails once no leader has responded for 3,000 ms.
+   * `TIMEOUT`. Default: it fails once no leader has responded for 3,000 ms, which is also a
+   * member's maximum. A client retries a write whose outcome is unknown for about 7,000 ms.
    */
   timeoutMs?: Millis | undefined;
   /** The W3C trace context: see `CallOptions`. */
