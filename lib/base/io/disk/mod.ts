@@ -25,6 +25,7 @@
  * | the database and its WAL              | `open_database.ts`, `wal_file.ts`, `checkpoints.ts`  |
  * | the order of changes and syncs        | `group_commit.ts`                                    |
  * | syncing on other threads              | `synced_file.ts`, `database_file.ts`                 |
+ * | reading ahead on other threads        | `prefetcher.ts`                                      |
  * | free space; working on a full disk    | `disk_space.ts`, `space_reserve.ts`, `ballast.ts`    |
  * | the bounds of both                    | `limits.ts`                                          |
  * | diagnosing vague SQLite errors        | `disk_reason.ts`                                     |
