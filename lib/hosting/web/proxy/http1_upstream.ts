@@ -72,6 +72,8 @@ export class Http1WorkerConnection implements WorkerConnection, ChannelListener 
     this.#isRequestEnded = true;
     if (this.#isTunnel) this.#channel.end();
     else if (this.#isChunked) this.#channel.write(lastChunk());
+    // The worker can begin while the proxy reads the other requests of this turn.
+    this.#channel.flush();
   }
 
   pause(): void {
