@@ -9,8 +9,8 @@
  *   process must stay within a bound on its memory, and serve another client.
  * - `fuzz`: the fuzzers of the quick tests for longer, in this process, from `--seed` on.
  *
- * All run by default. `--only` selects checks by name. `--short` takes about a minute. It needs
- * root, openssl, npm and those clients.
+ * All run by default. `--only` selects checks by name. `--short` takes about a minute: it shortens
+ * the floods, and leaves out those over h2c. It needs root, openssl, npm and those clients.
  *
  * @module
  */

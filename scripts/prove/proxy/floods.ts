@@ -16,7 +16,8 @@ const GROWTH_MIB = 192;
 const SERVED_MS = 2_000;
 
 export function floods(isShort: boolean): Check[] {
-  return TRANSPORTS.flatMap((transport) =>
+  const transports = TRANSPORTS.filter(({ name }) => !isShort || name !== "h2c");
+  return transports.flatMap((transport) =>
     transport.shapes.map((flood) => ({
       name: `${transport.name}, ${flood.name}`,
       run: (site: Site) =>
