@@ -1,6 +1,8 @@
-import { assert, assertEquals, assertStringIncludes } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import { TextLineStream } from "@std/streams/text-line-stream";
 import { createHash } from "node:crypto";
+import { gunzipSync } from "node:zlib";
+import { architectureOf, packageName } from "../lib/cli/package/mod.ts";
 import { commitOfTree } from "../scripts/package/bundle.ts";
 import { VERSION } from "../lib/base/core/mod.ts";
 import { Child } from "./cli/child.ts";
@@ -8,6 +10,7 @@ import { onTerminal, WHY_NOT } from "./cli/terminal.ts";
 import { assertServesConsole } from "./support/console_assets.ts";
 import { killProcess } from "./support/kill_process.ts";
 import { builtModules, NPM_INSTALL } from "./support/npm_package.ts";
+import { denoArchive, uploadedPackage } from "./support/uploaded_package.ts";
 import { answerOfPackagedProxy } from "./hosting/web/packaged_proxy.ts";
 
 const TOP = new URL("../", import.meta.url);
@@ -52,6 +55,23 @@ async function outputOf([program = "", ...args]: readonly string[]): Promise<str
   const decoder = new TextDecoder();
   assertEquals(code, 0, decoder.decode(stderr));
   return decoder.decode(stdout);
+}
+
+/** What the binary uploads to a server, if the registry answers with this machine's Deno. */
+async function packageFor(machine: string): Promise<Uint8Array> {
+  await using registry = Deno.serve(
+    { hostname: "127.0.0.1", port: 0, onListen() {} },
+    async () => new Response(await denoArchive()),
+  );
+  const env = { NPM_CONFIG_REGISTRY: `http://127.0.0.1:${registry.addr.port}` };
+  return await uploadedPackage(binary, machine, env);
+}
+
+let uploaded: Promise<Uint8Array> | undefined;
+
+/** The binary's package for this machine, which takes seconds to make. */
+function ownPackage(): Promise<Uint8Array> {
+  return uploaded ??= packageFor(Deno.build.arch);
 }
 
 /** A node of the binary, alive until disposed. */
@@ -229,6 +249,12 @@ Deno.test({
     assertEquals(packages.length, 2);
     const checked = await outputOf(["env", "-C", folder, "sha256sum", "--check", "SHA256SUMS"]);
     assertStringIncludes(checked, ".tar.gz: OK");
+    if (Deno.build.os === "linux") {
+      const file = `${folder}/${packageName(architectureOf(Deno.build.arch)!)}`;
+      // Another runtime may compress the same archive differently.
+      const released = gunzipSync(await Deno.readFile(file));
+      assert(released.equals(gunzipSync(await ownPackage())), "the binary makes another package");
+    }
     const project = `${folder}/project`;
     await Deno.mkdir(project);
     const there = ["sh", "-c", 'cd "$0" && exec "$@"', project];
@@ -275,21 +301,38 @@ Deno.test({
   },
 });
 
-Deno.test("the bundled program secures a cluster, too", async () => {
-  const folder = await Deno.makeTempDir({ prefix: "muster-bundle-" });
-  const main = `${await builtModules()}/main.js`;
-  const program = [Deno.execPath(), "run", "--no-config", "--allow-all", main];
-  const founding = ["--myport", "0", "--makeMasterOnError", "--secure", "--data", `${folder}/data`];
-  const node = new Child([...program, ...founding, "--log", "quiet"]);
-  const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
-  const access = ["--clusterip", address, "--token", `@${folder}/data/admin.token`];
-  const { code, out, err } = await new Child([...program, "kv", "list", "--json", ...access])
-    .ended();
-  assertEquals([code, err], [0, ""]);
-  assertEquals(JSON.parse(out).entries, []);
-  node.signal("SIGINT");
-  assertEquals((await node.ended()).code, 0);
-  await Deno.remove(folder, { recursive: true });
+Deno.test({
+  name: `without npm, the binary makes a package that runs a secured cluster${reason}`,
+  ignore: isIgnored || BUILD.code !== 0 || Deno.build.os !== "linux",
+  async fn() {
+    const top = await Deno.makeTempDir({ dir: BUILD.output });
+    await Deno.writeFile(`${top}/upload`, await ownPackage());
+    await outputOf(["tar", "-xzf", `${top}/upload`, "--strip-components=1", "-C", top]);
+    const muster = `${top}/bin/muster`;
+    await using nodes = new AsyncDisposableStack();
+    const start = async (...flags: string[]) => {
+      const node = new Child([muster, "--myport", "0", ...flags]);
+      nodes.defer(() => node.kill());
+      const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
+      return ["--clusterip", address];
+    };
+    const founding = ["--clusterip", "127.0.0.1:1", "--makeMasterOnError", "--secure"];
+    const first = await start(...founding, "--data", `${top}/data`);
+    const second = await start(...first, "--token", `@${top}/data/join.token`);
+    const list = [muster, "kv", "list", "--json", ...second];
+    const listed = await outputOf([...list, "--token", `@${top}/data/admin.token`]);
+    assertEquals(JSON.parse(listed).entries, []);
+    assertEquals((await new Child(list).ended()).code, 4);
+  },
+});
+
+Deno.test({
+  name: `the binary uploads no Deno of the wrong architecture${reason}`,
+  ignore: isIgnored || BUILD.code !== 0 || Deno.build.os !== "linux",
+  async fn() {
+    const other = Deno.build.arch === "x86_64" ? "aarch64" : "x86_64";
+    await assertRejects(() => packageFor(other), Error, "wrong checksum; pass --package");
+  },
 });
 
 Deno.test("release.ts names what is wrong with its arguments", async () => {

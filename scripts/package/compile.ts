@@ -9,8 +9,6 @@
  */
 import { ProgressLine, progressTerminal } from "../../lib/cli/terminal/mod.ts";
 import { replaceFileBy } from "../../lib/base/io/disk/mod.ts";
-import { bundleProgram, commitOfTree } from "./bundle.ts";
-import { embedProjects } from "./embed_projects.ts";
 import FLAGS from "./npm/deno_flags.json" with { type: "json" };
 import { binaryName, ownTarget, type Target, TARGETS } from "./targets.ts";
 import { readArguments } from "../dev/read_arguments.ts";
@@ -32,7 +30,7 @@ Usage: deno task compile [--all | --target TARGET] [--modules DIR] [--output DIR
 
   --all            all six targets (each downloads its runtime once)
   --target TARGET  one of: ${NAMES}
-  --modules DIR    for muster init, use the library that scripts/package/modules.ts has built
+  --modules DIR    for muster init and machine, use what scripts/package/modules.ts has built
   --output DIR     the output directory (default: dist)
   -h, --help       this text
 
@@ -119,9 +117,12 @@ async function checksumLine(folder: string, name: string): Promise<string> {
 /** Writes the program to compile into a new directory. `modules` is the value of `--modules`. */
 export type Bundler = (directory: string, modules?: string) => Promise<void>;
 
-async function bundleWithTemplates(directory: string, modules?: string): Promise<void> {
-  await bundleProgram(directory, await commitOfTree());
-  await embedProjects(directory, modules);
+/** The TypeScript compiler needs more permissions than this script, and would block its signals. */
+async function bundleInChild(directory: string, modules?: string): Promise<void> {
+  const script = new URL("binary_bundle.ts", import.meta.url).href;
+  const args = ["run", "--quiet", "--allow-all", script, directory].concat(modules ?? []);
+  const { success, stderr } = await new Deno.Command(Deno.execPath(), { args }).output();
+  if (!success) throw new Error(`Cannot bundle: ${new TextDecoder().decode(stderr).trim()}`);
 }
 
 /**
@@ -172,7 +173,7 @@ async function build(
 /** Runs the command. Bundling takes seconds, so tests of the later stages replace `bundle`. */
 export async function main(
   args: readonly string[],
-  bundle: Bundler = bundleWithTemplates,
+  bundle: Bundler = bundleInChild,
 ): Promise<void> {
   if (args.includes("--help") || args.includes("-h")) return console.log(HELP);
   const plan = planOf(args, Deno.env.get("DENORT_BIN") !== undefined);

@@ -7,15 +7,13 @@ const PLACEHOLDER = 'var EMBEDDED_PROJECTS = "";';
 /**
  * Puts the files that `muster init` writes into the bundled program in `directory`.
  *
- * @param modules what `buildLibrary` has built. Default: a new build.
+ * @param modules what `buildLibrary` has built.
  * @throws {Error} if they cannot be collected.
  */
-export async function embedProjects(directory: string, modules?: string): Promise<void> {
+export async function embedProjects(directory: string, modules: string): Promise<void> {
   const script = new URL("projects.ts", import.meta.url).href;
-  const flags = modules === undefined ? [] : ["--modules", modules];
-  // A process of its own, because the TypeScript compiler needs more permissions than compile.ts.
   const { success, stdout, stderr } = await new Deno.Command(Deno.execPath(), {
-    args: ["run", "--quiet", "--allow-all", script, ...flags, ...LANGUAGES],
+    args: ["run", "--quiet", "--allow-all", script, "--modules", modules, ...LANGUAGES],
   }).output();
   if (!success) throw new Error(`Cannot build the templates: ${new TextDecoder().decode(stderr)}`);
   const filled = `var EMBEDDED_PROJECTS = "${gzipSync(stdout).toString("base64")}";`;

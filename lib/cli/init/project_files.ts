@@ -21,6 +21,12 @@ export async function projectFiles(language: Language): Promise<ProjectFiles> {
 }
 
 async function buildInCheckout(language: Language): Promise<Uint8Array> {
+  if (Deno.build.standalone) {
+    throw new ClusterError(
+      "NOT_SUPPORTED",
+      "This binary has no templates: build it with deno task compile",
+    );
+  }
   if (Deno.permissions.querySync({ name: "run" }).state !== "granted") {
     throw new ClusterError("NOT_PERMITTED", "From a checkout, init needs deno run -A");
   }

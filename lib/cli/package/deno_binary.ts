@@ -1,6 +1,5 @@
 import { createHash } from "node:crypto";
-import { messageOf } from "../../base/core/mod.ts";
-import { unpackTar } from "./tar.ts";
+import { downloadPackage } from "./download.ts";
 
 /** The processors that have a package, as npm names them. */
 export const ARCHITECTURES = ["x64", "arm64"] as const;
@@ -30,39 +29,20 @@ export function digestOf(bytes: Uint8Array | string): string {
 /**
  * Deno's binary for Linux: the running one if it is identical, or else a download.
  *
+ * @param registry the default npm registry, for a computer without npm.
  * @throws {Error} if the download fails or has the wrong checksum.
  */
-export async function denoBinary(architecture: Architecture): Promise<Uint8Array> {
-  if (Deno.build.os === "linux" && architectureOf(Deno.build.arch) === architecture) {
+export async function denoBinary(
+  architecture: Architecture,
+  registry?: string,
+): Promise<Uint8Array> {
+  const { os, arch, standalone } = Deno.build;
+  if (!standalone && os === "linux" && architectureOf(arch) === architecture) {
     const own = await Deno.readFile(Deno.execPath());
     if (digestOf(own) === DENO_DIGESTS[architecture]) return own;
   }
-  const name = `@deno/linux-${architecture}-glibc@${DENO_VERSION}`;
-  const binary = (await download(name)).get("package/deno");
+  const name = `@deno/linux-${architecture}-glibc`;
+  const binary = (await downloadPackage(name, DENO_VERSION, registry)).get("package/deno");
   if (binary !== undefined && digestOf(binary) === DENO_DIGESTS[architecture]) return binary;
-  throw new Error(`the binary in ${name} has the wrong checksum`);
-}
-
-/** Uses npm, so that the user's registry, proxy and cache apply. */
-async function download(name: string): Promise<Map<string, Uint8Array>> {
-  const directory = await Deno.makeTempDir({ prefix: "muster-deno-" });
-  try {
-    const npm = Deno.build.os === "windows" ? "npm.cmd" : "npm";
-    const pack = (preference: string) => {
-      const args = ["pack", "--ignore-scripts", preference, "--loglevel=error", name];
-      return new Deno.Command(npm, { args, cwd: directory }).output();
-    };
-    const cached = await pack("--prefer-offline");
-    // The cached list of versions may be older than this version.
-    const isUnlisted = new TextDecoder().decode(cached.stderr).includes("ETARGET");
-    const { success, stderr } = isUnlisted ? await pack("--prefer-online") : cached;
-    const [file] = Deno.readDirSync(directory);
-    if (!success || file === undefined) throw new Error(new TextDecoder().decode(stderr).trim());
-    return unpackTar(await Deno.readFile(`${directory}/${file.name}`));
-  } catch (error) {
-    const reason = error instanceof Deno.errors.NotFound ? "npm is missing" : messageOf(error);
-    throw new Error(`cannot download ${name}: ${reason}`, { cause: error });
-  } finally {
-    await Deno.remove(directory, { recursive: true });
-  }
+  throw new Error(`the binary in ${name}@${DENO_VERSION} has the wrong checksum`);
 }

@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ClusterError, messageOf, VERSION } from "../../base/core/mod.ts";
 import type { Architecture } from "./deno_binary.ts";
+import { packEmbeddedProgram } from "./embedded_program.ts";
 import { assemblePackage, readPackage, type ServerPackage } from "./server_package.ts";
 
 /** Where a package comes from. */
@@ -19,7 +20,7 @@ export function packageName(architecture: Architecture): string {
 
 /**
  * The package for a server: one of `files`, or else one of the running program, which may be a
- * clone, an npm installation or an installed package.
+ * clone, a compiled binary, an npm installation or an installed package.
  *
  * @throws {ClusterError} naming `--package`, if there is none.
  */
@@ -47,11 +48,9 @@ export async function obtainPackage(
 }
 
 async function packRunningProgram(architecture: Architecture): Promise<ServerPackage> {
-  // npm installs a compiled binary beside the package that has the bundle, or inside it.
-  const places = Deno.build.standalone
-    ? ["../muster", "../../.."].map((top) => join(Deno.execPath(), "..", top, "dist/bundle"))
-    : [import.meta.dirname].filter((place) => place !== undefined);
-  for (const place of places) {
+  if (Deno.build.standalone) return await packEmbeddedProgram(architecture);
+  const place = import.meta.dirname;
+  if (place !== undefined) {
     if (existsSync(`${place}/server/bin`)) return await assemblePackage(architecture, place);
     if (existsSync(`${place}/../libexec/deno`)) {
       return await assemblePackage(architecture, place, `${place}/..`);

@@ -26,30 +26,55 @@ export interface ServerPackage {
  * Packs a bundle with Deno's binary. The same files give the same bytes.
  *
  * @param bundle the directory of `main.js` and its chunks.
- * @param support the directory of `bin`, `licenses` and `systemd`.
+ * @param support the directory of `bin`, `licenses` and `systemd`. Default: `server` in `bundle`.
  * @throws {Error} if a file or Deno's binary is unavailable.
  */
 export async function assemblePackage(
   architecture: Architecture,
   bundle: string,
-  support: string = `${bundle}/server`,
+  support?: string,
 ): Promise<ServerPackage> {
-  const encode = (value: unknown) => new TextEncoder().encode(`${JSON.stringify(value)}\n`);
-  const files = new Map([
+  return await packProgram(architecture, programFiles(bundle, support));
+}
+
+/** The files of a package that are the same for both architectures, by their paths in it. */
+export function programFiles(
+  bundle: string,
+  support: string = `${bundle}/server`,
+): Map<string, Uint8Array> {
+  return new Map([
     ...["bin", "licenses", "systemd"].flatMap((name) => filesIn(`${support}/${name}`, name)),
     ...filesIn(bundle, "lib").filter(([path]) => path.endsWith(".js")),
     // Otherwise a package.json above the installation could make the chunks CommonJS.
     ["lib/package.json", encode({ type: "module" })],
   ]);
+}
+
+/**
+ * Packs the result of `programFiles` with Deno's binary.
+ *
+ * @param registry the default npm registry, for a computer without npm.
+ */
+export async function packProgram(
+  architecture: Architecture,
+  program: ReadonlyMap<string, Uint8Array>,
+  registry?: string,
+): Promise<ServerPackage> {
+  const files = new Map(program);
   const digests = [...files].map(([path, bytes]) => [path, digestOf(bytes)]);
   const build = `${VERSION}-${digestOf(JSON.stringify([DENO_DIGESTS, digests])).slice(0, 12)}`;
   const manifest = { version: VERSION, build, architecture };
-  files.set("libexec/deno", await denoBinary(architecture)).set("build.json", encode(manifest));
+  files.set("libexec/deno", await denoBinary(architecture, registry));
+  files.set("build.json", encode(manifest));
   const bytes = packTar(
     new Map([...files].map(([path, contents]) => [`muster-${build}/${path}`, contents])),
     (path) => /\/(?:bin|libexec)\//.test(path),
   );
   return { ...manifest, bytes, sha256: digestOf(bytes) };
+}
+
+function encode(value: unknown): Uint8Array {
+  return new TextEncoder().encode(`${JSON.stringify(value)}\n`);
 }
 
 function filesIn(directory: string, prefix: string): [string, Uint8Array][] {

@@ -1,0 +1,37 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { Architecture } from "./deno_binary.ts";
+import { packProgram, programFiles, type ServerPackage } from "./server_package.ts";
+import { packTar, unpackTar } from "./tar.ts";
+
+/** An archive, because `deno compile` would take loose scripts for modules of the binary itself. */
+const PROGRAM_FILE = "server.tar.gz";
+const REGISTRY_FILE = "registry.txt";
+
+/**
+ * Adds the files of a server package, except Deno, to a directory that is about to be compiled.
+ *
+ * @param bundle the servers' bundle, as for `assemblePackage`.
+ * @param registry the URL of the npm registry from which the binary downloads Deno by default.
+ */
+export function embedProgram(directory: string, bundle: string, registry: string): void {
+  const { origin, pathname } = new URL(registry);
+  // The builder's user name and password stay out of the binary.
+  Deno.writeTextFileSync(join(directory, REGISTRY_FILE), origin + pathname);
+  Deno.writeFileSync(join(directory, PROGRAM_FILE), packTar(programFiles(bundle), () => false));
+}
+
+/**
+ * Makes a package from what `embedProgram` has put into this compiled binary.
+ *
+ * @throws {Error} if the binary was built in another way, or Deno's binary is unavailable.
+ */
+export async function packEmbeddedProgram(architecture: Architecture): Promise<ServerPackage> {
+  const directory = import.meta.dirname;
+  if (directory === undefined || !existsSync(join(directory, PROGRAM_FILE))) {
+    throw new Error("this binary was not built with deno task compile, so it cannot make one");
+  }
+  const program = unpackTar(await Deno.readFile(join(directory, PROGRAM_FILE)));
+  const registry = await Deno.readTextFile(join(directory, REGISTRY_FILE));
+  return await packProgram(architecture, program, registry);
+}
