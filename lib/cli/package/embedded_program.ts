@@ -4,7 +4,10 @@ import type { Architecture } from "./deno_binary.ts";
 import { packProgram, programFiles, type ServerPackage } from "./server_package.ts";
 import { packTar, unpackTar } from "./tar.ts";
 
-/** An archive, because `deno compile` would take loose scripts for modules of the binary itself. */
+/**
+ * An archive, because `deno compile` would take loose scripts for modules of the binary itself.
+ * Deno 2.9 maps embedded files into memory, so other commands never load it.
+ */
 const PROGRAM_FILE = "server.tar.gz";
 const REGISTRY_FILE = "registry.txt";
 
