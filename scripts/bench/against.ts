@@ -6,6 +6,7 @@ import { measureRest, measureStart, MUSTER } from "./idle.ts";
 import { openWorkers } from "./library_workers.ts";
 import type { QueueRates } from "./queue_load.mjs";
 import { median } from "./statistics.ts";
+import { layOut, whole } from "./table.ts";
 import { WRITE_MEMBERS, WRITERS, writersOf } from "./writes.ts";
 import type { WriteSample } from "./write_load.ts";
 import { openDirect } from "./xatmi/direct.ts";
@@ -106,6 +107,18 @@ export function compare(
     least: Math.min(...ratios),
     greatest: Math.max(...ratios),
   };
+}
+
+/** What two versions make, and the ratio with its spread over the pairs. */
+export function comparedTable(figures: readonly ComparedFigure[]): string {
+  const rows = figures.map(({ what, before, now, ratio, least, greatest }) => [
+    what,
+    whole(before),
+    whole(now),
+    ratio.toFixed(2),
+    `${least.toFixed(2)}-${greatest.toFixed(2)}`,
+  ]);
+  return layOut([["", "before", "now", "now/before", "spread"], ...rows]);
 }
 
 /** Another revision of this tree, in a folder that is deleted afterwards. */

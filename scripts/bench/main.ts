@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { compareWith } from "./against.ts";
+import { comparedTable, compareWith } from "./against.ts";
 import { backupsTable, measureBackups } from "./backups.ts";
 import { bundleTable, measureBundle } from "./bundle.ts";
 import { busyHostTable, measureBusyHost } from "./busy_host.ts";
@@ -29,7 +29,6 @@ import { measureStandby, standbyTable } from "./standby.ts";
 import { measureStatic, staticTable } from "./static_files.ts";
 import {
   callTable,
-  comparedTable,
   engineTable,
   idleTable,
   programTable,

@@ -1,4 +1,3 @@
-import type { ComparedFigure } from "./against.ts";
 import type { EngineReport } from "./engines.ts";
 import type { CallResult } from "./calls.ts";
 import type { WorkerResult } from "./workers.ts";
@@ -87,18 +86,6 @@ export function programTable(figures: readonly ProgramFigure[]): string {
     promised,
   ]);
   return layOut([["programs", "muster", "beside it", "promised"], ...rows]);
-}
-
-/** What two versions make, and the ratio with its spread over the pairs. */
-export function comparedTable(figures: readonly ComparedFigure[]): string {
-  const rows = figures.map(({ what, before, now, ratio, least, greatest }) => [
-    what,
-    whole(before),
-    whole(now),
-    ratio.toFixed(2),
-    `${least.toFixed(2)}-${greatest.toFixed(2)}`,
-  ]);
-  return layOut([["", "before", "now", "now/before", "spread"], ...rows]);
 }
 
 /** How soon a node listens, beside a program that does nothing else. */

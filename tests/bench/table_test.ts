@@ -1,9 +1,8 @@
 import { assertEquals } from "@std/assert";
 import { median, medianSample } from "../../scripts/bench/statistics.ts";
-import { compare } from "../../scripts/bench/against.ts";
+import { compare, comparedTable } from "../../scripts/bench/against.ts";
 import {
   callTable,
-  comparedTable,
   engineTable,
   idleTable,
   startTable,
