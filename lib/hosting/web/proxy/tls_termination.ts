@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { type SecureContext, TLSSocket } from "node:tls";
-import { repairTls, stopReading } from "../transport/mod.ts";
+import { closeOnReset, repairTls, stopReading } from "../transport/mod.ts";
 
 /** A record with the fatal alert `unrecognized_name` (RFC 6066, section 3). */
 const UNRECOGNIZED_NAME = Uint8Array.of(21, 3, 3, 0, 2, 2, 112);
@@ -34,5 +34,5 @@ export function terminateTls(
   });
   const abandoned = () => secure.destroy();
   secure.once("end", abandoned).once("secure", () => secure.off("end", abandoned));
-  return repairTls(secure);
+  return closeOnReset(repairTls(secure));
 }

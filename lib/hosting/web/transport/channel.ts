@@ -135,7 +135,7 @@ export class Channel {
     while (input.length > 0) {
       if (this.#isPaused || this.#isDelayed || this.#socket.destroyed) return;
       const bytes = input.shift() as Buffer;
-      const taken = this.#listener.onInput(bytes);
+      const taken = this.#offer(bytes);
       if (taken === bytes.length) continue;
       input.unshift(bytes.subarray(taken));
       if (!this.#isPaused) this.delay(0);
@@ -146,6 +146,18 @@ export class Channel {
     // The stream closes the socket once both sides have ended.
     this.#pushToStream.call(this.#socket, null);
     this.#socket.read(0);
+  }
+
+  #offer(bytes: Buffer): number {
+    try {
+      return this.#listener.onInput(bytes);
+    } catch (error) {
+      // With some of these bytes lost, a body could be read as the next message.
+      this.#socket.destroy();
+      // This reports it without unwinding through Deno's native TLS code.
+      void Promise.reject(error);
+      return bytes.length;
+    }
   }
 
   #schedule(): void {

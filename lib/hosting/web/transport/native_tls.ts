@@ -7,14 +7,15 @@ import { setImmediate } from "node:timers";
 import type { TLSSocket } from "node:tls";
 import { UNDECRYPTED_BYTES } from "../../../base/core/mod.ts";
 
-/** Of each input, Deno reads at most this much of a ClientHello, and then waits for more input. */
-const HELLO_STEP_BYTES = 4_096;
+/** Of each input, Deno may read only this much of a ClientHello, and then wait for more input. */
+const HELLO_STEP_BYTES = 2_048;
 
 /** What is used of Deno's native TCP handle. */
 interface TcpHandle {
   reading: boolean;
   readStart(): number;
   readStop(): number;
+  getpeername(address: object): number;
 }
 
 /** What is used of its TLS handle, which gets the TCP handle's input through `receive`. */
@@ -25,6 +26,7 @@ interface TlsHandle {
   receive(input: Uint8Array): void;
   emitEof(): void;
   getBytesRead(): number;
+  setHandle(receiverOfCallbacks: object): void;
 }
 
 /** The private fields of a TLS socket. */
@@ -92,9 +94,23 @@ export function repairTls(socket: TLSSocket): TLSSocket {
     setImmediate(() => destroy.call(socket, error));
     return socket;
   };
+  // Unless it has accepted a ClientHello, the handle keeps itself and the socket alive forever.
+  socket.once("close", () => tls.setHandle({}));
   // Without a `tls.Server`, this is the only sign of a corrupt record.
   socket.on("_tlsError", (error: Error) => setImmediate(() => socket.destroy(error)));
   return socket.on("error", (error: Error) => setImmediate(() => socket.destroy(error)));
+}
+
+/** Closes a socket after a reset or a TCP timeout, which Deno would report as a half-close. */
+export function closeOnReset(socket: TLSSocket): TLSSocket {
+  const { _handle: tls } = socket as unknown as Internals;
+  const { _parent: tcp, emitEof } = tls;
+  tls.emitEof = (): void => {
+    // The kernel also forgets the peer once both sides have ended.
+    if (socket.writableFinished || tcp.getpeername({}) === 0) emitEof.call(tls);
+    else socket.destroy();
+  };
+  return socket;
 }
 
 /** Reports a connection that ends without `close_notify` as reset (RFC 8446, 6.1). */
