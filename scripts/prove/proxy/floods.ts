@@ -8,7 +8,7 @@ import { eventually } from "../../../tests/support/eventually.ts";
 import { useOf } from "../support/process_use.ts";
 import { TRANSPORTS } from "./flood_shapes.ts";
 import { PORTS } from "./ports.ts";
-import { type Check, type Site } from "./site.ts";
+import type { Check, Site } from "./site.ts";
 
 /** MiB by which the proxy may grow. Most of that is garbage that V8 has yet to collect. */
 const GROWTH_MIB = 192;

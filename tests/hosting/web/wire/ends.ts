@@ -97,8 +97,9 @@ export async function startRawWorker(
         const complete = readRequests(wire.received).filter(({ isComplete }) => isComplete);
         for (const request of complete.slice(answered)) respond(request, wire);
         answered = complete.length;
-      } catch {
-        // `requests` throws the same error where the test can catch it.
+      } catch (error) {
+        // `requests` throws it again, but the test may fail for its consequences first.
+        console.error(`${error}, in ${JSON.stringify(wire.received.slice(-500))}`);
         socket.destroy();
       }
     });

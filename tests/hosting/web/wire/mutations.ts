@@ -19,6 +19,13 @@ export function framingField(choices: Choices, length: number): [name: string, v
   ]);
 }
 
+/** The end of a head with an upgrade and an encoding. A parser may skip an upgrade's body. */
+export function encodedUpgrade(choices: Choices): string {
+  const encoding = choices.oneIn(2) ? "chunked" : choices.pick(ENCODINGS);
+  return `Connection: Upgrade\r\nUpgrade: ${choices.pick(["h2c", "websocket"])}\r\n` +
+    `Transfer-Encoding: ${encoding}${choices.pick(["", " ", "\t", ",", "\xa0"])}\r\n\r\n`;
+}
+
 /** Adds a separator or a control character at one end. */
 export function withNoise(choices: Choices, token: string): string {
   return choices.oneIn(2) ? token + choices.pick(NOISE) : choices.pick(NOISE) + token;

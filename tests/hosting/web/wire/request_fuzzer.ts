@@ -8,7 +8,7 @@ import { Proxy } from "../local_proxy.ts";
 import { type Message, readResponses, targetOf } from "./canonical.ts";
 import { Choices } from "./choices.ts";
 import { openPorts, playRounds, responseTo, startRawWorker, Wire } from "./ends.ts";
-import { framingField, mutatedFraming, withNoise } from "./mutations.ts";
+import { encodedUpgrade, framingField, mutatedFraming, withNoise } from "./mutations.ts";
 
 const METHODS = ["POST", "POST", "GET", "DELETE"];
 /** Ends the rounds in which the proxy waits for more input. The checks hold whenever it fires. */
@@ -36,8 +36,8 @@ export async function fuzzRequests(seed: number, rounds: number): Promise<void> 
 
   const requests = worker.requests();
   compareWithLog(requests, log);
-  // In HTTP/2, frames delimit a body, so no reading of the fields makes it a request.
-  assertEquals(requests.map(targetOf).filter((each) => each.endsWith("/in-frames")), []);
+  // These were in DATA frames or behind a `Transfer-Encoding`, where no reading finds a request.
+  assertEquals(requests.map(targetOf).filter((each) => each.endsWith("/never")), []);
 }
 
 function compareWithLog(requests: readonly Message[], log: readonly string[]): void {
@@ -57,9 +57,11 @@ function compareWithLog(requests: readonly Message[], log: readonly string[]): v
 async function playHttp1(port: number, seed: number): Promise<void> {
   const choices = new Choices(seed);
   const version = choices.oneIn(6) ? "1.0\r\nConnection: keep-alive" : "1.1";
+  const framing = choices.oneIn(6)
+    ? encodedUpgrade(choices) + head(`GET /${seed}/never`)
+    : mutatedFraming(choices, head(`GET /${seed}/hidden`));
   const bytes = `${choices.pick(METHODS)} /${seed}/outer HTTP/${version}\r\nHost: app.test\r\n` +
-    mutatedFraming(choices, head(`GET /${seed}/hidden`)) +
-    head(`GET /${seed}/last`, "Connection: close");
+    framing + head(`GET /${seed}/last`, "Connection: close");
   using client = await Wire.connect(port);
   await client.send([head(`GET /${seed}/first`)]);
   await eventually("a valid request is served", () => client.received.endsWith(`/${seed}/first`));
@@ -87,7 +89,7 @@ async function playHttp2(port: number, seed: number): Promise<void> {
 }
 
 function mutatedStream(choices: Choices, stream: number, path: string): Buffer {
-  const hidden = head(`GET ${path}/in-frames`);
+  const hidden = head(`GET ${path}/never`);
   const body = choices.pick(["", "0\r\n\r\n"]) + hidden;
   const mutate = (token: string) => choices.oneIn(8) ? withNoise(choices, token) : token;
   const fields: Record<string, string[]> = {
@@ -95,6 +97,8 @@ function mutatedStream(choices: Choices, stream: number, path: string): Buffer {
     ":authority": [mutate("app.test")],
     ":path": [choices.oneIn(12) ? `${path} HTTP/1.1\r\nHost: a\r\n\r\n${hidden}` : path],
   };
+  // This length ends the body just where the hidden request begins.
+  if (choices.oneIn(5)) fields["content-length"] = [`${body.length - hidden.length}`];
   for (const [name, value] of choices.some(2, () => framingField(choices, body.length))) {
     (fields[mutate(name)] ??= []).push(mutate(value));
   }
