@@ -63,6 +63,7 @@ const ASSIGNED_LATE: ReadonlySet<string> = new Set([
   "lib/messaging/client/silence_watch.ts",
   "lib/base/io/nodejs/worker_streams.ts",
   "lib/base/streams/endpoints.ts",
+  "lib/hosting/web/transport/channel.ts",
 ]);
 
 /** The only file that may listen to an abort signal itself. */

@@ -2,7 +2,6 @@ import { assertEquals } from "@std/assert";
 import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { setImmediate } from "node:timers/promises";
-import { fileURLToPath } from "node:url";
 import { outputOf } from "../../../support/npm_package.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { test } from "../local_proxy.ts";
@@ -42,6 +41,6 @@ test("a ClientHello is answered, however large it is and however it is split", a
 });
 
 test("the socket of a failed handshake is freed", async () => {
-  const script = fileURLToPath(import.meta.resolve("./failed_handshakes.ts"));
-  await outputOf([Deno.execPath(), "run", "-A", "--v8-flags=--expose-gc", script]);
+  const args = ["run", "-A", "--v8-flags=--expose-gc", "failed_handshakes.ts"];
+  await outputOf([Deno.execPath(), ...args], new URL(".", import.meta.url));
 });
