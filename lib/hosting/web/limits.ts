@@ -40,6 +40,10 @@ export const HTTP1_WAITING_BODY_BYTES = 65_536;
 export const HTTP1_SLICE_BYTES = 16_384;
 /** Heads and chunks of one read after which other connections get a turn: about a millisecond. */
 export const HTTP1_READ_EVENTS = 512;
+/** Milliseconds of parsing such backlogs before the proxy rests: too short to notice. */
+export const BACKLOG_TURN_MS = 2;
+/** Milliseconds of that rest at most, because a turn also looks long when the process stalls. */
+export const BACKLOG_REST_MS = 20;
 /** Client addresses whose worker a route remembers: five times the connections, in about 3 MB. */
 export const AFFINITY_ADDRESSES = 50_000;
 /** Access log lines per report, which makes 1,000 a second: the node has to store them. */

@@ -21,8 +21,8 @@ export class BodyBuffer {
     this.#onTaken = onTaken;
   }
 
-  /** Adds bytes, which the caller must not change afterwards. */
-  push(bytes: Buffer): void {
+  /** Adds bytes, which must not change. With `hasMore`, the reader gets them with the next push. */
+  push(bytes: Buffer, hasMore = false): void {
     const length = this.length + bytes.length;
     if (this.#held === undefined) this.#held = bytes;
     else {
@@ -34,7 +34,7 @@ export class BodyBuffer {
       this.#held.set(bytes, this.length);
     }
     this.length = length;
-    this.onReadable?.();
+    if (!hasMore) this.onReadable?.();
   }
 
   end(): void {

@@ -85,10 +85,13 @@ export class Http1Connection implements ChannelListener {
 
   #parse(bytes: Buffer): number {
     const taken = this.#reader.read(bytes);
-    for (const event of this.#reader.takeEvents()) {
+    const events = this.#reader.takeEvents();
+    for (const [at, event] of events.entries()) {
       if (event.type === "head") this.#admit(event);
-      else if (event.type === "body") this.#incoming?.request.body.push(event.bytes);
-      else if (event.type === "error") {
+      else if (event.type === "body") {
+        // The chunks of one read become one, so that tiny ones do not cost a write each.
+        this.#incoming?.request.body.push(event.bytes, events[at + 1]?.type === "body");
+      } else if (event.type === "error") {
         this.#refusal = event.isTooLarge ? 431 : 400;
         this.#incoming?.exchange.truncate();
       } else if (!this.#incoming?.request.isUpgrade) {

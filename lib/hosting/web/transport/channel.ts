@@ -1,8 +1,11 @@
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
 import { WRITE_BYTES } from "../limits.ts";
+import { BacklogQueue } from "./backlog_queue.ts";
 
 const RESOLVED = Promise.resolve();
+/** All channels share it, as they share the event loop. */
+const BACKLOG = new BacklogQueue();
 
 /** The protocol on a channel. No method of the channel calls it synchronously. */
 export interface ChannelListener {
@@ -111,14 +114,20 @@ export class Channel {
     this.#schedule();
   }
 
-  /** Holds back input for some time. Deno seldom polls other sockets between mere immediates. */
+  /** Holds back input for some time. */
   delay(ms: number): void {
     if (this.#isDelayed) return;
     this.#isDelayed = true;
-    setTimeout(() => {
+    setTimeout(() => this.#awaitTurn(), ms);
+  }
+
+  #awaitTurn(): void {
+    this.#isDelayed = true;
+    BACKLOG.add(() => {
       this.#isDelayed = false;
+      this.#deliver();
       this.#schedule();
-    }, ms);
+    });
   }
 
   /** Takes the result of a read. Returns whether the socket should go on reading. */
@@ -138,7 +147,7 @@ export class Channel {
       const taken = this.#offer(bytes);
       if (taken === bytes.length) continue;
       input.unshift(bytes.subarray(taken));
-      if (!this.#isPaused) this.delay(0);
+      if (!this.#isPaused && !this.#isDelayed) this.#awaitTurn();
     }
     if (this.#inputStage !== "ending" || this.#socket.destroyed) return;
     this.#inputStage = "ended";
