@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
-import { WRITE_BYTES } from "../limits.ts";
+import { TURN_READ_BYTES, WRITE_BYTES } from "../limits.ts";
 import { BacklogQueue } from "./backlog_queue.ts";
 
 const RESOLVED = Promise.resolve();
@@ -42,6 +42,8 @@ export class Channel {
   readonly #input: Buffer[] = [];
   #inputStage: "open" | "ending" | "ended" = "open";
   #isReading = false;
+  /** Bytes read since the socket last started to read. */
+  #readBytes = 0;
   #isPaused = false;
   #isDelayed = false;
   #output: (Uint8Array | string)[] = [];
@@ -135,7 +137,11 @@ export class Channel {
     if (bytes !== null) this.#input.push(bytes);
     else if (this.#inputStage === "open") this.#inputStage = "ending";
     this.#deliver();
-    this.#isReading = this.#input.length === 0;
+    this.#readBytes += bytes?.length ?? 0;
+    // A socket that stops and starts again reads on in the next turn of the event loop.
+    const mustYield = this.#readBytes >= TURN_READ_BYTES;
+    if (mustYield) this.#schedule();
+    this.#isReading = this.#input.length === 0 && !mustYield;
     return this.#isReading;
   }
 
@@ -194,6 +200,7 @@ export class Channel {
     this.#deliver();
     if (!this.isAwaitingInput || socket.destroyed) return;
     this.#isReading = true;
+    this.#readBytes = 0;
     socket._read(0);
   };
 }

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { WRITE_BYTES } from "../../../../lib/hosting/web/limits.ts";
+import { TURN_READ_BYTES, WRITE_BYTES } from "../../../../lib/hosting/web/limits.ts";
 import { Channel, repairTls } from "../../../../lib/hosting/web/transport/mod.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { test } from "../local_proxy.ts";
@@ -70,6 +70,22 @@ for (const [seed, kind] of (["TCP", "TLSv1.2", "TLSv1.3"] as const).entries()) {
     await Promise.all([once(client, "close"), once(server, "close")]);
     assertEquals([...faults], []);
     assert(Buffer.concat(received).equals(Buffer.concat([MESSAGE, MESSAGE, Buffer.from("tail")])));
+  });
+
+  test(`a channel over ${kind} reads a limited amount in one turn`, async () => {
+    using pair = await over(await tcpPair());
+    let inTurn = 0;
+    let most = 0;
+    const onInput = ({ length }: Buffer) => {
+      most = Math.max(most, inTurn += length);
+      queueMicrotask(() => inTurn = 0);
+      return length;
+    };
+    pair.client.end(MESSAGE);
+    await new Promise<void>((onEnd) =>
+      new Channel(pair.server, { onInput, onEnd, onFlushed() {} })
+    );
+    assert(most <= TURN_READ_BYTES + 2 * WRITE_BYTES, `${most} bytes`);
   });
 
   test(`a channel over ${kind} does not take a reset for a half-close`, async () => {
