@@ -21,8 +21,8 @@ export const JOINING_MS = 1_000;
 /** Milliseconds up to which an attempt's timeout grows, when replies are slow. */
 export const LONGEST_TRY_MS = 10_000;
 /**
- * Milliseconds for which a write is retried by default if it may have been applied: etcd's request
- * timeout. A saturated disk can hold up a healthy cluster for over 4 s.
+ * Milliseconds for which a write is retried by default if it may have been applied: etcd's default
+ * `ReqTimeout`. A saturated disk can hold up a healthy cluster for over 4 s.
  */
 export const WRITE_IN_DOUBT_MS = 7_000;
 /**

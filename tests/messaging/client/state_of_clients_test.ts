@@ -149,6 +149,58 @@ Deno.test("a stall is waited out until the caller's timeout, or for 7 s by a wri
   }
 });
 
+Deno.test("writes that need a new session each wait until their own timeout", async () => {
+  const done = { ok: true, revision: 2, result: { type: "put", entry: null } };
+  const refusal: Message = { type: "error", code: "NO_QUORUM", message: "no", retryable: true };
+  for (const [answer, code] of [[refusal, "NO_QUORUM"], [undefined, "TIMEOUT"]] as const) {
+    const written: unknown[] = [];
+    const { members, client } = await connected((_, message) => {
+      if (members.street.clock.now() < 12_000) return answer;
+      if (opensSession(message)) return { type: "reply", body: OPENED };
+      const { command } = (message["body"] ?? {}) as { command?: JsonObject };
+      if (command?.["type"] === "put") written.push(command["value"]);
+      return { type: "reply", body: done };
+    });
+    const writes = [undefined, 40_000, 10_000, 30_000].map((timeoutMs, index) =>
+      client.kv.put("k", index, { timeoutMs }).then(() => "ok", (error: ClusterError) => error.code)
+    );
+    const [codes] = await members.comesTo(Promise.all(writes));
+    assertEquals([codes, written], [[code, "ok", code, "ok"], [1, 3]]);
+    await members.comesTo(client.close());
+  }
+});
+
+Deno.test("closing a client ends a write with a long timeout, with or without a session", async () => {
+  for (const hasSession of [true, false]) {
+    const { members, client } = await connected((_, message) =>
+      hasSession && opensSession(message) ? { type: "reply", body: OPENED } : undefined
+    );
+    const failing = client.kv.put("k", 1, { timeoutMs: 60_000 })
+      .then(() => undefined, (error: ClusterError) => error.code);
+    await members.pass(5_000);
+    const [[code], endedAt] = await members.comesTo(Promise.all([failing, client.close()]));
+    assertEquals([code, endedAt <= 6_100], ["SHUTTING_DOWN", true], `at ${endedAt} ms`);
+  }
+});
+
+Deno.test("a write that outlasts its session is not sent under a new one", async () => {
+  const error = { code: "SESSION_EXPIRED", message: "expired", retryable: false };
+  let sessions = 0;
+  const { members, client } = await connected((_, message) => {
+    if (opensSession(message)) {
+      sessions++;
+      return { type: "reply", body: OPENED };
+    }
+    if (members.street.clock.now() < 70_000) return undefined;
+    return { type: "reply", body: { ok: false, revision: 1, error } };
+  });
+  const failing = client.kv.put("k", 1, { timeoutMs: 600_000 })
+    .then(() => undefined, (error: ClusterError) => [error.code, error.details]);
+  const [failure] = await members.comesTo(failing);
+  assertEquals([failure, sessions], [["UNREACHABLE", { outcome: "unknown" }], 1]);
+  await members.comesTo(client.close());
+});
+
 Deno.test("a watcher ignores message types of later versions", async () => {
   const { members, client } = await connected(() => ({ type: "watch", members: [] }));
   const events = client.watch();

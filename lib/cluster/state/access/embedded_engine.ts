@@ -41,6 +41,17 @@ import type {
 const RETRY_MS = 20;
 /** Milliseconds that a stale read waits for one replica before trying another. */
 const STALE_TRY_MS = 2_000;
+/** Error codes of a request that was retried until its timeout, and got no reply from a leader. */
+const OUTAGES: ReadonlySet<string> = new Set([
+  "NO_CLUSTER",
+  "NO_QUORUM",
+  "NOT_A_MEMBER",
+  "NOT_READY",
+  "OVERLOADED",
+  "TIMEOUT",
+  "UNAVAILABLE",
+  "UNREACHABLE",
+]);
 /**
  * Idempotent commands of the four built-in tables, which need no sequence number. Listed here
  * because a client has no table registry.
@@ -133,7 +144,8 @@ export class EmbeddedEngine implements StateEngine {
     });
     this.#numbered = new NumberedCommands({
       openSession: () => this.#openSession(),
-      timeoutError: (caller) => this.#timeoutError(caller, undefined),
+      shouldRetryOpen: (caller, error) => this.#shouldRetryOpen(caller, error),
+      timeoutError: (caller, failure) => this.#timeoutError(caller, failure),
     });
   }
 
@@ -222,6 +234,14 @@ export class EmbeddedEngine implements StateEngine {
   async #openSession(): Promise<number> {
     const outcome = await this.apply({ type: "session-open", ttlMs: SESSION_TTL_MS });
     return resultOf(outcome).session;
+  }
+
+  /** Only a route with `retryMs` lets a caller's deadline extend the default timeout. */
+  #shouldRetryOpen(caller: CallerDeadline, error: unknown): boolean {
+    if (this.#route.retryMs === undefined || caller.at === Infinity) return false;
+    const giveUpAt = Math.min(caller.at, caller.since + this.#route.retryMs(true, false));
+    const isOutage = error instanceof ClusterError && error.retryable && OUTAGES.has(error.code);
+    return isOutage && this.clock.now() < giveUpAt;
   }
 
   /**

@@ -8,8 +8,10 @@ import { SESSION_COMMANDS } from "./limits.ts";
 export interface SessionOwner {
   /** Opens a session and returns its id. */
   openSession(): Promise<number>;
-  /** The error for a caller that times out waiting for a request id. */
-  timeoutError(caller: CallerDeadline): ClusterError;
+  /** Whether a caller tries again after `openSession` failed with `error`. Default: no. */
+  shouldRetryOpen?(caller: CallerDeadline, error: unknown): boolean;
+  /** The error for a caller that times out waiting for an id. `failure`: of the last open. */
+  timeoutError(caller: CallerDeadline, failure: unknown): ClusterError;
 }
 
 /** Numbers an engine's commands within a session, which the first command opens. */
@@ -36,17 +38,16 @@ export class NumberedCommands {
     send: (id: RequestId, doubt: Doubt) => Promise<Outcome>,
   ): Promise<Outcome> {
     for (let isFirst = true;; isFirst = false) {
-      const session = this.#session ??= this.#open();
       const opened = this.#requestIds;
       const now = opened?.takeNow();
       const { requestIds, id } = opened !== undefined && now !== undefined
         ? { requestIds: opened, id: now }
-        : await this.#takeId(session, caller);
+        : await this.#takeId(caller);
       const doubt = new Doubt();
       try {
         const outcome = await send(id, doubt);
         const isExpired = !outcome.ok && outcome.error.code === "SESSION_EXPIRED";
-        if (isExpired && this.#session === session) this.#forget();
+        if (isExpired && this.#requestIds === requestIds) this.#forget();
         if (doubt.judge(outcome) || !isFirst) return outcome;
       } catch (error) {
         throw doubt.explain(error);
@@ -63,20 +64,31 @@ export class NumberedCommands {
     return session;
   }
 
-  /** Waits for the session and an id. If the caller gives up, the id is released for others. */
-  async #takeId(
-    session: Promise<RequestIds>,
-    caller: CallerDeadline,
-  ): Promise<{ requestIds: RequestIds; id: RequestId }> {
-    const taking = session.then(async (requestIds) => ({
-      requestIds,
-      id: await requestIds.take(),
-    }));
-    const taken = await caller.wait(taking);
-    if (taken !== undefined) return taken;
-    taking.then(({ requestIds, id }) => requestIds.release(id), () => {});
-    caller.check();
-    throw this.#owner.timeoutError(caller);
+  /**
+   * Waits for the session and an id. If the caller gives up, the id is released for others.
+   *
+   * All callers share one request for a session, which may time out before some of them do.
+   */
+  async #takeId(caller: CallerDeadline): Promise<{ requestIds: RequestIds; id: RequestId }> {
+    let failure: unknown;
+    while (true) {
+      const session = this.#session ??= this.#open();
+      const taking = session.then(async (requestIds) => ({
+        requestIds,
+        id: await requestIds.take(),
+      }));
+      try {
+        const taken = await caller.wait(taking);
+        if (taken !== undefined) return taken;
+      } catch (error) {
+        if (!this.#owner.shouldRetryOpen?.(caller, error)) throw error;
+        failure = error;
+        continue;
+      }
+      taking.then(({ requestIds, id }) => requestIds.release(id), () => {});
+      caller.check();
+      throw this.#owner.timeoutError(caller, failure);
+    }
   }
 
   async #open(): Promise<RequestIds> {
