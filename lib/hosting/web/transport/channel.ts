@@ -1,11 +1,15 @@
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
-import { TURN_READ_BYTES, WRITE_BYTES } from "../limits.ts";
+import { JOINED_PIECE_BYTES, TURN_READ_BYTES, WRITE_BYTES } from "../limits.ts";
 import { BacklogQueue } from "./backlog_queue.ts";
 
 const RESOLVED = Promise.resolve();
+/** The encoding that streams pass to `_write` with a buffer. */
+const AS_BYTES = "buffer" as BufferEncoding;
 /** All channels share it, as they share the event loop. */
 const BACKLOG = new BacklogQueue();
+
+type Piece = Uint8Array | string;
 
 /** The protocol on a channel. No method of the channel calls it synchronously. */
 export interface ChannelListener {
@@ -46,7 +50,7 @@ export class Channel {
   #readBytes = 0;
   #isPaused = false;
   #isDelayed = false;
-  #output: (Uint8Array | string)[] = [];
+  #output: Piece[] = [];
   #outputBytes = 0;
   #isEnding = false;
   #isScheduled = false;
@@ -87,15 +91,19 @@ export class Channel {
   flush(): void {
     if (this.writingSince !== undefined || this.#output.length === 0) return;
     const socket = this.#socket;
-    const output = joined(this.#output, this.#outputBytes);
+    const pieces = this.#output;
+    const bytes = this.#outputBytes;
     this.#output = [];
     this.#outputBytes = 0;
-    if (output.length === 0 || !socket.writable) return;
-    const encoding = (typeof output === "string" ? "latin1" : "buffer") as BufferEncoding;
+    if (bytes === 0 || !socket.writable) return;
     this.writingSince = performance.now();
     // The socket's previous owner may have left a write in the stream's queue.
-    if (socket.writableLength > 0) socket.write(output, encoding, this.#onWritten);
-    else socket._write(output, encoding, this.#onWritten);
+    if (socket.writableLength > 0) socket.write(joined(pieces, bytes), this.#onWritten);
+    else if (pieces.length === 1 && typeof pieces[0] === "string") {
+      socket._write(pieces[0], "latin1", this.#onWritten);
+    } else if (pieces.length === 1 || bytes < pieces.length * JOINED_PIECE_BYTES) {
+      socket._write(joined(pieces, bytes), AS_BYTES, this.#onWritten);
+    } else socket._writev?.(asBatch(pieces), this.#onWritten);
   }
 
   /** Closes our side after the queued output. */
@@ -205,14 +213,25 @@ export class Channel {
   };
 }
 
-function joined(pieces: readonly (Uint8Array | string)[], bytes: number): Uint8Array | string {
-  const first = pieces[0] as Uint8Array | string;
-  if (first.length === bytes) return first;
+/** In a batch, Deno's TLS socket would send every string as UTF-8, whatever its encoding. */
+function asBatch(pieces: readonly Piece[]): { chunk: Uint8Array; encoding: BufferEncoding }[] {
+  return pieces.filter(({ length }) => length > 0)
+    .map((piece) => ({ chunk: joined([piece], piece.length), encoding: AS_BYTES }));
+}
+
+function joined(pieces: readonly Piece[], bytes: number): Uint8Array {
+  const first = pieces[0] as Piece;
+  if (typeof first !== "string" && first.length === bytes) return first;
   const whole = Buffer.allocUnsafe(bytes);
   let at = 0;
   for (const piece of pieces) {
     if (typeof piece !== "string") whole.set(piece, at);
-    else if (piece !== "") whole.write(piece, at, "latin1");
+    else {
+      // Deno's `Buffer.write` would first build an array of these codes.
+      for (let index = 0; index < piece.length; index++) {
+        whole[at + index] = piece.charCodeAt(index);
+      }
+    }
     at += piece.length;
   }
   return whole;
