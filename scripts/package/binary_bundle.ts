@@ -8,9 +8,9 @@
  */
 import { execFileSync } from "node:child_process";
 import { embedProgram } from "../../lib/cli/package/mod.ts";
-import { bundleProgram, commitOfTree, TOP } from "./bundle.ts";
+import { bundleProgram, commitOfTree, editChunks, TOP, withoutCachePaths } from "./bundle.ts";
 import { embedProjects } from "./embed_projects.ts";
-import { buildServerBundle, cachedServerBundle } from "./server_bundle.ts";
+import { buildServerBundle } from "./server_bundle.ts";
 
 /** The URL of the npm registry that Deno uses for this tree's dependencies. */
 function registryOfBuild(): string {
@@ -25,16 +25,12 @@ function registryOfBuild(): string {
 
 async function buildBinaryBundle(directory: string, modules?: string): Promise<void> {
   await bundleProgram(directory, await commitOfTree());
-  if (modules === undefined) return await embedFrom(await cachedServerBundle(), directory);
+  await editChunks(directory, "the cache paths", withoutCachePaths);
   const serverBundle = `${directory}/server`;
   await buildServerBundle(serverBundle, modules);
-  await embedFrom(serverBundle, directory);
-  await Deno.remove(serverBundle, { recursive: true });
-}
-
-async function embedFrom(serverBundle: string, directory: string): Promise<void> {
   await embedProjects(directory, serverBundle);
   embedProgram(directory, serverBundle, registryOfBuild());
+  await Deno.remove(serverBundle, { recursive: true });
 }
 
 if (import.meta.main) {

@@ -9,6 +9,10 @@ const EAGER_REQUIRE =
 const LAZY_REQUIRE =
   'var __require = (id) => process.getBuiltinModule("node:module").createRequire(import.meta.url)(id);';
 
+/** The path of an npm package up to its `NAME/VERSION/`, in a comment or a CommonJS wrapper. */
+const CACHE_PATH =
+  /^(\/\/ | {2}")[^"\n]*?\/npm\/[^"\n]+?\/(?=(?:@[\w.-]+\/)?[\w.-]+\/\d+\.\d+\.\d+[\w.-]*\/)/gm;
+
 /** The top of the tree. */
 export const TOP: URL = new URL("../../", import.meta.url);
 
@@ -69,9 +73,17 @@ export async function deferStartupImports(folder: string): Promise<void> {
 
 /** Puts the proxy's code into a bundle as a string: see `PROXY_CODE` in `proxy_entry.ts`. */
 export async function embedProxy(folder: string): Promise<void> {
-  const line = JSON.stringify(await runBundler("lib/hosting/web/proxy/mod.ts"));
+  const line = JSON.stringify(withoutCachePaths(await runBundler("lib/hosting/web/proxy/mod.ts")));
   const embedded = `var PROXY_CODE = ${JSON.stringify(line)};`;
   await editChunks(folder, "the proxy", (text) => text.replace(NO_PROXY_CODE, () => embedded));
+}
+
+/**
+ * The bundler labels each npm file with its path in Deno's cache. That path includes the host and
+ * path of the builder's registry, where some mirrors put a token, so it must not be shipped.
+ */
+export function withoutCachePaths(code: string): string {
+  return code.replaceAll(CACHE_PATH, "$1npm/");
 }
 
 /** Rewrites the files at the top of a bundle. Throws if `edit` changes none. */

@@ -7,7 +7,7 @@ const ROOT = fileURLToPath(TOP);
 
 /**
  * The licenses of the npm packages in a bundle. The bundler starts the code of each file with its
- * path in Deno's cache, so call this during the build: the cache may be gone later.
+ * path in Deno's cache, so call this before `withoutCachePaths`.
  */
 export function bundledLicenses(directory: string): string {
   const packages = readdirSync(directory).filter((name) => name.endsWith(".js")).flatMap((name) =>

@@ -9,7 +9,7 @@
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import ts from "typescript";
-import { bundleDoors, commitOfTree } from "./bundle.ts";
+import { bundleDoors, commitOfTree, editChunks, withoutCachePaths } from "./bundle.ts";
 import { bundledLicenses } from "./bundled_licenses.ts";
 import { declarationsOf } from "./declarations.ts";
 import { embedProjects } from "./embed_projects.ts";
@@ -28,9 +28,11 @@ export async function buildModules(directory: string): Promise<void> {
   const sources = ENTRIES.map(({ module }) => `${module}.ts`);
   await bundleDoors(directory, await commitOfTree(), "main.ts", ...sources);
   await buildLibrary(directory);
+  const licenses = bundledLicenses(directory);
+  await editChunks(directory, "the cache paths", withoutCachePaths);
   await embedProjects(directory, directory);
   await Deno.mkdir(`${directory}/server/licenses`, { recursive: true });
-  await Deno.writeTextFile(`${directory}/server/licenses/npm.txt`, bundledLicenses(directory));
+  await Deno.writeTextFile(`${directory}/server/licenses/npm.txt`, licenses);
 }
 
 /** Adds `nodejs/` and the types to a directory, and makes all of its modules run on Node.js 20. */

@@ -6,7 +6,7 @@
  */
 import { dirname, join } from "node:path";
 import ts from "typescript";
-import { bundle } from "./bundle.ts";
+import { bundle, withoutCachePaths } from "./bundle.ts";
 import { ENTRIES, specifierFrom } from "./entries.ts";
 
 const MAIN = "scripts/package/nodejs_main";
@@ -33,7 +33,7 @@ export async function buildForNodejs(directory: string): Promise<void> {
         // This lets a bundler drop the sockets and files of Deno.
         .replaceAll("IS_DENO ? ", "false ? ");
       await Deno.mkdir(dirname(join(directory, path)), { recursive: true });
-      await Deno.writeTextFile(join(directory, path), text);
+      await Deno.writeTextFile(join(directory, path), withoutCachePaths(text));
       for (const { fileName } of ts.preProcessFile(text).importedFiles) {
         if (fileName.startsWith(".")) paths.add(join(dirname(path), fileName));
       }

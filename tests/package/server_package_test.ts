@@ -1,16 +1,16 @@
 import { assert, assertEquals, assertMatch, assertRejects, assertThrows } from "@std/assert";
 import fc from "fast-check";
+import { readdirSync } from "node:fs";
 import { gunzipSync, gzipSync } from "node:zlib";
 import MANIFEST from "../../package.json" with { type: "json" };
 import {
   architectureOf,
   assemblePackage,
   DENO_VERSION,
+  embedProgram,
   obtainPackage,
 } from "../../lib/cli/package/mod.ts";
 import { packTar, unpackTar } from "../../lib/cli/package/tar.ts";
-import { editChunks } from "../../scripts/package/bundle.ts";
-import { provideModules } from "../../scripts/package/provide_modules.ts";
 import { buildServerBundle } from "../../scripts/package/server_bundle.ts";
 import { Child } from "../cli/child.ts";
 import { inFolder } from "../support/in_folder.ts";
@@ -72,14 +72,23 @@ Deno.test(
     }),
 );
 
-Deno.test("built modules can be packaged after Deno's cache is removed", () =>
+Deno.test("a build ships no path in Deno's cache, and no token of its registry", () =>
   inFolder(async (folder) => {
-    const [modules, bundle] = [`${folder}/modules`, `${folder}/bundle`];
-    await provideModules(modules, await builtModules());
-    const withoutCache = (code: string) => code.replaceAll(/^\/\/ .*?\/npm\//gm, "// removed/npm/");
-    await editChunks(modules, "paths in the cache", withoutCache);
-    await buildServerBundle(bundle, modules);
-    assertMatch(Deno.readTextFileSync(`${bundle}/server/licenses/npm.txt`), /^== hono .*\s+MIT/m);
+    const bundle = `${folder}/bundle`;
+    await buildServerBundle(bundle, await builtModules());
+    const scripts = readdirSync(bundle, { recursive: true, encoding: "utf8" })
+      .filter((path) => path.endsWith(".js"));
+    const hasCachePath = (path: string) =>
+      /\/npm\/\S+\/\d+\.\d+\.\d+/.test(Deno.readTextFileSync(`${bundle}/${path}`));
+    assertEquals(scripts.filter(hasCachePath), []);
+
+    const embedded = (registry: string) => {
+      embedProgram(folder, bundle, registry);
+      return Deno.readTextFileSync(`${folder}/registry.txt`);
+    };
+    assertEquals(embedded("https://mirror.example/"), "https://mirror.example/");
+    assertEquals(embedded("https://mirror.example/token/"), "");
+    assertEquals(embedded("https://ada:token@mirror.example/"), "");
   }));
 
 Deno.test(

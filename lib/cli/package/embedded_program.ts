@@ -16,11 +16,11 @@ const REGISTRY_FILE = "registry.txt";
  *
  * @param bundle the servers' bundle, as for `assemblePackage`.
  * @param registry the URL of the npm registry from which the binary downloads Deno by default.
+ *   It is left out if it has credentials, a path or a query, since each may hold a token.
  */
 export function embedProgram(directory: string, bundle: string, registry: string): void {
-  const { origin, pathname } = new URL(registry);
-  // The builder's user name and password stay out of the binary.
-  Deno.writeTextFileSync(join(directory, REGISTRY_FILE), origin + pathname);
+  const { href, origin } = new URL(registry);
+  Deno.writeTextFileSync(join(directory, REGISTRY_FILE), href === `${origin}/` ? href : "");
   Deno.writeFileSync(join(directory, PROGRAM_FILE), packTar(programFiles(bundle), () => false));
 }
 
@@ -36,5 +36,5 @@ export async function packEmbeddedProgram(architecture: Architecture): Promise<S
   }
   const program = unpackTar(await Deno.readFile(join(directory, PROGRAM_FILE)));
   const registry = await Deno.readTextFile(join(directory, REGISTRY_FILE));
-  return await packProgram(architecture, program, registry);
+  return await packProgram(architecture, program, registry || undefined);
 }
