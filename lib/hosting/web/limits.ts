@@ -34,8 +34,8 @@ export const REUSE_MS = 500;
 export const TRUSTED_RESPONSES = 10_000;
 /** Bytes of output that start a write before the turn ends, and of one HTTP/2 write: one read. */
 export const WRITE_BYTES = 65_536;
-/** Bytes of an average piece below which a write's pieces are joined: a batch costs more. */
-export const JOINED_PIECE_BYTES = 2_048;
+/** Pieces of one write beyond which they are joined, since they are then small. */
+export const BATCH_PIECES = 32;
 /** Bytes that end a socket's turn. Deno reads 2 MiB, and polls the others only every 61 turns. */
 export const TURN_READ_BYTES = 65_536;
 /** Bytes of an HTTP/1 body that wait before reading stops. Only a read shows that a client left. */

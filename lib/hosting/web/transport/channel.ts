@@ -1,15 +1,12 @@
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
-import { JOINED_PIECE_BYTES, TURN_READ_BYTES, WRITE_BYTES } from "../limits.ts";
+import { TURN_READ_BYTES, WRITE_BYTES } from "../limits.ts";
 import { BacklogQueue } from "./backlog_queue.ts";
+import { type Piece, writePieces } from "./socket_write.ts";
 
 const RESOLVED = Promise.resolve();
-/** The encoding that streams pass to `_write` with a buffer. */
-const AS_BYTES = "buffer" as BufferEncoding;
 /** All channels share it, as they share the event loop. */
 const BACKLOG = new BacklogQueue();
-
-type Piece = Uint8Array | string;
 
 /** The protocol on a channel. No method of the channel calls it synchronously. */
 export interface ChannelListener {
@@ -80,7 +77,7 @@ export class Channel {
   /** Queues bytes, or a Latin-1 string. After `false`, the caller should wait for `onFlushed`. */
   write(piece: Uint8Array | string): boolean {
     if (this.#isEnding || this.#socket.destroyed) return false;
-    this.#output.push(piece);
+    if (piece.length > 0) this.#output.push(piece);
     this.#outputBytes += piece.length;
     if (this.#outputBytes >= WRITE_BYTES) this.flush();
     this.#schedule();
@@ -95,15 +92,11 @@ export class Channel {
     const bytes = this.#outputBytes;
     this.#output = [];
     this.#outputBytes = 0;
-    if (bytes === 0 || !socket.writable) return;
-    this.writingSince = performance.now();
-    // The socket's previous owner may have left a write in the stream's queue.
-    if (socket.writableLength > 0) socket.write(joined(pieces, bytes), this.#onWritten);
-    else if (pieces.length === 1 && typeof pieces[0] === "string") {
-      socket._write(pieces[0], "latin1", this.#onWritten);
-    } else if (pieces.length === 1 || bytes < pieces.length * JOINED_PIECE_BYTES) {
-      socket._write(joined(pieces, bytes), AS_BYTES, this.#onWritten);
-    } else socket._writev?.(asBatch(pieces), this.#onWritten);
+    if (!socket.writable) return;
+    // Most writes finish at once, and need no look at the clock.
+    this.writingSince = 0;
+    writePieces(socket, pieces, bytes, this.#onWritten);
+    if (this.writingSince !== undefined) this.writingSince = performance.now();
   }
 
   /** Closes our side after the queued output. */
@@ -211,28 +204,4 @@ export class Channel {
     this.#readBytes = 0;
     socket._read(0);
   };
-}
-
-/** In a batch, Deno's TLS socket would send every string as UTF-8, whatever its encoding. */
-function asBatch(pieces: readonly Piece[]): { chunk: Uint8Array; encoding: BufferEncoding }[] {
-  return pieces.filter(({ length }) => length > 0)
-    .map((piece) => ({ chunk: joined([piece], piece.length), encoding: AS_BYTES }));
-}
-
-function joined(pieces: readonly Piece[], bytes: number): Uint8Array {
-  const first = pieces[0] as Piece;
-  if (typeof first !== "string" && first.length === bytes) return first;
-  const whole = Buffer.allocUnsafe(bytes);
-  let at = 0;
-  for (const piece of pieces) {
-    if (typeof piece !== "string") whole.set(piece, at);
-    else {
-      // Deno's `Buffer.write` would first build an array of these codes.
-      for (let index = 0; index < piece.length; index++) {
-        whole[at + index] = piece.charCodeAt(index);
-      }
-    }
-    at += piece.length;
-  }
-  return whole;
 }

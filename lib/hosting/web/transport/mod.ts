@@ -4,6 +4,7 @@
  * | owns                                                 | file                 |
  * |------------------------------------------------------|----------------------|
  * | reading and writing a socket, with back-pressure     | `channel.ts`         |
+ * | one write of several pieces                          | `socket_write.ts`    |
  * | turns for connections with costly input              | `backlog_queue.ts`   |
  * | running an HTTP/2 machine on a channel               | `http2_transport.ts` |
  * | workarounds for the faults of Deno's TLS sockets     | `native_tls.ts`      |
