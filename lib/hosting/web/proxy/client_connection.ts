@@ -151,8 +151,11 @@ export class ClientConnection implements Origin {
       for (const request of [...requests]) request.sweep(now);
       return;
     }
-    // The last responses may still be on their way.
-    if (http2?.channel.writingSince !== undefined && this.#stage === "used") return;
+    // The last responses may still be on their way. The linger time starts once they have left.
+    if (http2?.channel.writingSince !== undefined && this.#stage !== "new") {
+      if (this.#stage === "lingering") this.#idleSince = now;
+      return;
+    }
     const { headersMs, lingerMs, closingIdleMs } = limits;
     // An HTTP/2 client writes while it reads. A closed socket would answer that with a reset, and
     // drop what the kernel has yet to send.
