@@ -59,7 +59,7 @@ export class Proxy implements AsyncDisposable {
   }
 }
 
-/** `node:http` keeps a timer for as long as the process lives. */
+/** The workers' `node:http` keeps a timer for as long as the process lives. */
 export function test(name: string, fn: () => Promise<void>): void {
   Deno.test({ name, fn, sanitizeOps: false, sanitizeResources: false });
 }
