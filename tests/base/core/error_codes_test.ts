@@ -28,7 +28,7 @@ Deno.test("every code of an error, a warning or an aborted transaction is listed
     (path.startsWith("lib/messaging/transactions/") && reasons.includes(`\`${code}\``)) ||
     (/^lib\/monitoring\/(problems|alerts)\//.test(path) && problems.includes(`\`${code}\``)) ||
     // These imitate the runtime's errors, and are translated before they reach a user.
-    (/^lib\/(base\/(io|simulation)|hosting\/web\/peers|cli\/ssh)\//.test(path) &&
+    (/^lib\/(base\/(io|simulation)|hosting\/web\/(peers|transport)|cli\/ssh)\//.test(path) &&
       /^(E[A-Z]+$|CERT_|ERR_)/.test(code));
   assertEquals(found.filter((each) => !isListed(each)), []);
 });

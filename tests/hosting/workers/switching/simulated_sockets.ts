@@ -32,7 +32,7 @@ interface Listener extends Place {
 }
 
 /**
- * TCP and HTTP parsing on virtual time, in place of `node:net` and `node:http`.
+ * TCP on virtual time, in place of `node:net`, and of the health checks' `node:http`.
  *
  * Nothing of Muster's is replaced: the proxy's routing, waiting, retries and draining, and the
  * health checks, run unchanged on top. Not modelled: TLS, request bodies and keep-alive, so each
@@ -53,8 +53,6 @@ export class SimulatedSockets implements Disposable {
   readonly #address: string;
   readonly #listeners = new Set<Listener>();
   readonly #clients = new Set<ClientSocket>();
-  /** The port to which each outgoing socket is connected. */
-  readonly #peers = new WeakMap<object, number>();
   readonly #closers = new WeakMap<object, () => void>();
   readonly #undo: (() => void)[] = [];
   #lastPort = 50_000;
@@ -92,16 +90,16 @@ export class SimulatedSockets implements Disposable {
       this.#clients.delete(socket);
       resolve("reset");
     });
-    listener.server.emit("connection", socket);
-    const request = Object.assign(message({ host }), { method, url: "/", socket, complete: true });
-    const response = new ClientResponse((status, body) => {
-      resolve(status === 200 ? body : String(status));
+    socket.on("response", (text: string, written: () => void) => {
+      const status = text.slice(9, 12);
+      resolve(status === "200" ? text.slice(text.indexOf("\r\n\r\n") + 4) : status);
       this.#world.after(LOOPBACK_MS, () => {
-        response.emit("finish");
+        written();
         socket.destroy();
       });
     });
-    socket.parser?.emit("request", request, response);
+    listener.server.emit("connection", socket);
+    socket.push(Buffer.from(`${method} / HTTP/1.1\r\nHost: ${host}\r\n\r\n`));
     return promise;
   }
 
@@ -148,13 +146,6 @@ export class SimulatedSockets implements Disposable {
       if (closed !== undefined) queueMicrotask(closed as () => void);
       return server;
     });
-    this.#patchMethod(http.Server, "emit", (server, event, ...rest) => {
-      // The real handlers would attach a parser to the socket, and start a real timer.
-      if (event === "connection") (rest[0] as ClientSocket).parser = server;
-      else if (event !== "listening") {
-        EventEmitter.prototype.emit.call(server, event as string, ...rest);
-      }
-    });
   }
 
   #listen(server: net.Server, at: Place, owner?: object): void {
@@ -182,7 +173,11 @@ export class SimulatedSockets implements Disposable {
       // `net.connect` passes its arguments as an array.
       const [{ port }, connected] = Array.isArray(first) ? first : [{ port: first }];
       if (connected) socket.once("connect", connected);
-      this.#peers.set(socket, port);
+      socket._read = () => {};
+      socket._write = (head, _encoding, written) => {
+        written();
+        this.#sendRequest(socket, port, String(head));
+      };
       this.#world.after(LOOPBACK_MS, () => {
         if (socket.destroyed) return;
         if (this.workers.has(port)) socket.emit("connect");
@@ -190,33 +185,45 @@ export class SimulatedSockets implements Disposable {
       });
       return socket;
     });
-    this.#patchMethod(http.ClientRequest, "onSocket", (request, socket) => {
-      this.#send(request, this.#peers.get(socket as object)!, false);
-    });
-    // Only health checks go through an agent.
     this.#patchMethod(http.Agent, "addRequest", (_agent, request, options) => {
-      this.#send(request as http.ClientRequest, (options as { port: number }).port, true);
+      this.#sendCheck(request as http.ClientRequest, (options as { port: number }).port);
     });
   }
 
-  #send(request: http.ClientRequest, port: number, isCheck: boolean): void {
-    const fail = (code: string) => {
-      if (!request.destroyed) request.emit("error", socketError(code));
-    };
-    const receive = (statusCode: number | undefined, body: string) => {
-      if (statusCode === undefined || request.destroyed) return fail("ECONNRESET");
-      const response = Object.assign(message({}), { statusCode, complete: true });
+  #sendRequest(socket: net.Socket, port: number, head: string): void {
+    const fail = () => socket.destroyed || socket.emit("error", socketError("ECONNRESET"));
+    const request = { method: head.slice(0, head.indexOf(" ")), isCheck: false };
+    this.#send(port, request, fail, (status, body) => {
+      const headers = `Connection: close\r\nContent-Length: ${body.length}\r\n`;
+      socket.push(Buffer.from(`HTTP/1.1 ${status} \r\n${headers}\r\n${body}`));
+    });
+  }
+
+  #sendCheck(request: http.ClientRequest, port: number): void {
+    const fail = (code: string) => request.destroyed || request.emit("error", socketError(code));
+    this.#send(port, { method: request.method, isCheck: true }, fail, (statusCode, body) => {
+      if (request.destroyed) return;
+      const fields = { statusCode, headers: {}, complete: true, resume() {} };
+      const response = Object.assign(new EventEmitter(), fields);
       request.emit("response", response);
       response.emit("data", Buffer.from(body));
       response.emit("end");
-    };
+    });
+  }
+
+  #send(
+    port: number,
+    request: Parameters<WorkerServer>[0],
+    fail: (code: string) => void,
+    receive: (status: number, body: string) => void,
+  ): void {
     this.#world.after(LOOPBACK_MS, () => {
       const serve = this.workers.get(port);
-      if (serve === undefined) return fail(isCheck ? "ECONNREFUSED" : "ECONNRESET");
-      serve(
-        { method: request.method, isCheck },
-        (status, body = "") => this.#world.after(LOOPBACK_MS, () => receive(status, body)),
-      );
+      if (serve === undefined) return fail("ECONNREFUSED");
+      serve(request, (status, body = "") => {
+        const arrive = () => status === undefined ? fail("ECONNRESET") : receive(status, body);
+        this.#world.after(LOOPBACK_MS, arrive);
+      });
     });
   }
 
@@ -245,8 +252,9 @@ class ClientSocket extends EventEmitter {
   readonly localAddress: string;
   readonly localPort: number;
   readonly owner: object | undefined;
-  /** The HTTP server that has taken the connection. */
-  parser: http.Server | undefined;
+  readonly _readableState = { ended: false };
+  /** The proxy replaces this, to get the input. */
+  push: (bytes: Buffer) => void = () => {};
   writable = true;
 
   constructor(localAddress: string, localPort: number, owner: object | undefined) {
@@ -258,8 +266,19 @@ class ClientSocket extends EventEmitter {
 
   setKeepAlive(): void {}
 
-  setDefaultEncoding(): this {
-    return this;
+  get destroyed(): boolean {
+    return !this.writable;
+  }
+
+  _read(): void {}
+
+  /** A whole response comes in one write. */
+  _write(piece: string, _encoding: string, written: () => void): void {
+    this.emit("response", piece, written);
+  }
+
+  _writev(pieces: { chunk: Buffer | string }[], written: () => void): void {
+    this._write(pieces.map(({ chunk }) => chunk).join(""), "latin1", written);
   }
 
   resetAndDestroy(): void {
@@ -270,40 +289,6 @@ class ClientSocket extends EventEmitter {
     if (this.writable) queueMicrotask(() => this.emit("close"));
     this.writable = false;
   }
-}
-
-/** What the proxy writes to a client. */
-class ClientResponse extends EventEmitter {
-  writableEnded = false;
-  readonly #ended: (status: number, body: string) => void;
-  #status = 0;
-  #body = "";
-
-  constructor(ended: (status: number, body: string) => void) {
-    super();
-    this.#ended = ended;
-  }
-
-  writeHead(status: number): void {
-    this.#status = status;
-  }
-
-  write(chunk: string): boolean {
-    this.#body += chunk;
-    return true;
-  }
-
-  end(chunk = ""): void {
-    this.writableEnded = true;
-    this.#ended(this.#status, this.#body + chunk);
-  }
-}
-
-/** The parts of an `IncomingMessage` that requests and responses share. */
-function message(headers: Record<string, string>): EventEmitter {
-  const rawHeaders = Object.entries(headers).flat();
-  const fields = { httpVersion: "1.1", headers, rawHeaders, rawTrailers: [], resume() {} };
-  return Object.assign(new EventEmitter(), fields);
 }
 
 function overlap(one: string, other: string): boolean {
