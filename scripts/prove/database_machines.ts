@@ -16,8 +16,6 @@
  */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { setTimeout as delay } from "node:timers/promises";
-import { primaryOf } from "../../lib/hosting/apps/copies/mod.ts";
-import type { CopyView } from "../../lib/hosting/apps/protocol/mod.ts";
 import type { RunReport } from "../../lib/hosting/backups/protocol/mod.ts";
 import { MailServer } from "../../tests/monitoring/alerts/mail_server.ts";
 import { Webhook } from "../../tests/monitoring/alerts/webhook.ts";
@@ -26,15 +24,13 @@ import { buildBundle } from "./machines/images.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
 import type { Laptop } from "./machines/laptop.ts";
 import type { Machine } from "./machines/machine.ts";
-import { executableOf } from "./machines/observe.ts";
+import { ALERT_MS, executableOf, settledPrimary } from "./machines/observe.ts";
 import { packageFor, type Variant } from "./machines/packages.ts";
 import { followReadme, placeOrders } from "./machines/readme.ts";
 import { until } from "./machines/shell.ts";
 import type { Site } from "./machines/site.ts";
 import { CLIENT_HOST, isInLab } from "./support/network_lab.ts";
 
-/** Longer than the time from the start of a problem to its alert. */
-const ALERT_MS = 90_000;
 /** The password of the backup repository. */
 const PASSWORD = crypto.randomUUID();
 
@@ -112,7 +108,7 @@ async function doPlannedWork(): Promise<void> {
     laptop.machine.write("/srv/ledger/version", String(version));
     await laptop.run("muster deploy /srv/ledger");
   }
-  const { name } = await settledPrimary();
+  const { name } = await settledPrimary(laptop, servers);
   await laptop.run(`muster drain ${name}`);
   await delay(ALERT_MS);
   await laptop.run(`muster drain ${name} --undo`);
@@ -123,16 +119,16 @@ async function doPlannedWork(): Promise<void> {
 }
 
 async function upgrade(): Promise<void> {
-  const before = await executableOf(await settledPrimary());
+  const before = await executableOf(await settledPrimary(laptop, servers));
   const summary = await rows.during(servers, () => machine("upgrade", "next"));
   for (const server of servers) assertNotEquals(await executableOf(server), before);
-  await settledPrimary();
+  await settledPrimary(laptop, servers);
   lab.passed(`all hosts are upgraded: ${summary}`);
 }
 
 /** Returns the host that has lost power. */
 async function losePrimary(): Promise<Machine> {
-  const primary = await settledPrimary();
+  const primary = await settledPrimary(laptop, servers);
   servers = servers.filter((each) => each !== primary);
   const failover = await rows.during(servers, () => {
     // Cut the network first, or the kernel would send TCP resets, unlike in a real power failure.
@@ -158,7 +154,7 @@ async function replace({ name }: Machine): Promise<void> {
     await laptop.run(`muster machine remove ${name}`);
     servers.push(await lab.server("edsger"));
     await machine("add edsger", "next");
-    await settledPrimary();
+    await settledPrimary(laptop, servers);
   });
   lab.passed(`a new host gets the third copy: ${summary}`);
 }
@@ -181,7 +177,7 @@ async function recover(): Promise<void> {
   await startOver(...backedUpNames);
   await machine(`init ${backedUpNames.join(" ")} --from ${repository}`);
   await laptop.run("muster resume");
-  await settledPrimary();
+  await settledPrimary(laptop, servers);
   await rows.verify(servers);
   lab.passed("three new hosts have three copies, with every row");
 }
@@ -212,18 +208,4 @@ async function startOver(...names: string[]): Promise<void> {
 async function machine(words: string, variant?: Variant): Promise<void> {
   const flag = await packageFor(laptop, variant);
   await laptop.run(`RESTIC_PASSWORD=${PASSWORD} muster machine ${words} ${flag}`);
-}
-
-/** Waits for three ready database copies without warnings, and returns the primary's host. */
-function settledPrimary(): Promise<Machine> {
-  return until(async () => {
-    const status = await laptop.run("muster postgres status db --json");
-    const [{ copies, problems }]: [{ copies: CopyView[]; problems: string[] }] =
-      JSON.parse(status).databases;
-    assertEquals(problems, []);
-    assertEquals(copies.filter(({ isReady, note }) => isReady && !note).length, 3, status);
-    const primary = servers.find(({ name }) => name === primaryOf(copies)?.member.name);
-    assert(primary && copies.some(({ canTakeOver }) => canTakeOver), status);
-    return primary;
-  });
 }

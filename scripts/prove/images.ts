@@ -5,9 +5,9 @@
  *
  *     deno run -A scripts/prove/images.ts [--verbose] [SCENARIO...]
  *
- * It runs all of `SCENARIOS` by default, and needs root, `debootstrap`, `docker-registry` and
- * `busybox-static`. The first run builds its images from Debian's and npm's packages, in the cache
- * of `machines.ts`.
+ * It runs all of `SCENARIOS` by default, and needs root, `debootstrap`, `docker-registry`, `pebble`
+ * and `busybox-static`. The first run builds its images from Debian's and npm's packages, in the
+ * cache of `machines.ts`.
  *
  * @module
  */
@@ -16,6 +16,7 @@ import { proveOffline } from "./images/offline.ts";
 import { provePostgres } from "./images/postgres.ts";
 import { runScenarios, type Scenarios } from "./images/scenarios.ts";
 import { proveUnfitHost } from "./images/unfit_host.ts";
+import { proveUpgrade } from "./images/upgrade.ts";
 import { proveWeb } from "./images/web.ts";
 
 const SCENARIOS: Scenarios = {
@@ -24,6 +25,7 @@ const SCENARIOS: Scenarios = {
   "postgres": provePostgres,
   "unfit-host": proveUnfitHost,
   "names": proveNames,
+  "upgrade": proveUpgrade,
 };
 
 await runScenarios(SCENARIOS, "private");

@@ -135,6 +135,19 @@ export function rails(): TestImage {
   };
 }
 
+/** `machines/notes.py`, with its file in `/storage`. Its front page is `version` and `$MOTTO`. */
+export function notes(version: string): TestImage {
+  const program = Deno.readTextFileSync(new URL("../machines/notes.py", import.meta.url));
+  const topLayer = layer([
+    { path: "notes.py", contents: program.replace("127.0.0.1", "0.0.0.0") },
+    { path: "start", contents: `#!/bin/sh\nPAGE="${version} $MOTTO" exec python3 /notes.py\n` },
+  ]);
+  return {
+    layers: [...debianWith("python"), topLayer],
+    config: { Env: [PATH], Cmd: ["/start"], WorkingDir: "/", ExposedPorts: { "8000/tcp": {} } },
+  };
+}
+
 /**
  * Like an image `FROM scratch`, it has only a static web server and its page: no shell, `/etc` or
  * `/tmp`.

@@ -74,15 +74,21 @@ export class Fleet implements AsyncDisposable {
     return outcome.text;
   }
 
+  /** Sets up backups to a storage server, and runs one. Returns the arguments that name it. */
+  async backUpTo(nas: Machine): Promise<string> {
+    const repository = `sftp:guest@${nas.address}:backups --sftp-key ~/.ssh/id_ed25519`;
+    await this.laptop.run(`${RESTIC_ENV} muster backups setup ${repository}`);
+    await this.laptop.backUp();
+    return repository;
+  }
+
   /**
    * Backs up to a new storage server, destroys all other machines, and restores the backup on new
    * servers with these names, which it returns.
    */
   async recoverAs(...names: string[]): Promise<Machine[]> {
     const nas = await this.lab.server("nas");
-    const repository = `sftp:guest@${nas.address}:backups --sftp-key ~/.ssh/id_ed25519`;
-    await this.laptop.run(`${RESTIC_ENV} muster backups setup ${repository}`);
-    await this.laptop.backUp();
+    const repository = await this.backUpTo(nas);
     await this.lab.destroyAllBut(nas);
     const booting = names.map((name) => this.server(name));
     const [laptop, ...servers] = await Promise.all([this.lab.laptop(), ...booting]);

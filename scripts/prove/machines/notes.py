@@ -1,4 +1,4 @@
-"""The web program of reboot.ts. POST stores a line, and GET returns all lines.
+"""A web program for proofs. POST stores a line, and GET returns all lines.
 
 They are in PostgreSQL if there is a DATABASE_URL, and otherwise in a file. It retries nothing.
 """
@@ -12,6 +12,7 @@ import psycopg2
 
 # Transactions stay open this long, so that a switchover is sure to meet some.
 WORK_SECONDS = 0.3
+PAGE = os.environ.get("PAGE", "")
 
 
 def in_database(note: str) -> str:
@@ -39,7 +40,7 @@ class Handler(BaseHTTPRequestHandler):
         note = self.rfile.read(int(self.headers.get("content-length", 0))).decode()
         store = in_database if "DATABASE_URL" in os.environ else in_file
         try:
-            status, text = 200, store(note) if self.path == "/notes" else ""
+            status, text = 200, store(note) if self.path == "/notes" else PAGE
         except psycopg2.Error as error:
             status, text = 500, str(error)
         self.send_response_only(status)

@@ -4,9 +4,14 @@
  * @module
  */
 import { assert, assertEquals } from "@std/assert";
+import { primaryOf } from "../../../lib/hosting/apps/copies/mod.ts";
+import type { CopyView } from "../../../lib/hosting/apps/protocol/mod.ts";
 import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
 import { until } from "./shell.ts";
+
+/** Longer than the time from the start of a problem to its alert. */
+export const ALERT_MS = 90_000;
 
 /** Part of the output of `muster members --json`. */
 export interface Roster {
@@ -32,6 +37,20 @@ export function clusterOf(laptop: Laptop, servers: readonly Machine[]): Promise<
     );
     assert(members.some(({ role }) => role === "master"), "There is no master");
     return { cluster: roster.cluster, members };
+  });
+}
+
+/** Waits for three ready database copies without warnings, and returns the primary's host. */
+export function settledPrimary(laptop: Laptop, servers: readonly Machine[]): Promise<Machine> {
+  return until(async () => {
+    const status = await laptop.run("muster postgres status db --json");
+    const [{ copies, problems }]: [{ copies: CopyView[]; problems: string[] }] =
+      JSON.parse(status).databases;
+    assertEquals(problems, []);
+    assertEquals(copies.filter(({ isReady, note }) => isReady && !note).length, 3, status);
+    const primary = servers.find(({ name }) => name === primaryOf(copies)?.member.name);
+    assert(primary && copies.some(({ canTakeOver }) => canTakeOver), status);
+    return primary;
   });
 }
 

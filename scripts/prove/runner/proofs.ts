@@ -149,7 +149,7 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
   streams: { script: "streams.ts", needs: ["python3"], short: ["--megabytes 128"] },
   images: {
     script: "images.ts",
-    needs: [...SERVERS, "docker-registry", "/bin/busybox"],
+    needs: [...SERVERS, "docker-registry", "/bin/busybox", "pebble"],
     short: ["web"],
   },
   compose: {
