@@ -76,6 +76,8 @@ export class FailoverClient implements AsyncDisposable {
   readonly #stall: StallMeter;
   /** Until then the member counts as busy, not silent, because it has answered a probe. */
   #busyUntil: Millis = -Infinity;
+  /** The outage for which a connection was dropped, which cancelled its other requests. */
+  readonly #droppedFor = new WeakMap<Client, ClusterError>();
 
   private constructor(ports: Ports, addresses: readonly Address[]) {
     this.#ports = ports;
@@ -386,10 +388,11 @@ export class FailoverClient implements AsyncDisposable {
       doubt.isUnknown ||= isInDoubt(error);
       if (error.code === "NO_QUORUM" || error.details?.["endpoint"]) outage = error;
       else if (error.code !== "TIMEOUT") outage = undefined;
-      lastOutage = outage ?? lastOutage;
+      lastOutage = outage ?? lastOutage ?? (client && this.#droppedFor.get(client));
       if (error.code !== "TIMEOUT" || !isCutShort) earlier = error;
       // Another member may be on the side of the majority.
       if (client && client === this.#connection.client && isMembersFault(error)) {
+        if (outage === error) this.#droppedFor.set(client, error);
         this.#connection.drop(client);
       }
       return true;
@@ -410,6 +413,7 @@ export class FailoverClient implements AsyncDisposable {
     return await retry(clock, patience.isPaced ? paced : once, options).catch((error) => {
       const before = outage ?? (isCutShort ? earlier : undefined);
       const last = before === undefined ? error : asBefore(error, before, before === outage);
+      lastOutage ??= client && this.#droppedFor.get(client);
       throw lastOutage === undefined ? last : mentioning(lastOutage, last);
     });
   }

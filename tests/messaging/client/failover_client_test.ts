@@ -126,6 +126,24 @@ Deno.test("a switch of member that cancels the last attempt does not hide an out
   assertEquals([code, details], ["UNREACHABLE", { outcome: "unknown" }]);
 });
 
+Deno.test("a request that another's switch of member cancels learns of the outage", async () => {
+  await using cluster = new LocalCluster();
+  const [founder] = await cluster.start("founder") as [Node];
+  await using client = await FailoverClient.connect(systemPorts(), [parseAddress(founder.address)]);
+  const end = new AbortController();
+  const patience = { timeoutMs: 60_000, signal: end.signal };
+  const { message } = await failureOf(client.askTogether(patience, async () => {
+    const errors = [
+      new ClusterError("UNAVAILABLE", "db1 is down", { details: { endpoint: "db1" } }),
+    ];
+    const failOnce = () => errors.length > 0 ? Promise.reject(errors.pop()) : Promise.resolve();
+    await client.askTogether(patience, failOnce);
+    end.abort();
+    throw new ClusterError("UNREACHABLE", "Switched");
+  }));
+  assertEquals(message, "Switched. Before that: db1 is down");
+});
+
 Deno.test("closing a client does not fire onLost", async () => {
   await using cluster = new LocalCluster();
   const [founder] = await cluster.start("founder") as [Node];
