@@ -21,14 +21,12 @@ import { buildBundle } from "./machines/images.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
 import type { Machine } from "./machines/machine.ts";
 import { deployNotes, NoteClients } from "./machines/notes.ts";
-import { startTimesOf } from "./machines/observe.ts";
+import { ALERT_MS, startTimesOf } from "./machines/observe.ts";
 import { packageFor } from "./machines/packages.ts";
 import { until } from "./machines/shell.ts";
 import { CLIENT_HOST, isInLab } from "./support/network_lab.ts";
 import { flagNumber } from "./support/table.ts";
 
-/** Longer than the time from the start of a problem to its alert. */
-const ALERT_MS = 90_000;
 const BOOT_MS = 5_000;
 const SLOW_BOOT_MS = flagNumber("slow-boot-seconds", 330) * 1_000;
 /** The command's output, on the laptop. */
