@@ -9,29 +9,32 @@
  * the index down, and so verifies everything against that one hash. The index also lists the
  * layers of the release's image, which are objects too.
  *
- * | owns                                               | file               |
- * |----------------------------------------------------|--------------------|
- * | the interface that a rollout uses                  | `release_store.ts` |
- * | the manifest's format, and what it may contain     | `manifest.ts`      |
- * | listing and hashing a directory; `.musterignore`   | `pack.ts`          |
- * | what is uploaded beside an image                   | `named_files.ts`   |
- * | the sources of `mounts` and `seed`                 | `mounted_files.ts` |
- * | adding a build's outputs to a manifest             | `outputs.ts`       |
- * | what the proxy may serve from other releases       | `asset_index.ts`   |
- * | the files of static sites and maintenance pages    | `site_files.ts`    |
- * | the protocol on a stream                           | `transfer.ts`      |
- * | a member's store and its service                   | `member_files.ts`  |
- * | one application's directories, and their deletion  | `app_directory.ts` |
- * | verified, durable objects                          | `object_store.ts`  |
- * | one copy of a layer for all applications           | `shared_layers.ts` |
- * | filling a release directory                        | `working_copy.ts`  |
- * | writing many files durably                         | `file_writer.ts`   |
- * | sharing the event loop and the disk                | `pacing.ts`        |
- * | bounds                                             | `limits.ts`        |
+ * | owns                                               | file                |
+ * |----------------------------------------------------|---------------------|
+ * | the interface that a rollout uses                  | `release_store.ts`  |
+ * | the manifest's format, and what it may contain     | `manifest.ts`       |
+ * | listing and hashing a directory; `.musterignore`   | `pack.ts`           |
+ * | what is uploaded beside an image                   | `named_files.ts`    |
+ * | the sources of `mounts` and `seed`                 | `mounted_files.ts`  |
+ * | adding a build's outputs to a manifest             | `outputs.ts`        |
+ * | what the proxy may serve from other releases       | `asset_index.ts`    |
+ * | the files of static sites and maintenance pages    | `site_files.ts`     |
+ * | the protocol on a stream                           | `transfer.ts`       |
+ * | a member's release store                           | `member_files.ts`   |
+ * | serving files, and fetching them from members      | `files_service.ts`  |
+ * | the `apps` directory, and garbage collection       | `member_storage.ts` |
+ * | one application's directories, and their deletion  | `app_directory.ts`  |
+ * | verified, durable objects                          | `object_store.ts`   |
+ * | one copy of a layer for all applications           | `shared_layers.ts`  |
+ * | filling a release directory                        | `working_copy.ts`   |
+ * | writing many files durably                         | `file_writer.ts`    |
+ * | sharing the event loop and the disk                | `pacing.ts`         |
+ * | bounds                                             | `limits.ts`         |
  *
  * @module
  */
 export type { Disk } from "./file_writer.ts";
+export type { ServiceDependencies } from "./files_service.ts";
 export { IMAGE_BYTES, IMAGE_LAYERS } from "./limits.ts";
 export {
   areLayers,

@@ -1,0 +1,156 @@
+import { ClusterError, isJsonObject, type Json, type NodeId } from "../../../base/core/mod.ts";
+import type { HostNode } from "../../../base/part/mod.ts";
+import type { MemberCalls, ServedCall } from "../../../base/rpc/mod.ts";
+import { ChunkWriter, openStream, type Stream } from "../../../base/streams/mod.ts";
+import { isAppName } from "../config/mod.ts";
+import { TRANSFER_SILENCE_MS, UPLOADS } from "./limits.ts";
+import { isReleaseFiles } from "./manifest.ts";
+import type { MemberStorage } from "./member_storage.ts";
+import { type FetchOptions, FILES_SERVICE, type ReleaseFiles } from "./release_store.ts";
+import type { MayReuse } from "./shared_layers.ts";
+import { PeerFault, Transfer } from "./transfer.ts";
+
+/** What the `muster.files` service needs from its node. */
+export interface ServiceDependencies {
+  /** The node. */
+  readonly node: Pick<HostNode, "id" | "self">;
+  /** Calls other members. */
+  readonly members: MemberCalls;
+  /** Whether a member may have an application's files. */
+  mayRead(member: NodeId, app: string): boolean | Promise<boolean>;
+  /** Whether the client that makes a call may deploy an application. */
+  mayDeploy(call: ServedCall, app: string): boolean;
+  /** Whether a connected member is believed about the files that it has. */
+  isTrusted(member: NodeId): boolean;
+  /** A member's name, for error messages. Default: its id. */
+  nameOf?(member: NodeId): string;
+}
+
+/** Serves `muster.files`, and calls that service on other members to fetch their files. */
+export class FilesService {
+  readonly #dependencies: ServiceDependencies;
+  readonly #storage: MemberStorage;
+  #uploads = 0;
+
+  constructor(dependencies: ServiceDependencies, storage: MemberStorage) {
+    this.#dependencies = dependencies;
+    this.#storage = storage;
+  }
+
+  /** Gets the files that this member lacks from the first of `options.sources` that has them. */
+  async fetch(app: string, files: ReleaseFiles, options: FetchOptions): Promise<void> {
+    const { node, members, nameOf = String } = this.#dependencies;
+    const signal = AbortSignal.any([this.#storage.signal, options.signal ?? []].flat());
+    if (await this.#storage.holds(app, files)) return;
+    const faults: string[] = [];
+    for (const source of options.sources.filter((each) => each !== node.id)) {
+      let stream: Stream | undefined;
+      let transfer: Transfer | undefined;
+      const open = () => {
+        const request = { service: `${FILES_SERVICE}-read`, body: { op: "read", app } };
+        stream ??= openStream({ signal }, (all) => members.call(source, { ...request, ...all }));
+        const channel = { send: stream.send, incoming: stream };
+        return transfer ??= new Transfer(channel, this.#storage.disk.clock, nameOf(source));
+      };
+      let isConfirmed: Promise<boolean> | undefined;
+      const mayReuse = () => isConfirmed ??= this.#confirmHeld(source, app, files, signal);
+      try {
+        await this.#storage.receive(app, files, open, { mayReuse, progress: options.progress });
+        stream?.end();
+        return;
+      } catch (error) {
+        stream?.cancel();
+        if (!(error instanceof PeerFault) || signal.aborted) throw error;
+        faults.push(`${nameOf(source)}: ${error.message}`);
+      }
+    }
+    const reason = faults.slice(0, 3).join("; ") || "no other member has them";
+    const { corruption } = this.#storage.storeOf(app);
+    const message = `${node.self.name} cannot get the files: ${reason}`;
+    throw new ClusterError("UNREACHABLE", corruption ? `${message}. ${corruption}` : message);
+  }
+
+  /**
+   * Asks a member whether it has all of these files, and so would send their layers. The manifest
+   * alone proves nothing, because an unfinished upload can leave one that names any layer.
+   */
+  async #confirmHeld(
+    source: NodeId,
+    app: string,
+    files: ReleaseFiles,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const { members, isTrusted } = this.#dependencies;
+    const body = { op: "read", app, holds: { ...files } };
+    await using stream = openStream(
+      { signal, timeoutMs: TRANSFER_SILENCE_MS },
+      (options) => members.call(source, { service: `${FILES_SERVICE}-read`, body, ...options }),
+    );
+    // Version 0.6.0 ignores `holds`, and returns `null` once the input ends.
+    stream.end();
+    return await stream.result.catch(() => false) === true && isTrusted(source);
+  }
+
+  /** Serves a member that reads files, or a client that uploads or lists them. */
+  async serve(body: Json, call: ServedCall): Promise<Json> {
+    const request: Record<string, unknown> = isJsonObject(body) ? body : {};
+    const { op, app, files, holds, siblings } = request;
+    const { pipe } = call;
+    if (pipe === undefined || !isAppName(app)) {
+      throw new ClusterError("BAD_REQUEST", `${FILES_SERVICE} is a stream, and needs an "app"`);
+    }
+    const writer = new ChunkWriter(pipe, pipe.output);
+    const channel = { send: (chunk: unknown) => writer.write(chunk), incoming: call.incoming };
+    const transfer = new Transfer(channel, this.#storage.disk.clock, "the sender");
+    if (op === "read") {
+      await this.#checkReader(app, call);
+      if (isReleaseFiles(holds)) return await this.#storage.holds(app, holds);
+      await this.#storage.use(app, ({ store }) => transfer.supply((wanted) => store.read(wanted)));
+    } else if (!isReleaseFiles(files) || (op !== "upload" && op !== "list")) {
+      throw new ClusterError("BAD_REQUEST", 'Expected the "op" upload or list, with "files"');
+    } else if (op === "upload") {
+      // A client that may deploy an application can read its layers anyway. It still has to name
+      // the siblings, or an admin's deploy of a stranger's image could take any private layer.
+      const mayReuse = (owner: string) =>
+        Array.isArray(siblings) && siblings.includes(owner) &&
+        this.#dependencies.mayDeploy(call, owner);
+      await this.#upload(app, files, transfer, mayReuse);
+    } else {
+      await this.#storage.use(app, async ({ store }) => {
+        for (const page of await store.pagesOf(files.id)) {
+          await writer.write(await store.entriesOf(page));
+        }
+      });
+    }
+    return null;
+  }
+
+  async #checkReader(app: string, { from, principal }: ServedCall): Promise<void> {
+    // A client's call has a principal, also when a member passes it on.
+    const isMember = from !== undefined && principal === undefined;
+    if (isMember && await this.#dependencies.mayRead(from, app)) return;
+    const advice = "an admin can allow a member with muster deploy --approve NODE";
+    throw new ClusterError("FORBIDDEN", `The caller may not have the files of ${app}: ${advice}`);
+  }
+
+  async #upload(
+    app: string,
+    files: ReleaseFiles,
+    transfer: Transfer,
+    mayReuse: MayReuse,
+  ): Promise<void> {
+    if (this.#uploads >= UPLOADS) {
+      throw new ClusterError(
+        "OVERLOADED",
+        `${this.#storage.disk.member} is receiving ${UPLOADS} uploads`,
+      );
+    }
+    this.#uploads++;
+    try {
+      await this.#storage.receive(app, files, () => transfer, { mayReuse });
+      await this.#storage.use(app, (directory) => directory.takeOverLayers(files.id));
+    } finally {
+      this.#uploads--;
+    }
+  }
+}
