@@ -1,10 +1,9 @@
 import { Buffer } from "node:buffer";
 import type { Duplex } from "node:stream";
+import { writePieces } from "../transport/mod.ts";
 import type { RelayEnd } from "./splice.ts";
 
 const HEADER_BYTES = 4;
-/** The encoding that streams pass to `_write` with a buffer. */
-const AS_BYTES = "buffer" as NodeJS.BufferEncoding;
 
 /**
  * A relayed connection between two proxies. Each frame is a big-endian 32-bit length and that many
@@ -64,9 +63,8 @@ export class FramedStream implements RelayEnd {
     const socket = this.#socket;
     return new Promise((resolve, reject) => {
       const done = (error?: Error | null) => error ? reject(error) : resolve();
-      // With one write in flight the stream's queue is not needed, and it costs a tick each time.
-      if (socket.writable && socket.writableLength === 0) socket._write(frame, AS_BYTES, done);
-      else socket.write(frame, done);
+      if (socket.writable) writePieces(socket, [frame], frame.length, done);
+      else reject(new Error("The stream is closed"));
     });
   }
 

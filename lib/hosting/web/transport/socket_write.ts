@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { BATCH_PIECES } from "../limits.ts";
 
 /** The encoding that streams pass to `_write` with a buffer. */
@@ -8,9 +8,12 @@ const AS_BYTES = "buffer" as BufferEncoding;
 /** Bytes, or a Latin-1 string. */
 export type Piece = Uint8Array | string;
 
-/** Writes non-empty pieces, which have `bytes` in all, with one system call. */
+/**
+ * Writes non-empty pieces, which have `bytes` in all, with one system call. It bypasses the
+ * stream's queue, which costs a tick, so the caller must wait for `done` before it writes again.
+ */
 export function writePieces(
-  socket: Socket,
+  socket: Duplex,
   pieces: readonly Piece[],
   bytes: number,
   done: (error?: Error | null) => void,
