@@ -71,10 +71,11 @@ export function* returnedCopyAdvice({ volumes = [] }: AppView): Iterable<Fault> 
     if (copy === undefined) continue;
     const subject = volumeSubject(volume);
     const flags = ["--node", copy.member.name, "--copy", copy.id];
+    const remove = command("volume", "delete", subject.name, ...flags);
     yield {
       code: "OLD_FILES_KEPT",
       subject,
-      message: `${copy.text}. Then run ${command("volume", "delete", subject.name, ...flags)}`,
+      message: `${copy.text}. Then run ${remove} to free the space`,
       next: command("volume", "list", volume.app),
     };
   }

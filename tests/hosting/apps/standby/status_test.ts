@@ -107,7 +107,7 @@ Deno.test("a failover says what may be missing, and where the old holder keeps i
   ]);
   const [kept] = found as [Finding];
   assertStringIncludes(kept.message, "from /data1/volumes/shop/db.previous-");
-  await world.succeed(...kept.message.split("Then run muster ")[1]!.split(" "));
+  await world.succeed(...kept.message.match(/Then run muster (.+) to free/)![1]!.split(" "));
   assert((await findings(world)).every(({ id }) => id !== kept.id));
 });
 
