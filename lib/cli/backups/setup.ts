@@ -37,7 +37,7 @@ export const setupCommand: Command = {
   details: "REPOSITORY is s3:HOST/BUCKET, rest:https://HOST/PATH, sftp:USER@HOST:PATH, or the " +
     "path of a mount that all members share. Credentials come from restic's variables, such as " +
     "RESTIC_PASSWORD, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. If you give no password for a " +
-    "new repository, one is generated and shown once. Whoever has the password can read all " +
+    "new repository, one is generated and shown once. Anyone who has the password can read all " +
     "secrets.\n" +
     "It needs an admin token, and restic on every member that may vote. Run it again to change " +
     "the credentials, or without REPOSITORY to change only the schedule.",

@@ -127,7 +127,7 @@ async function open(
 
 /**
  * Throws unless an archive contains the layers that it names. A sibling's layer is not uploaded, so
- * whoever built an archive for staging could otherwise get production's layers by their digests.
+ * the builder of a staging archive could otherwise get production's layers by their digests.
  */
 async function verifyLayers({ image, read }: ArchivedImage, signal: AbortSignal): Promise<void> {
   for (const hash of new Map(image.layers).keys()) {
