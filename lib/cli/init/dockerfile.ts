@@ -74,11 +74,7 @@ function lastStage(text: string): Stage {
       }
       case "ARG":
       case "ENV":
-        // The older form is `ENV NAME VALUE`.
-        for (const word of words[0]?.includes("=") ? words : [words.join("=")]) {
-          const [name = "", value] = word.split("=");
-          if (value !== undefined) stage.variables.set(name, value);
-        }
+        for (const [name, value] of assignmentsOf(words)) stage.variables.set(name, value);
         break;
       case "EXPOSE":
         for (const port of words.map((word) => Number(word.replace(/\/tcp$/i, "")))) {
@@ -92,6 +88,16 @@ function lastStage(text: string): Stage {
     }
   }
   return stage;
+}
+
+/** Parses the words of `NAME=VALUE …`, or of the older form `NAME VALUE`. */
+function assignmentsOf(words: readonly string[]): [name: string, value: string][] {
+  const [first = "", ...rest] = words;
+  if (!first.includes("=")) return rest.length === 0 ? [] : [[first, rest.join(" ")]];
+  return words.filter((word) => word.includes("=")).map((word) => {
+    const equals = word.indexOf("=");
+    return [word.slice(0, equals), word.slice(equals + 1)];
+  });
 }
 
 /** Splits a Dockerfile into instructions, one string each. */

@@ -43,6 +43,14 @@ Deno.test("init converts the last stage of a Dockerfile, and overwrites nothing"
     );
   }));
 
+Deno.test("a variable keeps its whole value, in both forms of ENV", () => {
+  const text = 'FROM ruby\nENV A=/v=1/a\nENV B /my app/b\nVOLUME ["$A", "$B"]';
+  assertEquals(dockerfileApplication("a", "b", text).file["volumes"], {
+    a: { path: "/v=1/a" },
+    b: { path: "/my app/b" },
+  });
+});
+
 Deno.test("converting a malformed Dockerfile never throws", () => {
   const text = fc.string({ unit: fc.constantFrom(...DOCKERFILE.split(/\b/)), size: "medium" });
   fc.assert(fc.property(text, (each) => void dockerfileApplication("a", "b", each)), { seed: 80 });
