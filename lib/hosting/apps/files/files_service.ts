@@ -91,7 +91,10 @@ export class FilesService {
     return await stream.result.catch(() => false) === true && isTrusted(source);
   }
 
-  /** Serves a member that reads files, or a client that uploads or lists them. */
+  /**
+   * Serves a member that reads files, or a client that uploads or lists them. The caller has
+   * checked that a client may deploy the application.
+   */
   async serve(body: Json, call: ServedCall): Promise<Json> {
     const request: Record<string, unknown> = isJsonObject(body) ? body : {};
     const { op, app, files, holds, siblings } = request;

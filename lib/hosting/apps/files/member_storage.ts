@@ -109,7 +109,7 @@ export class MemberStorage {
     try {
       await this.use(app, (directory) => directory.receive(files.id, transfer));
     } catch (error) {
-      // After a broken connection, what has arrived is of use. Otherwise the space is.
+      // Keep partial data after a peer's failure, so that a retry resumes. Otherwise delete it.
       if (!(error instanceof PeerFault)) {
         await this.use(app, (directory) => directory.abandon(files.id)).catch(() => {});
         await this.#collect().catch(() => {});

@@ -51,7 +51,7 @@ function sendRequest(socket: Socket, fields: string[], end: (failure?: string) =
   transport.machine.request(fields, true);
 }
 
-/** A reset without an error may cut the body short, and only the status counts then. */
+/** After RST_STREAM with NO_ERROR, the status decides, even if the body is incomplete. */
 function failureOf(status: number, resetCode: number = ERROR_CODES.noError): string | undefined {
   if (status < 200 || resetCode !== ERROR_CODES.noError) {
     return `failed: its stream was reset with code ${resetCode}`;
