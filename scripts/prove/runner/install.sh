@@ -14,3 +14,6 @@ apt-get -qq install -y --no-install-recommends \
   uvicorn wrk
 scripts/dev/install_patroni.sh
 scripts/clients/check.sh install
+# The Compose proof needs a static docker-compose. `.ci/run` shares this conda environment.
+[ -x .toolchain/conda/bin/docker-compose ] ||
+  micromamba create -y -q -p "$PWD/.toolchain/conda" -c conda-forge actionlint docker-compose restic git
