@@ -16,4 +16,5 @@ scripts/dev/install_patroni.sh
 scripts/clients/check.sh install
 # The Compose proof needs a static docker-compose. `.ci/run` shares this conda environment.
 [ -x .toolchain/conda/bin/docker-compose ] ||
-  micromamba create -y -q -p "$PWD/.toolchain/conda" -c conda-forge actionlint docker-compose restic git
+  micromamba create -y -q -p "$PWD/.toolchain/conda" --override-channels -c conda-forge \
+    actionlint docker-compose restic git
