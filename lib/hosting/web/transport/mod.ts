@@ -14,4 +14,4 @@
 export { Channel, type ChannelListener } from "./channel.ts";
 export { type Http2Listener, Http2Transport } from "./http2_transport.ts";
 export { closeOnReset, repairTls, requireCloseNotify, stopReading } from "./native_tls.ts";
-export { writePieces } from "./socket_write.ts";
+export { type Piece, writePieces } from "./socket_write.ts";
