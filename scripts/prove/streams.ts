@@ -10,6 +10,7 @@ import { crc32 } from "node:zlib";
 import { assert, assertEquals, assertRejects } from "@std/assert";
 import { type ClusterClient, ClusterError, connect, type JoinOptions } from "../../lib/mod.ts";
 import { CHUNK_BYTES, WINDOW_BYTES } from "../../lib/base/streams/mod.ts";
+import { onceAvailable } from "../../tests/support/once_available.ts";
 import { Process } from "../bench/contender.ts";
 import { useOf } from "./support/process_use.ts";
 import { pause } from "./support/secured_cluster.ts";
@@ -62,9 +63,10 @@ export async function proveStreams(plan: StreamPlan): Promise<StreamFigures> {
   await sendBothWays(client, plan.megabytes * MIB / BYTES / 8);
   await killCaller(client, relay.address, host.tokens["client"]);
   await killDuringStream(client, worker);
-  // Only on the worker's own member does a call wait for as long as the restart takes.
-  await stack.use(await connect(access(host, "client"))).call("progress");
-  await killDuringStream(stack.use(await connect(access(spare, "client"))), spare.pid);
+  const viaSpare = stack.use(await connect(access(spare, "client")));
+  // Each member learns of the restarted worker on its own.
+  for (const each of [viaSpare, client]) await onceAvailable(() => each.call("progress"));
+  await killDuringStream(viaSpare, spare.pid);
   await killDuringStream(client, host.pid);
   return figures;
 }

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { parseAddress } from "../../../lib/base/core/mod.ts";
 import { envelopeOf } from "../../../lib/hosting/workers/programs/envelope.ts";
 import { failureOf, LocalCluster } from "../../support/local_cluster.ts";
+import { onceAvailable } from "../../support/once_available.ts";
 import { WireClient } from "../../base/wire/wire_client.ts";
 
 /** Longer than any test: a call that is left to its deadline shows as a failure. */
@@ -46,7 +47,7 @@ Deno.test("a worker's unreadable reply fails its call, and the next caller is se
     await t.step(name, async () => {
       const { code } = await failureOf(node.call("odd", reply, PATIENT));
       assertEquals(code, name === "too large" ? "WORKER_LOST" : "HANDLER_FAILED");
-      assertEquals(await node.call("odd", good, PATIENT), "good");
+      assertEquals(await onceAvailable(() => node.call("odd", good, PATIENT)), "good");
     });
   }
   assertEquals(await node.call("odd", `about to send ${good}\n${good}`, PATIENT), "good");
