@@ -166,7 +166,8 @@ export async function upgrade({ lab }: Site): Promise<void> {
   assert(rows.size > 0);
   assertEquals(await readRows(lab, "worker"), rows);
   await lab.run("muster postgres unlink db worker; muster postgres drop db imported --yes");
-  assertMatch(await lab.run("muster postgres status db"), /staging_cache.*INSERT INTO numbers/s);
+  const status = await lab.run("muster postgres status db --timeout 30s");
+  assertMatch(status, /staging_cache.*INSERT INTO numbers/s);
 }
 
 /** Completes the current WAL segment, and returns its name. */

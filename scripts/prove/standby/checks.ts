@@ -1,6 +1,7 @@
 /** Runs a scenario, and checks the guarantees that the witness cannot check alone. */
 import { existsSync } from "node:fs";
-import { assert } from "@std/assert";
+import { assert, assertMatch } from "@std/assert";
+import { messageOf } from "../../../lib/base/core/mod.ts";
 import type { StandbyFailover } from "../../../lib/hosting/apps/protocol/mod.ts";
 import { APP, VOLUMES } from "./application.ts";
 import { type Scenario, type StandbyLab, volumesOf } from "./lab.ts";
@@ -72,6 +73,8 @@ function previousCopies({ observer }: StandbyLab, volume: string, host: string):
 /** Otherwise the next scenario could take these for its own. */
 async function deletePreviousCopies({ observer }: StandbyLab): Promise<void> {
   for (const { name } of observer.volumes.filter(({ previousCopies }) => previousCopies)) {
-    await observer.apps.ask({ op: "delete-volume", app: APP, volume: name, previous: true });
+    await observer.apps.ask({ op: "delete-volume", app: APP, volume: name, previous: true })
+      // After an election the client repeats the request, whose first attempt may have succeeded.
+      .catch((error) => assertMatch(messageOf(error), /^No previous copy/));
   }
 }
