@@ -61,6 +61,9 @@ export const LOADING: Record<string, Scenario> = {
     assertEquals(await sql(lab, "next wiki", "SELECT current_user, * FROM pages"), "wiki|42");
     await untilClean(lab);
     await lab.run("muster undeploy wiki; muster undeploy next; muster volume delete next/data");
+    // These URLs have the port that a later server gets, so they would keep it from being purged.
+    await lab.run(`muster secret delete wiki DATABASE_URL
+      muster secret delete wiki NEW_DATABASE_URL`);
   },
 
   /** The operator's machine dies during a load, which then cleans up by itself. */
