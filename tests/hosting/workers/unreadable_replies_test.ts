@@ -47,7 +47,8 @@ Deno.test("a worker's unreadable reply fails its call, and the next caller is se
     await t.step(name, async () => {
       const { code } = await failureOf(node.call("odd", reply, PATIENT));
       assertEquals(code, name === "too large" ? "WORKER_LOST" : "HANDLER_FAILED");
-      assertEquals(await onceAvailable(() => node.call("odd", good, PATIENT)), "good");
+      const next = () => node.call("odd", good, PATIENT);
+      assertEquals(await (code === "WORKER_LOST" ? onceAvailable(next) : next()), "good");
     });
   }
   assertEquals(await node.call("odd", `about to send ${good}\n${good}`, PATIENT), "good");
