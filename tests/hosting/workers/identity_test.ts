@@ -1,10 +1,12 @@
 import { assertEquals, assertRejects, assertStringIncludes, assertThrows } from "@std/assert";
 import { ClusterError } from "../../../lib/base/core/mod.ts";
 import { readProgram } from "../../../lib/hosting/workers/configuration/mod.ts";
+import { connect } from "../../../lib/mod.ts";
 import { run, startProgram } from "../../cli/harness.ts";
 import { eventually } from "../../support/eventually.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { deadAddress, LocalCluster } from "../../support/local_cluster.ts";
+import { onceAvailable } from "../../support/once_available.ts";
 
 /** A filter that answers each call with these variables. */
 const echoing = (
@@ -142,7 +144,8 @@ Deno.test("an envFile is reread on request, and a bad one changes nothing", () =
       const { programs: [{ workers: [{ pid }] }] } = JSON.parse((await muster("ps --json")).out);
       Deno.kill(pid, "SIGKILL");
       await program.line(/SIGKILL/);
-      assertEquals(await shown(), '"v3 env"');
+      await using client = await connect({ clusterip: address });
+      assertEquals(await onceAvailable(() => client.call("show")), "v3 env");
     } finally {
       program.signal();
       await program.done;
