@@ -127,20 +127,21 @@ export class StandbyLab implements AsyncDisposable {
   }
 
   /** Waits for a condition, but throws as soon as the witness has seen a violation. */
-  until(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-    return until(what, () => {
+  until(what: string, condition: () => boolean | Promise<boolean>, extraWaitMs = 0): Promise<void> {
+    const check = (): boolean | Promise<boolean> => {
       if (this.witness.violation) throw this.witness.violation;
       return condition();
-    });
+    };
+    return until(what, check, undefined, extraWaitMs);
   }
 
   /** Waits for a new write, on any host but `except`. */
-  untilWrite(except?: IsolatedHost): Promise<void> {
+  untilWrite(except?: IsolatedHost, extraWaitMs = 0): Promise<void> {
     const since = Date.now();
     return this.until(except ? `${except.name} is replaced` : "a write succeeds", () => {
       const { at = 0, host } = this.witness.lastWrite ?? {};
       return at > since && host !== except;
-    });
+    }, extraWaitMs);
   }
 
   /**

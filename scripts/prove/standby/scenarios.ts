@@ -1,6 +1,7 @@
 /** The scenarios outside the matrix: planned work, pauses, full disks and restarts. */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals } from "@std/assert";
+import { RESTART_GRACE_MS } from "../../../lib/hosting/apps/limits.ts";
 import { typeOn } from "../support/host_nodes.ts";
 import type { IsolatedHost } from "../support/isolated_host.ts";
 import { APP, PAUSE_MS } from "./application.ts";
@@ -76,7 +77,11 @@ export const SCENARIOS: Record<string, Scenario> = {
     await lab.nodes.powerOff(roles.standby);
     release();
     await lab.nodes.powerOn(roles.standby);
-    await failOver(lab, roles.holder);
+    const boot = await inject(lab, "kill", roles.holder);
+    // The restarted standby has not heard from the holder. If an election happens now, neither has
+    // the new master, which then waits for the holder as after a restart of all hosts.
+    await lab.untilWrite(roles.holder, RESTART_GRACE_MS);
+    await boot();
     await heal();
   },
 
@@ -112,10 +117,7 @@ async function slowCopy(lab: StandbyLab, { holder, standby }: Roles): Promise<vo
   await delay(1_500);
   const committed = holdAt(standby, "commit");
   resume();
-  await failOver(lab, holder, await committed);
-}
-
-async function failOver(lab: StandbyLab, holder: IsolatedHost, release = () => {}): Promise<void> {
+  const release = await committed;
   const boot = await inject(lab, "kill", holder);
   release();
   await lab.untilWrite(holder);

@@ -110,13 +110,15 @@ export async function untilHealthy(laptop: IsolatedHost): Promise<void> {
   await typeOn(laptop, `muster health --wait --may-fail 1 --timeout ${WAIT_MS}ms`);
 }
 
-/** Polls a condition, and throws if it does not hold within {@link WAIT_MS}. */
+/** Polls a condition, and throws if it does not hold within {@link WAIT_MS} + `extraWaitMs`. */
 export async function until(
   what: string,
   condition: () => boolean | Promise<boolean>,
   pauseMs = 100,
+  extraWaitMs = 0,
 ): Promise<void> {
-  for (const end = performance.now() + WAIT_MS; !await condition(); await delay(pauseMs)) {
+  const end = performance.now() + WAIT_MS + extraWaitMs;
+  for (; !await condition(); await delay(pauseMs)) {
     assert(performance.now() < end, `Timed out: ${what}`);
   }
 }
