@@ -24,8 +24,8 @@ const denoFlags = Deno.args.filter((flag) => !/^--(slow$|verbose$|shard=)/.test(
 /** Batches that run at once, per core: many tests wait for a clock or another process. */
 const JOBS_PER_CORE = 2;
 const JOBS = Number(Deno.env.get("DENO_JOBS") ?? navigator.hardwareConcurrency * JOBS_PER_CORE);
-/** The time limit of a suite: over twice its duration on two cores. */
-const SUITE_TIMEOUT_MS = (isSlow ? 60 : 15) * 60_000;
+/** The time limit of a suite: well over its duration on two cores, but within CI's own limit. */
+const SUITE_TIMEOUT_MS = (isSlow ? 70 : 15) * 60_000;
 /** How long an interrupted suite waits for its batches: longer than they get to exit. */
 const INTERRUPTED_EXIT_MS = 15_000;
 /**

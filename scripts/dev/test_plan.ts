@@ -36,15 +36,20 @@ export const WAITING_TESTS: readonly string[] = [
  * end.
  */
 export const LONG_TESTS: readonly string[] = [
-  "hosting/postgres/postgres_test.ts",
   "xatmi/installed_test.ts",
   "hosting/apps/deploy_processes_test.ts",
   "hosting/workers/direct/direct_test.ts",
   "manual/examples_test.ts",
 ].map((path) => `tests/${path}`);
 
-/** Slow tests that limit real pauses. They run first, before the tests that keep the cores busy. */
-export const PAUSE_TESTS: readonly string[] = ["tests/faults/silent_faults_test.ts"];
+/**
+ * Slow tests that can fail if a node gets no CPU time: they measure pauses, or expect no
+ * unplanned election. They run first, before the tests that keep the cores busy.
+ */
+export const LOAD_SENSITIVE_TESTS: readonly string[] = [
+  "faults/silent_faults_test.ts",
+  "hosting/postgres/postgres_test.ts",
+].map((path) => `tests/${path}`);
 
 /** Slow tests on virtual time. No delay can fail them, so they run at a low priority. */
 export const SIMULATED_TESTS: readonly string[] = [
@@ -98,12 +103,12 @@ export function planSlowTests(
 ): Record<"first" | "main" | "waiting" | "simulated", string[][]> {
   const among = (paths: readonly string[]): string[] =>
     files.filter((file) => isAmong(file, paths));
-  const listed = [...PAUSE_TESTS, ...LONG_TESTS, ...WAITING_TESTS, ...SIMULATED_TESTS];
+  const listed = [...LOAD_SENSITIVE_TESTS, ...LONG_TESTS, ...WAITING_TESTS, ...SIMULATED_TESTS];
   const others = files.filter((file) => !isAmong(file, listed));
   // The tests in `tests/sim` all run the same code, which V8 then compiles only once.
   const simulated = Map.groupBy(among(SIMULATED_TESTS), (file) => file.startsWith("tests/sim/"));
   return {
-    first: [among(PAUSE_TESTS)],
+    first: LOAD_SENSITIVE_TESTS.map((file) => among([file])),
     main: [
       ...LONG_TESTS.map((file) => among([file])),
       ...splitRoundRobin(others, Math.ceil(others.length / BATCH_FILES)),

@@ -2,8 +2,8 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import {
   findTests,
   isAmong,
+  LOAD_SENSITIVE_TESTS,
   LONG_TESTS,
-  PAUSE_TESTS,
   planSlowTests,
   shardOf,
   SIMULATED_TESTS,
@@ -28,7 +28,7 @@ Deno.test("every test file runs once, alone or in one group", () => {
 Deno.test("each listed path names a slow test, and each slow test is in one batch", () => {
   const slow = FILES.filter((file) => isAmong(file, SLOW_TESTS));
   const listed = [
-    ...PAUSE_TESTS,
+    ...LOAD_SENSITIVE_TESTS,
     ...WAITING_TESTS,
     ...LONG_TESTS,
     ...SIMULATED_TESTS,

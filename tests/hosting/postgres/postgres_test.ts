@@ -14,11 +14,16 @@ const PREREQUISITES_CHECK = "unshare --net --mount true && command -v ip pg_ctlc
 const ignore = NEEDS_BUBBLEWRAP.ignore ||
   !new Deno.Command("sh", { args: ["-c", PREREQUISITES_CHECK] }).outputSync().success;
 
-const options = { ignore, timeout: 600_000 };
+// The longer test takes about 4 minutes on idle cores, and 5 more if a base backup is retried.
+// The proof's own timeouts print the nodes' logs, so they should expire first.
+const options = { ignore, timeout: 20 * 60_000 };
 
 async function prove(scenarios: string): Promise<void> {
   const proof = ["run", "-A", "scripts/prove/postgres.ts", "--only", scenarios];
-  assertStringIncludes(await outputOf([Deno.execPath(), ...proof], ROOT), "Passed");
+  const output = await outputOf([Deno.execPath(), ...proof], ROOT);
+  // The output has each scenario's duration, which shows where a slow run spent its time.
+  console.log(output);
+  assertStringIncludes(output, "Passed");
 }
 
 Deno.test(
