@@ -11,7 +11,7 @@ export interface WriteRequest {
   clients: number;
   /** How long to write before counting. */
   warmUpMs: number;
-  /** How long to count. */
+  /** How long to count. Extended until a write has been counted or has failed. */
   durationMs: number;
 }
 
@@ -53,6 +53,8 @@ export async function loadWrites(
   isCounting = true;
   const startedAt = performance.now();
   await pause(durationMs);
+  // On a busy host, a short measurement can end before any write does.
+  while (latenciesMs.length + failed === 0) await pause(1);
   isOver = true;
   const writesPerSecond = latenciesMs.length / (performance.now() - startedAt) * 1_000;
   await Promise.all(writers);

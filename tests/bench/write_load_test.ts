@@ -34,3 +34,9 @@ Deno.test("writes that fail are counted apart, and measured by no figure", async
   assert(sample.failed > 0);
   assertEquals(sample.writesPerSecond, 0);
 });
+
+Deno.test("a write that takes longer than the measurement is still counted", async () => {
+  const slow = () => new Promise((resolve) => setTimeout(resolve, 5 * BRIEF.durationMs));
+  const sample = await loadWrites([slow], { clients: 1, ...BRIEF });
+  assert(sample.writesPerSecond > 0);
+});
