@@ -1,7 +1,8 @@
 /**
  * Runs programs that print without end on three secured members, and then fills the disk that
  * holds their data. Exits with 1 after an election, if another program stops or misses a call, or
- * if the logs take the reserved space. It needs root, and runs in namespaces of its own.
+ * if the logs take the reserved space or never run out of space. It needs root, and runs in
+ * namespaces of its own.
  *
  *     deno run -A scripts/prove/logs.ts [SECONDS_PER_PHASE]
  *
@@ -17,11 +18,13 @@ import { enterLoopbackNetwork } from "./support/network_lab.ts";
 import { SecuredVoters, VOTER_NAMES } from "./support/secured_voters.ts";
 
 /**
- * A node keeps 256 MiB free, and the other two allocate a reserve each. The logs run out of the
- * rest long before their own limit.
+ * A node keeps 256 MiB free, counting its own reserve, and the other two allocate a reserve each.
+ * The logs run out of the rest long before their own limit.
  */
 const DISK_BYTES = (256 + 2 * 128 + 200) * 2 ** 20;
 const PHASE_MS = Number(Deno.args[0] ?? 20) * 1_000;
+/** How long the logs may take to run out of space. They need about 30 s on two cores. */
+const FILL_TIMEOUT_MS = 180_000;
 const DAEMON = { protocol: "none", minHealthyMs: 1 };
 const APPLICATIONS = {
   quiet: {
@@ -79,11 +82,20 @@ await onSmallDisk(DISK_BYTES, async (disk) => {
     console.log(`${name}: slowest round ${Math.round(slowestMs)} ms; nodes of ${megabytes} MB`);
   }
 
-  await phase("endless output", true);
-  assert((diskRoom(disk) as number) > 0, "The logs took reserved space");
+  const dropNotices = () => muster("logs", "noisy", "--grep", "dropped");
+  const deadline = performance.now() + FILL_TIMEOUT_MS;
+  do {
+    assert(performance.now() < deadline, "The logs did not run out of space");
+    await phase("endless output", true);
+  } while (!(await dropNotices()).includes("dropped: the disk is full"));
+  // A node counts its own reserve as free, so the room is measured in its data directory.
+  for (const name of VOTER_NAMES) {
+    assert((diskRoom(`${disk}/${name}`) as number) > 0, `The logs took ${name}'s reserved space`);
+  }
   await new Deno.Command("cp", { args: ["/dev/zero", `${disk}/filling`] }).output();
   await phase("no byte free", false);
-  assertMatch(await muster("logs", "noisy", "--grep", "dropped"), /dropped: the disk is full/);
+  // The notice can still be read when no byte is free.
+  assertMatch(await dropNotices(), /dropped: the disk is full/);
   Deno.removeSync(`${disk}/filling`);
   for (const name of VOTER_NAMES) {
     Deno.removeSync(`${disk}/${name}/logs/noisy`, { recursive: true });
