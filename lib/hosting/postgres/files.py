@@ -22,12 +22,14 @@ from configuration import initial_settings
 from layout import (
     DATA,
     SETTINGS,
+    UNFINISHED_REWIND,
     USER,
     VOLUME,
     Failure,
     cached_settings,
     data_major,
     program,
+    remove_file,
     rename,
     write_file,
 )
@@ -64,6 +66,11 @@ def finish_swap() -> None:
         rename(OLD, DATA)
     for path in (NEW, OLD):
         shutil.rmtree(path, ignore_errors=True)
+
+
+def needs_clone() -> bool:
+    """Whether the data directory is missing, or may have been damaged by an unfinished rewind."""
+    return UNFINISHED_REWIND.exists() or not (DATA / "PG_VERSION").exists()
 
 
 def begin_history(major: str, password: str) -> None:
@@ -146,6 +153,7 @@ def clone(major: str) -> Any:
         if DATA.exists():
             rename(DATA, OLD)
         rename(NEW, DATA)
+        remove_file(UNFINISHED_REWIND)
         return cursor.connection
     except BaseException:
         cursor.connection.close()

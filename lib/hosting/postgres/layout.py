@@ -26,6 +26,9 @@ PASSWORD_FILE = VOLUME / "pgpass"
 # monitor.py records here how far this copy's WAL has got. `muster volume adopt` compares the copies
 # by it, so that an operator does not continue from one that lacks commits.
 POSITION = VOLUME / ".muster-position"
+# Exists from the start of a `pg_rewind` until it succeeds or a clone replaces the files. An
+# interrupted rewind can leave files empty or partly written.
+UNFINISHED_REWIND = VOLUME / "unfinished-rewind"
 # The copies share their settings through Patroni's key-value store, which Muster serves. Patroni
 # caches them in this file, and restores them from it if the store is empty.
 SETTINGS = DATA / "patroni.dynamic.json"
@@ -100,7 +103,17 @@ def write_file(path: Path, text: str) -> None:
 def rename(source: Path, target: Path) -> None:
     """Renames durably, within one directory."""
     source.rename(target)
-    directory = os.open(target.parent, os.O_RDONLY)
+    _sync_directory(target.parent)
+
+
+def remove_file(path: Path) -> None:
+    """Removes a file durably, if it exists."""
+    path.unlink(missing_ok=True)
+    _sync_directory(path.parent)
+
+
+def _sync_directory(path: Path) -> None:
+    directory = os.open(path, os.O_RDONLY)
     try:
         os.fsync(directory)
     finally:

@@ -1,7 +1,7 @@
 """The main program of one copy (replica) of a PostgreSQL database.
 
 It creates or clones the data directory and runs Patroni, which handles failovers. If a standby
-cannot catch up, it is cloned again.
+cannot catch up, or its rewind did not finish, it is cloned again.
 """
 
 from __future__ import annotations
@@ -30,6 +30,7 @@ from layout import (
     CONFIGURATION,
     DATA,
     PASSWORD_FILE,
+    UNFINISHED_REWIND,
     USER,
     VOLUME,
     Failure,
@@ -76,14 +77,17 @@ def main() -> None:
             # Until `kept_wal` is closed, the primary keeps the WAL that the clone needs.
             kept_wal.enter_context(closing(files.clone(major)))
 
-        if not (DATA / "PG_VERSION").exists():
-            retry(monitor, clone, STUCK_SECONDS)
-        configuration = json.dumps(local_configuration(password))
-        retry(monitor, lambda: write_file(CONFIGURATION, configuration))
         while True:
+            if UNFINISHED_REWIND.exists():
+                log("This copy's rewind did not finish, so it is cloned again")
+            if files.needs_clone():
+                retry(monitor, clone, STUCK_SECONDS)
+            retry(monitor, lambda: write_configuration(password))
             run_until_stuck(monitor, kept_wal.close)
-            log("This copy cannot catch up with the primary, so it is cloned again")
             kept_wal.close()
+            if files.needs_clone():
+                continue
+            log("This copy cannot catch up with the primary, so it is cloned again")
             try:
                 clone()
             except TRANSIENT_ERRORS as error:
@@ -98,6 +102,11 @@ def prepare() -> tuple[str, str]:
     # Patroni's "initialize" key shows whether the database already exists.
     is_first = "MUSTER_FIRST_COPY" in os.environ and not store.get(f"{store.PATRONI}initialize")
     if is_first:
+        if UNFINISHED_REWIND.exists():
+            raise Failure(
+                "this copy's rewind did not finish, so its files may be damaged: "
+                "restore a backup or another member's previous copy"
+            )
         major = os.environ.get("POSTGRES_MAJOR") or installed_majors()[-1]
         with suppress(FileNotFoundError):
             major = data_major()
@@ -115,6 +124,10 @@ def prepare() -> tuple[str, str]:
     if store.get(store.SETTINGS_KEY) is not None:
         store.edit_settings(slots.add_defaults)
     return shared["major"], shared["password"]
+
+
+def write_configuration(password: str) -> None:
+    write_file(CONFIGURATION, json.dumps(local_configuration(password)))
 
 
 def retry(
@@ -140,7 +153,8 @@ def retry(
 def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
     """Runs Patroni, and stops it and returns once this standby makes no more progress.
 
-    If Patroni exits by itself, this program exits too, and the node restarts it.
+    It also returns if Patroni exits after a failed rewind. If Patroni exits for another reason,
+    this program exits too, and the node restarts it.
     """
     environment = {name: value for name, value in os.environ.items() if name[:2] != "PG"}
     environment.pop("POSTGRES_LINK_KEY", None)
@@ -155,6 +169,9 @@ def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
         while stuck_seconds < STUCK_SECONDS:
             time.sleep(1)
             if patroni.poll() is not None:
+                # After a clean exit, no `pg_rewind` is left that could write into the clone.
+                if patroni.returncode == 0 and UNFINISHED_REWIND.exists():
+                    return
                 sys.exit(f"Patroni exited with status {patroni.returncode}")
             stuck_seconds += 1
             if monitor.is_streaming:

@@ -3,6 +3,7 @@
  * and two standbys) must recover without an operator. "Master" means the leader of Muster's
  * cluster.
  */
+import { existsSync, statSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals } from "@std/assert";
 import { typeOn, until } from "../support/host_nodes.ts";
@@ -14,6 +15,8 @@ const FAULT_MS = 35_000;
 /** Long enough for the other hosts to consider a host dead. */
 const ABSENCE_MS = 10_000;
 const NODE_PORT = 8001;
+/** Matches the command line of `pg_rewind`. The brackets keep the pattern from matching itself. */
+const PG_REWIND = "bin/pg_rewin[d]";
 
 type Undo = () => Promise<void> | void;
 
@@ -166,6 +169,16 @@ export const FAULTS: Record<string, Scenario> = {
     );
   },
 
+  /** An update stops a former primary during its rewind, and must still succeed. */
+  "update-during-rewind": (lab, roles) =>
+    interruptRewind(lab, roles, () => lab.run("muster postgres update db --force")),
+
+  /** Only `pg_rewind` dies, and the Patroni that started it keeps running. */
+  "kill-rewind": (lab, roles) =>
+    interruptRewind(lab, roles, () => {
+      for (const pid of roles.primary.processes(PG_REWIND)) Deno.kill(pid, "SIGKILL");
+    }),
+
   /**
    * Cloning 2 GB to a standby must cause no failover and no election. A `volume move` from a member
    * to itself replaces that member's copy.
@@ -189,6 +202,40 @@ export const FAULTS: Record<string, Scenario> = {
     await lab.run("muster volume delete db/data --previous");
   },
 };
+
+/**
+ * Causes a failover, freezes the former primary's `pg_rewind` once it has begun to change files,
+ * and calls `interrupt`. A clone must then replace those files before PostgreSQL starts on them.
+ */
+async function interruptRewind(
+  lab: DatabaseLab,
+  { primary, asynchronous }: Roles,
+  interrupt: () => unknown,
+): Promise<void> {
+  await lab.run(`muster transfer ${asynchronous.name}`);
+  const powerOn = await lab.powerOff(primary);
+  await lab.writers.progress(lab.others(primary));
+  // This table of 400 MB makes the rewind long enough to catch.
+  await lab.sql(
+    "CREATE TABLE ballast WITH (fillfactor = 10) AS " +
+      "SELECT repeat(md5(n::text), 20) FROM generate_series(1, 5e4) n",
+  );
+  const table = await lab.sql("SELECT pg_relation_filepath('ballast')");
+  const directory = `${primary.disk}/muster/volumes/db/data/data/pg`;
+  await powerOn();
+  await until("the rewind has changed files", () => existsSync(`${directory}/${table}`), 10);
+  freeze(primary, PG_REWIND);
+
+  const damagedInode = statSync(directory).ino;
+  const replaced = until("a clone has replaced the files", () => {
+    const hasStarted = existsSync(`${directory}/postmaster.pid`);
+    const isReplaced = statSync(directory, { throwIfNoEntry: false })?.ino !== damagedInode;
+    assert(isReplaced || !hasStarted, "PostgreSQL was started on the damaged files");
+    return isReplaced;
+  });
+  await Promise.all([interrupt(), replaced]);
+  await lab.sql("DROP TABLE ballast");
+}
 
 /** Shows that the check can fail: without synchronous mode, `cut-primary` loses rows. */
 export async function withoutSynchronousMode(lab: DatabaseLab, roles: Roles): Promise<void> {
