@@ -49,6 +49,8 @@ export const COPIES_MS = 3_600_000;
 export const VOLUME_READS = 3;
 /** Milliseconds that restic gets to remove its lock when it is stopped: one request. */
 export const RESTIC_GRACE_MS = 3_000;
+/** Milliseconds that restic gets to exit by itself after an upload has failed: a few requests. */
+export const FAILED_UPLOAD_EXIT_MS = 10_000;
 
 /** Milliseconds for a `replay` command: a terabyte takes less, and it ends with its caller. */
 export const REPLAY_MS = 86_400_000;

@@ -7,8 +7,10 @@ import {
   Masker,
   type Millis,
   sleep,
+  type Timer,
 } from "../../../base/core/mod.ts";
 import {
+  FAILED_UPLOAD_EXIT_MS,
   FORGOTTEN_SNAPSHOTS,
   OUTPUT_CHARACTERS,
   REPOSITORY_ANSWER_MS,
@@ -37,6 +39,11 @@ const ERROR_LINES = 5;
 const SKIPPED_SNAPSHOT = /^(?:could not load snapshot |Ignoring ")([0-9a-f]{8})/;
 /** A download that does not fit into the cache. restic would retry each file for minutes. */
 const FULL_CACHE = /^Load\(.* returned error, .*(?:no space left on device|disk quota exceeded)$/;
+/**
+ * An upload that restic has given up, as it reports from 0.17 on. No command can succeed after
+ * that, but `backup` can deadlock: it queues its last data for upload workers that have exited.
+ */
+const FAILED_UPLOAD = /^Save\(<(?:data|index)\/\w+>\) failed: /;
 
 /** By command, the errors after which some versions of restic still exit with 0. */
 const SILENT_FAILURES: Readonly<Record<string, RegExp>> = {
@@ -296,6 +303,9 @@ export class Restic {
       }
       message?.(messageIn(line));
     });
+    const stopBecause = (why: string) => stop.abort(this.#failure(why, said, keys.path));
+    const stopAfterFailedUpload = () => stopBecause(`restic ${args[0]} failed`);
+    let exitDeadline: Timer | undefined;
     let hasCrashed = false;
     let silentFailure: string | undefined;
     const readError = lineReader((line) => {
@@ -305,6 +315,9 @@ export class Restic {
       invocation.errorLine?.(line);
       if (SILENT_FAILURES[String(args[0])]?.test(line)) silentFailure = line;
       if (FULL_CACHE.test(line)) throw new ClusterError("FAILED", "the disk is full");
+      if (FAILED_UPLOAD.test(line)) {
+        exitDeadline ??= clock.setTimer(FAILED_UPLOAD_EXIT_MS, stopAfterFailedUpload);
+      }
       const parsed = messageIn(line);
       message?.(parsed);
       const text = "item" in parsed ? fileError(parsed) : String(parsed["message"] ?? line);
@@ -321,7 +334,7 @@ export class Restic {
       }
     };
     const watching = this.#watch(() => clock.now() - progressAt, stalledMs, signal)
-      .then((why) => stop.abort(this.#failure(why, said, keys.path)));
+      .then(stopBecause);
     try {
       const streams = { input, output: guarded(output ?? readReport), errors: guarded(readError) };
       const code = await runTool(processes, start, signal, streams);
@@ -336,6 +349,7 @@ export class Restic {
       await ended?.(keys.path);
       return code;
     } finally {
+      exitDeadline?.cancel();
       stop.abort();
       await watching;
     }
