@@ -49,6 +49,7 @@ class Masters {
       store,
       wanted: () => new Map([[HOST, ["shop"]]]),
       publish: () => [],
+      expectStall() {},
       askRenewal: () => ({ renewAt: clock.time + 50 * DAY_MS, retryAfterMs: 0 }),
       loadAcme: () => ({ createKey: () => crypto.randomUUID(), order: this.#order.bind(this) }),
     }).step(new AbortController().signal);

@@ -357,6 +357,13 @@ export class ConsensusService implements Leadership {
     if (what === "link-made") this.#leaders.tell(node);
   }
 
+  /** See {@linkcode Leadership.expectStall}. */
+  async expectStall(stallMs: Millis): Promise<void> {
+    this.#raft.step({ type: "stall-expected", stallMs });
+    // The appends that confirm a read carry the new timeout.
+    await this.#raft.read();
+  }
+
   /** Reports that the master did not reply, or denied being the master (`isDenied`). */
   reportFailure(leader: NodeId, isDenied: boolean): void {
     this.#discovery.reportFailure(leader, isDenied);

@@ -1,4 +1,4 @@
-import type { ClusterId, Metric, NodeId, Signal } from "../../base/core/mod.ts";
+import type { ClusterId, Metric, Millis, NodeId, Signal } from "../../base/core/mod.ts";
 import type { Part } from "../../base/part/mod.ts";
 import type { MemberRole } from "../../base/wire/mod.ts";
 import type { Electorate } from "./autopilot_runner.ts";
@@ -100,6 +100,13 @@ export interface Leadership extends Part {
   claim?(cluster: ClusterId): Promise<StateOwner>;
   /** External backends only: checks the backend's health, for `status`. */
   look?(): Promise<void>;
+  /**
+   * Call this on the master before blocking its event loop for about `stallMs`. It resolves when a
+   * majority has a longer election timeout. Absent with an external backend.
+   *
+   * @throws {ClusterError} as a linearizable read does.
+   */
+  expectStall?(stallMs: Millis): Promise<void>;
   /** Adopts the leader information from the reply to this node's join. */
   expect(told: LeaderInfo): void;
   /** Handles a `master` message from another member. */

@@ -120,6 +120,7 @@ export class Certificates implements Part, AppCertificates {
       store: this.#store,
       wanted: () => users.wanted(),
       isHeld: () => below.hold.isHeld,
+      expectStall: (stallMs) => below.consensus.expectStall?.(stallMs),
       loadAcme: async () => await (await import("./acme_order.ts")).loadAcme(clock),
       askRenewal: async (query) => (await import("./renewal_info.ts")).askRenewal(clock, query),
       publish: (host, challenge) => this.#publish(host, challenge),

@@ -1,9 +1,9 @@
-import { type Clock, ClusterError, messageOf } from "../../base/core/mod.ts";
+import { type Clock, ClusterError, messageOf, type Millis } from "../../base/core/mod.ts";
 import { heldError } from "../../cluster/state/mod.ts";
 import type { Challenge } from "../web/mod.ts";
 import { ACCOUNT_CONTEXT, type CertificateStore } from "./certificate_store.ts";
 import type { HostRow } from "./certificate_table.ts";
-import { CERTIFIED_NAMES, ORDER_MS, RENEWAL_CHECK_RETRY_MS } from "./limits.ts";
+import { ACME_LOAD_MS, CERTIFIED_NAMES, ORDER_MS, RENEWAL_CHECK_RETRY_MS } from "./limits.ts";
 import {
   begun,
   dueAt,
@@ -35,6 +35,8 @@ export interface OrderParts extends Pick<CertificateUsers, "wanted"> {
   readonly store: CertificateStore;
   /** Whether the cluster is held, and so must not contact the CA. */
   isHeld?(): boolean;
+  /** Keeps a coming stall of this process from causing an election. */
+  expectStall(stallMs: Millis): Promise<void> | undefined;
   loadAcme(): Promise<Acme>;
   askRenewal(query: RenewalQuery): Promise<RenewalInfo>;
   /** Gives the members a challenge. Says which cannot answer it, and throws if none can. */
@@ -47,6 +49,7 @@ export class Orders {
   /** Why names that are due were not ordered. The CA was not asked, so there is no back-off. */
   #obstacles = new Map<string, string>();
   #ordering: string | undefined;
+  #isFirstLoad = true;
 
   constructor(parts: OrderParts) {
     this.#parts = parts;
@@ -129,14 +132,14 @@ export class Orders {
   }
 
   async #order(host: string, signal: AbortSignal): Promise<undefined> {
-    const { clock, store, loadAcme, publish } = this.#parts;
+    const { clock, store, publish } = this.#parts;
     const checkRoom = () => {
       if (store.copy.rows.has(host) || store.copy.rows.size < CERTIFIED_NAMES) return;
       throw new Error(`A cluster can have certificates for ${CERTIFIED_NAMES} names`);
     };
     checkRoom();
     await publish(host);
-    const acme = await loadAcme();
+    const acme = await this.#loadAcme();
     this.#obstacles.delete(host);
     this.#ordering = host;
     try {
@@ -175,6 +178,13 @@ export class Orders {
     } finally {
       this.#ordering = undefined;
     }
+  }
+
+  /** The first load of the library can block the event loop for a whole election timeout. */
+  async #loadAcme(): Promise<Acme> {
+    if (this.#isFirstLoad) await this.#parts.expectStall(ACME_LOAD_MS);
+    this.#isFirstLoad = false;
+    return await this.#parts.loadAcme();
   }
 
   /** Asks the CA, and returns how its answer changes the row. An interruption changes nothing. */

@@ -43,6 +43,7 @@ class World {
   publish = (): Promise<string[]> => Promise.resolve([]);
   askRenewal = (): Promise<RenewalInfo> => Promise.resolve({ retryAfterMs: 0 });
   isHeld = (): boolean => false;
+  expectStall = (): Promise<void> => Promise.resolve();
   leadership = new AbortController();
 
   static async create(): Promise<World> {
@@ -105,6 +106,33 @@ Deno.test("a certificate is renewed at two thirds of any lifetime, with one acco
     world.ca = () => ({ ...world.issue(90 * unit), notBefore: -900 * unit });
     assertEquals(await world.run(100, unit), [30, 60, 90], "backdating causes no loop");
   }
+});
+
+Deno.test("a master announces a stall before it first loads the ACME library", async () => {
+  const world = await World.create();
+  const steps: string[] = [];
+  const master = new Orders({
+    ...world,
+    wanted: () => world.wanted,
+    async expectStall() {
+      await world.store.change(() => undefined);
+      const hasQuorum = steps.length > 0;
+      steps.push(hasQuorum ? "announced" : "refused");
+      if (!hasQuorum) throw new ClusterError("NO_QUORUM", "No majority");
+    },
+    loadAcme() {
+      steps.push("loaded");
+      return Promise.resolve({
+        createKey: () => "key",
+        order: () => Promise.resolve(world.issue()),
+      });
+    },
+  });
+  world.wanted.set("blog.example.com", ["blog"]);
+  await master.step(world.leadership.signal);
+  await master.step(world.leadership.signal);
+  assertEquals(steps, ["refused", "announced", "loaded", "loaded"]);
+  assertEquals(master.views().map(({ state }) => state), ["valid", "valid"]);
 });
 
 Deno.test("failures back off across failovers, obey Retry-After, and keep the certificate", async () => {

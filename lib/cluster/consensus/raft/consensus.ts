@@ -194,6 +194,8 @@ export class Consensus implements Machine<ConsensusInput, ConsensusEffect> {
       }
       case "bulk-write":
         return leadership?.bulkWrite(input.bytes);
+      case "stall-expected":
+        return leadership?.expectStall(input.stallMs);
       case "snapshot-sent":
         return leadership?.snapshotSent(input.to, input.index);
       case "snapshot-failed":

@@ -45,6 +45,8 @@ export type ConsensusInput =
   | { type: "synced"; writes: number; waitedMs: Millis }
   /** This process did not run for that long. It precedes the inputs that arrived meanwhile. */
   | { type: "stalled"; stalledMs: Millis }
+  /** This process is about to block for that long. A leader raises its election timeout first. */
+  | { type: "stall-expected"; stallMs: Millis }
   /** An unvalidated message. `from` is the peer of the connection. */
   | { type: "message"; from: NodeId; message: Message }
   /** The connection to a node closed unexpectedly, or was closed because the node crashed. */

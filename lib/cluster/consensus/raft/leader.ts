@@ -291,6 +291,13 @@ export class Leader {
     if (this.#pace.countBulk(bytes)) this.#heartbeatAt = this.#replica.now;
   }
 
+  /** Announces at once the longer election timeout that such a stall would cause afterwards. */
+  expectStall(stallMs: Millis): void {
+    const { backoff, now } = this.#replica;
+    backoff.stalled(now, stallMs);
+    this.#heartbeatAt = now;
+  }
+
   /** The last known log positions of responsive followers. */
   followerPositions(): Index[] {
     const since = this.#replica.now - this.#replica.longestTimeoutMs;
