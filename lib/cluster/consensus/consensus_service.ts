@@ -359,6 +359,8 @@ export class ConsensusService implements Leadership {
 
   /** See {@linkcode Leadership.expectStall}. */
   async expectStall(stallMs: Millis): Promise<void> {
+    // A new leader changes its timeout only once it has measured a round trip to a majority.
+    await this.#raft.read();
     this.#raft.step({ type: "stall-expected", stallMs });
     // The appends that confirm a read carry the new timeout.
     await this.#raft.read();

@@ -102,7 +102,8 @@ export interface Leadership extends Part {
   look?(): Promise<void>;
   /**
    * Call this on the master before blocking its event loop for about `stallMs`. It resolves when a
-   * majority has a longer election timeout. Absent with an external backend.
+   * majority has a longer election timeout. It changes nothing on a follower or a single voter, and
+   * is absent with an external backend.
    *
    * @throws {ClusterError} as a linearizable read does.
    */

@@ -6,7 +6,7 @@ export const CHAIN_CHARACTERS = 7_680;
 export const DIRECTORY_CA_CHARACTERS = 16_384;
 /** Characters of a failure that are stored: a CA's explanation takes two or three lines. */
 export const ORDER_ERROR_CHARACTERS = 500;
-/** Milliseconds for which loading the ACME library blocks a busy host: twice an idle one's time. */
+/** Milliseconds of stall expected from loading the ACME library: Raft adds a wide margin. */
 export const ACME_LOAD_MS = 500;
 /** Bytes of a response of the CA: several times its largest, the chain. */
 export const CA_RESPONSE_BYTES = 65_536;

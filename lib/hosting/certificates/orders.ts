@@ -35,7 +35,7 @@ export interface OrderParts extends Pick<CertificateUsers, "wanted"> {
   readonly store: CertificateStore;
   /** Whether the cluster is held, and so must not contact the CA. */
   isHeld?(): boolean;
-  /** Keeps a coming stall of this process from causing an election. */
+  /** Raises the election timeout before this process blocks for about `stallMs`. */
   expectStall(stallMs: Millis): Promise<void> | undefined;
   loadAcme(): Promise<Acme>;
   askRenewal(query: RenewalQuery): Promise<RenewalInfo>;

@@ -291,7 +291,7 @@ export class Leader {
     if (this.#pace.countBulk(bytes)) this.#heartbeatAt = this.#replica.now;
   }
 
-  /** Announces at once the longer election timeout that such a stall would cause afterwards. */
+  /** Raises the election timeout as if a stall of `stallMs` had occurred, and sends it at once. */
   expectStall(stallMs: Millis): void {
     const { backoff, now } = this.#replica;
     backoff.stalled(now, stallMs);
