@@ -21,9 +21,11 @@ import { HTTP_VERSIONS, REFUSED, type Visit, Visitors } from "./visitors.ts";
 /** The application that stores its notes in PostgreSQL. */
 const ROWS = "rows.example.org";
 const SECRET = crypto.randomUUID();
-/** The application's response when a primary's planned stop ends its session. */
+/** The application's response when a stopping primary closes its session or rejects its login. */
 const CLOSED_SESSION =
-  /error: 500 .*(terminating connection|closed the connection|already closed)/s;
+  /error: 500 .*(terminating connection|closed the connection|already closed|is shutting down)/s;
+/** How long clients can still reach a stopping primary: its node polls it twice a second. */
+const STALE_ROUTE_MS = 1_000;
 
 /** When a node was told to stop, and when the next one started, in Unix milliseconds. */
 interface Restart {
@@ -192,10 +194,10 @@ function countOutcomes(visits: Visit[], restarts: Map<Machine, Restart>): string
     if (holder && error.includes("error: 503") && meetsRestart(visit, holder)) {
       return "got 503 while their volume's server restarted";
     }
-    // A planned stop may fail a client once. Its next connection must wait for the new primary.
+    // A planned stop may fail a client briefly. Later connections must wait for the new primary.
     const previous = visits.findLast((each) =>
       each.host === host && each.server === server && each.httpVersion === visit.httpVersion &&
-      each.startedAt < visit.startedAt
+      each.endedAt < visit.endedAt - STALE_ROUTE_MS
     );
     const isRepeated = CLOSED_SESSION.test(previous?.error ?? "");
     return CLOSED_SESSION.test(error) && !isRepeated ? "lost their database session" : undefined;
