@@ -5,6 +5,7 @@
  * @module
  */
 import { existsSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { parseArgs } from "@std/cli/parse-args";
 import { bundleProgram } from "../../package/bundle.ts";
 import { installedMain } from "../../package/installed.ts";
@@ -17,10 +18,10 @@ import { schedule } from "./schedule.ts";
 /**
  * How many proofs run at once, and each proof's time limit, in the short form (`--short`) and the
  * full one. The limits are several times what the longest proof takes, including the downloads of
- * its first run.
+ * its first run. More proofs than cores starve their nodes, which causes unplanned elections.
  */
 const FORMS = {
-  short: { jobs: 3, timeoutMs: 30 * 60_000 },
+  short: { jobs: Math.min(availableParallelism(), 3), timeoutMs: 30 * 60_000 },
   full: { jobs: 1, timeoutMs: 180 * 60_000 },
 };
 
