@@ -54,8 +54,8 @@ const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
   "host-keys": proveHostKeys,
 };
 
-/** The scenarios that install version 0.5.0, whose package is built only for them. */
-const NEED_0_5 = ["earlier-release", "old-release"];
+/** The scenarios that install versions 0.5.0 and 0.6.0, whose packages are built only for them. */
+const NEED_EARLIER = ["earlier-release", "old-release"];
 
 const all = Object.keys(SCENARIOS);
 const named = Deno.args.filter((word) => !["--verbose", "--serial"].includes(word));
@@ -67,7 +67,9 @@ const waiting = Object.entries(SCENARIOS)
 // The build cannot download its tools from inside the lab.
 if (!isInLab()) {
   await buildBundle();
-  if (NEED_0_5.some((name) => chosen.includes(name))) await buildRelease("0.5.0");
+  if (NEED_EARLIER.some((name) => chosen.includes(name))) {
+    for (const release of ["0.5.0", "0.6.0"] as const) await buildRelease(release);
+  }
 }
 const network = await enterLab();
 const tokens = await TokenWatch.start();

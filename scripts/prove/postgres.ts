@@ -7,8 +7,8 @@
  *
  *     deno run -A scripts/prove/postgres.ts [--only NAME,…] [--faults] [--operations] [--unisolated]
  *
- * If the first scenario in `--only` is `upgrade`, or with `--released`, release 0.6.0 creates the
- * database.
+ * If the first scenario in `--only` is `upgrade`, release 0.6.0 creates the database. With
+ * `--released`, the last release does.
  *
  * It needs root, bubblewrap, restic, Debian's PostgreSQL, and Patroni 4.0.7 or later under `/usr`.
  *
@@ -16,7 +16,7 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { parseArgs } from "@std/cli/parse-args";
-import { mainOf } from "../../tests/support/release.ts";
+import { LAST_RELEASE, mainOf } from "../../tests/support/release.ts";
 import { NetworkLab } from "./support/network_lab.ts";
 import { ARCHIVE } from "./postgres/archive.ts";
 import { DatabaseLab, type Scenario } from "./postgres/database_lab.ts";
@@ -43,8 +43,8 @@ const flags = parseArgs(Deno.args, {
 const names = (flags["only"] as string | undefined)?.split(",") ?? defaultNames();
 for (const name of names) assert(name === CONTROL || name in SCENARIOS, `No scenario ${name}`);
 
-const startsOnOldRelease = flags["released"] || names[0] === "upgrade";
-const program = startsOnOldRelease ? `deno run -A --quiet ${await mainOf("cdff3962")}` : "muster";
+const release = names[0] === "upgrade" ? "cdff3962" : flags["released"] === true && LAST_RELEASE;
+const program = release ? `deno run -A --quiet ${await mainOf(release)}` : "muster";
 
 await using lab = new DatabaseLab(await NetworkLab.enter(), names.includes("fill-disk"));
 if (flags["unisolated"]) lab.isolation = "";

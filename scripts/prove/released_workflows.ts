@@ -149,6 +149,7 @@ const releases = [
   { commit: "5bc46062", hasNotes: true },
   { commit: "e6320a33", hasNotes: true },
   { commit: "cdff3962", hasNotes: true },
+  { commit: "82234e66", hasNotes: true },
 ] as const;
 for (const { commit, hasNotes } of Deno.args.includes("--short") ? releases.slice(-1) : releases) {
   await inFolder(async (directory) => {

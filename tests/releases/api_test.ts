@@ -29,7 +29,7 @@ Deno.test("every field that the last release lacks names the version that added 
   ignore: !HAS_RELEASES,
 }, async () => {
   const main = await mainOf(LAST_RELEASE);
-  const released = await import(main.replace(/main\.ts$/, "lib/apps/config/mod.ts"));
+  const released = await import(main.replace(/main\.ts$/, "lib/hosting/apps/config/mod.ts"));
   const before = listFields(released.APPLICATION_FIELDS).map(({ path }) => path);
   const now = listFields(APPLICATION_FIELDS);
   const marked = now.filter(({ field }) => String(field.since) === VERSION).map(({ path }) => path);

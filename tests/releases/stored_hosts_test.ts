@@ -30,7 +30,7 @@ class VersionedHost extends FakeHost {
   }
 }
 
-for (const commit of ["e6320a33", LAST_RELEASE] as const) {
+for (const commit of ["e6320a33", "cdff3962", LAST_RELEASE] as const) {
   Deno.test(`a host that release ${commit} set up is inspected, upgraded and rolled back`, {
     ignore: !HAS_RELEASES || NEEDS_BUBBLEWRAP.ignore,
   }, () =>

@@ -12,6 +12,7 @@ export const RELEASES = [
   "5bc46062",
   "e6320a33",
   "cdff3962",
+  "82234e66",
 ] as const;
 
 /** A released commit. */

@@ -25,11 +25,20 @@ export const SERVER_IMAGE = cachePath("server", IMAGE_SCRIPT);
 /** A layer over it: Node.js, and what a laptop would download from the npm registry. */
 export const LAPTOP_IMAGE = cachePath(`laptop-${Deno.version.deno}`, "deno.lock");
 
-/** The releases that scenarios install. An upgrade from 0.5.0 must go through the last release. */
-const PACKAGED_RELEASES = { "0.5.0": "e6320a33", released: LAST_RELEASE } as const;
+/** The releases that scenarios install. A rolling upgrade must go through each of them in turn. */
+const PACKAGED_RELEASES = {
+  "0.5.0": "e6320a33",
+  "0.6.0": "cdff3962",
+  released: LAST_RELEASE,
+} as const;
 
 /** The name of a release that scenarios install. `released` is the last release. */
 export type PackagedRelease = keyof typeof PACKAGED_RELEASES;
+
+/** Whether `name` is that of a release that scenarios install. */
+export function isPackagedRelease(name: string): name is PackagedRelease {
+  return Object.hasOwn(PACKAGED_RELEASES, name);
+}
 
 /** Builds the images that are not in the cache. */
 export async function buildImages(): Promise<void> {

@@ -7,7 +7,7 @@
 import { assertEquals, assertMatch } from "@std/assert";
 import { VERSION } from "../../../lib/base/core/mod.ts";
 import { httpsSite } from "./https.ts";
-import type { PackagedRelease } from "./images.ts";
+import { isPackagedRelease, type PackagedRelease } from "./images.ts";
 import type { Lab } from "./lab.ts";
 import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
@@ -15,8 +15,11 @@ import { installRelease, packageFor, type Variant } from "./packages.ts";
 import { until } from "./shell.ts";
 import { underDirectLoad, visit, visitOnce, webProgram, writeShop } from "./site.ts";
 
+/** The releases that set up a cluster. */
+type FirstRelease = Exclude<PackagedRelease, "0.6.0">;
+
 /** The scenarios share a DNS server, so each needs its own domain. */
-const DOMAINS: Record<PackagedRelease, string> = {
+const DOMAINS: Record<FirstRelease, string> = {
   "0.5.0": "earlier.example.org",
   released: "example.org",
 };
@@ -26,13 +29,13 @@ const DOMAINS: Record<PackagedRelease, string> = {
  * is this tree, and `next` is another build of this tree. Version 0.5.0 is tested because it leaves
  * a removed server's admin token valid, which the upgrades must revoke.
  */
-const UPGRADES: Record<PackagedRelease, readonly Variant[]> = {
-  "0.5.0": ["released", "next"],
+const UPGRADES: Record<FirstRelease, readonly Variant[]> = {
+  "0.5.0": ["0.6.0", "released", "next"],
   released: ["current", "next"],
 };
 
-/** Sets up a cluster with `release`, upgrades it twice, adds a server, and removes another. */
-export async function proveRelease(lab: Lab, release: PackagedRelease): Promise<void> {
+/** Sets up a cluster with `release`, upgrades it, adds a server, and removes another. */
+export async function proveRelease(lab: Lab, release: FirstRelease): Promise<void> {
   const [ada, grace, alan, edsger] = await lab.boot("ada", "grace", "alan", "edsger");
   const servers = [ada, grace, alan];
   const laptop = await lab.laptop();
@@ -63,7 +66,7 @@ export async function proveRelease(lab: Lab, release: PackagedRelease): Promise<
     });
     const status = JSON.parse(await laptop.run("muster status --cluster --json"));
     for (const { version } of status.members) {
-      assertEquals(version === VERSION, variant !== "released", version);
+      assertEquals(version === VERSION, !isPackagedRelease(variant), version);
     }
     lab.passed(`an upgrade to the ${variant} build fails none of ${requests} direct requests`);
   }

@@ -83,17 +83,16 @@ export async function proveOldRelease(lab: Lab): Promise<void> {
   lab.passed("what was installed by hand is put back if the new build does not start");
 
   const upgrade = `muster machine upgrade ada grace alan ${await packageFor(laptop, "0.5.0")}`;
-  const released = await packageFor(laptop, "released");
+  const later = [await packageFor(laptop, "0.6.0"), await packageFor(laptop, "released"), current];
   const requests = await underLoad(SITE, servers, async () => {
     await laptop.run(upgrade);
-    await laptop.run(`muster machine upgrade ${released}`);
-    await laptop.run(`muster machine upgrade ${current}`);
+    for (const flag of later) await laptop.run(`muster machine upgrade ${flag}`);
   });
   const status = JSON.parse(await laptop.run("muster status --cluster --json"));
   for (const { version } of status.members) assertEquals(version, VERSION);
   assertEquals(await grace.run("systemctl show muster -P LimitNOFILE"), "4321");
   assertMatch(await laptop.run("muster members"), /turing/);
-  lab.passed(`three upgrades keep their settings; none of ${requests} requests failed`);
+  lab.passed(`four upgrades keep their settings; none of ${requests} requests failed`);
 
   await Promise.all(servers.map((server) => server.run(`rm -r ${OLD}`)));
   await Promise.all(servers.map((server) => server.reboot()));

@@ -5,7 +5,7 @@
  */
 import { createHash } from "node:crypto";
 import { VERSION } from "../../../lib/base/core/mod.ts";
-import { type PackagedRelease, releaseImage, REPOSITORY } from "./images.ts";
+import { isPackagedRelease, type PackagedRelease, releaseImage, REPOSITORY } from "./images.ts";
 import type { Laptop } from "./laptop.ts";
 import { sh } from "./shell.ts";
 
@@ -30,9 +30,7 @@ export type Variant = keyof typeof VARIANTS | PackagedRelease;
 
 /** Returns the path of a package. */
 export async function buildPackage(variant: Variant): Promise<string> {
-  if (variant === "released" || variant === "0.5.0") {
-    return `${releaseImage(variant)}/muster.tar.gz`;
-  }
+  if (isPackagedRelease(variant)) return `${releaseImage(variant)}/muster.tar.gz`;
   const file = `${DIRECTORY}/${variant}.tar.gz`;
   const once = `mkdir -p ${file}.d; cd ${file}.d; exec 9< .; flock 9; [ ! -e ${file} ] || exit 0`;
   if (variant === "current") {

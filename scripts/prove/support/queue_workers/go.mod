@@ -2,6 +2,6 @@ module worker
 
 go 1.18
 
-require muster v0.7.0
+require muster v0.8.0
 
 replace muster => ../../../clients/go
