@@ -187,6 +187,8 @@ async function measureRestore(
   await lab.runSlow("muster backups run");
   await pgbench(server, `-n -N -c ${CLIENTS} -T 5`);
   const time = new Date().toISOString();
+  // The baseline reads only whole segments, and needs a later commit in them.
+  await lab.superuser("SELECT pg_logical_emit_message(true, '', '')", "SELECT pg_switch_wal()");
   const bytes = Number(await lab.sql("SELECT pg_database_size('shop')"));
   const restored = { ...server, url: server.url.replace("/shop?", "/restored?") };
   const secondsOf = async (restore: () => Promise<unknown>): Promise<number> => {

@@ -110,7 +110,7 @@ export const LONGEST_BASE_RETRY_MS = 86_400_000;
 export const FLUSH_MS = 60_000;
 /** Milliseconds that a run or a restore waits for an archive: that command, and a short upload. */
 export const FLUSH_WAIT_MS = 90_000;
-/** Files in an archive's directory: two months of an idle database without its repository. */
+/** Files in an archive's directory: one a minute for two months without its repository. */
 export const ARCHIVE_FILES = 100_000;
 /** Spans in one snapshot, each of which is a tag. A directory without a gap has one. */
 export const ARCHIVE_SPANS = 16;

@@ -112,6 +112,22 @@ export const EVENTS: Record<string, (site: Site) => Promise<void>> = {
     site.mark("after an earlier restore");
   },
 
+  /** Uploads add little to an idle server's WAL, and each time between them can be restored. */
+  async idle(site) {
+    const { lab, ledger } = site;
+    await ledger.close(lab);
+    const startedAt = Date.now();
+    const start = await lab.superuser("SELECT pg_current_wal_lsn()");
+    const first = await lab.untilArchived();
+    const { to } = await lab.untilArchived(first.to + 1);
+    const bytes = Number(await lab.superuser(`SELECT pg_current_wal_lsn() - '${start}'`));
+    console.log(`  ${bytes} bytes of WAL in ${Math.round((Date.now() - startedAt) / 1_000)} s`);
+    assert(bytes < 16 << 20, "Each upload has finished a segment");
+    site.mark("while the server is idle", first.to);
+    site.targets.push({ title: "at an idle server's upload", time: to });
+    await ledger.open(lab);
+  },
+
   rehearsal: rehearse,
 
   /** Every copy loses a segment before it is uploaded. */

@@ -6,6 +6,7 @@ import os
 import random
 import subprocess
 import tempfile
+import time
 import unittest
 from pathlib import Path
 from types import SimpleNamespace
@@ -13,7 +14,7 @@ from typing import Any
 from unittest.mock import patch
 
 import memory
-from archive import pruning, segments
+from archive import pieces, pruning, segments
 from archive.directory import Archive
 from archive.segments import SEGMENT_BYTES, History, segment_name
 from setting_defaults import archive_command, with_defaults
@@ -40,6 +41,23 @@ class HistoryTest(unittest.TestCase):
             for number in range(245, 270):
                 self.assertTrue(history.has(segment_name(owners[number], number)), seed)
                 self.assertFalse(history.has(segment_name(owners[number] - 1, number)), seed)
+
+    def test_positions_sort_along_a_history_and_name_their_offset(self) -> None:
+        for seed in range(200):
+            generator = random.Random(seed)
+            timeline = 1
+            byte = 250 * SEGMENT_BYTES
+            positions = []
+            for _ in range(30):
+                timeline += generator.random() < 0.2
+                is_whole = generator.random() < 0.3
+                left = SEGMENT_BYTES - byte % SEGMENT_BYTES
+                byte += left if is_whole else generator.randrange(1, 2 * SEGMENT_BYTES)
+                whole = segment_name(timeline, byte // SEGMENT_BYTES - 1)
+                positions.append(whole if is_whole else pieces.position(timeline, byte))
+                self.assertEqual(pieces.end_of(positions[-1]), byte, seed)
+                self.assertEqual(segments.timeline_of(positions[-1]), timeline, seed)
+            self.assertEqual(positions, sorted(set(positions)), seed)
 
 
 class DirectoryTest(unittest.TestCase):
@@ -73,6 +91,18 @@ class DirectoryTest(unittest.TestCase):
         command = archive_command().replace("%p", f"{self.volume}/pg/pg_wal/{segment_name(1, 1)}")
         result = subprocess.run(command, shell=True, check=True, capture_output=True)
         self.assertIn(b"was not archived", result.stderr)
+
+    def test_pieces_follow_a_segment_whose_end_a_crash_has_rewritten(self) -> None:
+        file = self.segment(7, contents_of=7)
+        for tail in (b"first, torn", b"first, written again", b"first, written again, last"):
+            data = file.read_bytes()[:16] + tail
+            file.write_bytes(data)
+            pieces.extend(self.archive, self.volume, History(1, ""), 7 * SEGMENT_BYTES + len(data))
+            self.assertEqual(pieces.read(self.archive.path, file.name, len(data)), data)
+        self.assertEqual(len(os.listdir(self.archive.path)), 2)
+        with patch("archive.markers.FILE", self.volume / "never-flushed"):
+            pruning.remove_abandoned(self.archive, time.time() + pruning.KEEP_SECONDS + 1)
+        self.assertEqual(os.listdir(self.archive.path), [])
 
     def test_pruning_removes_the_oldest(self) -> None:
         marker_file = self.volume / "markers"

@@ -7,7 +7,7 @@ import { VERSION } from "../../../base/core/mod.ts";
 
 const PREFIX = "muster postgres";
 /** Raise it with each change of the scripts that existing databases should get. */
-const SCRIPTS_REVISION = 3;
+const SCRIPTS_REVISION = 4;
 
 /** The message of a release with this version's scripts. */
 export const POSTGRES_MESSAGE: string = `${PREFIX} ${VERSION}, scripts ${SCRIPTS_REVISION}`;

@@ -72,9 +72,7 @@ class Archive:
         elif is_segment(name):
             self.check_disk()
             data = source.read_bytes()
-            # To reuse a segment's file, PostgreSQL first renames it. That may have happened just
-            # now, or the file may have got this name that way, and still hold older WAL.
-            if source.exists() and _holds(data, name):
+            if len(data) == SEGMENT_BYTES and is_start_of(data, source):
                 self.write(name, zstd.compress(data))
 
     def write(self, name: str, stored: bytes, modified_at: float | None = None) -> None:
@@ -106,9 +104,12 @@ def is_queued(wal: Path, name: str) -> bool:
     return (wal / "archive_status" / f"{name}.ready").exists()
 
 
-def _holds(data: bytes, segment: str) -> bool:
+def is_start_of(data: bytes, segment: Path) -> bool:
+    """Whether bytes that were just read from a file of `pg_wal` are the WAL that its name says."""
     address = int.from_bytes(data[PAGE_ADDRESS], sys.byteorder)
-    return len(data) == SEGMENT_BYTES and address == number_of(segment) * SEGMENT_BYTES
+    # To reuse a segment's file, PostgreSQL first renames it. That may have happened just now, or
+    # the file may have got this name that way, and still hold older WAL.
+    return segment.exists() and address == number_of(segment.name) * SEGMENT_BYTES
 
 
 def _sync(path: Path) -> None:

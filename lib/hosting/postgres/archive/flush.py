@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import time
 from contextlib import suppress
 from typing import Any
@@ -9,15 +10,28 @@ from typing import Any
 from layout import DATA, VOLUME, WAL, Failure
 from setting_defaults import ARCHIVER
 
-from archive import markers
+from archive import markers, pieces
 from archive.directory import Archive, is_queued
-from archive.segments import History, archived_name, history_name, number_of, timeline_of
+from archive.segments import (
+    SEGMENT_BYTES,
+    History,
+    archived_name,
+    history_name,
+    number_of,
+    timeline_of,
+)
 
 # For how long to wait for PostgreSQL's archiver. If it is further behind, earlier markers count.
 ARCHIVER_SECONDS = 20
 POLL_SECONDS = 0.02
 # The node accepts this many spans. Each beyond the first follows a gap.
 MAX_SPANS = 16
+# A segment is finished once it has this many pieces. That bounds the files, and tries the archiver
+# of an idle server. Hourly base backups finish it sooner. It must take under two hours, or the node
+# would keep so few snapshots that it takes the time between them for an outage.
+MAX_PIECES = 90
+
+END_QUERY = "SELECT pg_walfile_name(lsn), (lsn - '0/0')::bigint FROM pg_current_wal_flush_lsn() lsn"
 
 
 def flush(cursor: Any, kept: str) -> dict[str, object]:
@@ -27,26 +41,38 @@ def flush(cursor: Any, kept: str) -> dict[str, object]:
     _check_is_local(cursor)
     archive = Archive(VOLUME)
     archive.create()
-    # PostgreSQL would crash if it could not create the segment after the switch.
+    # PostgreSQL would crash if it could not create the segment after a switch.
     archive.check_disk()
-    earlier = set(archive.segments())
+    earlier = set(os.listdir(archive.path))
     marker_time = markers.commit(cursor)
-    last = _switch_segment(cursor)
-    history = History.load(WAL, timeline_of(last))
+    history, byte = _end_of_wal(cursor, archive)
+    try:
+        unfinished = pieces.extend(archive, WAL, history, byte)
+    except OSError as error:
+        raise Failure(f"no new WAL is archived: {error}") from error
+    last = history.segment(byte // SEGMENT_BYTES - 1)
+    is_archiver_done = _await_archiver(last)
     histories = _add_histories(archive, history)
     _add_skipped(archive, history, kept, last)
     _remove_unneeded(archive, history, kept, last)
 
     segments = [name for name in archive.segments() if name <= last and history.has(name)]
+    # Pieces after a segment that is only late would look like a gap.
+    piece_files = [piece.file for piece in unfinished if is_archiver_done]
+    files = [*map(archived_name, segments), *piece_files]
     # `archive_command` hides its failures from PostgreSQL, so only this check leads to an alert.
-    if earlier.issuperset(segments):
+    if earlier.issuperset(files):
         raise Failure("no new WAL is archived: see muster logs")
-    times = {name: at for name, at in markers.load().items() if name >= segments[0]}
-    times[last] = marker_time
+    times = {name: at for name, at in markers.load().items() if name >= min([*segments, last])}
+    times[history.segment((byte - 1) // SEGMENT_BYTES)] = marker_time
     with suppress(OSError):
         markers.save(times)
-    spans = spans_of(segments, history, times)[-MAX_SPANS:]
-    return {"spans": spans, "files": [archived_name(name) for name in histories + segments]}
+    spans = spans_of(segments, history, times)
+    if piece_files:
+        after = spans.pop()["after"] if last in segments else last
+        end = pieces.position(history.timeline, byte)
+        spans.append({"after": after, "last": end, "time": marker_time})
+    return {"spans": spans[-MAX_SPANS:], "files": histories + files}
 
 
 def why_off(cursor: Any) -> str | None:
@@ -84,15 +110,24 @@ def _check_is_local(cursor: Any) -> None:
     raise Failure("this copy is no longer the primary")
 
 
-def _switch_segment(cursor: Any) -> str:
-    """Finishes the current segment, waits for the archiver, and returns the segment's name."""
-    # At a segment's boundary, versions differ in which segment they name for a position.
-    cursor.execute("SELECT pg_walfile_name(pg_switch_wal() - 1)")
-    name = str(cursor.fetchone()[0])
+def _end_of_wal(cursor: Any, archive: Archive) -> tuple[History, int]:
+    """The offset up to which the WAL is on disk. A segment with many pieces is finished first."""
+    cursor.execute(END_QUERY)
+    name, byte = cursor.fetchone()
+    if sum(piece.segment == name for piece in pieces.listed(archive.path)) >= MAX_PIECES:
+        cursor.execute(f"SELECT pg_switch_wal(); {END_QUERY}")
+        name, byte = cursor.fetchone()
+    return History.load(WAL, timeline_of(name)), byte
+
+
+def _await_archiver(name: str) -> bool:
+    """Returns whether PostgreSQL has run `archive_command` for a segment in time."""
     deadline = time.monotonic() + ARCHIVER_SECONDS
-    while is_queued(WAL, name) and time.monotonic() < deadline:
+    while is_queued(WAL, name):
+        if time.monotonic() >= deadline:
+            return False
         time.sleep(POLL_SECONDS)
-    return name
+    return True
 
 
 def _add_histories(archive: Archive, history: History) -> list[str]:

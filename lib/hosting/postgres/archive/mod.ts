@@ -8,6 +8,7 @@
  * | the files' names, timelines and compression   | `segments.py`, `zstd.py`  |
  * | the node's flush, every minute                | `commands.py`, `flush.py` |
  * | commits that tie a time to the WAL            | `markers.py`              |
+ * | the segment that is still being written       | `pieces.py`               |
  * | where the archive continues a base backup     | `base.py`                 |
  * | limits of age and size                        | `pruning.py`              |
  * | a standby's gaps after a clone or a rewind    | `backfill.py`             |
@@ -22,6 +23,7 @@ import commands from "./commands.py" with { type: "text" };
 import directory from "./directory.py" with { type: "text" };
 import flush from "./flush.py" with { type: "text" };
 import markers from "./markers.py" with { type: "text" };
+import pieces from "./pieces.py" with { type: "text" };
 import pruning from "./pruning.py" with { type: "text" };
 import segments from "./segments.py" with { type: "text" };
 import upkeep from "./upkeep.py" with { type: "text" };
@@ -36,6 +38,7 @@ export const MODULES: Readonly<Record<string, string>> = {
   directory,
   flush,
   markers,
+  pieces,
   pruning,
   segments,
   upkeep,

@@ -10,13 +10,13 @@ from pathlib import Path
 
 from layout import VOLUME, log
 
-from archive import markers
+from archive import markers, pieces
 from archive.directory import Archive
 
 # For how long a copy keeps segments while the node does not store them, as on a standby. The node
 # keeps a snapshot for good at least hourly, so a new primary has everything since then.
 KEEP_SECONDS = 2 * 3600
-# This bounds the report of a flush. An idle primary reaches it after a week without its repository.
+# This bounds the report of a flush.
 MAX_SEGMENTS = 10_000
 # A dump from `muster postgres restore` is abandoned after this long. A load keeps touching it.
 ABANDONED_SECONDS = 3600
@@ -27,7 +27,7 @@ def prune(archive: Archive, now: float) -> int:
     files = _stats_of(archive)
     room = archive.room(sum(stat.st_size for stat in files.values()))
     # While flushes run, the repository may be unreachable, and lack even the old segments.
-    is_flushed = markers.FILE.exists() and now - markers.FILE.stat().st_mtime < KEEP_SECONDS
+    is_flushed = _is_flushed(now)
     removed = 0
     for name, stat in files.items():
         is_expired = not is_flushed and now - stat.st_mtime > KEEP_SECONDS
@@ -44,6 +44,10 @@ def prune(archive: Archive, now: float) -> int:
 def remove_abandoned(archive: Archive, now: float) -> None:
     for file in _older(archive.unfinished.iterdir(), now - KEEP_SECONDS):
         file.unlink(missing_ok=True)
+    # Flushes remove the pieces that are no longer needed, but none runs on a former primary.
+    if not _is_flushed(now):
+        for file in _older(archive.path.glob(pieces.GLOB), now - KEEP_SECONDS):
+            file.unlink(missing_ok=True)
     for dump in _older(VOLUME.glob(".muster-replayed-*"), now - ABANDONED_SECONDS):
         shutil.rmtree(dump, ignore_errors=True)
 
@@ -55,6 +59,10 @@ def clear() -> None:
     archive.create()
     for file in archive.path.iterdir():
         file.unlink(missing_ok=True)
+
+
+def _is_flushed(now: float) -> bool:
+    return markers.FILE.exists() and now - markers.FILE.stat().st_mtime < KEEP_SECONDS
 
 
 def _stats_of(archive: Archive) -> dict[str, os.stat_result]:

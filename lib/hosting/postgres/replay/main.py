@@ -1,6 +1,6 @@
 """The `replay` command of a database's archive: `python3 -m replay.main DATABASE`.
 
-The node has put a base backup into $MUSTER_REPLAY_DIR/base, and the archived WAL up to the segment
+The node has put a base backup into $MUSTER_REPLAY_DIR/base, and the archived WAL up to the position
 $MUSTER_REPLAY_LAST into .../archive. This recovers them to $MUSTER_REPLAY_TIME, dumps one database
 into .../out, and prints a report as JSON.
 """
@@ -30,12 +30,12 @@ DUMP_JOBS = min(4, os.cpu_count() or 1)
 LISTED_NAMES = 5
 
 
-def replay(directory: Path, last_segment: str, unix_ms: int, database: str) -> dict[str, Any]:
+def replay(directory: Path, last: str, unix_ms: int, database: str) -> dict[str, Any]:
     data = directory / "base/pg"
     major = (data / "PG_VERSION").read_text().strip()
-    with closing(unpack_records(directory / "archive", data, major, last_segment)) as records:
+    with closing(unpack_records(directory / "archive", data, major, last)) as records:
         target = find_target(records, unix_ms)
-    with recovered(data, major, timeline_of(last_segment), target) as server:
+    with recovered(data, major, timeline_of(last), target) as server:
         _allow_connections(server, database, data)
         cursor = connect(server.address(database), SUPERUSER_SESSION)
         with closing(cursor.connection):
