@@ -47,3 +47,38 @@ Deno.test("stop and scale outlast deploys and secret changes, which say so", asy
   ]);
   assertEquals(await processes(), "100222");
 });
+
+Deno.test("only an operator's stop shows as stopped, not that of a deploy or a leave", async () => {
+  using world = new DeployWorld();
+  const { machines, machines: { scriptsOf } } = world;
+  /** While it is an array, the measurements for `ps` wait in it for a program to be stopped. */
+  let measuring: (() => void)[] | undefined;
+  machines.commandsOf = () => ({
+    usage: (_, told) => measuring?.push(() => told(new Map())) ?? told(new Map()),
+  });
+  machines.scriptsOf = (process) => ({
+    ...scriptsOf(process),
+    app: (script) => ({
+      ...scriptsOf(process)["app"]!(script),
+      terminated() {
+        for (const finish of measuring ?? []) finish();
+        measuring = undefined;
+        script.after(3_000, () => script.exit(0));
+      },
+    }),
+  });
+  await world.found(1, ["--deploys"]);
+  assertEquals((await world.deploy({ version: "v1" })).code, 0);
+  const changes = [
+    () => world.start(["deploy", "/shop", "--force"], DESK + 1).done,
+    () => world.nodes.get(1)?.signal("SIGTERM"),
+  ];
+  for (const change of changes) {
+    measuring = [];
+    const ps = world.start(["ps", "--json", "--timeout", "1m"]).done;
+    const changed = change();
+    const { out, err } = await machines.until(ps);
+    assertMatch(out, /"state":"waiting"/, out + err);
+    await machines.until(Promise.resolve(changed));
+  }
+});

@@ -428,15 +428,15 @@ export class Programs implements OperatedPrograms {
 
   /** The status of all programs, with their resource use where available. */
   async views(): Promise<ProgramView[]> {
-    const programs = [...this.#programs.values()];
     const leaders = this.processGroups().map(([leader]) => leader);
     const { promise, resolve } = Promise.withResolvers<UsageOfGroups | ClusterError>();
     if (leaders.length === 0) resolve(new Map());
     else this.#host.processes.usage(leaders, resolve);
     const usage = await promise;
     const known = usage instanceof ClusterError ? undefined : usage;
-    return programs.map((program) => {
-      const view = program.view(known);
+    // A switch may have replaced versions during the measurement.
+    return [...this.#programs.values()].map((program) => {
+      const view = forOperators(program, program.view(known));
       const others = this.#host.versionsOf(view.program).filter((other) => other !== program)
         .flatMap((other) => other.view(known).workers)
         .map((each) => each.state === "ready" ? { ...each, state: "standby" as const } : each);
@@ -451,13 +451,10 @@ export class Programs implements OperatedPrograms {
     });
   }
 
-  /** See `Workers.viewOf`. A node that leaves has stopped its programs, which no operator did. */
+  /** See `Workers.viewOf`. */
   viewOf(name: string): ProgramView | undefined {
     const program = this.#programs.get(name);
-    const view = program?.view();
-    if (view === undefined) return undefined;
-    if (program?.idle === "stopped") return { ...view, state: "stopped" };
-    return view.state === "stopped" ? { ...view, state: "waiting", reason: "stopping" } : view;
+    return program && forOperators(program, program.view());
   }
 
   /** See `Workers.problemOf`. */
@@ -634,4 +631,10 @@ function ownedBy(app: string | undefined, plan: ProgramPlan): ProgramPlan {
   const scoped = (name: string) => `${app}/${name}`;
   const { name, after, group } = plan;
   return { ...plan, name: scoped(name), after: after.map(scoped), group: group && scoped(group) };
+}
+
+/** Keeps `stopped` for an operator's stop. A node that leaves stops its programs too. */
+function forOperators({ idle }: RunningProgram, view: ProgramView): ProgramView {
+  if (idle === "stopped") return { ...view, state: "stopped" };
+  return view.state === "stopped" ? { ...view, state: "waiting", reason: "stopping" } : view;
 }
