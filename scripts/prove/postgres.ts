@@ -24,15 +24,18 @@ import { FAULTS, withoutSynchronousMode } from "./postgres/faults.ts";
 import { HEALTH, upgrade } from "./postgres/health.ts";
 import { LOADING } from "./postgres/loading.ts";
 import { OPERATIONS } from "./postgres/operations.ts";
+import { packageUpdate, usePrivatePackages } from "./postgres/packages.ts";
 import { purge } from "./postgres/purge.ts";
 
 const CONTROL = "without-synchronous-mode";
+const PACKAGES = "package-update";
 const SCENARIOS: Record<string, Scenario> = {
   upgrade,
   ...HEALTH,
   ...ARCHIVE,
   ...LOADING,
   purge,
+  [PACKAGES]: packageUpdate,
   ...OPERATIONS,
   ...FAULTS,
 };
@@ -47,6 +50,7 @@ const release = names[0] === "upgrade" ? "cdff3962" : flags["released"] === true
 const program = release ? `deno run -A --quiet ${await mainOf(release)}` : "muster";
 
 await using lab = new DatabaseLab(await NetworkLab.enter(), names.includes("fill-disk"));
+if (names.includes(PACKAGES)) await usePrivatePackages();
 if (flags["unisolated"]) lab.isolation = "";
 lab.program = program;
 try {
@@ -76,6 +80,7 @@ console.log("Passed");
 /** All scenarios but `upgrade`, unless `--faults` or `--operations` selects one group. */
 function defaultNames(): string[] {
   const operations = Object.keys({ ...HEALTH, ...ARCHIVE, ...LOADING, purge, ...OPERATIONS });
+  operations.push(PACKAGES);
   const faults = [...Object.keys(FAULTS), CONTROL];
   if (flags["faults"] && !flags["operations"]) return faults;
   if (flags["operations"] && !flags["faults"]) return operations;

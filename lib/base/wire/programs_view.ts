@@ -128,6 +128,8 @@ export interface CopyStatus {
   readonly isFailing?: boolean;
   /** How far it is behind the primary. */
   readonly lagBytes?: number;
+  /** Set while it runs software that an update of the host has replaced. */
+  readonly needsRestart?: boolean;
   /** What it is waiting for, or what else needs attention. */
   readonly note?: string;
 }

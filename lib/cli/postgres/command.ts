@@ -161,7 +161,7 @@ const setCommand: Command = {
 
 const updateCommand: Command = {
   name: "postgres update",
-  summary: "deploy this version's scripts, or add copies",
+  summary: "run updated scripts and packages, or add copies",
   usage: ["postgres update DB [--copies N] [--force] [FLAGS]"],
   flags: [
     { name: "copies", value: "N", summary: "a higher number of copies, up to 5" },
@@ -172,8 +172,7 @@ const updateCommand: Command = {
   details: "Restarts one copy at a time, the primary last. The data, the settings and " +
     "PostgreSQL's major version stay as they are.",
   examples: [
-    ["muster postgres update db", "after an upgrade of Muster"],
-    ["muster postgres update db --force", "after an upgrade of the system's packages"],
+    ["muster postgres update db", "after an upgrade of Muster, or of the system's packages"],
   ],
   arguments: [1, 1],
   run: update,

@@ -67,7 +67,10 @@ export async function create(args: ParsedArguments, context: CommandContext): Pr
   });
 }
 
-/** `postgres update`: deploys the template that is built into this version of Muster. */
+/**
+ * `postgres update`: deploys the template that is built into this version of Muster. That restarts
+ * the copies, so it also finishes an update of the hosts' packages.
+ */
 export async function update(args: ParsedArguments, context: CommandContext): Promise<number> {
   const [name = ""] = args.positionals;
   const copies = copiesIn(args);
@@ -78,7 +81,9 @@ export async function update(args: ParsedArguments, context: CommandContext): Pr
     warnBeforeMove(session, database.replication.copies);
     const current = optionsOf(database);
     const changes = { ...copies && { copies }, ...Object.keys(on).length > 0 && { on } };
-    await deployTemplate(session, args, context, { ...current, ...changes });
+    const isForced = args.isOn("force") ||
+      database.replication.copies.some(({ needsRestart }) => needsRestart);
+    await deployTemplate(session, args, context, { ...current, ...changes }, isForced);
     await awaitReady(session, context, name);
   });
 }
@@ -121,6 +126,7 @@ async function deployTemplate(
   args: ParsedArguments,
   context: CommandContext,
   options: TemplateOptions,
+  isForced = false,
 ): Promise<void> {
   // The passwords of linked applications derive from this key, so an existing key must stay. With
   // `keep`, the request fails with COMPARE_FAILED instead of overwriting it.
@@ -132,7 +138,7 @@ async function deployTemplate(
   await deployRelease(session, context, templateOf(await fitToCluster(session, options)), {
     message: POSTGRES_MESSAGE,
     choices: { approve: [] },
-    isForced: args.isOn("force"),
+    isForced,
     isDryRun: false,
   });
 }

@@ -16,17 +16,27 @@ import type { ServerStatus } from "./status_report.ts";
 const QUERIES = 5;
 const QUERY_COLUMNS = 100;
 
-/** One server's copies, periods, databases and queries. `login` ends each suggested `drop`. */
+/** One server's copies, periods, databases and queries. `login` ends each suggested command. */
 export function statusText(status: ServerStatus, paint: Paint, login: string): string {
   const { name, port, copies, problems, usage, archive, notes } = status;
   const sections = [
     [`${name}, at port ${port}`, copiesText(copies, paint), ...problems.map(sanitize)],
+    restartLines(status, login),
     usage === null ? [] : databaseLines(name, usage, paint, login),
     usage === null ? [] : queryLines(usage.queries, paint),
     archive === null ? [] : archiveLines(archive),
     notes.map(sanitize),
   ];
   return sections.map((lines) => lines.join("\n")).filter(Boolean).join("\n\n");
+}
+
+function restartLines({ name, copies }: ServerStatus, login: string): string[] {
+  const members = copies.filter(({ needsRestart }) => needsRestart).map(({ member }) =>
+    member.name
+  );
+  if (members.length === 0) return [];
+  const text = `${name} needs a restart on ${members.join(", ")} to finish an update`;
+  return [`${sanitize(text)}: muster postgres update ${name}${login}`];
 }
 
 function databaseLines(server: string, usage: ServerUsage, paint: Paint, login: string): string[] {

@@ -52,6 +52,8 @@ export interface SyncReply {
   readonly assignments?: readonly Assignment[] | undefined;
   /** Set if the member may not vote. Without a copy of the log, it could not tell. */
   readonly isUntrusted?: boolean;
+  /** Whether a copy's report may have `needsRestart`, which an older master refuses. */
+  readonly acceptsNeedsRestart?: boolean;
   /** The members to fetch files from. */
   readonly sources: readonly NodeId[];
   /** Sent with the assignments, if the member needs its proxy port. */

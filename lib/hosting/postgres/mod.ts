@@ -20,6 +20,7 @@
  * | switchovers, and who may be promoted       | `roles.py`                               |
  * | replication slots                          | `slots.py`                               |
  * | the packages that a host needs             | `requirements.py`                        |
+ * | noticing that an update has replaced them  | `software.py`                            |
  * | paths, connections and Patroni's store     | `layout.py`, `sessions.py`, `store.py`   |
  *
  * @module
@@ -49,6 +50,7 @@ import settingRollout from "./setting_rollout.py" with { type: "text" };
 import settingRules from "./setting_rules.py" with { type: "text" };
 import settings from "./settings.py" with { type: "text" };
 import slots from "./slots.py" with { type: "text" };
+import software from "./software.py" with { type: "text" };
 import store from "./store.py" with { type: "text" };
 
 /** What differs between databases. */
@@ -95,6 +97,7 @@ const SCRIPTS = {
   setting_rules: settingRules,
   settings,
   slots,
+  software,
   store,
 };
 const PACKAGES = { archive, links, loading, replay, usage };

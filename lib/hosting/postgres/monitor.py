@@ -34,10 +34,13 @@ from layout import (
     write_file,
 )
 from sessions import TRANSIENT_ERRORS, connect
+from software import Software
 
 POLL_SECONDS = 1
 # The interval between checks of the replication slots.
 SLOTS_SECONDS = 5
+# The interval between checks for replaced software.
+SOFTWARE_SECONDS = 10
 # For how long the primary counts as reachable after it has answered. Also the HTTP timeout.
 FRESH_SECONDS = 5
 # The interval between writes of POSITION, the file that says how far this copy's WAL has got. A new
@@ -68,6 +71,9 @@ class Monitor:
         self.state: dict[str, Any] = {}
         # How much WAL this standby has, as the primary sees it. `None` if it is not connected.
         self.confirmed_byte: int | None = None
+        # What runs, once Patroni has started.
+        self.software: Software | None = None
+        self._needs_restart = False
         self._health = Health()
         # A message that names the copies that a failover waits for, if this one is not eligible.
         self._failover_wait: str | None = None
@@ -102,6 +108,7 @@ class Monitor:
 
     def start(self) -> None:
         answer = self._answer
+        host_facts = self._host_facts
 
         class Handler(BaseHTTPRequestHandler):
             timeout = FRESH_SECONDS
@@ -110,7 +117,7 @@ class Monitor:
                 # If Patroni hangs, there is no answer, and the node kills the copy.
                 with suppress(OSError):
                     is_primary, body = answer()
-                    body["freeBytes"] = shutil.disk_usage(VOLUME).free
+                    body.update(host_facts())
                     self.send_response_only(200 if is_primary else 503)
                     self.end_headers()
                     self.wfile.write(json.dumps(body).encode())
@@ -122,6 +129,10 @@ class Monitor:
         repeat(self._watch_health, POLL_SECONDS / 2)
         repeat(self._watch_failover, POLL_SECONDS)
         repeat(self._watch_slots, SLOTS_SECONDS)
+        repeat(self._watch_software, SOFTWARE_SECONDS)
+
+    def _host_facts(self) -> dict[str, object]:
+        return {"freeBytes": shutil.disk_usage(VOLUME).free, "needsRestart": self._needs_restart}
 
     def _answer(self) -> tuple[bool, dict[str, object]]:
         """Returns whether this copy is the primary, and the body of the response."""
@@ -253,6 +264,9 @@ class Monitor:
 
     def _watch_failover(self) -> None:
         self._failover_wait = roles.failover_wait() if self.state.get("cluster_unlocked") else None
+
+    def _watch_software(self) -> None:
+        self._needs_restart = self.software is not None and self.software.is_replaced()
 
     def _watch_slots(self) -> None:
         if self.state and not self._is_standby:

@@ -42,6 +42,7 @@ from layout import (
 )
 from monitor import Monitor
 from sessions import TRANSIENT_ERRORS
+from software import Software
 
 # The key, in Patroni's key-value store, of the superuser's password and the major version. They are
 # chosen by the first copy: the one that starts as the primary when a database is created, restored,
@@ -161,6 +162,7 @@ def run_until_stuck(monitor: Monitor, on_streaming: Callable[[], None]) -> None:
     command = [sys.executable, "-B", "patroni_main.py", str(CONFIGURATION)]
     patroni = subprocess.Popen(command, env=environment, stderr=subprocess.PIPE)
     threading.Thread(target=forward, args=[patroni.stderr], daemon=True).start()
+    monitor.software = Software(patroni.pid)
     monitor.activity = None
     stop_seconds = STOP_SECONDS
     try:

@@ -7,7 +7,7 @@ import type { Subject } from "./problem.ts";
 import { onlyFailsCheck, programSubject } from "./program_rules.ts";
 import { returnedCopyAdvice, standbyFaults } from "./standby_rules.ts";
 import { CLUSTER, command, downIds, namesText, problemId, type Symptom } from "./symptom.ts";
-import { type DownMembers, unavailableId, volumeFaults } from "./volume_rules.ts";
+import { type DownMembers, restartAdvice, unavailableId, volumeFaults } from "./volume_rules.ts";
 
 /** The state of the rest of the cluster, which the rules for one application consult. */
 export interface ClusterContext extends DownMembers {
@@ -24,6 +24,7 @@ export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
     ...failedRollout(app),
     ...(app.volumes ?? []).flatMap((volume) => [...volumeFaults(app, volume, context)]),
     ...adviceFor(app),
+    ...restartAdvice(app),
     ...returnedCopyAdvice(app),
     // A held application was restored from a backup, and does not run until `muster resume`.
     ...app.isHeld ? [] : [

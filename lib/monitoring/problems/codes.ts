@@ -54,6 +54,7 @@ const TRAITS = {
 
   VOLUME_UNAVAILABLE: { severity: "critical", rules: ["NoPrimary"], inPlannedWork: "outage" },
   COPY_MISSING: { severity: "warning", rules: ["CopyMissing"], inPlannedWork: "lag" },
+  COPY_RESTART_REQUIRED: { severity: "advice" },
   STANDBY_FAILING: { severity: "warning", rules: ["StandbyNotReady"], inPlannedWork: "lag" },
   STANDBY_NOT_PROMOTED: { severity: "critical", inPlannedWork: "outage" },
   OLD_FILES_KEPT: { severity: "advice" },

@@ -2,9 +2,10 @@
  * Finds the problems of an application's volume. A replicated volume has copies on several members:
  * one is the primary, and the others are standbys that can take over from it.
  */
+import { isPostgresRelease } from "../../hosting/apps/copies/mod.ts";
 import type { AppView, VolumeView } from "../../hosting/apps/protocol/mod.ts";
 import type { Subject } from "./problem.ts";
-import { command, downIds, problemId, type Symptom } from "./symptom.ts";
+import { command, downIds, namesText, problemId, type Symptom } from "./symptom.ts";
 
 /** The members that are down, by name. */
 export interface DownMembers {
@@ -21,6 +22,25 @@ export function volumeSubject({ app, name }: VolumeView): Subject {
 /** The id that the problem has if this volume is unavailable. */
 export function unavailableId(volume: VolumeView): string {
   return problemId("VOLUME_UNAVAILABLE", volumeSubject(volume).name);
+}
+
+/** Reports the copies that still run software which an update of their hosts has replaced. */
+export function* restartAdvice(app: AppView): Iterable<Omit<Symptom, "sources">> {
+  for (const volume of app.volumes ?? []) {
+    const members = (volume.replication?.copies ?? []).filter(({ needsRestart }) => needsRestart)
+      .map(({ member }) => member.name);
+    if (members.length === 0) continue;
+    const live = app.releases.find(({ number }) => number === app.live);
+    const program = app.placement?.find(({ mode }) => mode === "copies")?.program;
+    yield {
+      code: "COPY_RESTART_REQUIRED",
+      subject: volumeSubject(volume),
+      message: `${app.name} needs a restart on ${namesText(members)} to finish an update`,
+      next: isPostgresRelease(live?.message ?? "")
+        ? command("postgres", "update", app.name)
+        : command("restart", `${app.name}/${program}`),
+    };
+  }
 }
 
 /** Reports a volume that is unavailable, has a failing primary, or has lost redundancy. */

@@ -18,6 +18,7 @@ import type { AppRelays } from "./app_relays.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import { LocalApp } from "./local_app.ts";
 import type { LocalState } from "./local_state.ts";
+import { withoutNeedsRestart } from "./program_reports.ts";
 import { Reconciler } from "./reconciler.ts";
 
 /** The version of the saved state. */
@@ -63,6 +64,7 @@ export class Agent {
   /** Whether the last report failed because the master is not trusted: see `trustedCalls`. */
   #ignoresMaster = false;
   #wasDrained = false;
+  #masterAcceptsNeedsRestart = false;
 
   /** Does nothing before `start`. */
   constructor(dependencies: Omit<AgentDependencies, "sources" | "save">, sync: Sync) {
@@ -224,7 +226,8 @@ export class Agent {
   }
 
   #reports(): SyncRequest["reports"] {
-    return [...this.#apps.values()].map(({ reconciler }) => reconciler.report());
+    const reports = [...this.#apps.values()].map(({ reconciler }) => reconciler.report());
+    return this.#masterAcceptsNeedsRestart ? reports : reports.map(withoutNeedsRestart);
   }
 
   #changed(): void {
@@ -256,6 +259,7 @@ export class Agent {
         if (this.#over.signal.aborted) return;
         failures = 0;
         this.#sources = reply.sources;
+        this.#masterAcceptsNeedsRestart = reply.acceptsNeedsRestart === true;
         if (reply.assignments !== undefined) {
           this.#setPeers(reply.peers);
           this.#assign(reply.assignments);
@@ -267,6 +271,10 @@ export class Agent {
         stamp = reply.stamp;
       } catch (error) {
         this.#ignoresMaster = error instanceof ClusterError && error.code === "NOT_PERMITTED";
+        // An older member may have become the master.
+        if (ClusterError.from(error).code === "BAD_REQUEST") {
+          this.#masterAcceptsNeedsRestart = false;
+        }
         // Without a master, everything keeps running as it is.
         if (signal.aborted) continue;
         await sleep(clock, failures++ < 4 ? DEPLOY_RETRY_MS : DEPLOY_TICK_MS, signal);

@@ -240,6 +240,7 @@ export class Driver {
     return {
       stamp,
       sources,
+      acceptsNeedsRestart: true,
       ...!this.roster.isTrusted(from) && { isUntrusted: true },
       ...stamp !== known && { assignments, ...peers && { peers } },
     };

@@ -47,7 +47,7 @@ export function askCopy(
 
 /** Reads a worker's response. Its body is optional, and so is each field. */
 export function readAnswer(status: number | undefined, body: string): Answer {
-  const { ready, failing, canTakeOver, lagBytes, note } = fieldsOf(body);
+  const { ready, failing, canTakeOver, lagBytes, needsRestart, note } = fieldsOf(body);
   const isPrimary = status === 200;
   const isReady = ready !== false;
   return {
@@ -56,6 +56,7 @@ export function readAnswer(status: number | undefined, body: string): Answer {
     canTakeOver: !isPrimary && isReady && canTakeOver !== false,
     ...!isReady && failing === true && { isFailing: true },
     ...isInteger(lagBytes, 0) && { lagBytes },
+    ...needsRestart === true && { needsRestart },
     ...typeof note === "string" && note !== "" &&
       { note: note.slice(0, COPY_NOTE_CHARACTERS).toWellFormed() },
   };

@@ -4,6 +4,7 @@
 //   primary   the numbers of the copies that claim to be the primary
 //   unready   the numbers of the copies that report that they are not ready
 //   held      the numbers of the copies that pause in their start, until the test removes them
+//   outdated  the numbers of the copies that report that they need a restart
 //   starts    each start appends its copy's number, with "!" if MUSTER_FIRST_COPY is set
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import http from "node:http";
@@ -21,7 +22,9 @@ writeFileSync("data/.muster-position", `byte ${MUSTER_COPY}`);
 // Muster polls this endpoint for the copy's role. Status 200 means primary.
 http.createServer((_request, response) => {
   response.writeHead(read("primary").includes(MUSTER_COPY) ? 200 : 503);
-  response.end(JSON.stringify({ ready: !read("unready").includes(MUSTER_COPY), lagBytes: 7 }));
+  const ready = !read("unready").includes(MUSTER_COPY);
+  const needsRestart = read("outdated").includes(MUSTER_COPY);
+  response.end(JSON.stringify({ ready, needsRestart, lagBytes: 7 }));
 }).listen(API_PORT, "127.0.0.1");
 // The greeting tells a client which copy it has reached.
 net.createServer((socket) => socket.on("error", () => {}).write(MUSTER_COPY_ID))

@@ -112,6 +112,7 @@ Deno.test("a replicated volume stays usable through failovers, deploys and recov
     write("primary", "");
     write("unready", "");
     write("held", "");
+    write("outdated", "");
     const http = `127.0.0.1:${freePort()}`;
     await start("ada", "--http", http);
     await start("bob");
@@ -136,6 +137,12 @@ Deno.test("a replicated volume stays usable through failovers, deploys and recov
       await untilStatus(/3 of 3 copies ready[^]*fails over after a pause/);
       assertEquals(takeStarts(), "2 3");
       assertMatch(await deploy(1, 1), /can only grow/);
+    });
+
+    await test.step("the status names the copies that need a restart", async () => {
+      write("outdated", "13");
+      await untilStatus(/db needs a restart on ada, cat .*muster restart db\/main/s);
+      write("outdated", "");
     });
 
     await test.step("clients reach the primary, and wait while two claim that role", async () => {

@@ -92,6 +92,7 @@ const programReport = object({ name: text(256), isReady: boolean }, {
   copy: object({ id: text(64), isPrimary: boolean, isReady: boolean, canTakeOver: boolean }, {
     isFailing: boolean,
     lagBytes: integer(0),
+    needsRestart: boolean,
     note: text(COPY_NOTE_CHARACTERS),
   }),
   override: object({}, { isStopped: boolean, workers }),
