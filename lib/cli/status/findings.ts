@@ -22,14 +22,19 @@ export function needsAttention({ cause, severity }: Problem): boolean {
  * The problems, the contacted member's notes, and recent events. Notes count as advice elsewhere,
  * but they have no severity and some are urgent, such as that the data directory was removed.
  */
-export function attentionLines(reports: Reports, found: ProblemList, paint: Paint): string[] {
+export function attentionLines(
+  reports: Reports,
+  found: ProblemList,
+  effectRoom: number,
+  paint: Paint,
+): string[] {
   const problems = found.problems
     .filter((each) => each.code !== "NODE_NOTE" && (each.cause || needsAttention(each)))
     .map(forTerminal);
   const events = found.events.toSorted((a, b) => b.at - a.at).slice(0, SHOWN_PROBLEMS)
     .map(({ message, at }) => `${message} (${formatAge(found.time - at)} ago)`);
   return [
-    ...problemLines(problems, found.time),
+    ...problemLines(problems, found.time, effectRoom),
     ...section("Warnings:", notesOf(reports)),
     ...section("In the last hour:", events),
   ].flatMap((line) => fitted(line, paint));

@@ -150,6 +150,31 @@ Deno.test("a large cluster's overview fits a screen, and starts with the rows th
   assertMatch(text, /^APPLICATION.*\nzoo +failing +0 of 1/m);
 });
 
+Deno.test("a failover's many effects are folded under their cause, so that it fits a screen", () => {
+  const copies = COPIES.map((copy) => (
+    { ...copy, role: copy.role === "primary" ? "away" : "standby", isReady: false }
+  ));
+  const replication = { wanted: 3, copies, warnings: ["there is no primary ".repeat(8)] };
+  const volume = { app: "db", name: "data", copies: [], replication, problem: "wait ".repeat(40) };
+  const placement = [{ program: "postgres", mode: "copies", wanted: 3, missing: 3 }];
+  const client = {
+    privatePorts: [{ program: "db/postgres", port: 5432 }],
+    members: [{ name: "bob", programs: ["web"] }],
+    placement: [{ program: "web", mode: "replicas", wanted: 3, missing: 1 }],
+  };
+  const apps = [
+    { ...DATABASE, placement, volumes: [volume] },
+    app("blog", client),
+    app("shop", client),
+  ];
+  const lines = overview({ dead: "bob", apps });
+  const text = lines.join("\n");
+  assert(lines.length <= OVERVIEW_LINES, text);
+  assertMatch(text, /^Critical: there is 1 problem\n\nNeeds attention:\n {2}bob is down/);
+  assertMatch(text, /^ {4}- The volume db\/data has no primary/m);
+  assertMatch(text, /^ {4}and \d more, in blog, db, shop: muster status --verbose$/m);
+});
+
 Deno.test("names and notes in the overview cannot control the terminal or a shell", () => {
   const name = "a\x1b[2J;b";
   const text = overview({
