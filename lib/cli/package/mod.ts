@@ -17,3 +17,4 @@ export { type Architecture, architectureOf, ARCHITECTURES, DENO_VERSION } from "
 export { embedProgram } from "./embedded_program.ts";
 export * from "./obtain_package.ts";
 export { assemblePackage, readPackage, type ServerPackage } from "./server_package.ts";
+export { streamTar } from "./tar.ts";

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { gunzipSync, gzipSync } from "node:zlib";
-import { invariant } from "../../base/core/mod.ts";
+import { ClusterError, invariant } from "../../base/core/mod.ts";
 import { UNPACKED_BYTES } from "./limits.ts";
 
 const BLOCK = 512;
@@ -46,6 +46,23 @@ export function unpackTar(archive: Uint8Array): Map<string, Uint8Array> {
   return files;
 }
 
+/** Writes an archive of regular files as they are read. Each must yield `size` bytes. */
+export async function* streamTar(
+  files: Iterable<{ name: string; size: number; read(): AsyncIterable<Uint8Array> }>,
+): AsyncGenerator<Uint8Array> {
+  for (const { name, size, read } of files) {
+    yield header(name, 0o644, size);
+    let readBytes = 0;
+    for await (const bytes of read()) {
+      readBytes += bytes.length;
+      yield bytes;
+    }
+    if (readBytes !== size) throw new ClusterError("FAILED", `${name} changed while it was read`);
+    yield new Uint8Array(padded(size) - size);
+  }
+  yield new Uint8Array(2 * BLOCK);
+}
+
 function padded(size: number): number {
   return Math.ceil(size / BLOCK) * BLOCK;
 }
@@ -55,7 +72,11 @@ function header(path: string, mode: number, size: number): Uint8Array {
   const octal = (value: number, digits: number) => `${value.toString(8).padStart(digits, "0")}\0`;
   const block = Buffer.alloc(BLOCK);
   block.write(path);
-  block.write(octal(mode, 7) + octal(0, 7).repeat(2) + octal(size, 11) + octal(MODIFIED, 11), 100);
+  block.write(octal(mode, 7) + octal(0, 7).repeat(2), 100);
+  // From 8 GiB on, GNU tar's binary form is needed.
+  if (size < 8 ** 11) block.write(octal(size, 11), 124);
+  else block.fill(0x80, 124, 125).writeBigUInt64BE(BigInt(size), 128);
+  block.write(octal(MODIFIED, 11), 136);
   // The checksum counts its own field as spaces.
   block.write(" ".repeat(8) + (path.endsWith("/") ? "5" : "0"), 148);
   block.write("ustar\x0000", 257);

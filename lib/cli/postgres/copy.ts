@@ -4,14 +4,14 @@ import { AppSession } from "../commands/apps/mod.ts";
 import { EXIT, UsageError } from "../exit_code.ts";
 import { POSTGRES_COMMAND_MS } from "../limits.ts";
 import { AdminScript, findDatabase, runAdmin } from "./database.ts";
-import { LOAD_FLAGS, prepareLoad, runLoad } from "./load.ts";
+import { ALLOW_EMPTY_FLAG, LOAD_FLAGS, prepareLoad, runLoad } from "./load.ts";
 
 /** `muster postgres copy`: loads a database from another, on the same server or a different one. */
 export const copyCommand: Command = {
   name: "postgres copy",
   summary: "replace a database with a copy of another",
   usage: ["postgres copy DB SOURCE APP [--as NAME] [--yes] [FLAGS]"],
-  flags: LOAD_FLAGS,
+  flags: [ALLOW_EMPTY_FLAG, ...LOAD_FLAGS],
   details: "SOURCE and APP are applications or databases in DB. OTHER/SOURCE is on the server " +
     "OTHER. Both applications keep running. APP's connections are closed once, when its database " +
     "is replaced. The replaced database is kept until you drop it.",
@@ -27,15 +27,19 @@ export const copyCommand: Command = {
     await using session = await AppSession.open(args, context);
     await findDatabase(session, server);
     const reading = { app: server, purpose: `read ${source} in ${server}` };
-    const { database, bytes }: { database: string; bytes: number } = JSON.parse(
-      await runAdmin(session, {
-        ...reading,
-        words: ["loading", "describe", source],
-        timeoutMs: timeoutOf(args) ?? POSTGRES_COMMAND_MS,
-      }),
-    );
+    const { database, kind, bytes }: { database: string; kind?: string; bytes: number } = JSON
+      .parse(
+        await runAdmin(session, {
+          ...reading,
+          words: ["loading", "describe", source],
+          timeoutMs: timeoutOf(args) ?? POSTGRES_COMMAND_MS,
+        }),
+      );
     const description = `a copy of ${database} in ${server}`;
-    const load = await prepareLoad(session, args, context, { app, name, description, bytes });
+    // Copying a replaced database back undoes a load, also the first one.
+    const mayBeEmpty = args.isOn("allow-empty") || kind === "replaced";
+    const request = { app, name, description, bytes, mayBeEmpty };
+    const load = await prepareLoad(session, args, context, request);
     // The source's temporary login is valid while this script runs. The target's member connects
     // with it, so the data stays within the cluster.
     await using sharing = new AdminScript(

@@ -22,6 +22,12 @@ export const LOAD_FLAGS: readonly Flag[] = [
   ...FLAGS,
 ];
 
+/** For the commands whose source may be empty by mistake. */
+export const ALLOW_EMPTY_FLAG: Flag = {
+  name: "allow-empty",
+  summary: "replace the database even if the source has no rows",
+};
+
 /** What a command wants to load. */
 export interface LoadRequest {
   /** The database server. */
@@ -32,6 +38,8 @@ export interface LoadRequest {
   readonly description: string;
   /** The size of the data, for the check of the disks. By default that of the current database. */
   readonly bytes?: number | undefined;
+  /** Whether a source without rows may replace a database. */
+  readonly mayBeEmpty?: boolean;
 }
 
 /** A load that has been checked and confirmed. */
@@ -44,11 +52,13 @@ export interface Load {
   readonly database: string;
   /** The script's argument: see `Request` in `loading/plan.py`. */
   readonly request: JsonObject;
+  /** False for the scripts of 0.7.0, which load only custom format. */
+  readonly loadsAllFormats: boolean;
 }
 
 /** Where the data comes from. */
 export type LoadSource =
-  /** A dump in custom format. */
+  /** A dump in any format. A directory comes as a tar archive. */
   | { readonly type: "file"; readonly bytes: AsyncIterable<Uint8Array> }
   /** A running server. `login` is the line that `admin.py loading share` has printed there. */
   | { readonly type: "server"; readonly login: string }
@@ -74,6 +84,8 @@ interface Plan {
   /** The size of the database to be replaced, if there is one. */
   readonly replacedBytes: number | null;
   readonly warnings: readonly string[];
+  /** Absent in 0.7.0, whose scripts also refuse a request with `may_be_empty`. */
+  readonly loadsAllFormats?: boolean;
 }
 
 /** A line that `admin.py loading load` prints. */
@@ -90,7 +102,7 @@ export async function prepareLoad(
   session: AppSession,
   args: ParsedArguments,
   context: CommandContext,
-  { app, name, description, bytes }: LoadRequest,
+  { app, name, description, bytes, mayBeEmpty = true }: LoadRequest,
 ): Promise<Load> {
   const beside = args.text("as") ?? null;
   if (beside !== null && !/^[a-z\d][\w-]{0,62}$/i.test(beside)) {
@@ -101,7 +113,7 @@ export async function prepareLoad(
   const { replication } = await findDatabase(session, app);
   const copies = Object.fromEntries(replication.copies.map(({ id, member }) => [id, member.name]));
   const request = { server: app, name, beside, size: bytes ?? null, copies };
-  const { database, replacedBytes, warnings }: Plan = JSON.parse(
+  const { database, replacedBytes, warnings, loadsAllFormats = false }: Plan = JSON.parse(
     await runAdmin(session, {
       app,
       words: ["loading", "check", JSON.stringify(request)],
@@ -111,11 +123,19 @@ export async function prepareLoad(
   );
   session.warn(warnings);
   if (replacedBytes !== null) {
+    if (!loadsAllFormats && !mayBeEmpty) {
+      session.warn([`${app} would accept an empty source, until muster postgres update ${app}`]);
+    }
     const action = `${database} in ${app} (${formatBytes(replacedBytes)}) with ${description}`;
     await confirm(args, context, `replace ${action}`);
   }
-  const confirmed = { ...request, name: database, may_replace: replacedBytes !== null };
-  return { session, args, context, app, database, request: confirmed };
+  const confirmed = {
+    ...request,
+    name: database,
+    may_replace: replacedBytes !== null,
+    ...loadsAllFormats && { may_be_empty: mayBeEmpty },
+  };
+  return { session, args, context, app, database, request: confirmed, loadsAllFormats };
 }
 
 /** Loads the data and prints the outcome. The report for `--json` includes `session.facts`. */

@@ -42,11 +42,22 @@ export const LOADING: Record<string, Scenario> = {
     await sql(lab, "db wiki", "CREATE TABLE pages AS SELECT 42");
     const command = "muster postgres import db wiki";
     assertMatch(await lab.run(`${command} shop.dump`, 2), /confirm with --yes/);
-    assertMatch(await lab.run(`yes | ${command} - --yes`, 1), /Plain SQL is refused/);
+    assertMatch(await lab.run(`yes | ${command} - --yes`, 1), /not from pg_dump/);
     const { replaced } = JSON.parse(await lab.run(`${command} shop.dump --yes --json`));
     assertEquals(await sql(lab, "db wiki", "SELECT count(*) > 0 FROM numbers"), "t");
     console.log(await lab.run(`muster postgres copy db ${replaced} wiki --yes`));
     await lab.run(`muster postgres drop db ${replaced} --yes`);
+    await lab.run(`muster exec db -- pg_dump wiki > wiki.sql
+      muster exec db -- pg_dump --schema-only wiki > empty.sql
+      muster exec db -- pg_dump --format tar wiki > wiki.tar
+      mkdir wiki.dir && tar -xf wiki.tar -C wiki.dir`);
+    assertMatch(await lab.run(`${command} empty.sql --yes`, 1), /no rows.*--allow-empty/);
+    assertMatch(await lab.run(`head -c -150 wiki.sql | ${command} - --yes`, 1), /truncated/);
+    await lab.run(`${command} empty.sql --yes --allow-empty`);
+    for (const source of ["wiki.sql", "wiki.tar", "wiki.dir", "- < <(gzip < wiki.sql)"]) {
+      await lab.run(`${command} ${source} --yes`);
+      assertEquals(await sql(lab, "db wiki", "TABLE pages"), "42");
+    }
     assertMatch(await lab.run("muster postgres drop db wiki --yes", 1), /unlink db wiki/);
     assertEquals(await lab.superuser(SHOP_SESSIONS), sessions);
 

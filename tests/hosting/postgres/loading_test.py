@@ -20,7 +20,7 @@ from typing import Any
 
 import psycopg2
 from layout import VOLUME, Failure, data_major
-from loading import contents
+from loading import contents, statements
 from loading.control import quote
 from plain_server import admin, link, run, sql, start, stop
 from sessions import PRIMARY, connect, query
@@ -28,6 +28,25 @@ from sessions import PRIMARY, connect, query
 SOURCE = "postgres:///source"
 # `forged` overwrites the statement that sets this comment.
 PLACEHOLDER = f"COMMENT ON TABLE public.t IS '{'x' * 400}';"
+# What a splitter could misread, and what a load must skip or omit.
+VARIED = r"""
+CREATE SCHEMA x; CREATE EXTENSION citext SCHEMA x; CREATE EXTENSION pg_stat_statements;
+CREATE VIEW slow AS TABLE pg_stat_statements; COMMENT ON VIEW slow IS 'omitted';
+CREATE TABLE t (id serial PRIMARY KEY, v x.citext CHECK (v <> ' OWNER TO a'), "end" bytea);
+INSERT INTO t (v) VALUES (E'\\.'), (E'\n\\.\n\\! touch ran\n'), ('é;'':v`id`'), (''), (NULL);
+CREATE TABLE "a;
+-- Name: b; Type: SERVER; Schema: -; Owner: c" (); CREATE PUBLICATION omitted FOR TABLE t;
+CREATE FUNCTION total() RETURNS int8 LANGUAGE plpgsql AS $f$BEGIN PERFORM $$;
+\connect postgres
+$$; RETURN count(*) FROM public.t; END$f$;
+CREATE FUNCTION atomic(begin int) RETURNS int BEGIN ATOMIC
+    SELECT 1 AS "case"; SELECT CASE WHEN begin > 0 THEN 1 END; END;
+CREATE RULE r AS ON DELETE TO t DO (NOTIFY a; NOTIFY b);
+CREATE MATERIALIZED VIEW m AS SELECT total(); CREATE VIEW v AS SELECT v FROM t GROUP BY id;
+ALTER TABLE t ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; GRANT SELECT ON t TO PUBLIC;
+ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC; COMMENT ON DATABASE source IS 'd';
+SELECT lo_create(8), lo_from_bytea(7, 'large'); COMMENT ON LARGE OBJECT 7 IS 'seven'
+"""
 LEFTOVERS = """
 SELECT datname FROM pg_database WHERE datname ~ '^muster' OR NOT datallowconn AND NOT datistemplate
 UNION SELECT rolname FROM pg_roles WHERE rolname ~ '^muster'
@@ -48,6 +67,46 @@ def dump_of(script: str) -> bytes:
     query(PRIMARY, "CREATE DATABASE source")
     sql(SOURCE, script)
     return subprocess.check_output(["pg_dump", "--format=custom", "source"])
+
+
+def dumped(flags: str) -> bytes:
+    """Another dump of the last `dump_of`. A directory comes as a tar archive."""
+    if "-Fd" in flags:
+        flags += " -f dumped && tar c dumped && rm -r dumped"
+    return subprocess.check_output(f"pg_dump source {flags}", shell=True)
+
+
+def random_piece(generator: random.Random) -> tuple[bytes, bytes | None]:
+    """A statement, comment or command full of delimiters, and the rows if it is a COPY."""
+    marks = [";", "'", '"', "\\", "$$", "$a$", "--", "(", ")", " END ", "é", "\n", "\n\\.\n"]
+
+    def noise() -> str:
+        return "".join(generator.choices(marks, k=4))
+
+    def line() -> str:
+        return noise().replace("\n", " ")
+
+    def token() -> str:
+        doubled = noise().replace("'", "''")
+        escaped = noise().replace("\\", "\\\\").replace("'", generator.choice(["''", "\\'"]))
+        quoted = [f"'{doubled}'", f"date'{doubled}'", f"E'{escaped}'", quote(noise())]
+        comments = [f"/* {noise()} /* ; */ ; */", f"--{line()}\n"]
+        others = [f"$End${noise()} $End$", "(a; b)", "a$b$", "$1", "CASE a END", "t.end", "begin"]
+        return generator.choice(quoted + comments + others)
+
+    tokens = " ".join(token() for _ in range(4))
+    function = f"CREATE FUNCTION f() BEGIN ATOMIC {tokens}; {tokens}; END;"
+    copy = f"COPY {quote(noise())} FROM stdin;"
+    text = generator.choice([f"SELECT {tokens};", function, copy, f"--{line()}", f"\\{line()}"])
+    rows = "".join(f"{line()}\n" for _ in range(generator.randrange(3)))
+    return text.encode(), rows.encode() if text == copy else None
+
+
+def pieces_of(script: bytes) -> list[tuple[bytes, bytes | None]]:
+    return [
+        (text, None if rows is None else script[rows.start : rows.stop])
+        for _, _, text, rows in statements.split(script, 0, len(script))
+    ]
 
 
 def forged(dump: bytes, statement: str) -> bytes:
@@ -174,7 +233,7 @@ class Essentials(Case):
         self.assertRaisesRegex(Failure, "first run muster postgres unlink", drop, self.app)
 
     def test_a_bad_or_killed_load_changes_nothing(self) -> None:
-        self.refuses(b"SELECT 1;\n", "Plain SQL is refused")
+        self.refuses(b"SELECT 1;\n", "not from pg_dump")
         self.refuses(forged(self.dump, f"DROP DATABASE {self.app} (FORCE)"), "must be owner")
         with start_load(self.app, forged(self.dump, "SELECT pg_sleep(600)")) as process:
             until(lambda: waiting_for("PgSleep"))
@@ -182,6 +241,31 @@ class Essentials(Case):
             os.killpg(process.pid, signal.SIGKILL)
         self.expect("old")
         self.clean_up()
+
+    def test_every_format_gives_the_same_database(self) -> None:
+        dump = dump_of(VARIED)
+        warnings = load(self.app, dump)["warnings"]
+        expected = lines_of(self.app)
+        for flags in ("", "-Z1 --create --clean --inserts", "-Ft", "-Fd"):
+            with self.subTest(flags):
+                loaded = load(self.app, dumped(flags))
+                self.assertEqual(lines_of(self.app), expected)
+                self.assertEqual("VIEW public slow" in loaded["warnings"], "slow" in warnings)
+
+    def test_plain_sql_runs_no_command_and_must_be_whole(self) -> None:
+        dump_of(f"CREATE TABLE t AS SELECT 'new' AS v; {PLACEHOLDER}")
+        plain = dumped("")
+        self.refuses(forged(plain, "\\! touch ran"), r"not run: remove \\! at line \d+$")
+        self.refuses(forged(plain, "SELECT 1 \\! touch ran\n;"), "syntax error")
+        self.refuses(forged(plain, f"DROP DATABASE {self.app} (FORCE);"), "must be owner")
+        self.refuses(plain[: plain.index(b"\\.\n") + 3], "truncated")
+        self.assertEqual(list(Path().rglob("ran")), [])
+
+    def test_an_empty_dump_replaces_no_data_unasked(self) -> None:
+        dump = dump_of("CREATE TABLE t (v text)")
+        self.refuses(dump, "no rows.*--allow-empty")
+        load(self.app, dump, may_be_empty=True)
+        self.assertEqual(sql(self.url, "TABLE t"), [])
 
     def test_an_extensions_script_calls_nothing_of_the_dump(self) -> None:
         body = "LANGUAGE plpgsql SET search_path = '' AS $$BEGIN RAISE 'ran as %', user; END$$"
@@ -206,6 +290,19 @@ class Parsing(unittest.TestCase):
             title = f"TABLE {schema} {name}".replace("\n", " ")
             listing = f";\n{seed}; 1 2 {title} {generator.choice(['', 'o'])}\n;\tdepends on: 3 4\n"
             self.assertEqual(contents.parse_entries(listing), [contents.Entry(seed, title, {3, 4})])
+
+    def test_statements_end_where_they_were_joined(self) -> None:
+        for seed in range(500):
+            generator = random.Random(seed)
+            expected = [random_piece(generator) for _ in range(5)]
+            script = b"".join(
+                text + b"\n" + (b"" if rows is None else rows + b"\\.\n") for text, rows in expected
+            )
+            self.assertEqual(pieces_of(script), expected, seed)
+            # A truncated script fails, or only its last piece differs.
+            with suppress(Failure):
+                cut = pieces_of(script[: generator.randrange(len(script))])[:-1]
+                self.assertEqual(cut, expected[: len(cut)], seed)
 
     def test_an_unknown_line_is_not_skipped(self) -> None:
         self.assertRaises(Failure, contents.parse_entries, "; Header\n7: TABLE DATA public t o\n")
@@ -327,6 +424,70 @@ class Dumps(Case):
         for length in (5, 100, -30, -8, -1):
             self.refuses(self.dump[:length], "truncated")
 
+    def test_plain_sql_with_any_flags(self) -> None:
+        load(self.app, dump_of(f"{VARIED}; ALTER DATABASE source SET work_mem = '9MB'"))
+        expected = lines_of(self.app)
+        for flags in (
+            "--clean",
+            "--clean --if-exists --verbose 2>/dev/null",
+            "--create --quote-all-identifiers",
+            "--use-set-session-authorization --column-inserts --rows-per-insert 2",
+            "--encoding LATIN1 --disable-dollar-quoting",
+            "-Fc | pg_restore -f - --single-transaction",
+            "--section pre-data; pg_dump source --section data --section post-data",
+            "-Ft --inserts | gzip",
+            "-Fd -Z0",
+            *(("-Fd -Z lz4", "-Fd -Z zstd") if int(data_major()) >= 16 else ()),
+        ):
+            with self.subTest(flags):
+                load(self.app, dumped(flags))
+                self.assertEqual(lines_of(self.app), expected)
+
+    def test_plain_sql_from_a_terminal_has_carriage_returns(self) -> None:
+        dump_of("CREATE EXTENSION citext; CREATE TABLE t AS SELECT 'new'::citext AS v")
+        load(self.app, dumped("").replace(b"\n", b"\r\n"))
+        self.expect("new")
+
+    def test_bad_plain_sql_is_refused(self) -> None:
+        dump_of(f"CREATE TABLE t AS SELECT 'new' AS v; {PLACEHOLDER}")
+        plain = dumped("")
+        for length in range(40, plain.index(b"dump complete"), 97):
+            self.refuses(plain[:length], "truncated")
+        self.refuses(plain[: plain.index(b"CREATE TABLE")] + plain, "truncated")
+        self.refuses(dumped("--create") * 2, "several databases")
+        self.refuses(subprocess.check_output(["pg_dumpall", "--globals-only"]), "pg_dumpall")
+        self.refuses(plain.decode().encode("utf-16"), "UTF-16")
+        for statement, reason in {
+            f"\\connect {self.app}": "not run",
+            "\\copy t from program 'touch ran'": "not run",
+            "\\i /dev/null": "not run",
+            "\\set a `touch ran`": "not run",
+            "SELECT :USER;": "syntax error",
+            "COPY public.t TO PROGRAM 'touch ran';": "more rights",
+            f"SET ROLE {self.app};": "more rights",
+            "BEGIN;": "transaction open",
+            "CREATE VIEW public.v AS TABLE public.missing;": "at line .*missing",
+        }.items():
+            self.refuses(forged(plain, statement), reason)
+        self.assertEqual(list(Path().rglob("ran")), [])
+        with start_load(self.app, forged(plain, "SELECT pg_sleep(600);")) as process:
+            until(lambda: waiting_for("PgSleep"))
+            process.terminate()
+        self.expect("old")
+
+    def test_an_incomplete_archive_is_refused(self) -> None:
+        dump_of("CREATE TABLE t AS SELECT generate_series(1, 2000)")
+        archive = dumped("-Ft")
+        for length in range(512, archive.index(b"\n2000\n"), 1024):
+            self.refuses(archive[:length], "truncated")
+        for compression in ("0", "1", *(("lz4", "zstd") if int(data_major()) >= 16 else ())):
+            for damage in ("rm", "truncate -s 0", "truncate -s 18", "truncate -s -20"):
+                script = f"pg_dump source -Fd -Z {compression} -f d; {damage} d/[0-9]*; tar c d"
+                with self.subTest(script):
+                    damaged = subprocess.check_output(f"{script}; rm -r d", shell=True)
+                    self.refuses(damaged, "truncated")
+        self.assertEqual(list(VOLUME.glob(".muster-replayed-*")), [])
+
     def test_a_dump_has_no_rights_outside_its_database(self) -> None:
         in_database = "DO $$BEGIN EXECUTE format('{}', current_database()); END$$"
         for statement in (
@@ -407,7 +568,7 @@ class Dumps(Case):
     def test_policies_are_never_omitted(self) -> None:
         dump = dump_of("CREATE ROLE anon; CREATE TABLE t (); CREATE POLICY p ON t TO anon")
         self.refuses(dump.replace(b"anon", b"gone"), "names a role.*gone")
-        self.assertRegex(load(self.app, dump)["warnings"], "policies.*anon")
+        self.assertRegex(load(self.app, dump, may_be_empty=True)["warnings"], "policies.*anon")
 
     def test_a_copy_has_the_same_objects_and_owners(self) -> None:
         script = """CREATE SCHEMA "a b"; CREATE EXTENSION citext SCHEMA "a b";

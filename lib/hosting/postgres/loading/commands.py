@@ -27,7 +27,7 @@ def main(command: str, *words: str) -> None:
     elif command == "describe":
         control = open_control()
         database = catalog.resolve(control, words[0])
-        emit(database=database.name, bytes=size_of(control, database.name))
+        emit(database=database.name, kind=database.kind, bytes=size_of(control, database.name))
     elif command == "share":
         sources.share(*words)
     elif command == "check-drop":
@@ -46,6 +46,7 @@ def _check(request: Request) -> None:
         database=plan.current.name if plan.current else request.name,
         replacedBytes=size_of(control, plan.name) if plan.replaced else None,
         warnings=plan_warnings(control, plan),
+        loadsAllFormats=True,
     )
     # The load may start at once, and needs this session's lock.
     control.execute("SELECT pg_advisory_unlock_all()")

@@ -91,6 +91,10 @@ def parse_privileges(script: str) -> list[str]:
     return PRIVILEGE_STATEMENT.findall(script)
 
 
+def has(entries: Iterable[Entry], kind: str) -> bool:
+    return any(each.is_a(kind) for each in entries)
+
+
 def select(
     entries: Iterable[Entry], omitted_extensions: Collection[str]
 ) -> tuple[list[Entry], list[Entry]]:

@@ -12,6 +12,7 @@ from layout import Failure, data_major
 from loading.contents import Entry, parse_entries, parse_extensions
 from loading.progress import ProgramFailure, Progress
 from loading.sources import Source, path_of, unnamed_file
+from loading.statements import TRUNCATED
 
 # A table of contents takes about 100 bytes for each table, index or large object.
 LISTING_BYTES = 256 << 20
@@ -21,10 +22,9 @@ NEEDS_RIGHTS = r"^(must be (superuser|owner)|only superuser|permission denied)"
 # What to tell the operator before an error of pg_restore that matches.
 EXPLANATIONS = {
     r"^unsupported version": "the dump is from a newer pg_dump: use that of PostgreSQL {major},"
-    " or a server from muster postgres create --major",
-    r"^(could not (read from input|find block|uncompress)|input file is too short)": (
-        "the dump is truncated or damaged"
-    ),
+    " plain SQL, or a server from muster postgres create --major",
+    r"^could not (read from input|find block|uncompress|close data file)": TRUNCATED,
+    r"^(could not open (input|large object TOC) file|input file is too short)": TRUNCATED,
     r'^role ".*" does not exist': "the dump names a role: create it with muster postgres shell",
     NEEDS_RIGHTS: "the dump needs more rights than an application has",
 }
@@ -53,9 +53,6 @@ class Dump:
         extensions = [each for each in self.entries if each.is_a("EXTENSION")]
         # The schema of each extension, by its name.
         self.extensions = parse_extensions(self.script(extensions))
-
-    def has(self, kind: str) -> bool:
-        return any(each.is_a(kind) for each in self.entries)
 
     def belongs_to(self, role: str) -> bool:
         """Whether a role of this name has owned the dumped database."""
@@ -106,8 +103,13 @@ class Dump:
                 raise RestoreFailure(error) from error
 
 
-def _explain(error: str) -> str:
+def explanation_of(error: str) -> str | None:
     for pattern, explanation in EXPLANATIONS.items():
         if re.search(pattern, error):
-            return f"{explanation.format(major=data_major())} ({error})"
-    return f"pg_restore failed: {error}"
+            return explanation.format(major=data_major())
+    return None
+
+
+def _explain(error: str) -> str:
+    explanation = explanation_of(error)
+    return f"{explanation} ({error})" if explanation else f"pg_restore failed: {error}"

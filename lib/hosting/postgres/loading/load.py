@@ -12,6 +12,7 @@ from loading.control import column, open_control, session_in, size_of
 from loading.dump import Dump, RestoreFailure
 from loading.exchange import exchange, settings_of
 from loading.loader import Loader
+from loading.plain import PlainDump
 from loading.plan import Plan, Request, current_extensions, free_connections, make_plan
 from loading.progress import Progress, emit, warn_of
 from loading.sources import Source
@@ -25,6 +26,14 @@ JOBS = 2
 AS_ADVICE = "With --as NAME, restore omits what needs a superuser, and constraints that fail"
 
 TABLE_COUNT = "SELECT count(*) FROM pg_tables WHERE tableowner = %s"
+# This goes by the tables' files, since the superuser must not read their rows.
+HAS_DATA = """
+SELECT EXISTS (SELECT FROM pg_largeobject_metadata) OR EXISTS (
+    SELECT FROM pg_class c
+    WHERE relkind = 'r' AND relpersistence <> 't' AND oid >= 16384 AND pg_relation_size(oid) > 0
+        AND NOT EXISTS (
+            SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e'))
+"""
 POLICY_ROLES = """
 SELECT DISTINCT rolname FROM pg_policy JOIN pg_roles r ON r.oid = ANY (polroles)
 WHERE NOT pg_has_role(%s, r.oid, 'USAGE') ORDER BY 1
@@ -42,11 +51,16 @@ def load(request: Request, source: Source) -> None:
     if plan.replaced and not request.may_replace:
         raise Failure(f"{plan.name} has been created meanwhile: run the command again")
     progress = Progress(request.copies)
-    source.fetch(progress)
-    dump = Dump(source, progress)
+    source = source.fetch(progress)
+    dump: Dump | PlainDump
+    dump = PlainDump(source, progress) if source.is_plain else Dump(source, progress)
     wanted, entries = _choose_contents(control, plan, source, dump)
     may_omit = source.kind == "directory" and request.beside is not None
-    attempt = Attempt(control, plan, source, progress, dump, wanted, entries, may_omit)
+    # A restore's result is what the operator has asked for, even if that is an empty database.
+    may_be_empty = request.may_be_empty or source.kind == "directory"
+    attempt = Attempt(
+        control, plan, source, progress, dump, wanted, entries, may_omit, may_be_empty
+    )
     try:
         attempt.run(drops_checks=False)
     except RestoreFailure as error:
@@ -67,11 +81,12 @@ class Attempt:
     plan: Plan
     source: Source
     progress: Progress
-    dump: Dump
+    dump: Dump | PlainDump
     # The schema of each extension to create, by its name.
     extensions: dict[str, str]
     entries: list[contents.Entry]
     may_omit: bool
+    may_be_empty: bool
 
     def run(self, drops_checks: bool) -> None:
         control = self.control
@@ -81,6 +96,8 @@ class Attempt:
             oid = staging.create(control, plan, role.name, self.extensions)
             loader = self._loader(role)
             loader.load(self.entries, drops_checks)
+            if plan.replaced and not self.may_be_empty:
+                _check_not_emptied(plan.name, role.name)
             emit(step="Analyzing it")
             loader.finish()
             staging.hand_over(control, role.name, plan.owner)
@@ -101,7 +118,9 @@ class Attempt:
         return Loader(self.dump, self.progress, role.login(role.name), measure, jobs, self.may_omit)
 
     def _privileges(self, has_omitted: bool) -> list[str]:
-        if self.source.kind == "file" or not self.dump.belongs_to(self.plan.owner):
+        if isinstance(self.dump, PlainDump) or self.source.kind == "file":
+            return []
+        if not self.dump.belongs_to(self.plan.owner):
             return []
         entries = [each for each in self.entries if each.is_a("ACL", "DEFAULT ACL")]
         statements = contents.parse_privileges(self.dump.script(entries))
@@ -110,7 +129,7 @@ class Attempt:
 
 
 def _choose_contents(
-    control: Any, plan: Plan, source: Source, dump: Dump
+    control: Any, plan: Plan, source: Source, dump: Dump | PlainDump
 ) -> tuple[dict[str, str], list[contents.Entry]]:
     """Returns the extensions to create and the entries to load, and warns of the rest."""
     current = current_extensions(plan)
@@ -122,12 +141,24 @@ def _choose_contents(
     if plan.replaced:
         lost = sorted(current - {*wanted, "plpgsql"})
         warn_of(f"{plan.name} loses the extensions that the dump lacks", lost)
-    if not dump.has("TABLE DATA"):
+    if not contents.has(dump.entries, "TABLE DATA"):
         emit(warning="the dump has no table data")
     has_settings = plan.current and settings_of(control, plan.current.oid)
-    if dump.has("DATABASE PROPERTIES") and not has_settings:
+    if contents.has(dump.entries, "DATABASE PROPERTIES") and not has_settings:
         emit(warning="the source's settings from ALTER DATABASE are not loaded")
     return wanted, entries
+
+
+def _check_not_emptied(current: str, loaded: str) -> None:
+    if not _has_data(loaded) and _has_data(current):
+        raise Failure(
+            f"the dump has no rows, but {current} has data: to replace it anyway, add --allow-empty"
+        )
+
+
+def _has_data(database: str) -> bool:
+    with session_in(database) as cursor:
+        return bool(column(cursor, HAS_DATA)[0])
 
 
 def _inspect(control: Any, plan: Plan, role: Role, oid: int) -> dict[str, Any]:

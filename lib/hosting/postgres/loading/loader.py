@@ -11,6 +11,7 @@ from layout import data_major
 from loading import contents, search_path
 from loading.contents import Entry
 from loading.dump import Dump, RestoreFailure
+from loading.plain import PlainDump
 from loading.progress import ProgramFailure, Progress, emit, warn_of
 
 STRICT = "--exit-on-error"
@@ -31,7 +32,7 @@ END$$
 
 @dataclass
 class Loader:
-    dump: Dump
+    dump: Dump | PlainDump
     progress: Progress
     login: Mapping[str, str]
     # Returns the size of the database.
@@ -42,6 +43,9 @@ class Loader:
     has_omitted: bool = False
 
     def load(self, entries: Sequence[Entry], drops_checks: bool) -> None:
+        if isinstance(self.dump, PlainDump):
+            self.dump.load(entries, self.login, self.measure)
+            return
         entries = self._load_definitions(entries)
         if drops_checks:
             self._execute(DROP_CHECKS)
@@ -122,6 +126,7 @@ class Loader:
             emit(warning=f"some indexes, constraints, policies or views are not loaded: {error}")
 
     def _restore(self, entries: Sequence[Entry], *flags: str) -> None:
+        assert isinstance(self.dump, Dump)
         self.dump.restore(entries, flags, self.login, self.measure)
 
     def _execute(self, statement: str) -> None:

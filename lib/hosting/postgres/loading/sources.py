@@ -5,13 +5,15 @@ from __future__ import annotations
 import json
 import os
 import re
+import secrets
 import shutil
 import sys
+import tarfile
 import tempfile
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from gzip import BadGzipFile, GzipFile
 from pathlib import Path
 from typing import IO, Any
@@ -22,15 +24,25 @@ from links import catalog
 from loading.control import column, open_control, quote
 from loading.progress import Progress, emit
 from loading.temporary import PREFIX, discard_abandoned, temporary_role
+from loading.unpacking import unpack
 
 CHUNK_BYTES = 1 << 20
 DUMP_MAGIC = b"PGDMP"
 GZIP_FIRST_BYTE = b"\x1f"
-NOT_A_DUMP = (
-    "the file is not from pg_dump --format custom. Plain SQL is refused, because it can run"
-    " commands. To convert it on your own machine, run"
-    " createdb scratch && psql scratch -f FILE && pg_dump --format custom scratch > FILE.dump"
-)
+TAR_MAGIC = b"ustar"
+TAR_MAGIC_OFFSET = 257
+SQL_HEADER = b"-- PostgreSQL database dump"
+# How much of a file must show its format. Some tools put their own comments before the header.
+HEAD_BYTES = 16 << 10
+# What to do with a file that is no dump, by its beginning.
+REFUSALS = {
+    rb"\Z": "the file is empty",
+    rb"\x28\xb5\x2f\xfd": "the file is compressed: pipe it through zstd -dc, and import -",
+    rb"\x04\x22\x4d\x18": "the file is compressed: pipe it through lz4 -dc, and import -",
+    rb"\xff\xfe": "the file is in UTF-16, as from PowerShell's >: write it with pg_dump --file",
+    rb"--\r?\n-- PostgreSQL database cluster dump": "the file is from pg_dumpall: dump each"
+    " database with pg_dump, and import it separately",
+}
 
 
 @dataclass(frozen=True)
@@ -40,39 +52,86 @@ class Source:
     # Where pg_restore finds the dump, and the file descriptors that it must inherit for that.
     path: str
     descriptors: tuple[int, ...] = ()
-    # The top directory of a replay's output.
+    # The top directory of a replay's output, or of an unpacked upload.
     directory: Path | None = None
+    is_plain: bool = False
 
-    def fetch(self, progress: Progress) -> None:
+    def fetch(self, progress: Progress) -> Source:
+        """Returns where the dump is afterwards."""
         if self.kind == "file":
             emit(step="Uploading the dump")
-            with open(self.path, "wb") as file:
-                _receive(file, progress)
-        elif self.kind == "server":
+            try:
+                return self._receive(progress)
+            except (BadGzipFile, EOFError, zlib.error, tarfile.TarError) as error:
+                raise Failure(f"the file is truncated or damaged: {error}") from error
+        if self.kind == "server":
             emit(step="Dumping the source")
             # Each member has its own address for private ports.
             login = {**json.load(sys.stdin), "PGHOST": os.environ["PGHOST"]}
             command = ["pg_dump", "--format=custom", "--compress=1", "--no-sync", "-f", self.path]
             progress.run(command, login, lambda: os.path.getsize(self.path), self.descriptors)
+        return self
 
     def touch(self) -> None:
-        """Keeps the archive's pruning from deleting a replay's output as abandoned."""
-        if self.directory:
+        """Keeps the archive's pruning from deleting the directory as abandoned."""
+        if self.directory and self.directory.exists():
             os.utime(self.directory)
+
+    def _receive(self, progress: Progress) -> Source:
+        """Stores a dump from stdin, which may be compressed with gzip."""
+        stream: Any = sys.stdin.buffer
+        if stream.peek(1).startswith(GZIP_FIRST_BYTE):
+            stream = GzipFile(fileobj=stream)
+        head = stream.read(HEAD_BYTES)
+        upload = _Upload(head, stream, progress, self.touch)
+        is_custom = head.startswith(DUMP_MAGIC)
+        is_plain = not is_custom and b"\0" not in head and SQL_HEADER in head.splitlines()
+        _check_head(head)
+        if is_custom or is_plain:
+            with open(self.path, "wb") as file:
+                shutil.copyfileobj(upload, file, CHUNK_BYTES)
+            return replace(self, is_plain=is_plain)
+        if self.directory and head.startswith(TAR_MAGIC, TAR_MAGIC_OFFSET):
+            unpack(upload, self.directory)
+            return replace(self, path=str(self.directory))
+        raise Failure(
+            f'the file is not from pg_dump, whose SQL starts with "{SQL_HEADER.decode()}"'
+        )
+
+
+@dataclass
+class _Upload:
+    """Reads `head` and then `stream`, and reports the progress."""
+
+    head: bytes
+    stream: Any
+    progress: Progress
+    touch: Callable[[], None]
+    read_bytes: int = 0
+
+    def read(self, size: int = CHUNK_BYTES) -> bytes:
+        chunk = self.head[:size] or self.stream.read(size)
+        self.head = self.head[size:]
+        self.read_bytes += len(chunk)
+        self.touch()
+        self.progress.report(self.read_bytes)
+        return bytes(chunk)
 
 
 @contextmanager
 def opened(kind: str, path: str = "") -> Iterator[Source]:
     """Yields the place of the dump, and deletes it afterwards."""
-    if kind != "directory":
-        with unnamed_file() as file:
-            yield Source(kind, path_of(file), (file.fileno(),))
-        return
+    # An upload is unpacked under such a name too, so that it is pruned if this script is killed.
+    path = path or f".muster-replayed-{secrets.token_hex(8)}"
     if not re.fullmatch(r"\.muster-replayed-[\w-]+(/\w+)?", path):
         raise Failure(f"{path} is not the output of a replay")
     directory = VOLUME / path.partition("/")[0]
     try:
-        yield Source(kind, str(VOLUME / path), directory=directory)
+        if kind == "directory":
+            yield Source(kind, str(VOLUME / path), directory=directory)
+        else:
+            with unnamed_file() as file:
+                yield Source(kind, path_of(file), (file.fileno(),), directory)
     finally:
         shutil.rmtree(directory, ignore_errors=True)
 
@@ -109,18 +168,7 @@ def share(name: str) -> None:
         sys.stdin.read()
 
 
-def _receive(file: IO[bytes], progress: Progress) -> None:
-    """Copies a dump from stdin, which may be compressed with gzip."""
-    stream: Any = sys.stdin.buffer
-    if stream.peek(1).startswith(GZIP_FIRST_BYTE):
-        stream = GzipFile(fileobj=stream)
-    try:
-        chunk = stream.read(len(DUMP_MAGIC))
-        if chunk != DUMP_MAGIC:
-            raise Failure(NOT_A_DUMP if chunk else "the file is empty")
-        while chunk:
-            file.write(chunk)
-            progress.report(file.tell())
-            chunk = stream.read(CHUNK_BYTES)
-    except (BadGzipFile, EOFError, zlib.error) as error:
-        raise Failure(f"the file is truncated or damaged: {error}") from error
+def _check_head(head: bytes) -> None:
+    for pattern, reason in REFUSALS.items():
+        if re.match(pattern, head):
+            raise Failure(reason)
