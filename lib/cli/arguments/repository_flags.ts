@@ -9,12 +9,12 @@ import {
   type RunChoice,
 } from "../../hosting/backups/protocol/mod.ts";
 import { adviceFor, isoTime, messageOf } from "../../base/core/mod.ts";
-import { parseLogTime } from "../../hosting/logs/protocol/mod.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
 import type { ParsedArguments } from "./flags.ts";
 import { secretWarnings } from "./secret_warnings.ts";
+import { pastTimeOf } from "./time_flags.ts";
 
 /** The credentials that restic has no variable for. */
 export const REPOSITORY_FLAGS: Command["flags"] = [
@@ -50,7 +50,8 @@ export const RECOVERY_FLAGS: Command["flags"] = [
 export function runChoice(args: ParsedArguments, context: CommandContext): RunChoice {
   const time = args.text("at");
   const id = args.text("backup");
-  if (id === undefined) return time === undefined ? {} : { at: timeOf(time, context) };
+  const now = context.ports().clock.wallTime();
+  if (id === undefined) return time === undefined ? {} : { at: timeOf(time, context.output, now) };
   if (time !== undefined) throw new UsageError("Specify --at or --backup, not both");
   if (RUN_ID.test(id)) return { id };
   throw new UsageError(`Invalid --backup "${id}": expected an ID from muster backups list`);
@@ -59,19 +60,17 @@ export function runChoice(args: ParsedArguments, context: CommandContext): RunCh
 /** Reads the value of `--at`, as Unix milliseconds. A period like `10m` counts back from `now`. */
 export function timeOf(
   text: string,
-  context: CommandContext,
-  now: number = context.ports().clock.wallTime(),
+  output: Pick<CommandContext["output"], "err">,
+  now: number,
 ): number {
-  try {
-    // Digits such as 20260131090000 would be read as Unix milliseconds. That is centuries ahead,
-    // and would select the latest backup.
-    if (/^\d{14,}$/.test(text)) throw new TypeError("expected a time like 2026-01-31T09:00:00Z");
-    const at = parseLogTime(text, now);
-    if (at > now) context.output.err(`Warning: --at means ${isoTime(at)}, which is in the future`);
-    return at;
-  } catch (cause) {
-    throw new UsageError(`Invalid --at "${text}": ${messageOf(cause)}`, { cause });
+  // Digits such as 20260131090000 would be read as Unix milliseconds. That is centuries ahead, and
+  // would select the latest backup.
+  if (/^\d{14,}$/.test(text)) {
+    throw new UsageError(`Invalid --at "${text}": expected a time like 2026-01-31T09:00:00Z`);
   }
+  const at = pastTimeOf("--at", text, output, now);
+  if (at > now) output.err(`Warning: --at means ${isoTime(at)}, which is in the future`);
+  return at;
 }
 
 /** Collects a repository's credentials from restic's variables and `REPOSITORY_FLAGS`. */

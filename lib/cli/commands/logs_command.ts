@@ -5,19 +5,14 @@ import {
   type SilentMember,
   UnknownProgram,
 } from "../../messaging/client/surveys/mod.ts";
-import { CALL_TIMEOUT_MS, messageOf, type Millis, nearestOf } from "../../base/core/mod.ts";
-import {
-  GREP_CHARACTERS,
-  lineTest,
-  type LogFilter,
-  LOGGED_APP,
-  parseLogTime,
-} from "../../hosting/logs/mod.ts";
+import { CALL_TIMEOUT_MS, type Millis, nearestOf } from "../../base/core/mod.ts";
+import { GREP_CHARACTERS, lineTest, type LogFilter, LOGGED_APP } from "../../hosting/logs/mod.ts";
 import { type FoundLine, LogSearch } from "../../hosting/logs/search/mod.ts";
 import { fullName } from "../../base/wire/mod.ts";
 import { type ClusterAccess, targetOf, withClient } from "../access/with_client.ts";
 import { CLIENT_FLAGS, integerOf, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
+import { pastTimeOf } from "../arguments/time_flags.ts";
 import { PROJECT_FLAG, projectAdvice, projectOf, requiredName } from "../arguments/project_flag.ts";
 import type { Command } from "../command.ts";
 import type { CommandContext } from "../context.ts";
@@ -85,7 +80,7 @@ export const logsCommand: Command = {
   async run(args, context) {
     const project = projectOf(args);
     const name = project ?? requiredName(args, logsCommand);
-    const wanted = wantedOf(name, args, context.ports().clock.wallTime());
+    const wanted = wantedOf(name, args, context);
     const apps = project === undefined
       ? undefined
       : await (await import("./apps/mod.ts")).findProjectApps(
@@ -125,15 +120,14 @@ interface Session {
   readonly signal: AbortSignal;
 }
 
-function wantedOf(given: string, args: ParsedArguments, now: Millis): Wanted {
+function wantedOf(given: string, args: ParsedArguments, context: CommandContext): Wanted {
+  const now = context.ports().clock.wallTime();
   const [, name = "", worker] = /^(.*?)(?:#(\d+))?$/.exec(given) ?? [];
   const [since, until] = ["since", "until"].map((flag) => {
     const text = args.text(flag);
-    try {
-      return text === undefined ? undefined : parseLogTime(text, now);
-    } catch (cause) {
-      throw new UsageError(`Invalid ${args.sourceOf(flag)} "${text}": ${messageOf(cause)}`);
-    }
+    return text === undefined
+      ? undefined
+      : pastTimeOf(args.sourceOf(flag), text, context.output, now);
   });
   const [grep, run, follows] = [args.text("grep"), args.text("run"), args.isOn("follow")];
   if ((since ?? 0) > (until ?? Infinity)) throw new UsageError("--since is later than --until");

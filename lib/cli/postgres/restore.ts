@@ -2,7 +2,7 @@
  * `muster postgres restore`. A member replays the server's archive and dumps one database, with
  * `lib/hosting/postgres/replay`. That dump is then loaded like any other.
  */
-import { ClusterError } from "../../base/core/mod.ts";
+import { ClusterError, formatAge } from "../../base/core/mod.ts";
 import { heldError } from "../../cluster/state/mod.ts";
 import { exactTime } from "../../hosting/backups/protocol/mod.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
@@ -32,7 +32,7 @@ export const restoreCommand: Command = {
   summary: "return one database to an earlier time",
   usage: ["postgres restore DB APP --at TIME [--as NAME] [--yes] [FLAGS]"],
   flags: [
-    { name: "at", value: "TIME", summary: "like 10m, 2026-03-01T09:00:00Z or latest" },
+    { name: "at", value: "TIME", summary: 'like 10m, "2026-03-01 09:00:00+00" or latest' },
     ...LOAD_FLAGS,
   ],
   details: "muster postgres status shows the times that can be restored. The application keeps " +
@@ -53,7 +53,7 @@ async function restore(args: ParsedArguments, context: CommandContext): Promise<
   const { clock } = context.ports();
   const startedAt = clock.now();
   // This only rejects an invalid --at before connecting.
-  wantedTime(args, context, Infinity);
+  wantedTime(args, { err() {} }, clock.wallTime());
   await using session = await AppSession.open(args, context);
   const { view, volume: { name: volume } } = await findDatabase(session, app);
   // Until a restored cluster has fetched its settings, its backups would seem to be off.
@@ -63,7 +63,7 @@ async function restore(args: ParsedArguments, context: CommandContext): Promise<
   const { archive, notes } = archiveIn(status, app);
   if (archive === null) throw new ClusterError("BAD_REQUEST", notes.join(". "));
   // Commits have the cluster's time, and this machine's clock may be wrong.
-  const wanted = wantedTime(args, context, status.now - (clock.now() - startedAt));
+  const wanted = wantedTime(args, context.output, status.now - (clock.now() - startedAt));
 
   const plan = await runTask(args, context, "plan-replay", { app, volume, at: wanted });
   const { at, history } = plan;
@@ -72,7 +72,9 @@ async function restore(args: ParsedArguments, context: CommandContext): Promise<
     session.say(`${exactTime(at)} is ${what} before ${app} was last restored or moved`);
   }
   session.warn(plan.warnings);
-  const description = `its data of ${exactTime(at)}`;
+  const description = `its data of ${exactTime(at)} (${
+    formatAge(Math.max(0, status.now - at))
+  } ago)`;
   const load = await prepareLoad(session, args, context, { app, name, description });
 
   session.say(`Recovering ${load.database} on a temporary server`);
@@ -93,10 +95,10 @@ async function restore(args: ParsedArguments, context: CommandContext): Promise<
 /** Reads `--at`. Returns `undefined` for `latest`. */
 function wantedTime(
   args: ParsedArguments,
-  context: CommandContext,
+  output: Pick<CommandContext["output"], "err">,
   now: number,
 ): number | undefined {
   const text = args.text("at");
   if (text === undefined) throw new UsageError("Specify the time with --at, like --at 10m");
-  return text === "latest" ? undefined : timeOf(text, context, now);
+  return text === "latest" ? undefined : timeOf(text, output, now);
 }

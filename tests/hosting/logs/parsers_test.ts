@@ -36,6 +36,17 @@ Deno.test("a time is a period, a date or Unix milliseconds, and nothing is guess
   const property = fc.property(TIMES, fc.nat(999), (at, count) => {
     const shifted = new Date(at + 19_800_000).toISOString().slice(0, -1);
     const forms = [`${at}`, new Date(at).toISOString(), `${shifted}+05:30`];
+    const spaced = (hours: number) =>
+      new Date(at + hours * 3_600_000).toISOString().slice(0, -1).replace("T", " ");
+    // As psql, PostgreSQL's log, `date -Ins`, Git and Go print it.
+    forms.push(
+      ` ${spaced(0)}999+00\n`,
+      `${spaced(-3)}-03`,
+      `${spaced(0)} UTC`,
+      `${spaced(2)} CEST`,
+    );
+    forms.push(`${shifted.replace(".", ",")}000001+05:30`, `${spaced(4)} +04`);
+    forms.push(`${spaced(-8)} -0800`, `${spaced(5.5)} +0530 IST`);
     for (const text of [...forms, `${shifted.replace("T", " ")}+0530`]) {
       assertEquals(parseLogTime(text, 0), at, text);
     }
@@ -47,6 +58,7 @@ Deno.test("a time is a period, a date or Unix milliseconds, and nothing is guess
   });
   fc.assert(property, SEEDED);
   assertEquals(parseLogTime("2026-01-31", 0), new Date(2026, 0, 31).getTime());
+  assertThrows(() => parseLogTime("2026-01-31 09:00 IST", 0), TypeError, "replace IST with");
   for (const text of ["", "5", "1769850000", "01/02/2026", "2026-02-30", "2026-01-31 25:00"]) {
     assertThrows(() => parseLogTime(text, 0), TypeError, "a period like");
   }

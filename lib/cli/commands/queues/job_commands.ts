@@ -81,7 +81,7 @@ function bulkCommand(
 
 /** `--since` is a time, or a duration before now. */
 function sinceOf(args: ParsedArguments, now: number): number | undefined {
-  if (/^\d{4}-/.test(args.text("since") ?? "")) return timeOf(args, "since");
+  if (/^\s*\d{4}-/.test(args.text("since") ?? "")) return timeOf(args, "since");
   const agoMs = periodOf(args, "since");
   return agoMs === undefined ? undefined : Math.max(0, Math.floor(now - agoMs));
 }

@@ -1,3 +1,4 @@
+import { parseDate } from "../../../hosting/logs/protocol/mod.ts";
 import {
   LEASE_MIN_MS,
   messageOf,
@@ -68,11 +69,12 @@ export function isTyped(args: ParsedArguments, name: string): boolean {
 export function timeOf(args: ParsedArguments, name: string): Millis | undefined {
   const text = args.text(name);
   if (text === undefined) return undefined;
-  const [, day = ""] =
-    /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:?\d\d)$/.exec(text) ?? [];
-  const at = Date.parse(text);
-  // The parser would turn 30 February into a day in March.
-  if (at >= 0 && new Date(day).toJSON()?.startsWith(day)) return at;
+  try {
+    const date = parseDate(text);
+    if (date !== undefined && !date.isLocal && date.at >= 0) return date.at;
+  } catch {
+    // The message below also covers a zone that has no known offset.
+  }
   throw invalidFlag(
     args,
     name,
