@@ -1,5 +1,10 @@
 /** Chooses the command that frees each use of a disk. */
-import type { DiskRow, VolumeView } from "../../hosting/apps/protocol/mod.ts";
+import {
+  type DiskRow,
+  hasCurrentCopy,
+  returnedCopyOf,
+  type VolumeView,
+} from "../../hosting/apps/protocol/mod.ts";
 
 /** How to free the space of a row. */
 export interface Remedy {
@@ -45,9 +50,10 @@ function remedyByKind(row: DiskRow, situation: Situation): Remedy {
     case "wal-archive":
       return { command: `muster postgres status ${app}`, note: "expires" };
     case "standby":
-      return { command: "muster deploy", note: 'without "standby"; leaves a previous copy' };
+      return lastCopyRemedy(row, situation) ??
+        { command: "muster deploy", note: 'without "standby"; leaves a previous copy' };
     case "previous":
-      return deleting(`muster volume delete ${app}/${name} --previous ${here}`);
+      return lastCopyRemedy(row, situation) ?? previousRemedy(row, situation);
     case "image":
       return shared ? { ...undeploy, note: `${shared.note}; stops them on every host` } : undeploy;
     case "old-images":
@@ -75,21 +81,49 @@ function remedyByKind(row: DiskRow, situation: Situation): Remedy {
   }
 }
 
-function volumeRemedy({ apps: [app], name }: DiskRow, situation: Situation): Remedy {
-  const { member, rows, volumes } = situation;
+/** The volumes that a row belongs to. A standby's row has no name, and covers them all. */
+function viewsOf({ apps: [app], name }: DiskRow, { volumes }: Situation): VolumeView[] {
+  return volumes.filter((each) => each.app === app && each.name === (name ?? each.name));
+}
+
+/** Replaces the remedy of a row that may be the last copy of a volume. */
+function lastCopyRemedy(row: DiskRow, situation: Situation): Remedy | undefined {
+  const views = viewsOf(row, situation);
+  if (views.length > 0 && views.every(hasCurrentCopy)) return undefined;
+  return { command: `muster volume list ${row.apps[0]}`, note: "may be the only copy left" };
+}
+
+function previousRemedy(row: DiskRow, situation: Situation): Remedy {
+  const flags = `--previous --node ${nodeWord(situation)}`;
+  const remedy = deleting(`muster volume delete ${row.apps[0]}/${row.name} ${flags}`);
+  const hasMissedWrites = viewsOf(row, situation)
+    .some((view) => returnedCopyOf(view)?.member.id === situation.member.id);
+  return hasMissedWrites ? { ...remedy, note: "may have writes that a failover missed" } : remedy;
+}
+
+function volumeRemedy(row: DiskRow, situation: Situation): Remedy {
+  const { apps: [app], name } = row;
+  const { member, rows } = situation;
   const here = `--node ${nodeWord(situation)}`;
-  const view = volumes.find((each) => each.app === app && each.name === name);
+  const [view] = viewsOf(row, situation);
   const state = view?.copies.find((copy) => copy.member.id === member.id)?.state;
   const deletion = `muster volume delete ${app}/${name}`;
-  if (state === "old") return { ...deleting(`${deletion} ${here}`), note: "an old copy" };
+  if (state === "old") {
+    return lastCopyRemedy(row, situation) ??
+      { ...deleting(`${deletion} ${here}`), note: "an old copy" };
+  }
   // An unclaimed copy may be the only one, and wait for `muster volume adopt`.
   if (view === undefined || state !== "current") return { command: `muster volume list ${app}` };
-  if (view.path === null) return { ...deleting(deletion), note: "not in use; on every host" };
+  if (view.path === null) {
+    return { ...deleting(deletion), note: "not deployed; deletes its last copy, on every host" };
+  }
   const isDatabase = rows.some(({ kind, apps }) => kind === "wal" && apps[0] === app);
   if (isDatabase) return deleting(`muster postgres drop ${app} NAME`);
-  // Deleting a file from one copy would break a program that replicates itself.
-  if (view.kind === "copies") return { note: "delete data through its program" };
-  return deleting(`muster exec ${app} ${here} -- rm ${quoted(view.path)}/FILE`);
+  // Any volume may hold a database, which deleting one file would destroy.
+  return {
+    command: `muster exec ${app} ${here} -- du -h -d 1 ${quoted(view.path)}/`,
+    note: "shows what is large; delete data through its program",
+  };
 }
 
 function deleting(command: string): Remedy {

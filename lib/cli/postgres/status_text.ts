@@ -49,8 +49,12 @@ function databaseLines(server: string, usage: ServerUsage, paint: Paint, login: 
     String(each.connections),
   ]);
   const header = ["DATABASE", "KIND", "APPLICATIONS", "SIZE", "CONNECTIONS"];
+  // Once its successor has been dropped, a replaced database is the only one left.
+  const spare = databases.filter(({ kind, owner }) =>
+    kind === "replaced" && databases.some((each) => each.owner === owner && each.kind !== kind)
+  );
   // An operator can rename a database to something that a shell would interpret.
-  const drops = databases.filter(({ kind }) => kind === "replaced").map(({ name, bytes }) => {
+  const drops = spare.map(({ name, bytes }) => {
     const command = `muster postgres drop ${server} ${/^\w[\w-]*$/.test(name) ? name : "NAME"}`;
     return `To free ${bytes === null ? "its space" : formatBytes(bytes)}: ${command}${login}`;
   });

@@ -81,8 +81,7 @@ export class Restore {
     if (identityIn(store) !== undefined || store.load() !== undefined) {
       throw new ClusterError(
         "BAD_REQUEST",
-        "The data directory already belongs to a node: restore into an empty one, or remove it " +
-          "first",
+        "The data directory already belongs to a node: restore into an empty one",
       );
     }
     this.#store = store;

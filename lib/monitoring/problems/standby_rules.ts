@@ -4,9 +4,12 @@
 import {
   type AppView,
   failoverText,
+  hasCurrentCopy,
   returnedCopyOf,
   standbyText,
   type StandbyView,
+  timeOfCopyId,
+  type VolumeView,
 } from "../../hosting/apps/protocol/mod.ts";
 import { STALE_STANDBY_MS } from "./limits.ts";
 import type { ProblemEvent, Subject } from "./problem.ts";
@@ -64,21 +67,43 @@ function isFailing({ state, problem, ageMs }: StandbyView): boolean {
   return state !== "taking-over";
 }
 
-/** Points to the files of a holder that has returned after a failover, until they are deleted. */
+/** Points to the files that holders have kept from before failovers, until they are deleted. */
 export function* returnedCopyAdvice({ volumes = [] }: AppView): Iterable<Fault> {
   for (const volume of volumes) {
-    const copy = returnedCopyOf(volume);
-    if (copy === undefined) continue;
-    const subject = volumeSubject(volume);
-    const flags = ["--node", copy.member.name, "--copy", copy.id];
-    const remove = command("volume", "delete", subject.name, ...flags);
+    const sentences = keptFilesSentences(volume);
+    if (sentences.length === 0) continue;
     yield {
       code: "OLD_FILES_KEPT",
-      subject,
-      message: `${copy.text}. Then run ${remove} to free the space`,
+      subject: volumeSubject(volume),
+      message: sentences.join(". "),
       next: command("volume", "list", volume.app),
     };
   }
+}
+
+function keptFilesSentences(volume: VolumeView): string[] {
+  const { name } = volumeSubject(volume);
+  const { standby, previousCopies = [] } = volume;
+  const mayDelete = hasCurrentCopy(volume);
+  const returned = returnedCopyOf(volume);
+  const sentences = returned ? [returned.text] : [];
+  if (returned && mayDelete) {
+    const flags = ["--node", returned.member.name, "--copy", returned.id];
+    sentences.push(`Then run ${command("volume", "delete", name, ...flags)} to free the space`);
+  }
+  // Only the last failover is on record, and a copy does not say why it was set aside.
+  const earlier = previousCopies.filter(({ id, member }) =>
+    timeOfCopyId(id) < (standby?.failover?.at ?? 0) &&
+    !(id === returned?.id && member.id === returned.member.id)
+  ).map(({ member, directory }) => `${directory} on ${member.name}`);
+  if (earlier.length > 0) {
+    const origin = "from earlier failovers, moves or restores";
+    sentences.push(`Files of ${name} are kept ${origin}: ${earlier.join(", ")}`);
+  }
+  if (sentences.length > 0 && !mayDelete) {
+    sentences.push("Delete nothing while the current copy is missing or away");
+  }
+  return sentences;
 }
 
 /** The last failover, and the old holder's return. Lost writes get an alert of their own. */

@@ -23,7 +23,11 @@ Deno.test("a database's status escapes names and queries, and rounds periods inw
   const text = await textOf({
     connections: 4,
     maxConnections: 92,
-    databases: [{ ...replaced, name: "old" }, { ...replaced, name: "$(a)\n", bytes: null }],
+    databases: [{ ...replaced, name: "old" }, { ...replaced, name: "$(a)\n", bytes: null }, {
+      ...replaced,
+      name: "shop",
+      kind: "linked",
+    }, { ...replaced, name: "only", owner: "blog" }],
     queries: [{ database: "shop", calls: 4, totalMs: 2_000, maxMs: 900, text: "SELECT\n \x1b[2J" }],
     notes: [],
   }, {
@@ -33,6 +37,8 @@ Deno.test("a database's status escapes names and queries, and rounds periods inw
     "DATABASE  KIND      APPLICATIONS  SIZE  CONNECTIONS",
     "old       replaced  -             1.0G            0",
     "$(a)\\x0a  replaced  -                -            0",
+    "shop      linked    -             1.0G            0",
+    "only      replaced  -             1.0G            0",
     "4 of 92 connections are in use",
     "To free 1.0G: muster postgres drop db old --context test",
     "To free its space: muster postgres drop db NAME --context test",

@@ -54,7 +54,7 @@ Deno.test(
       await checkService(KEYS);
       await host.shown("status", /(The disk of ada is running out of space)/);
       await host.shown("status --json", /(largest: hog\/files volume \(\d+%\))/);
-      await host.shown("disk", /(\d{3} inodes +volume files +! muster exec hog .* rm files\/FILE)/);
+      await host.shown("disk", /(\d{3} inodes +volume files +muster exec hog .* du .* files\/)/);
       assert(host.node.events.some(({ event }) => event["code"] === "NO_SPACE"));
       await host.shown(`call ${METRICS_SERVICE}`, /(muster_disk_free_inodes\D+\d\b)/);
 

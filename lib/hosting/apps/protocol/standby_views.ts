@@ -52,3 +52,9 @@ export function returnedCopyOf(volume: VolumeView): ReturnedCopy | undefined {
 export function timeOfCopyId(id: string): number {
   return Date.parse(id.replace(/^(\d{4})(..)(..T..)(..)/, "$1-$2-$3:$4:"));
 }
+
+/** Whether the files in use are reachable. Otherwise any other copy may be the last one. */
+export function hasCurrentCopy({ copies, replication }: VolumeView): boolean {
+  return replication?.copies.some(({ role, isReady }) => role === "primary" && isReady) ??
+    copies.some(({ state }) => state === "current");
+}

@@ -179,7 +179,7 @@ function newVolume(
   if (former !== undefined) {
     throw refusal(
       `The new volume ${name} would take the place of ${former} at ${path}, without its files: ` +
-        `keep the name ${former}, or delete that volume first`,
+        `keep the name ${former}, or delete that volume first if you need none of its data`,
     );
   }
   if (kind === "perMember") return { kind, path, id: newId(), epoch: 0 };
@@ -203,7 +203,7 @@ function newVolume(
   if (others.length > 0) {
     throw refusal(
       `The volume ${name} is new to this cluster, but ${namesOf(others)} has files of it: see ` +
-        `muster volume list ${app}, then adopt or delete them`,
+        `muster volume list ${app}. Adopt them, or delete them if you need none`,
     );
   }
   const copy = copyOn(host, place);
@@ -231,7 +231,8 @@ function newCopies(
   const [other] = copiedVolume(record) ?? [];
   if (other !== undefined) {
     throw refusal(
-      `An application has one volume with "copies": keep the name ${other}, or delete it`,
+      `An application has one volume with "copies": keep the name ${other}, or delete it if ` +
+        "you need none of its data",
     );
   }
   if (!placed[0]?.isTrusted) throw refusal('"copies" needs members that may vote and match "on"');

@@ -83,7 +83,11 @@ function Server({ server }) {
  */
 function databaseList(server, { databases, connections, maxConnections, notes }) {
   const appLink = (/** @type {string} */ app) => box("", link(url`apps/${app}`, app));
-  const drops = databases.filter(({ kind }) => kind === "replaced").map((each) => {
+  // Once its successor has been dropped, a replaced database is the only one left.
+  const spare = databases.filter(({ kind, owner }) =>
+    kind === "replaced" && databases.some((each) => each.owner === owner && each.kind !== kind)
+  );
+  const drops = spare.map((each) => {
     const command = cli("postgres", "drop", server, each.name);
     const freed = each.bytes === null ? "its space" : bytes(each.bytes);
     return box("pager", hint(`To free ${freed}:`, command));

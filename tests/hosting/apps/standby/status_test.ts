@@ -111,6 +111,33 @@ Deno.test("a failover says what may be missing, and where the old holder keeps i
   assert((await findings(world)).every(({ id }) => id !== kept.id));
 });
 
+Deno.test("the files of every failover are named, and kept while no other copy answers", async () => {
+  using world = await StandbyWorld.deployed();
+  const advice = async () =>
+    (await findings(world)).find(({ id }) => id === "OLD_FILES_KEPT:shop/db")?.message ?? "";
+  const failOver = async (holder: number, next: number, standby: number) => {
+    world.process(holder).kill();
+    await world.protects(next, standby);
+    await world.boot(holder);
+    await world.machines.pass(10_000);
+  };
+  await failOver(1, 2, 3);
+  await failOver(2, 3, 1);
+  assertMatch(
+    await advice(),
+    /from \/data2\S+db.previous-.* Then run .*\/data1\S+db.previous-\S+ on node1/,
+  );
+
+  await world.succeed("transfer", "node1");
+  await world.machines.pass(5_000);
+  world.process(3).kill();
+  await world.machines.pass(5_000);
+  assertMatch(await advice(), /data2.*Delete nothing/);
+  assert(!(await advice()).includes("volume delete"));
+  await world.protects(1, 2);
+  assertMatch(await advice(), /data1.*data2|data2.*data1/);
+});
+
 Deno.test("a move that ends in a failover fails, and says what may be missing", async () => {
   using world = await StandbyWorld.start();
   assertRun(await world.deploy(V1, { ...STANDBY_FILE, standby: { afterMs: 20_000 } }), 0);
