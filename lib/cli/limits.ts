@@ -64,9 +64,9 @@ export const COMPLETION_MS = 300;
  * deliberate second Ctrl-C comes later.
  */
 export const SAME_SIGNAL_MS = 300;
-/** Milliseconds between requests for a changed secret's rollout: a fraction of an election. */
-export const ROLL_RETRY_MS = 250;
-/** Milliseconds without an answer after which its result is unknown: several elections. */
+/** Milliseconds between the attempts of a request for the master: a fraction of an election. */
+export const ELECTION_RETRY_MS = 250;
+/** Milliseconds without an answer after which a secret's rollout is unknown: several elections. */
 export const ROLL_UNSEEN_MS = 60_000;
 /**
  * Milliseconds that a restarted worker must have been ready for `health --wait`: the default

@@ -1,27 +1,83 @@
-import { ClusterError, type Json, type JsonObject } from "../../base/core/mod.ts";
+import {
+  CALL_TIMEOUT_MS,
+  ClusterError,
+  type Json,
+  type JsonObject,
+  retry,
+} from "../../base/core/mod.ts";
+import { Doubt, mayBeDone } from "../../cluster/state/access/mod.ts";
+import { ELECTION_RETRY_MS } from "../limits.ts";
 import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
 
 /** The security administration service, which every voter offers. */
 export const SECURITY_SERVICE = "muster.security";
+
+/** The errors of an election, or of a member that stops or fails. */
+export const ELECTION_CODES: ReadonlySet<string> = new Set([
+  "NO_QUORUM",
+  "NOT_MASTER",
+  "UNREACHABLE",
+  "SHUTTING_DOWN",
+]);
+
+/** A request to a service that only secured members have. */
+export interface SecuredRequest {
+  readonly service: string;
+  readonly body: Json;
+  /** What an open cluster cannot do. */
+  readonly lack: string;
+  /** Whether it may take effect twice. Otherwise it is sent again only after a certain refusal. */
+  readonly isRepeatable: boolean;
+  /** For all attempts together. Default: one call's timeout, after connecting. */
+  readonly wholeMs?: number | undefined;
+}
 
 /**
  * Sends a security administration request.
  *
  * @throws {ClusterError} `FORBIDDEN` without an admin token, `NOT_SECURED` on an unsecured cluster.
  */
-export async function askSecurity(target: ClusterTarget, body: JsonObject): Promise<JsonObject> {
-  return await withConnection(
-    target,
-    (access) => askSecured(access, SECURITY_SERVICE, body as Json, "it has no tokens or CA"),
-  );
+export function askSecurity(target: ClusterTarget, body: JsonObject): Promise<JsonObject> {
+  return askSecured(target, {
+    service: SECURITY_SERVICE,
+    body: body as Json,
+    lack: "it has no tokens or CA",
+    isRepeatable: ["token-list", "role-list", "role-put", "ca-status"].includes(String(body["op"])),
+    wholeMs: target.timeoutMs,
+  });
 }
 
-/** Calls a service that only secured members have. `lack` says what an open cluster cannot do. */
+/**
+ * Sends a request, and retries it during an election.
+ *
+ * @param doubt is set if an attempt before the last may have taken effect.
+ */
 export async function askSecured(
+  target: ClusterTarget,
+  request: SecuredRequest,
+  doubt: Doubt = new Doubt(),
+): Promise<JsonObject> {
+  const { clock } = target.ports;
+  const deadline = clock.now() + (request.wholeMs ?? CALL_TIMEOUT_MS);
+  const attempt = (failures: number) => {
+    const wholeMs = failures === 0
+      ? request.wholeMs
+      : Math.max(1, Math.ceil(deadline - clock.now()));
+    return withConnection(target, (access) => askOnce(access, request), { wholeMs });
+  };
+  const shouldRetry = (thrown: unknown) => {
+    const error = ClusterError.from(thrown);
+    if (!ELECTION_CODES.has(error.code)) return false;
+    if (!request.isRepeatable) return !mayBeDone(error);
+    doubt.isUnknown ||= mayBeDone(error);
+    return true;
+  };
+  return await retry(clock, attempt, { pauseMs: ELECTION_RETRY_MS, deadline, shouldRetry });
+}
+
+async function askOnce(
   { client, timeoutMs, ask }: ClusterAccess,
-  service: string,
-  body: Json,
-  lack: string,
+  { service, body, lack }: SecuredRequest,
 ): Promise<JsonObject> {
   try {
     // Only the connected member has seen the token.

@@ -18,7 +18,7 @@ import {
   parsePeriod,
 } from "../../base/core/mod.ts";
 import { askSecured } from "../access/security_request.ts";
-import { withClient } from "../access/with_client.ts";
+import { targetOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { Command } from "../command.ts";
@@ -235,12 +235,13 @@ async function ask<Op extends keyof AlertOperations>(
   fields: AlertOperations[Op][0],
 ): Promise<AlertOperations[Op][1]> {
   const body = { op, ...fields } as Json;
-  const reply: unknown = await withClient(
-    args,
-    context,
-    (access) => askSecured(access, ALERTS_SERVICE, body, "it cannot store the URLs for alerts"),
-    { wholeMs: timeoutOf(args) ?? ALERTS_REQUEST_MS },
-  ).catch((error) => {
+  const reply: unknown = await askSecured(targetOf(args, context), {
+    service: ALERTS_SERVICE,
+    body,
+    lack: "it cannot store the URLs for alerts",
+    isRepeatable: op === "list" || op === "silence",
+    wholeMs: timeoutOf(args) ?? ALERTS_REQUEST_MS,
+  }).catch((error) => {
     if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
     throw new ClusterError("NOT_READY", "That member runs a version without alerts: upgrade it");
   });

@@ -6,7 +6,7 @@ import {
 } from "../../hosting/certificates/mod.ts";
 import { ClusterError, type Json, readPem } from "../../base/core/mod.ts";
 import { askSecured } from "../access/security_request.ts";
-import { withClient } from "../access/with_client.ts";
+import { targetOf } from "../access/with_client.ts";
 import { CLIENT_FLAGS, timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import { readWhole } from "../arguments/secret_input.ts";
@@ -124,12 +124,13 @@ async function ask(
   context: CommandContext,
   body: object,
 ): Promise<CertificatesView> {
-  return await withClient(
-    args,
-    context,
-    (access) => askSecured(access, CERTS_SERVICE, body as Json, "it cannot store certificates"),
-    { wholeMs: timeoutOf(args) ?? CERTS_REQUEST_MS },
-  ).catch((error) => {
+  return await askSecured(targetOf(args, context), {
+    service: CERTS_SERVICE,
+    body: body as Json,
+    lack: "it cannot store certificates",
+    isRepeatable: true,
+    wholeMs: timeoutOf(args) ?? CERTS_REQUEST_MS,
+  }).catch((error) => {
     if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
     throw new ClusterError(
       "NOT_READY",

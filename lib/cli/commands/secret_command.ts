@@ -1,4 +1,5 @@
 import { type Json, messageOf, parseEnvFile, REGISTRY_LOGIN } from "../../base/core/mod.ts";
+import { Doubt } from "../../cluster/state/access/mod.ts";
 import {
   checkSecretName,
   SECRET_BYTES,
@@ -200,7 +201,16 @@ async function setAndRoll(
   const { output } = context;
   await checkRegistryLogin(values[REGISTRY_LOGIN]);
   for (const warning of secretWarnings(values)) output.err(warning);
-  const set = await askSecrets<SecretsSet>(args, context, { op: "set", app, values });
+  const doubt = new Doubt();
+  const reply = await askSecrets<SecretsSet>(
+    args,
+    context,
+    { op: "set", app, values },
+    undefined,
+    doubt,
+  );
+  // An earlier attempt may have stored the values that the last one found unchanged.
+  const set = doubt.isUnknown ? { ...reply, changed: Object.keys(values) } : reply;
   for (const warning of set.warnings ?? []) output.err(`Warning: ${sanitize(warning)}`);
   const say = (line: string) => args.isOn("json") || output.out(sanitize(line));
   const same = Object.keys(values).filter((name) => !set.changed.includes(name));

@@ -1,25 +1,19 @@
 /** Sends requests about secrets, and follows the rollout that restarts the programs using them. */
 import { ClusterError, type Json, retry } from "../../base/core/mod.ts";
+import { Doubt } from "../../cluster/state/access/mod.ts";
 import { SECRET_REQUEST_MS, SECRETS_SERVICE, type SecretsSet } from "../../hosting/secrets/mod.ts";
-import { askSecured } from "../access/security_request.ts";
-import { withClient } from "../access/with_client.ts";
+import { askSecured, ELECTION_CODES } from "../access/security_request.ts";
+import { targetOf } from "../access/with_client.ts";
 import { timeoutOf } from "../arguments/flag_values.ts";
 import type { ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
-import { ROLL_RETRY_MS, ROLL_UNSEEN_MS } from "../limits.ts";
+import { ELECTION_RETRY_MS, ROLL_UNSEEN_MS } from "../limits.ts";
 import { sanitize } from "../terminal/mod.ts";
 import { briefView, warningLine } from "./app_warnings.ts";
 import { keptOverrides } from "./overrides.ts";
 
 /** Errors after which the master, or the next one, can still report on a rollout. */
-const TRANSIENT_CODES: ReadonlySet<string> = new Set([
-  "NO_QUORUM",
-  "NOT_MASTER",
-  "NO_CLUSTER",
-  "TIMEOUT",
-  "UNREACHABLE",
-  "SHUTTING_DOWN",
-]);
+const TRANSIENT_CODES: ReadonlySet<string> = new Set([...ELECTION_CODES, "NO_CLUSTER", "TIMEOUT"]);
 
 /**
  * Waits for the rollout that a change of secrets has started, if any.
@@ -91,7 +85,7 @@ async function awaitRollout(
   try {
     while (true) {
       const giveUpAt = Math.min(deadline, clock.now() + ROLL_UNSEEN_MS);
-      const reply = await retry(clock, poll, { pauseMs: ROLL_RETRY_MS, giveUpAt, shouldRetry });
+      const reply = await retry(clock, poll, { pauseMs: ELECTION_RETRY_MS, giveUpAt, shouldRetry });
       if (reply.isLive) return reply;
     }
   } catch (thrown) {
@@ -106,21 +100,25 @@ async function awaitRollout(
   }
 }
 
-/** Sends a request to the secrets service. */
+/** Sends a request to the secrets service. For `doubt`, see `askSecured`. */
 export function askSecrets<Reply>(
   args: ParsedArguments,
   context: CommandContext,
   body: object,
   withinMs = timeoutOf(args) ?? Infinity,
+  doubt = new Doubt(),
 ): Promise<Reply> {
-  const wholeMs = Math.max(1, Math.min(withinMs, SECRET_REQUEST_MS));
-  return withClient(
-    args,
-    context,
-    (access) => askSecured(access, SECRETS_SERVICE, body as Json, "it cannot store secrets"),
-    { wholeMs },
-  ).catch((error) => {
-    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
+  const { op } = body as { op: string };
+  return askSecured(targetOf(args, context), {
+    service: SECRETS_SERVICE,
+    body: body as Json,
+    lack: "it cannot store secrets",
+    isRepeatable: op !== "delete",
+    wholeMs: Math.max(1, Math.min(withinMs, SECRET_REQUEST_MS)),
+  }, doubt).catch((error) => {
+    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") {
+      throw op === "set" ? doubt.explain(error) : error;
+    }
     throw new ClusterError("NOT_READY", "That member runs a version without secrets: upgrade it");
   }) as Promise<Reply>;
 }

@@ -27,6 +27,7 @@
  * | what restores say about database servers        | `database_notes.ts`  |
  * | `muster tunnel`                                 | `tunnel_command.ts`  |
  * | `muster volume`                                 | `volume_command.ts`  |
+ * | deleting a volume, or its copies                | `volume_deletion.ts` |
  * | waiting for a volume's programs                 | `volume_programs.ts` |
  * | waiting for its copies                          | `copies.ts`          |
  * | tables and sentences                            | `app_text.ts`        |

@@ -13,12 +13,14 @@ import { RUN_FLAGS, runChoice } from "../../arguments/repository_flags.ts";
 import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
+import { keptOverrides } from "../../programs/overrides.ts";
 import { jsonLine, paletteFor, sanitize } from "../../terminal/mod.ts";
 import { AppSession } from "./app_session.ts";
 import { previousCopiesOf, volumesText } from "./app_text.ts";
 import { awaitCopies } from "./copies.ts";
 import { rewindWarning } from "./database_notes.ts";
 import { MOVE_CHECK_MS, PROMOTION_SETTLE_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
+import { deleteVolume } from "./volume_deletion.ts";
 import { awaitPrograms, type VolumeRun } from "./volume_programs.ts";
 
 const FLAGS = [CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG];
@@ -140,9 +142,9 @@ const restoreCommand: Command = {
     { ...TIMEOUT_FLAG, summary: "stop waiting after this long; the restore goes on (no limit)" },
   ],
   details: "The programs run during the download, and are then restarted on the restored files; " +
-    "the exit code is 1 if they do not stay up. The replaced files, with the writes since that " +
-    "backup, stay as a previous copy until you delete it. If the volume's member is down, " +
-    "muster remove it first. Ctrl-C does not stop a restore.\n" +
+    "the exit code is 1 if they do not stay up. Stopped programs stay stopped. The replaced " +
+    "files, with the writes since that backup, stay as a previous copy until you delete it. If " +
+    "the volume's member is down, muster remove it first. Ctrl-C does not stop a restore.\n" +
     "An asynchronous standby is usually newer than any backup: see muster volume adopt.",
   examples: [
     ["muster volume restore shop/uploads", "the latest backup"],
@@ -263,12 +265,22 @@ const deleteCommand: Command = {
     const copy = copyIn(args);
     const previous = args.isOn("previous");
     const only = { ...node !== undefined && { node }, ...previous && { previous }, ...copy };
-    const list = await session.ask({ op: "delete-volume", app, volume, ...only });
+    const { list, spared } = await deleteVolume(session, {
+      op: "delete-volume",
+      app,
+      volume,
+      ...only,
+    });
     let what = `${app}/${volume}`;
     if (copy) what = `the copy ${copy.copy} of ${what}`;
-    else if (previous) what = `every previous copy of ${what}`;
+    else if (previous) {
+      what = `every ${spared.length > 0 ? "earlier " : ""}previous copy of ${what}`;
+    }
     report(args, context, list, [`Deleted ${what}${node ? ` on ${node}` : ""}`]);
-    if (node !== undefined || copy || list.silent.length === 0) return EXIT.done;
+    for (const { id, member } of spared) {
+      context.output.err(sanitize(`The copy ${id} on ${member.name} is new, and stays`));
+    }
+    if (node !== undefined || copy || spared.length + list.silent.length === 0) return EXIT.done;
     warnOfSilent(context, list);
     return EXIT.failed;
   },
@@ -387,6 +399,7 @@ async function finish(run: VolumeRun, list: VolumeList, undoCommand?: string): P
     ...keptLines(view),
     ...standby ? [`${app}: ${standbyText(standby)}`] : [],
     ...steps.map((step) => `Warning: ${step}`),
+    ...shouldRun ? (await keptOverrides(args, context, app)).lines : [],
     place,
   ]);
   if (failure === undefined) return EXIT.done;
@@ -405,14 +418,29 @@ async function finishCopies(run: VolumeRun, list: VolumeList, view: VolumeView):
   if (view.replication?.phase === "stranded") {
     steps.push(`${view.app} is stopped, because ${view.problem}`);
   }
+  if (steps.length === 0) steps.push(...await stopSteps(session, view.app));
   if (steps.length > 0) {
     session.warn(steps);
   } else {
-    const { warnings } = await awaitCopies(session, context, view.app, { endAt });
-    session.warn(warnings);
+    try {
+      session.warn((await awaitCopies(session, context, view.app, { endAt })).warnings);
+    } catch (error) {
+      // A new holder reports the stop only once it has the program.
+      const stops = await stopSteps(session, view.app).catch(() => []);
+      if (stops.length === 0) throw error;
+      session.warn(stops);
+    }
   }
   const after = { ...list, ...await session.ask({ op: "volumes", app: view.app }) };
   return report(args, context, after, placeLines(viewIn(after, args) ?? view));
+}
+
+/** Says so if an operator has stopped a replicated program on all its members. */
+async function stopSteps(session: AppSession, app: string): Promise<string[]> {
+  const { placement = [] } = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
+  return placement.filter(({ mode, members = [] }) =>
+    mode === "copies" && members.length > 0 && members.every(({ state }) => state === "stopped")
+  ).map(({ program }) => `${app}/${program} stays stopped, until muster start ${app}/${program}`);
 }
 
 function placeLines(view: VolumeView): string[] {

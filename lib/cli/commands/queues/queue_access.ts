@@ -1,4 +1,10 @@
-import { CALL_TIMEOUT_MS, ClusterError, isoTime, type JsonObject } from "../../../base/core/mod.ts";
+import {
+  CALL_TIMEOUT_MS,
+  ClusterError,
+  isInDoubt,
+  isoTime,
+  type JsonObject,
+} from "../../../base/core/mod.ts";
 import { FailoverClient, remoteQueues } from "../../../messaging/client/mod.ts";
 import { QueueClient } from "../../../messaging/queues/client/mod.ts";
 import { membersOf } from "../../access/with_client.ts";
@@ -92,4 +98,11 @@ export function timeText(at: number | null | undefined): string {
 /** A number of jobs, in words. */
 export function jobsText(count: number): string {
   return `${count} ${count === 1 ? "job" : "jobs"}`;
+}
+
+/** Rethrows the error of a deletion, unless an earlier attempt may be why nothing is there. */
+export function unlessGone(error: unknown): null {
+  const { code } = ClusterError.from(error);
+  if (isInDoubt(error) && ["QUEUE_NOT_FOUND", "SCHEDULE_NOT_FOUND"].includes(code)) return null;
+  throw error;
 }

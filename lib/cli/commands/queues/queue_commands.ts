@@ -4,7 +4,14 @@ import type { Command } from "../../command.ts";
 import { UsageError } from "../../exit_code.ts";
 import { formatBytes, sanitize } from "../../terminal/mod.ts";
 import { OPTION_FLAGS, optionsOf, optionTexts } from "./option_flags.ts";
-import { commandOf, fieldsOf, jobsText, problemsText, tableOf } from "./queue_access.ts";
+import {
+  commandOf,
+  fieldsOf,
+  jobsText,
+  problemsText,
+  tableOf,
+  unlessGone,
+} from "./queue_access.ts";
 
 const NOT_DURABLE =
   "not durable: jobs are only in memory; start the nodes with --data to keep them";
@@ -134,7 +141,10 @@ export const QUEUE_COMMANDS: readonly Command[] = [
     arguments: [1, 1],
     flags: [{ name: "force", summary: "delete it even if it has jobs or a schedule" }],
     prepare: (name, args) => async (client) => {
-      const count = await client.queue(name).delete({ force: args.isOn("force") });
+      const count = await client.queue(name).delete({ force: args.isOn("force") }).catch(
+        unlessGone,
+      );
+      if (count === null) return [{ count }, `queue ${name} is gone`];
       return [{ count }, `deleted queue ${name} with ${jobsText(count)}`];
     },
   }),

@@ -17,6 +17,7 @@ import {
   type Report,
   tableOf,
   timeText,
+  unlessGone,
 } from "./queue_access.ts";
 
 /** `APP/PROGRAM` stands for the schedule of a program with `cron`. No other name has a slash. */
@@ -162,7 +163,7 @@ export const SCHEDULE_COMMANDS: readonly Command[] = [
     examples: [["muster schedule remove nightly", "jobs that it enqueued stay"]],
     arguments: [1, 1],
     prepare: (name) => async (client) => {
-      await client.schedule(name).remove();
+      await client.schedule(name).remove().catch(unlessGone);
       return [{ removed: name }, `removed schedule ${name}`];
     },
   }),

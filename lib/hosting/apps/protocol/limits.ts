@@ -12,5 +12,5 @@ export const EXEC_WORDS = 4_096;
 export const EXEC_CHUNK_BYTES = 48_000;
 /** Bytes of a release's record of its image, as JSON: usually 2 kB, and 10 kB for 127 layers. */
 export const IMAGE_RECORD_BYTES = 32_768;
-/** Names of one kind in a purge: at least as many as a cluster can have secrets. */
+/** Names of one kind in a deletion: at least as many as a cluster can have secrets. */
 export const PURGED_NAMES = 4_096;

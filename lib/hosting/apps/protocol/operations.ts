@@ -263,8 +263,14 @@ export const APP_OPERATIONS = {
   }),
   "delete-volume": operation({
     description: "Deletes a volume that is not in use, or with `node` one unused copy. " +
-      "With `previous`, only its previous copies, or with `copy` one of them.",
-    request: object({ app, volume }, { node, previous: boolean, copy }),
+      "With `previous`, only its previous copies, or with `copy` one of them. With `among`, " +
+      "only those that it lists.",
+    request: object({ app, volume }, {
+      node,
+      previous: boolean,
+      copy,
+      among: array(object({ member: node, id: copy }), PURGED_NAMES),
+    }),
     reply: theVolumes,
     rights: ["admin"],
     audited: true,

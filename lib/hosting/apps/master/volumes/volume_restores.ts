@@ -228,8 +228,13 @@ export class VolumeRestores {
   }
 }
 
-function selectedOn(host: VolumeHost, { app, volume: name, copy }: CopyRequest): PreviousCopy[] {
-  return previousOn(host, { app, name }).filter(({ id }) => copy === undefined || id === copy);
+function selectedOn(host: VolumeHost, request: CopyRequest): PreviousCopy[] {
+  const { app, volume: name, copy } = request;
+  const among = request.op === "delete-volume" ? request.among : undefined;
+  return previousOn(host, { app, name }).filter(({ id }) =>
+    id === (copy ?? id) &&
+    (among?.some((each) => each.member === host.id && each.id === id) ?? true)
+  );
 }
 
 function notFound({ app, volume, copy }: CopyRequest): string {
