@@ -32,8 +32,8 @@ export const stopCommand: Command = {
   usage: ["stop PROGRAM [--node NODE]", "stop --group GROUP [--node NODE]"],
   flags: [GROUP_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
   details: "Calls in flight finish. Queued calls are rejected, and their callers try other " +
-    "members. The program stays stopped, also across deploys and secret changes, until muster " +
-    "start or until its node restarts.",
+    "members. The program stays stopped, also across deploys, secret changes, restores, moves and " +
+    "failovers, until muster start or until its node restarts.",
   examples: [
     ["muster stop greet", "on all members that run it"],
     ["muster stop greet --node node2", "on one member only"],

@@ -178,7 +178,8 @@ export const OPERATIONS: Record<string, Scenario> = {
       async () => (await lab.status()).copies.every(({ role }) => role === "stopped"),
     );
     assertMatch(await lab.run(`${adopt} ${asynchronous.name}`, 1), /may have later writes/);
-    await lab.run(`${adopt} ${primary.name}`);
+    assertMatch(await lab.run(`${adopt} ${primary.name}`), /db\/postgres stays stopped/);
+    await lab.run("muster start db/postgres");
     assert((await lab.run("muster volume list db")).includes("previous"));
   },
 
@@ -214,12 +215,12 @@ export const OPERATIONS: Record<string, Scenario> = {
     await ledger.open(lab);
     await lab.run(repository.command("muster backups setup"));
     await lab.untilArchived(0);
-    const time = Date.now();
+    const now = await lab.sql("SELECT now()");
     await lab.writers.progress(lab.hosts);
     await ledger.close(lab);
     await lab.sql("DELETE FROM numbers");
-    await lab.run(`muster postgres restore db shop --at ${time} --yes`);
-    ledger.assertExact(await readRows(lab), time);
+    await lab.run(`muster postgres restore db shop --at '${now}' --yes`);
+    ledger.assertExact(await readRows(lab), Date.parse(now));
     await lab.run("muster backups off");
     await lab.startWriters();
   },
@@ -234,7 +235,11 @@ export const OPERATIONS: Record<string, Scenario> = {
     const saved = lab.writers.rows.map(({ row }) => row);
     await lab.runSlow("muster backups run");
     await lab.sql("CREATE TABLE later ()");
+    await lab.run("muster stop db/postgres");
     await lab.runSlow("muster volume restore db/data");
+    await until("it is stopped", async () => / stopped/.test(await lab.run("muster ps db")));
+    await lab.run("muster start db/postgres");
+    await lab.settled();
     assertEquals(await lab.sql("SELECT to_regclass('later')"), "");
     assertEquals(new Set(await lab.lostRows()).intersection(new Set(saved)), new Set());
     await lab.run("muster backups off");

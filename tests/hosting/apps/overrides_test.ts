@@ -1,7 +1,9 @@
 import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
 import type { MemberProgram } from "../../../lib/messaging/client/surveys/mod.ts";
 import { DESK } from "../../cli/simulated_machines.ts";
-import { DAEMON, DeployWorld } from "./deploy_world.ts";
+import { assertRun, DAEMON, DeployWorld } from "./deploy_world.ts";
+import { StandbyWorld } from "./standby/standby_world.ts";
+import { VolumeWorld } from "./volume_world.ts";
 
 const STOPPED = "shop/mailer stays stopped on node1, node2, node3, until muster start shop/mailer";
 const SCALED = "shop/resizer stays scaled to 3 on node1, node2, node3; its configuration says 1";
@@ -81,4 +83,55 @@ Deno.test("only an operator's stop shows as stopped, not that of a deploy or a l
     assertMatch(out, /"state":"waiting"/, out + err);
     await machines.until(Promise.resolve(changed));
   }
+});
+
+Deno.test("a stop outlasts a move, and the replacement of its volume's files", async () => {
+  using world = await VolumeWorld.start();
+  const file = { volumes: { files: { path: "var/storage" } }, programs: { app: DAEMON } };
+  assertRun(await world.deploy({ version: "v1" }, file, "--volume-on", "node1"), 0);
+  await world.succeed("stop", "shop/app");
+  const { count } = world;
+  // A restore replaces the files as the last command does.
+  for (const words of [["move", "node2"], ["move", "node1"], ["adopt", "node1", "--previous"]]) {
+    const run = await world.run("volume", ...words.toSpliced(1, 0, "shop/files"));
+    assertRun(run, 0, `shop/app stays stopped on ${words[1]}, until muster start shop/app`);
+    await world.counts("");
+    assertEquals(world.count, count);
+  }
+  await world.succeed("volume", "move", "shop/files", "node2");
+  await world.succeed("start", "shop/app");
+  await world.succeed("volume", "move", "shop/files", "node1");
+  await world.counts("1:v1");
+
+  await world.succeed("stop", "shop/app");
+  await world.machines.pass(10_000);
+  await world.reboot(1, ["--deploys"]);
+  await world.counts("1:v1");
+});
+
+Deno.test("a stop outlasts a handover to the standby, and a failover", async () => {
+  using world = await StandbyWorld.deployed();
+  await world.succeed("transfer", "node3");
+  await world.succeed("stop", "shop/app");
+  await world.succeed("drain", "node1");
+  await world.succeed("drain", "node1", "--undo");
+  await world.machines.pass(30_000);
+  assertEquals([world.holder, world.running], [2, ""]);
+  world.process(2).kill();
+  await world.machines.pass(60_000);
+  assertEquals([world.holder === 2, world.running], [false, ""]);
+  await world.succeed("start", "shop/app");
+  await world.runs(`${world.holder}:v1`);
+});
+
+Deno.test("a program that is stopped everywhere does not start after a drain", async () => {
+  using world = await DeployWorld.of([1, 2, 3].map(() => ["--deploys"]));
+  assertRun(await world.deploy({ version: "v1" }, { programs: { app: DAEMON } }), 0);
+  await world.succeed("stop", "shop/app");
+  await world.succeed("drain", "node2");
+  await world.succeed("drain", "node2", "--undo");
+  await world.machines.pass(10_000);
+  assertEquals(world.running, "");
+  await world.succeed("start", "shop/app");
+  await world.runs("1:v1 2:v1 3:v1");
 });

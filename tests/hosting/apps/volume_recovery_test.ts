@@ -48,6 +48,8 @@ Deno.test("a directory that is made in place of a lost one is not used until it 
   await world.counts("");
   disk.put(`${data}/count`, `${world.count}`);
   await world.succeed("volume", "adopt", "shop/files", "node1");
+  await world.counts("");
+  await world.succeed("start", "shop/app");
   await world.counts("1:v1");
 });
 

@@ -25,7 +25,7 @@ import type { Deployment } from "../rollout/mod.ts";
 import { hookSecrets, programSecrets } from "../secret_scope.ts";
 import { pathOf } from "../volumes/mod.ts";
 import { type LiveCommand, liveCommand } from "../live_command.ts";
-import { entryOf, isEligible, isPlaced } from "../placement/mod.ts";
+import { entryOf, isEligible, isPlaced, type Override } from "../placement/mod.ts";
 import { AppImages, withImageConfig } from "./app_images.ts";
 import type { AppRelays } from "./app_relays.ts";
 import { AppSetup } from "./app_setup.ts";
@@ -35,6 +35,8 @@ import type { AgentDependencies } from "./dependencies.ts";
 export class AppPlans {
   readonly images: AppImages;
   readonly setup: AppSetup;
+  /** What an operator had set for the programs that wait for a volume, by their names. */
+  readonly overrides: Map<string, Override> = new Map();
   readonly #name: string;
   readonly #dependencies: AgentDependencies;
   readonly #relays: AppRelays;
@@ -190,6 +192,14 @@ export class AppPlans {
     });
   }
 
+  /** What an operator has set on the members that had a program before this one. */
+  #passedOverride(program: AppProgram, { placement }: Deployment): Override | undefined {
+    const { id } = this.#dependencies.node;
+    const { members, stoppedOn } = entryOf(placement, program);
+    if (stoppedOn !== undefined && !stoppedOn.includes(id)) return { isStopped: true };
+    return members?.find((each) => each.id === id)?.override;
+  }
+
   #plan(program: AppProgram, deployment: Deployment, directory: string): ProgramPlan {
     const { release, secrets: pinned } = deployment;
     const { plan, plan: { cwd } } = program;
@@ -203,8 +213,7 @@ export class AppPlans {
       const etcd = await this.#etcdVariables(release.application, plan.name);
       return { ...etcd, env: { ...etcd.env, ...this.#copyVariables() } };
     };
-    const { override } = entryOf(deployment.placement, program).members
-      ?.find(({ id }) => id === this.#dependencies.node.id) ?? {};
+    const override = this.overrides.get(plan.name) ?? this.#passedOverride(program, deployment);
     return {
       ...withImageConfig(release, plan),
       supervision: this.setup.supervisionOf(release, plan),

@@ -158,6 +158,7 @@ export class LocalApp {
     await this.maintenance.follow(releasesOf(deployment, this.state.running));
     signal.throwIfAborted();
     const sites = deployment ? this.#plans.sites(deployment, plans, !this.state.isUntrusted) : [];
+    if (obstacle && !this.#plans.isSpare(deployment)) this.#keepOverrides();
     const [before, after] = [this.#active, deployment && plans[0] ? [deployment.release] : []];
     this.#active = [...before, ...after];
     const become = () =>
@@ -171,6 +172,7 @@ export class LocalApp {
       this.#coming = [];
     });
     this.#active = after;
+    if (!obstacle) this.#plans.overrides.clear();
     this.#directory = directory;
     this.#setObstacle(obstacle, deployment);
     this.state.running = deployment;
@@ -181,10 +183,19 @@ export class LocalApp {
     if (runsHere) await this.#plans.setup.finish(deployment.release);
   }
 
+  /** A stop or scale outlasts the programs' wait for a volume, as during a restore. */
+  #keepOverrides(): void {
+    for (const { name, override } of this.programReports()) {
+      if (override) this.#plans.overrides.set(name, override);
+    }
+  }
+
   /** Takes the master's word on its volumes, and keeps it for a boot without a master. */
   recordVolumes(volumes: VolumeRecords): void {
     if (JSON.stringify(volumes) === JSON.stringify(this.state.volumes)) return;
     this.state.volumes = volumes;
+    // From here on, operators stop and start the programs on the new holder.
+    if (this.#plans.isSpare(this.state.running)) this.#plans.overrides.clear();
     // An older record is safe: the markers on disk keep it from starting anything wrongly.
     this.#dependencies.save().catch(() => {});
   }
@@ -228,8 +239,12 @@ export class LocalApp {
     const runs = [...this.#held].flatMap(({ release: { application }, name }) =>
       name !== undefined && application.programs[name]?.["cron"] ? name : []
     );
-    return [...supervised, ...starting].map((program) => programReport(program, viewOf(program)))
-      .concat([...new Set(runs)].map((name) => ({ name, isReady: false })));
+    const { overrides } = this.#plans;
+    // The master passes a stop on to the volume's next holder.
+    const waiting = [...overrides].map(([name, override]) => ({ name, isReady: false, override }));
+    return [...supervised, ...starting].filter(({ plan }) => !overrides.has(plan.name))
+      .map((program) => programReport(program, viewOf(program)))
+      .concat(waiting, [...new Set(runs)].map((name) => ({ name, isReady: false })));
   }
 
   /** Whether its volumes now call for a `restart`. A check that fails stops no program. */

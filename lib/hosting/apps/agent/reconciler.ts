@@ -115,6 +115,8 @@ export class Reconciler {
     const { name: app, state: { running, installed }, isStarted } = this.local;
     const outcome = this.#outcomes.get(this.#assignment?.task?.key ?? "");
     const problem = this.isCurrent ? this.#placementProblem ?? this.local.problem() : this.#problem;
+    const programs = this.local.programReports();
+    const hasStops = programs.some(({ override }) => override?.isStopped);
     return {
       app,
       release: isStarted ? running?.release.number ?? null : null,
@@ -123,7 +125,7 @@ export class Reconciler {
       ...outcome && { outcome },
       ...problem && { problem },
       ...this.local.maintenance.isShown && { isInMaintenance: true },
-      ...this.#assignment?.run?.placement && { programs: this.local.programReports() },
+      ...(this.#assignment?.run?.placement || hasStops) && { programs },
     };
   }
 

@@ -63,6 +63,8 @@ export interface PlacementInput {
   readonly drained: readonly NodeId[];
   /** Those of them that keep the sites that they cannot forward, as before a reboot. */
   readonly keepingSites?: readonly NodeId[];
+  /** Whether any member reports a program of the application as stopped. */
+  readonly hasStops?: boolean;
   /** The release's committed placement. */
   readonly previous: Placement | undefined;
   /** Whether a rollout is in progress. A copy that is ready may then still be taken back. */

@@ -4,6 +4,7 @@ import {
   type Candidate,
   exclusionOf,
   type PlacementInput,
+  reportOf,
   standsIn,
   staysForSite,
 } from "./candidates.ts";
@@ -29,7 +30,12 @@ export function place(input: PlacementInput): Placement | undefined {
   for (const program of programs.filter(({ replicas }) => replicas === undefined)) {
     const ids = leaving.filter(({ programs }) => programs.has(program)).map(({ id }) => id);
     const passedOver = program.plan.isSingleton ? passedOverFor(input, program) : [];
-    const entry = { ...ids[0] && { drained: ids }, ...passedOver[0] && { passedOver } };
+    const stoppedOn = stoppedOnFor(input, program, ids);
+    const entry = {
+      ...ids[0] && { drained: ids },
+      ...passedOver[0] && { passedOver },
+      ...stoppedOn && { stoppedOn },
+    };
     if (Object.keys(entry).length > 0) entries.set(program.plan.name, entry);
   }
   for (const program of programs) {
@@ -76,6 +82,24 @@ function passedOverFor(input: PlacementInput, program: Placeable): NodeId[] {
     (member.presence === "up" || passedOver.includes(member.id)) &&
     exclusionOf(input, program, { ...member, tags: program.on }) === "not-voter"
   ).map(({ id }) => id);
+}
+
+/** See `ProgramPlacement.stoppedOn`. It stays as it is while a member has yet to report. */
+function stoppedOnFor(
+  input: PlacementInput,
+  program: Placeable,
+  drained: readonly NodeId[],
+): readonly NodeId[] | undefined {
+  const { stoppedOn } = entryOf(input.previous ?? input.live?.placement, program);
+  if (stoppedOn === undefined && !input.hasStops) return undefined;
+  const placed = input.members.filter((member) =>
+    !drained.includes(member.id) && exclusionOf(input, program, member) === undefined
+  );
+  const reports = placed.flatMap((member) => reportOf(member, program) ?? []);
+  if (reports.some(({ override }) => !override?.isStopped)) return undefined;
+  return reports.length > 0 && reports.length === placed.length
+    ? placed.map(({ id }) => id)
+    : stoppedOn;
 }
 
 /** The programs without replicas that a drained member does not run. */

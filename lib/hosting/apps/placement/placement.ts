@@ -54,6 +54,11 @@ export interface ProgramPlacement {
   readonly passedOver?: readonly NodeId[];
   /** The members whose replica was replaced while they were down, the latest last. */
   readonly lostOn?: readonly NodeId[];
+  /**
+   * Set while an operator has stopped it on all members that have it, which are listed. Any other
+   * member starts with it stopped. On these, the stop ends when the node restarts.
+   */
+  readonly stoppedOn?: readonly NodeId[];
 }
 
 /** The master's decision for one release, by program. */

@@ -113,7 +113,7 @@ export interface AppReport {
   readonly problem?: string | undefined;
   /** Set while its proxy answers with the maintenance page. */
   readonly isInMaintenance?: boolean;
-  /** The programs that it has; only if it was sent a placement, as an older master refuses it. */
+  /** The programs that it has; only if it was sent a placement, or if one of them is stopped. */
   readonly programs?: readonly ProgramReport[] | undefined;
 }
 

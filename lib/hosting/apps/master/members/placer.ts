@@ -142,6 +142,7 @@ export class Placer {
       keepingSites: [...table.copy.drains.values()].flatMap((each) =>
         each.keepSites ? each.id : []
       ),
+      hasStops: roster.hasStops(record.name),
       previous,
       isRolling: rolloutOf(record) !== undefined,
     };

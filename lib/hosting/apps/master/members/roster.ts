@@ -134,6 +134,8 @@ export class Roster {
   readonly awake: AwakeTime;
   readonly #below: Pick<AppDependencies, "membership" | "consensus">;
   readonly #heard = new Map<NodeId, { at: Millis; request?: Omit<SyncRequest, "stamp"> }>();
+  /** The applications of which a member reports a stopped program, if there are any. */
+  readonly #stops = new Map<NodeId, readonly string[]>();
 
   /** Starts without reports. */
   constructor(clock: Clock, below: Pick<AppDependencies, "membership" | "consensus">) {
@@ -148,8 +150,18 @@ export class Roster {
     const last = this.#heard.get(from)?.request;
     if (last?.boot !== request.boot || last.sequence < request.sequence) {
       this.#heard.set(from, { at: this.awake.now(), request });
+      const stops = request.reports.filter(({ programs }) =>
+        programs?.some(({ override }) => override?.isStopped)
+      );
+      if (stops.length > 0) this.#stops.set(from, stops.map(({ app }) => app));
+      else this.#stops.delete(from);
     }
     return body as SyncRequest;
+  }
+
+  /** Whether any member reports a program of this application as stopped. */
+  hasStops(app: string): boolean {
+    return this.#stops.values().some((apps) => apps.includes(app));
   }
 
   /** Whether a member may vote. In a secured cluster its token decides, whatever its tags say. */
@@ -189,7 +201,9 @@ export class Roster {
   prune(): void {
     this.awake.now();
     for (const id of this.#heard.keys()) {
-      if (this.#below.membership.record(id) === undefined) this.#heard.delete(id);
+      if (this.#below.membership.record(id) !== undefined) continue;
+      this.#heard.delete(id);
+      this.#stops.delete(id);
     }
   }
 
