@@ -50,11 +50,12 @@ export const LOADING: Record<string, Scenario> = {
     await lab.run(`muster exec db -- pg_dump wiki > wiki.sql
       muster exec db -- pg_dump --schema-only wiki > empty.sql
       muster exec db -- pg_dump --format tar wiki > wiki.tar
+      gzip --keep wiki.sql
       mkdir wiki.dir && tar -xf wiki.tar -C wiki.dir`);
     assertMatch(await lab.run(`${command} empty.sql --yes`, 1), /no rows.*--allow-empty/);
     assertMatch(await lab.run(`head -c -150 wiki.sql | ${command} - --yes`, 1), /truncated/);
     await lab.run(`${command} empty.sql --yes --allow-empty`);
-    for (const source of ["wiki.sql", "wiki.tar", "wiki.dir", "- < <(gzip < wiki.sql)"]) {
+    for (const source of ["wiki.sql", "wiki.tar", "wiki.dir", "- < wiki.sql.gz"]) {
       await lab.run(`${command} ${source} --yes`);
       assertEquals(await sql(lab, "db wiki", "TABLE pages"), "42");
     }
