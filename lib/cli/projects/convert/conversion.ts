@@ -68,6 +68,10 @@ export interface ConvertedService {
   readonly addresses: readonly ServiceAddress[];
   /** The volumes that it mounts. */
   readonly volumes: readonly ServiceVolume[];
+  /** The services that must be running for it to work, also through others. */
+  readonly dependencies: readonly string[];
+  /** Whether it keeps its data in memory, and saves that to a volume only now and then. */
+  readonly savesRarely: boolean;
 }
 
 /** One way to reach a service. */

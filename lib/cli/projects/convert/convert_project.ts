@@ -4,7 +4,7 @@ import type { ComposeProject } from "../read/mod.ts";
 import { addressesOf, checkAddresses } from "./addresses.ts";
 import { applicationOf } from "./applications.ts";
 import type { Conversion, ConvertedService, ConvertOptions, Finding } from "./conversion.ts";
-import { deployOrder } from "./deploy_order.ts";
+import { dependenciesOf, deployOrder } from "./deploy_order.ts";
 import { type Draft, draftServices } from "./drafts.ts";
 import { type Group, groupServices } from "./groups.ts";
 import { readStack } from "./services.ts";
@@ -30,13 +30,15 @@ export function convertProject(project: ComposeProject, options: ConvertOptions)
   return {
     project: project.name,
     applications,
-    services: order.flatMap(([group]) => group.drafts.map((draft) => summaryOf(draft, group))),
+    services: order.flatMap(([group]) =>
+      group.drafts.map((draft) => summaryOf(draft, group, drafts))
+    ),
     leftOut: stack.absent.filter(({ state }) => state === "left-out").map(({ name }) => name),
     findings,
   };
 }
 
-function summaryOf(draft: Draft, group: Group): ConvertedService {
+function summaryOf(draft: Draft, group: Group, drafts: readonly Draft[]): ConvertedService {
   const volumes = group.volumes
     .filter((volume) => draft.volumes.some(({ path }) => isWithin(path, volume.path)));
   return {
@@ -49,5 +51,7 @@ function summaryOf(draft: Draft, group: Group): ConvertedService {
     volumes: volumes.map(({ name, path, kind, source, fields }) => (
       { name, path, kind, source, isSeeded: "seed" in fields }
     )),
+    dependencies: dependenciesOf(draft, drafts),
+    savesRarely: draft.savesRarely,
   };
 }

@@ -1,4 +1,5 @@
 /** Recognizes databases, caches and brokers by their image's name or their ports. */
+import type { SettingText } from "./mentions.ts";
 import { ownWordsOf, type Service } from "./services.ts";
 import { stringOf } from "./values.ts";
 
@@ -13,6 +14,8 @@ export interface DataStore {
   /** Matches the paths at which it keeps data. */
   readonly data: RegExp;
 }
+
+const REDIS_PORT = 6379;
 
 const DATA_STORES: readonly DataStore[] = [
   {
@@ -30,7 +33,7 @@ const DATA_STORES: readonly DataStore[] = [
   {
     image: /^(redis(-stack(-server)?)?|valkey|keydb|dragonfly)$/,
     server: /\b(redis|valkey|keydb)-server\b/,
-    port: 6379,
+    port: REDIS_PORT,
     data: /^\/data$/,
   },
   { image: /^mongo(db)?$/, server: /\bmongod\b/, port: 27017, data: /^\/data\/db$/ },
@@ -61,6 +64,32 @@ export function dataStoreOf(service: Service): DataStore | undefined {
   const command = ownWordsOf(service).join(" ");
   const store = DATA_STORES.find(({ image }) => image.test(name));
   return /^(-|$)/.test(command) || store?.server.test(command) ? store : undefined;
+}
+
+/**
+ * Notes a Redis or one of its kin that has no append-only file, and returns whether it is one. Its
+ * volume then has only snapshots, and so does a standby or a backup.
+ */
+export function noteRareSaves(service: Service, texts: readonly SettingText[]): boolean {
+  const remedy = dataStoreOf(service)?.port === REDIS_PORT && remedyForSaves(service, texts);
+  if (!remedy) return false;
+  const loss = "so a crash or failover loses every write since its last save";
+  service.report("note", "volumes", `it keeps its data in memory, ${loss}: ${remedy}`);
+  return true;
+}
+
+function remedyForSaves(service: Service, texts: readonly SettingText[]): string | undefined {
+  const image = stringOf(service.settings["image"]);
+  const has = (pattern: RegExp) => texts.some(({ text }) => pattern.test(text));
+  if (image.includes("dragonfly")) return "--snapshot_cron sets how often it saves";
+  if (has(/appendonly[\s="']+yes/i)) return undefined;
+  if (!image.includes("bitnami")) {
+    return "by default, it saves as seldom as once an hour. Unless it is only a cache, add " +
+      "--appendonly yes to its command. If it has data, first send it CONFIG SET appendonly yes";
+  }
+  const variable = [...service.environment]
+    .find(([name, value]) => name.endsWith("_AOF_ENABLED") && value !== "yes")?.[0];
+  return variable && `send it CONFIG SET appendonly yes, and then set ${variable}=yes`;
 }
 
 /** Whether a port is the standard one of a data store. */

@@ -1,7 +1,8 @@
-/** Orders the applications, so that each is deployed after those that it needs to start. */
+/** Finds what each service depends on, and deploys each application after those that it needs. */
 import type { Draft } from "./drafts.ts";
 import type { Group } from "./groups.ts";
 import { conditionOf } from "./services.ts";
+import { fieldOf, objectOf, valueAt } from "./values.ts";
 
 type Needs = Map<Group, Set<Group>>;
 
@@ -35,6 +36,30 @@ export function deployOrder(groups: readonly Group[]): Needs {
 
 function dependsOn(draft: Draft, other: Draft): boolean {
   return conditionOf(draft.service, other.service) !== undefined;
+}
+
+/** The names of the lasting services without which a service cannot work, directly or not. */
+export function dependenciesOf(draft: Draft, drafts: readonly Draft[]): string[] {
+  // A shared `env_file` gives a data store the addresses of all others.
+  const refersTo = (one: Draft, other: Draft) =>
+    dependsOn(one, other) || (!one.isDataStore && one.mentioned.has(other.service));
+  // Some image must have the name of such a data store as a default.
+  const implied = drafts.filter((store) =>
+    store.isDataStore && !drafts.some((each) => each !== store && refersTo(each, store))
+  );
+  const found = new Set([draft]);
+  for (const one of found) {
+    for (const other of drafts.filter((other) => !isOptional(one, other))) {
+      if (refersTo(one, other) || (!one.isDataStore && implied.includes(other))) found.add(other);
+    }
+  }
+  return drafts.filter((each) => each !== draft && found.has(each) && each.runs === "always")
+    .map(({ service }) => service.name);
+}
+
+function isOptional({ service }: Draft, other: Draft): boolean {
+  const entry = fieldOf(objectOf(service.settings["depends_on"]), other.service.name);
+  return valueAt(entry, "required") === false;
 }
 
 /** The groups and all that they need, directly or not, each after its own needs. */

@@ -1,4 +1,5 @@
 /** Gathers what is known about each service, before the services are grouped into applications. */
+import { noteRareSaves } from "./data_stores.ts";
 import {
   checkFixedAddresses,
   checkNamedServices,
@@ -24,6 +25,8 @@ export interface Draft extends Storage, Role {
   readonly hosts: ReadonlyMap<string, Service>;
   /** The services that its settings use as hosts. */
   readonly mentioned: ReadonlySet<Service>;
+  /** See `ConvertedService.savesRarely`. */
+  readonly savesRarely: boolean;
 }
 
 /** Drafts the deployed services. Roles come last, since they depend on the others' settings. */
@@ -51,5 +54,6 @@ export function draftServices(stack: Stack): Draft[] {
     image: imageOf(service, stack),
     hosts,
     mentioned: new Set(references.map(({ to }) => to)),
+    savesRarely: storage.volumes.length > 0 && noteRareSaves(service, texts),
   }));
 }

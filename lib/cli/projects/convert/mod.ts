@@ -27,4 +27,4 @@ export type { ComposeProject, LocalPath, VariableUse } from "../read/mod.ts";
 export type * from "./conversion.ts";
 export { convertProject } from "./convert_project.ts";
 export { type NestedVolume, nestedVolumesOf } from "./nested_volumes.ts";
-export { reportLines } from "./report.ts";
+export { optionLine, reportLines } from "./report.ts";

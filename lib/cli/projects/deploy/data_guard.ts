@@ -24,6 +24,9 @@ const DATA_VARIABLE =
   /^PGDATA$|(^|_)(DATA|DATABASE|DB|SQLITE|STORAGE)_*(DIR|DIRECTORY|FOLDER|PATH)$/i;
 /** The same as an argument. With `--appendonly yes`, Redis ignores its existing snapshot. */
 const DATA_ARGUMENT = /(?:^|\s)(--(?:data-?dir|dbpath|dir|dbfilename|appendonly))[= ](\S+)/g;
+const APPEND_ONLY_REMEDY = "To turn it on and keep the data, first send the running server " +
+  "CONFIG SET appendonly yes, and wait until INFO shows aof_rewrite_in_progress:0. To turn it " +
+  "off, first send SAVE";
 /** A variable's value that is the path or the URL of an SQLite database. */
 const DATABASE_FILE = /^(sqlite3?:|file:|\.?\/)\S*\.(db|sqlite3?)(?=\?|$)/;
 
@@ -177,9 +180,11 @@ function movedImageVolumes({ image }: WantedApp, { live }: ProjectApp): Reason[]
 
 function movedDataSettings(app: WantedApp, before: ProjectApp): Reason[] {
   const volumes = volumesOf(before.live?.application);
-  return changedSettings(app, before, (settings) => dataSettings(settings, volumes)).flatMap((
-    name,
-  ) => allowable(`${name} has changed, in the file or the image. Set it to its earlier value`));
+  const changed = changedSettings(app, before, (settings) => dataSettings(settings, volumes));
+  return changed.flatMap((name) => {
+    const remedy = name === "--appendonly" ? APPEND_ONLY_REMEDY : "Set it to its earlier value";
+    return allowable(`${name} has changed, in the file or the image. ${remedy}`);
+  });
 }
 
 /** The settings that tell a program where its data is, with their values. */

@@ -18,6 +18,7 @@
  * | comparing settings with the live release's      | `changed_settings.ts` |
  * | asking the master what would change             | `plan.ts`             |
  * | the plan as text and as JSON                    | `plan_report.ts`      |
+ * | what the loss of a host does to a service       | `host_loss.ts`        |
  * | the master's advice, in a Compose user's terms  | `advice.ts`           |
  * | the rollouts, and how far they got              | `rollouts.ts`         |
  * | bounds                                          | `limits.ts`           |

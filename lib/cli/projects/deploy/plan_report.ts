@@ -1,15 +1,19 @@
 /** A project's plan, as data for `--json` and as text. */
+import { programsOf } from "../../../hosting/apps/config/mod.ts";
 import type { ProjectApp } from "../../../hosting/apps/protocol/mod.ts";
 import { formatTable, sanitize } from "../../terminal/mod.ts";
 import {
   type Conversion,
   type ConvertedService,
   type Finding,
+  optionLine,
   reportLines,
 } from "../convert/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
 import { isAboutCluster, noteInComposeTerms } from "./advice.ts";
 import { returningVolumes } from "./data_guard.ts";
+import { applicationOf } from "./deployment.ts";
+import { hostLossOf, withDependencies } from "./host_loss.ts";
 import type { PlannedApp, ProjectPlan } from "./plan.ts";
 
 /** A row of the plan. The optional fields need a cluster. */
@@ -57,6 +61,10 @@ export function planReport(
     flags.isDryRun || changes.some((each) => each !== "runs again")
   );
   const quiet = apps.filter((app) => !shown.includes(app)).flatMap(({ services }) => services);
+  // A standby is of little use to a service whose data store has none.
+  const advised = shown.filter(({ changes, file }) =>
+    flags.isDryRun || changes.includes("new") || file["standby"]
+  );
   const hasNew = apps.some(({ before }) => before?.live === undefined);
   return {
     services: apps.flatMap((app) =>
@@ -64,7 +72,7 @@ export function planReport(
         ...service,
         changes: app.changes,
         digest: app.release.prepared?.image.digest,
-        ifHostFails: hostLossOf(service, app),
+        ifHostFails: hostLossOf(service, plan),
       }))
     ),
     findings: conversion.findings.filter(({ service }) =>
@@ -73,6 +81,7 @@ export function planReport(
     notes: [
       ...project.notes ?? [],
       ...remarks(shown, notesOn),
+      ...remarks(shown, pauseNotes),
       ...remarks(apps, keptImageNotes),
       ...hasNew || flags.isDryRun ? projectNotes(conversion) : [],
       ...plan.orphans.map((orphan) => orphanNote(orphan, flags.prunes)),
@@ -85,14 +94,14 @@ export function planReport(
       ...plan.allowed.map(({ services, text }) => `${services.join(", ")}: ${text.split(". ")[0]}`),
       ...remarks(shown, (app) => [...app.release.plan.warnings ?? [], ...uncheckedVolumes(app)]),
     ],
-    advice: adviceOn(shown.filter(({ changes }) => flags.isDryRun || changes.includes("new"))),
+    advice: adviceOn(withDependencies(advised, plan), plan),
   };
 }
 
 /** A table of the services, and then the remarks. */
 export function planLines({ services, findings, notes, warnings, advice }: PlanReport): string[] {
   const header = ["SERVICE", "IMAGE", "ADDRESS"];
-  if (services[0]?.changes) header.push("CHANGE", "IF ITS HOST FAILS");
+  if (services[0]?.changes) header.push("CHANGE", "IF A HOST FAILS");
   const rows = services.map(({ name, image, addresses, changes, ifHostFails = "" }) =>
     [
       name,
@@ -130,17 +139,48 @@ function remarks(
   );
 }
 
-function adviceOn(apps: readonly PlannedApp[]): string[] {
-  const adviceOf = ({ release }: PlannedApp) => release.plan.hostLoss?.advice ?? [];
+function adviceOn(apps: readonly PlannedApp[], plan: ProjectPlan): string[] {
+  const advice = new Set(apps.flatMap(({ release }) => release.plan.hostLoss?.advice ?? []));
+  const ownAdvice = (app: PlannedApp) => adviceAbout(app, (name) => name === app.name);
+  const isOutside = (name: string) => !plan.apps.some((app) => app.name === name);
+  const aboutOthers = apps.filter(({ release }) => release.plan.hostLoss?.adviceByApp)
+    .flatMap((app) => adviceAbout(app, isOutside));
   return [
-    ...new Set(apps.flatMap(adviceOf).filter(isAboutCluster)),
-    ...remarks(apps, (app) => adviceOf(app).filter((line) => !isAboutCluster(line))),
+    ...[...advice].filter(isAboutCluster),
+    ...remarks(apps, (app) => [...ownAdvice(app), ...imageVolumeAdvice(app, plan)]),
+    ...new Set(aboutOthers),
   ];
+}
+
+/** The master also advises on what an application needs. Before 0.8.0, it does not say which. */
+function adviceAbout({ release }: PlannedApp, isChosen: (app: string) => boolean): string[] {
+  const { advice = [], adviceByApp } = release.plan.hostLoss ?? {};
+  const lines = adviceByApp
+    ? Object.entries(adviceByApp).flatMap(([app, lines]) => isChosen(app) ? lines : [])
+    : advice;
+  return lines.filter((line) => !isAboutCluster(line));
+}
+
+/** The Compose file does not show what ties such a service to its host. */
+function imageVolumeAdvice(app: PlannedApp, { conversion }: ProjectPlan): string[] {
+  const [service] = conversion.services.filter(({ application }) => application === app.name);
+  if (service === undefined || service.volumes.length === 0 || app.file["standby"]) return [];
+  if (service.volumes.some(({ kind }) => kind !== "image")) return [];
+  const paths = service.volumes.map(({ path }) => path).join(", ");
+  const line = optionLine(service.name, `ephemeral: [${paths}]`);
+  return [`Only its image's VOLUME ties it to one host. If it can lose that data, add ${line}`];
 }
 
 /** The master's notes name each new volume, with its member. */
 function notesOn({ release: { plan, packed } }: PlannedApp): string[] {
   return [...plan.notes, ...packed.notes];
+}
+
+function pauseNotes(app: PlannedApp): string[] {
+  const stopsFirst = programsOf(applicationOf(app)).some(({ plan }) => plan.replace !== undefined);
+  return stopsFirst
+    ? ["A deploy pauses it, since the old release stops before the new one starts"]
+    : [];
 }
 
 function keptImageNotes({ file, release: { prepared } }: PlannedApp): string[] {
@@ -169,23 +209,4 @@ function uncheckedVolumes({ file, before }: PlannedApp): string[] {
     `The volume ${name} is used again, as an earlier deploy left it. Edits since then are not ` +
     "checked: with another data directory, the service starts empty"
   );
-}
-
-function hostLossOf(
-  { program, runsOnce }: ConvertedService,
-  { release, file }: PlannedApp,
-): string {
-  if (runsOnce) return "-";
-  const effects = (release.plan.hostLoss?.risks ?? [])
-    .filter(({ programs }) => programs.includes(program)).map(({ effect }) => effect);
-  if (effects.includes("stops")) {
-    return file["standby"] ? "stops, until its standby is ready" : "stops";
-  }
-  if (effects.includes("pauses")) {
-    return file["standby"] ? "fails over, without the latest writes" : "moves after a pause";
-  }
-  const isPlaced = release.plan.members.some(({ programs, isAway }) =>
-    !isAway && programs.includes(program)
-  );
-  return isPlaced ? "keeps running" : "-";
 }

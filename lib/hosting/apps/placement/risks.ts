@@ -5,7 +5,7 @@ import type { Availability, FailureEffect } from "./availability.ts";
 export interface AssessedApp {
   /** Its own programs. */
   readonly programs: readonly Availability[];
-  /** Its `uses`, as `APP/PROGRAM`. */
+  /** Its `uses`, and the servers in its `names`, as `APP/PROGRAM`. */
   readonly uses: readonly string[];
 }
 

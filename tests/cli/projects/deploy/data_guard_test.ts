@@ -220,7 +220,7 @@ const CASES: readonly {
   {
     edit: "--appendonly for an existing Redis",
     after: [{ program: { command: ["--appendonly", "yes"] } }],
-    hazard: /^--appendonly/,
+    hazard: /^--appendonly.*CONFIG SET appendonly yes/,
   },
   { edit: "another DB_PATH", after: [{ fields: { env: { DB_PATH: "/x" } } }], hazard: /^DB_PATH/ },
   {

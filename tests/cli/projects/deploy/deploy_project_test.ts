@@ -153,6 +153,14 @@ Deno.test(
         assertEquals(await shop.page(), "one hunter2-a started");
       });
 
+      await t.step("status counts the data store among what the site may need", async () => {
+        const { risks } = JSON.parse(await host.muster("why shop-web/web --json"));
+        assertEquals(
+          risks[0].text,
+          "shop-web/web stops; shop-web may need shop-db/db, which stops",
+        );
+      });
+
       await t.step("a failed migration holds back the services that wait for it", async () => {
         registry.push("site:1", image("two"));
         shop.file = COMPOSE_FILE.replace("http://db:6379/starts", "http://db:6379/missing");

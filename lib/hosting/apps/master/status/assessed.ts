@@ -1,6 +1,6 @@
 /** Assesses one release, and words what a member's failure would do to it. */
 import { formatAge, type NodeId } from "../../../../base/core/mod.ts";
-import type { Application } from "../../config/mod.ts";
+import { type Application, namedPrograms } from "../../config/mod.ts";
 import {
   type AssessedApp,
   type Availability,
@@ -8,6 +8,7 @@ import {
   type CopyCount,
   type FailureRisk,
   type PlacementInput,
+  usedPrograms,
 } from "../../placement/mod.ts";
 import type { PlacementView, StandbyView } from "../../protocol/mod.ts";
 
@@ -34,7 +35,11 @@ const MODES: Readonly<Record<CopyCount["mode"], string>> = {
 };
 
 /** `critical` are the members that the quorum cannot lose. */
-export function assessRelease(release: ReleaseState, critical: readonly NodeId[]): Assessed {
+export function assessRelease(
+  release: ReleaseState,
+  critical: readonly NodeId[],
+  liveOf: (app: string) => Application | undefined,
+): Assessed {
   const { application, input, standby } = release;
   const successor = standby && { canTakeOver: canTakeOver(release) };
   const programs = input.programs.map((program) => {
@@ -42,7 +47,27 @@ export function assessRelease(release: ReleaseState, critical: readonly NodeId[]
     const { on, plan: { minHealthyMs = 0 } } = program;
     return { ...availability, on, minHealthyMs, summary: summaryOf(availability) };
   });
-  return { programs, uses: application.uses ?? [], release };
+  return {
+    programs,
+    uses: [...application.uses ?? [], ...serversOf(application, liveOf)],
+    release,
+  };
+}
+
+/**
+ * The programs of which an application counts as a client, as in a node's stop order: it has a name
+ * for them, and they have none for it. In a Compose project, those are the data stores.
+ */
+function serversOf(
+  application: Application,
+  liveOf: (app: string) => Application | undefined,
+): string[] {
+  const ownerOf = (program: string) => program.split("/")[0] as string;
+  const hasNameForIt = (other: Application | undefined) =>
+    Object.values(other?.names ?? {}).some(({ program }) => ownerOf(program) === application.name);
+  return namedPrograms(application)
+    .filter(({ program, ports }) => ports.length > 0 && !hasNameForIt(liveOf(ownerOf(program))))
+    .map(({ program }) => program);
 }
 
 /** Whether a standby has both the files and the release that it needs to take over by itself. */
@@ -72,9 +97,16 @@ export function riskText(
       Map.groupBy(names, (name) => verbOf(name, true)).values(),
       (alike) => `${alike.join(", ")}${link} ${verbOf(alike[0] as string, alike.length === 1)}`,
     );
+  const declared = usedPrograms(app, (each) => assess(each).release?.application.uses ?? [])
+    .map(({ app, program }) => `${app}/${program}`);
+  const { needs = [], guesses = [] } = Object.groupBy(
+    uses,
+    (name) => declared.includes(name) ? "needs" : "guesses",
+  );
   return [
     ...clausesOf(programs.map((program) => `${app}/${program}`), ""),
-    ...clausesOf(uses, ", which").map((clause) => `${app} needs ${clause}`),
+    ...clausesOf(needs, ", which").map((clause) => `${app} needs ${clause}`),
+    ...clausesOf(guesses, ", which").map((clause) => `${app} may need ${clause}`),
   ].join("; ");
 }
 

@@ -6,7 +6,13 @@ import type { AvailabilityView, HostLossView, StandbyView } from "../../protocol
 import { type AppRecord, releaseOf } from "../../records.ts";
 import type { Placer } from "../members/mod.ts";
 import { usedPorts } from "../checks/mod.ts";
-import { type Assessed, assessRelease, canTakeOver, riskText } from "./assessed.ts";
+import {
+  type Assessed,
+  assessRelease,
+  canTakeOver,
+  type ReleaseState,
+  riskText,
+} from "./assessed.ts";
 import { type ClusterTraits, hostLossOf } from "./host_loss.ts";
 
 const NEW_STANDBY: StandbyView = { member: null, state: "filling", ageMs: null, pausedMs: null };
@@ -57,7 +63,7 @@ export class Assessment {
   ): HostLossView {
     const input = afterRollout(this.#placer.nextInput(record, application), placement);
     const standby = this.#standbyAfter(record, application);
-    const planned = assessRelease({ application, input, standby }, this.#critical);
+    const planned = this.#assessRelease({ application, input, standby });
     const assess = (app: string) => app === record.name ? planned : this.#assess(app);
     return hostLossOf(record.name, assess, { ...cluster, critical: this.#critical });
   }
@@ -100,9 +106,16 @@ export class Assessment {
     if (record === undefined || application === undefined) return { programs: [], uses: [] };
     const input = this.#placer.liveInput(record);
     const standby = application.standby && this.#standbyOf(record);
-    const assessed = assessRelease({ application, input, standby }, this.#critical);
+    const assessed = this.#assessRelease({ application, input, standby });
     this.#assessed.set(app, assessed);
     return assessed;
+  }
+
+  #assessRelease(release: ReleaseState): Assessed {
+    return assessRelease(release, this.#critical, (app) => {
+      const record = this.#apps.get(app);
+      return record && releaseOf(record, record.live)?.application;
+    });
   }
 }
 

@@ -36,10 +36,13 @@ export function hostLossOf(
     ...risk,
     text: riskText(app, risk, assess),
   }));
-  const advice = needed.flatMap((program) => {
-    const { release } = assess(program.app);
-    return release === undefined ? [] : adviceFor(program, release, cluster);
-  });
+  const adviceByApp = Object.fromEntries(
+    Array.from(Map.groupBy(needed, ({ app }) => app), ([owner, programs]) => {
+      const { release } = assess(owner);
+      return [owner, release ? programs.flatMap((each) => adviceFor(each, release, cluster)) : []];
+    }),
+  );
+  const advice = Object.values(adviceByApp).flat();
   if (cluster.critical.length > 0) {
     const voters = cluster.usesEtcd ? "a second member" : "three voters";
     advice.unshift(
@@ -50,7 +53,7 @@ export function hostLossOf(
   // A program that runs nowhere has no risks, which must not read as safety.
   const effects = [...effectLines(risks), ...outageLines(needed)];
   if (effects.length === 0) effects.push(survivalLine(app, needed, cluster));
-  return { risks, effects, advice: [...new Set(advice)] };
+  return { risks, effects, advice: [...new Set(advice)], adviceByApp };
 }
 
 /** Members with the same effect share a line. The worst comes first. */

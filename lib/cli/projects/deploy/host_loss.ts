@@ -1,0 +1,81 @@
+/**
+ * Says what the loss of a host would do to a service. The master forecasts each application alone,
+ * perhaps before those that it depends on exist, so the effects are combined here.
+ */
+import type { ConvertedService } from "../convert/mod.ts";
+import type { PlannedApp, ProjectPlan } from "./plan.ts";
+
+/** From the worst down. `waits`: it stops for now, but its standby is being filled. */
+const EFFECTS = ["stops", "waits", "pauses"] as const;
+
+/** What the worst loss of one host would do to a service, or to a program in `uses`. */
+interface Loss {
+  readonly name: string;
+  readonly effect: typeof EFFECTS[number];
+}
+
+/** The plan's entry for a service: its own fate, unless that of a dependency is worse. */
+export function hostLossOf(service: ConvertedService, plan: ProjectPlan): string {
+  if (service.runsOnce) return "-";
+  const needed = plan.conversion.services.filter(({ name }) => service.dependencies.includes(name));
+  const own = ownLosses(service, plan);
+  const others = [
+    ...needed.flatMap((each) => ownLosses(each, plan)),
+    ...[service, ...needed].flatMap((each) => outsideLosses(each, plan)),
+  ];
+  const worst = EFFECTS.find((effect) =>
+    [...own, ...others].some((each) => each.effect === effect)
+  );
+  const causes = new Set(others.filter(({ effect }) => effect === worst).map(({ name }) => name));
+  if (worst === undefined || own.some(({ effect }) => effect === worst)) {
+    return ownText(service, appOf(service, plan), worst);
+  }
+  const names = [...causes].join(", ");
+  if (worst === "waits") return `stops with ${names}, until that standby is ready`;
+  return `${worst} with ${names}`;
+}
+
+/** These applications, and those of the services that they depend on. */
+export function withDependencies(apps: readonly PlannedApp[], plan: ProjectPlan): PlannedApp[] {
+  const names = plan.conversion.services.filter((service) => apps.includes(appOf(service, plan)))
+    .flatMap(({ name, dependencies }) => [name, ...dependencies]);
+  return plan.apps.filter(({ services }) => services.some((name) => names.includes(name)));
+}
+
+function ownText(
+  { program, savesRarely }: ConvertedService,
+  { release, file }: PlannedApp,
+  effect: Loss["effect"] | undefined,
+): string {
+  if (effect === "stops") return "stops";
+  if (effect === "waits") return "stops, until its standby is ready";
+  if (effect === "pauses") {
+    const lost = savesRarely ? "the writes since its last save" : "the latest writes";
+    return file["standby"] ? `fails over, without ${lost}` : "moves after a pause";
+  }
+  const isPlaced = release.plan.members.some(({ programs, isAway }) =>
+    !isAway && programs.includes(program)
+  );
+  return isPlaced ? "keeps running" : "-";
+}
+
+function ownLosses(service: ConvertedService, plan: ProjectPlan): Loss[] {
+  const { release, file } = appOf(service, plan);
+  return (release.plan.hostLoss?.risks ?? [])
+    .filter(({ programs }) => programs.includes(service.program))
+    .map(({ effect }) => ({
+      name: service.name,
+      effect: effect === "stops" && file["standby"] ? "waits" : effect,
+    }));
+}
+
+/** Inside the project, the master only guesses from `names` what a service needs. */
+function outsideLosses(service: ConvertedService, plan: ProjectPlan): Loss[] {
+  return (appOf(service, plan).release.plan.hostLoss?.risks ?? [])
+    .flatMap(({ effect, uses }) => uses.map((name) => ({ name, effect })))
+    .filter(({ name }) => !plan.apps.some((app) => name.startsWith(`${app.name}/`)));
+}
+
+function appOf({ application }: ConvertedService, { apps }: ProjectPlan): PlannedApp {
+  return apps.find(({ name }) => name === application) as PlannedApp;
+}

@@ -1,0 +1,91 @@
+/** What a project's plan says about the loss of a host, given the master's forecasts. */
+import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import { planLines, planReport } from "../../../../lib/cli/projects/deploy/plan_report.ts";
+import { convert, type Example, volume } from "../convert/examples.ts";
+
+interface Forecast {
+  effect?: "stops" | "pauses";
+  /** The programs in its `uses`, which stop. */
+  uses?: string[];
+  isUnchanged?: boolean;
+}
+
+const STANDBY = { standby: true };
+const UPLOADS = [volume("uploads", "/uploads")];
+const SITE: Example = {
+  services: {
+    cache: { image: "redis:7" },
+    docs: {},
+    proxy: { depends_on: { web: {} } },
+    web: { environment: { REDIS_HOST: "cache" }, volumes: UPLOADS },
+  },
+  images: { cache: { volumes: ["/data"] } },
+  options: { web: STANDBY },
+};
+
+function planOf(example: Example, forecasts: Record<string, Forecast>) {
+  const conversion = convert(example);
+  const apps = conversion.applications.map((app) => {
+    const { name, services: programs } = app;
+    const { effect, uses = [], isUnchanged } = forecasts[programs[0]!] ?? {};
+    const risks = [{ effect, programs, uses: [] }, { effect: "stops", programs: [], uses }];
+    const advice = effect === "stops" ? [`Add "standby": true to ${name}, for a copy`] : [];
+    const hostLoss = { risks, advice, adviceByApp: { [name]: advice } };
+    const plan = { hostLoss, members: [{ programs }], notes: [] };
+    const changes = isUnchanged ? [] : ["settings"];
+    return { ...app, changes, release: { plan, packed: { notes: [] } } };
+  });
+  const plan = { conversion, apps, orphans: [], allowed: [], similarProjects: [] };
+  const report = planReport({} as never, plan as never, { isDryRun: false, prunes: false });
+  const fates = Object.fromEntries(report.services.map((each) => [each.name, each.ifHostFails]));
+  return { fates, text: planLines(report).join("\n") };
+}
+
+Deno.test("a service stops with what it depends on, also through others, and gets a remedy", () => {
+  const { fates, text } = planOf(SITE, {
+    cache: { effect: "stops", isUnchanged: true },
+    docs: { effect: "pauses" },
+    web: { effect: "pauses" },
+  });
+  assertEquals(fates, {
+    cache: "stops",
+    docs: "moves after a pause",
+    proxy: "stops with cache",
+    web: "stops with cache",
+  });
+  assertMatch(text, /cache: Add x-muster: \{ cache: \{ standby: true \} \}/);
+  assertMatch(text, /cache: .*VOLUME.*\{cache: \{ephemeral: \[\/data\]\}\}/);
+});
+
+Deno.test("a service pauses with what it depends on, or waits for that standby", () => {
+  const example = { ...SITE, options: { web: STANDBY, cache: STANDBY } };
+  assertEquals(planOf(example, { cache: { effect: "pauses" }, web: { effect: "pauses" } }).fates, {
+    cache: "fails over, without the writes since its last save",
+    docs: "keeps running",
+    proxy: "pauses with cache, web",
+    web: "fails over, without the latest writes",
+  });
+  assertEquals(
+    planOf(example, { cache: { effect: "stops" }, web: { effect: "pauses" } }).fates["web"],
+    "stops with cache, until that standby is ready",
+  );
+});
+
+Deno.test("a service stops with what it uses, but not with all that it has a name for", () => {
+  const { fates } = planOf(SITE, { web: { uses: ["pg/main"] }, docs: { uses: ["shop-web/web"] } });
+  assertEquals([fates["proxy"], fates["docs"]], ["stops with pg/main", "keeps running"]);
+});
+
+Deno.test("a database that no setting names counts as needed, and an optional one does not", () => {
+  const services = { db: { image: "postgres" }, web: {} };
+  const webWith = (web: Example["services"][string]) =>
+    planOf({ services: { ...services, web } }, { db: { effect: "stops" } }).fates["web"];
+  assertEquals(webWith({}), "stops with db");
+  assertEquals(webWith({ depends_on: { db: { required: false } } }), "keeps running");
+});
+
+Deno.test("the plan says which services a deploy pauses", () => {
+  const services = { ...SITE.services, docs: { container_name: "manual" } };
+  assertMatch(planOf({ ...SITE, services }, {}).text, /cache, docs, web: A deploy pauses it/);
+  assertNotMatch(planOf({ services: { web: {} } }, {}).text, /A deploy pauses/);
+});
