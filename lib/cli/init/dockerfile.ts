@@ -18,6 +18,14 @@ export const DOCKERFILES: readonly string[] = ["Dockerfile", "Containerfile"];
 /** The public port if the Dockerfile exposes no port, or a privileged one (below 1024). */
 const PUBLIC_PORT = 3_000;
 
+/** An escaped character, or a string in quotes. */
+const QUOTED = String.raw`\\.|'[^']*'|"(?:\\.|[^"\\])*"`;
+/** `$NAME`, `${NAME}`, `${NAME:-WORD}` or `${NAME:+WORD}`. */
+const VARIABLE = String.raw`\$(?:\w+|\{\w+(?::?[-+][^}]*)?\})`;
+const WORD = new RegExp(String.raw`(?:${QUOTED}|\S)+`, "g");
+const SPECIAL = new RegExp(`${QUOTED}|${VARIABLE}`, "g");
+const SPECIAL_IN_QUOTES = new RegExp(String.raw`\\["$\\]|${VARIABLE}`, "g");
+
 /** Returns an application with one web program, and notes on what the user should check. */
 export function dockerfileApplication(
   name: string,
@@ -64,7 +72,10 @@ function lastStage(text: string): Stage {
   const beforeFrom: Stage = { ports: new Set(), volumes: new Set(), variables: new Map() };
   let stage = beforeFrom;
   for (const line of instructionsOf(text)) {
-    const [instruction = "", ...words] = wordsOf(line, stage.variables);
+    const [, instruction = "", rest = ""] = /^(\S*)\s*(.*)/.exec(line.trim()) ?? [];
+    // As in Docker, an instruction does not see the variables that it sets itself.
+    const variables = new Map(stage.variables);
+    const words = wordsOf(rest).map((word) => expanded(word, variables));
     switch (instruction.toUpperCase()) {
       case "FROM": {
         const [base = "", , alias] = words.filter((word) => !word.startsWith("--"));
@@ -74,10 +85,13 @@ function lastStage(text: string): Stage {
       }
       case "ARG":
       case "ENV":
-        for (const [name, value] of assignmentsOf(words)) stage.variables.set(name, value);
+        for (const [name, value] of assignmentsOf(rest)) {
+          stage.variables.set(name, expanded(value, variables));
+        }
         break;
       case "EXPOSE":
-        for (const port of words.map((word) => Number(word.replace(/\/tcp$/i, "")))) {
+        for (const word of words.flatMap((word) => word.split(/\s+/))) {
+          const port = Number(word.replace(/\/tcp$/i, ""));
           if (isInteger(port, 1, 65_535)) stage.ports.add(port);
         }
         break;
@@ -90,11 +104,11 @@ function lastStage(text: string): Stage {
   return stage;
 }
 
-/** Parses the words of `NAME=VALUE …`, or of the older form `NAME VALUE`. */
-function assignmentsOf(words: readonly string[]): [name: string, value: string][] {
-  const [first = "", ...rest] = words;
-  if (!first.includes("=")) return rest.length === 0 ? [] : [[first, rest.join(" ")]];
-  return words.filter((word) => word.includes("=")).map((word) => {
+/** Parses `NAME=VALUE …`, or the older form `NAME VALUE`. The values are not expanded yet. */
+function assignmentsOf(text: string): [name: string, value: string][] {
+  const [, name, value = ""] = /^([^\s=]+)\s+(.*)/.exec(text) ?? [];
+  if (name !== undefined) return [[name, value]];
+  return wordsOf(text).filter((word) => word.includes("=")).map((word) => {
     const equals = word.indexOf("=");
     return [word.slice(0, equals), word.slice(equals + 1)];
   });
@@ -108,15 +122,34 @@ function instructionsOf(text: string): string[] {
   return withJoinedLines.split("\n");
 }
 
-/** Splits an instruction in shell or JSON form into words, and expands the known variables. */
-function wordsOf(line: string, variables: ReadonlyMap<string, string>): string[] {
-  const expanded = line.replace(
-    /\$(?:(\w+)|\{(\w+)(?::?-([^}]*))?\})/g,
-    (whole, bare, braced, fallback) => variables.get(bare ?? braced) ?? fallback ?? whole,
-  );
-  return (expanded.match(/(?:"[^"]*"|[^\s",[\]])+/g) ?? []).map((word) =>
-    word.replace(/["']/g, "")
-  );
+/** Splits arguments in shell or JSON form into words, which keep their quotes and escapes. */
+function wordsOf(text: string): string[] {
+  if (!/^\[.*\]$/.test(text)) return text.match(WORD) ?? [];
+  try {
+    return (JSON.parse(text) as unknown[]).map(String);
+  } catch {
+    // Such as `['/a', '/b']`, whose meaning is clear.
+    return text.slice(1, -1).replaceAll(",", " ").match(WORD) ?? [];
+  }
+}
+
+/** Removes a word's quoting, and expands the known variables. Their values are taken literally. */
+function expanded(word: string, variables: ReadonlyMap<string, string>): string {
+  const valueOf = (reference: string): string => {
+    const [, name = "", colon, operator, other = ""] = /(\w+)(?:(:?)([-+])(.*)\}$)?/
+      .exec(reference) ?? [];
+    const value = variables.get(name);
+    const isSet = value !== undefined && (value !== "" || !colon);
+    if (operator === "+") return isSet ? expanded(other, variables) : "";
+    return operator === "-" && !isSet ? expanded(other, variables) : value ?? reference;
+  };
+  return word.replace(SPECIAL, (part) => {
+    if (part.startsWith("$")) return valueOf(part);
+    if (part.startsWith("\\")) return part.slice(1);
+    if (part.startsWith("'")) return part.slice(1, -1);
+    return part.slice(1, -1)
+      .replace(SPECIAL_IN_QUOTES, (each) => each.startsWith("$") ? valueOf(each) : each.slice(1));
+  });
 }
 
 /** Declares a volume for each path that is not inside another, named after its last component. */

@@ -59,3 +59,36 @@ Deno.test("converting a malformed Dockerfile never throws", () => {
 Deno.test("without a VOLUME, init says that files are not kept", () => {
   assertMatch(dockerfileApplication("a", "b", "FROM ruby").notes.join(), /restart discards/);
 });
+
+Deno.test("a volume's path is read as it was written, in every kind of quoting", () => {
+  const paths = fc.string({ unit: fc.constantFrom(..."aZ0 \"'\\,[]=#é"), maxLength: 8 })
+    .map((name) => `/v${name}x`);
+  const quotings = fc.constantFrom<(path: string) => string>(
+    (path) => path.replace(/[ "'\\]/g, "\\$&"),
+    (path) => `"${path.replace(/["\\]/g, "\\$&")}"`,
+    (path) => `'${path.replaceAll("'", `'"'"'`)}'`,
+  );
+  const forms = fc.constantFrom<(word: string) => string>(
+    (word) => `VOLUME ${word}`,
+    (word) => `VOLUME [ ${JSON.stringify(word)} ]`,
+    (word) => `ENV A=1 X=${word} B='2 3'\nVOLUME $X`,
+    (word) => `ENV X ${word}\nVOLUME "\${X}"`,
+    (word) => `ARG X=${word}\nENV Y=$X\nVOLUME ["\${Y:-/other}"]`,
+  );
+  const property = fc.property(paths, quotings, forms, (path, quote, form) => {
+    const { file } = dockerfileApplication("a", "b", `FROM a\n${form(quote(path))}`);
+    assertEquals(Object.values(file["volumes"] ?? {}), [{ path }]);
+  });
+  fc.assert(property, { seed: 80, numRuns: 500 });
+});
+
+Deno.test("variables expand as in Docker", () => {
+  const text = `FROM a
+ENV A=/a EMPTY="" PORTS="3000 3001"
+ENV A=/new B=$A/b C='$A'
+VOLUME $B $C \${EMPTY:-/d} /e\${A:+f}
+EXPOSE $PORTS`;
+  const { file, notes } = dockerfileApplication("a", "b", text);
+  assertEquals(file["volumes"], { b: { path: "/a/b" }, d: { path: "/d" }, ef: { path: "/ef" } });
+  assertMatch(notes.join(), /"listen" is 3000.*3001/);
+});
