@@ -72,3 +72,18 @@ Deno.test("a probable mistake is deployed with a warning", async (t) => {
     }
   });
 });
+
+Deno.test("a plan warns that a standby of Redis has only what Redis has saved", async () => {
+  const flags = ["--deploys", "--isolate"];
+  using world = await DeployWorld.of([flags]);
+  async function isWarned(command: string): Promise<boolean> {
+    const programs = { app: { command, protocol: "none" } };
+    const file = { ...VOLUMES, standby: true, programs };
+    const { code, out, err } = await world.deploy({ version: "v0" }, file, "--dry-run");
+    assertEquals(code, 0, err);
+    return /Warning: shop\/app .*once an hour.*--appendonly yes/.test(out + err);
+  }
+  assertEquals(await isWarned("valkey-server --dir storage"), true);
+  assertEquals(await isWarned("redis-server --dir storage --appendonly yes"), false);
+  assertEquals(await isWarned("redis-server redis.conf"), false);
+});

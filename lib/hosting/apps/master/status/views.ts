@@ -39,7 +39,7 @@ import { getsSecret } from "../../secret_scope.ts";
 import { isPlaced, type Placement } from "../../placement/mod.ts";
 import type { Host } from "../members/mod.ts";
 import { strayNote } from "../starts.ts";
-import { certificateNotes, healthNotes, warningsOf } from "./warnings.ts";
+import { certificateNotes, healthNotes, snapshotWarnings, warningsOf } from "./warnings.ts";
 import { layerBytes } from "../../files/mod.ts";
 
 /** Describes a rollout. Output may contain anything, so viewers do not get it. */
@@ -244,7 +244,8 @@ export function planView(
     queues,
     schedules: changesOf("schedules"),
     warnings: warningsOf(application, admitted, placement)
-      .concat(sharedHosts(application, all), bindWarnings(application, all)),
+      .concat(sharedHosts(application, all), bindWarnings(application, all))
+      .concat(snapshotWarnings(application)),
     notes: [
       ...hosts.filter((host) => host.isPresent && !admitted.includes(host)).map(({ name }) =>
         `${name} may not vote, so it gets nothing until you deploy with --approve ${name}`

@@ -79,6 +79,27 @@ function celeryWarning({ programs }: Application, { plan }: AppProgram): string 
 }
 
 /**
+ * Says that a standby lags far more than its age, if the program keeps its data in memory. A
+ * project's own plan says that, since it also knows the variables and files.
+ */
+export function snapshotWarnings(application: Application): string[] {
+  const { name, image, standby, project } = application;
+  if (!standby || project !== undefined) return [];
+  const isServerImage = typeof image === "string" &&
+    /(^|\/)(redis|valkey|keydb)([:@]|$)/.test(image) && !image.includes("bitnami");
+  return programsOf(application).filter(isSupervised).filter(({ plan }) => {
+    const command = plan.command.join(" ");
+    const isServer = /\b(redis|valkey|keydb)-server\b/.test(command) ||
+      (isServerImage && /^(-|$)/.test(command));
+    return isServer && !/appendonly\W+yes|\.conf\b/.test(command);
+  }).map(({ plan }) =>
+    `${name}/${plan.name} keeps its data in memory, and by default saves as seldom as once an ` +
+    "hour. A failover loses every write since then: add --appendonly yes. If it has data, first " +
+    "send it CONFIG SET appendonly yes"
+  );
+}
+
+/**
  * Says what a deploy cannot verify. A request of our own could have effects in a program that has
  * named no path for it.
  */
