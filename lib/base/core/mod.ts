@@ -17,6 +17,7 @@
  * | a body encoded once for many receivers      | `encoded_json.ts`                 |
  * | listings that may exceed a frame            | `listing.ts`                      |
  * | hiding secrets in messages and output       | `secrets.ts`, `masker.ts`         |
+ * | which of a process's secrets to hide        | `masked_secrets.ts`               |
  * | explaining the syntax of other tools        | `mistakes.ts`                     |
  * | comparing paths                             | `paths.ts`                        |
  * | a web program's host names and prefix       | `site_names.ts`                   |
@@ -76,6 +77,7 @@ export * from "./loop_lag.ts";
 export * from "./lru.ts";
 export type * from "./machine.ts";
 export * from "./machine_runner.ts";
+export * from "./masked_secrets.ts";
 export * from "./masker.ts";
 export * from "./member_state.ts";
 export * from "./metadata.ts";

@@ -132,6 +132,8 @@ export interface ImageRoot {
     /** The secrets that are not variables themselves. */
     readonly hidden: readonly string[];
   };
+  /** The secrets that a project's deploy has stored. Some are only settings, and not masked. */
+  readonly stagedSecrets?: () => readonly string[];
   /** What {@linkcode RunningProcess.startCheck} runs. A string is for the image's shell. */
   readonly healthcheck?: string | readonly string[];
   /** Whether `kill("TERM")` spares each process for as long as its parent runs. */

@@ -94,6 +94,8 @@ export interface AppSecrets {
   isDeletion(app: string, name: string, version: number): boolean;
   /** Whether the local copy has these versions. Those of a release in a backup are gone. */
   has(app: string, versions: SecretVersions): boolean;
+  /** The names of those that a project's deploy has stored, from the local copy. */
+  staged(app: string, versions: SecretVersions): string[];
   /** The name of one of these that was set without `admin`, from the local copy. */
   needingIsolation(app: string, versions: SecretVersions): string | undefined;
   /** On the master: warnings about the latest versions of these secrets of `basicAuth`. */

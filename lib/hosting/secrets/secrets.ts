@@ -166,6 +166,14 @@ export class Secrets implements Part, AppSecrets, SealedData {
     return this.#table.copy.has(app, versions);
   }
 
+  /** See {@linkcode AppSecrets.staged}. */
+  staged(app: string, versions: SecretVersions): string[] {
+    const { rows } = this.#table.copy;
+    return Object.entries(versions)
+      .filter(([name, version]) => rows.get(idOf({ app, name, version }))?.stagedBy !== undefined)
+      .map(([name]) => name);
+  }
+
   /** See {@linkcode AppSecrets.needingIsolation}. */
   needingIsolation(app: string, versions: SecretVersions): string | undefined {
     const { rows } = this.#table.copy;

@@ -1,4 +1,11 @@
-import { ClusterError, Ending, messageOf, siteHosts, type Timer } from "../../base/core/mod.ts";
+import {
+  ClusterError,
+  Ending,
+  maskedSecrets,
+  messageOf,
+  siteHosts,
+  type Timer,
+} from "../../base/core/mod.ts";
 import {
   certifiedRoute,
   inheritedCertificates,
@@ -273,13 +280,15 @@ class ProxyHandle implements WebProxy {
     for (const each of traffic) this.#totalsOf(each.program)?.add(each);
     for (const [route, line] of log) {
       const context = this.#routes.get(route)?.context;
-      context?.log?.(this.#masked(line, context.secrets?.()));
+      context?.log?.(this.#masked(line, context));
     }
   }
 
-  #masked(line: string, secrets: Readonly<Record<string, string>> | undefined): string {
+  #masked(line: string, context: RouteContext): string {
+    const secrets = context.secrets?.();
     if (secrets === undefined) return line;
-    const masker = this.#maskers.get(secrets) ?? new LogMasker(Object.values(secrets));
+    const masker = this.#maskers.get(secrets) ??
+      new LogMasker(Object.values(maskedSecrets({ secrets, isolation: context.isolation })));
     this.#maskers.set(secrets, masker);
     return masker.mask(line);
   }

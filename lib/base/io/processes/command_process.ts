@@ -1,6 +1,7 @@
 import {
   type CommandOptions,
   type CommandOutput,
+  maskedSecrets,
   Masker,
   PROGRAM_GRACE_MS,
   type ProgramStart,
@@ -46,7 +47,7 @@ export async function startCommand(
   // The lease may have changed during the wait.
   renew();
   const end = () => void input.close().catch(() => {});
-  const masker = new Masker(Object.values(start.secrets ?? {}));
+  const masker = new Masker(Object.values(maskedSecrets(start)));
   const pipes: PipeReader[] = "line" in output
     ? [child.stdout, child.stderr]
       .map((stream) => new OutputPipe(stream, new LogLines(output.line, masker), true))

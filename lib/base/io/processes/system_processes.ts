@@ -2,6 +2,7 @@ import {
   ClusterError,
   FRAME_BYTES,
   type IsolationOptions,
+  maskedSecrets,
   Masker,
   type OwnNetwork,
   type Processes,
@@ -136,11 +137,12 @@ export class SystemProcesses implements Processes {
   /** The command runs on the host, so the worker's secrets mask its output but never reach it. */
   #startCheck(
     command: readonly string[],
-    { secrets = {} }: ProgramStart,
+    worker: ProgramStart,
     handler: ProcessHandler,
   ): RunningProcess {
     const start = { command, isDaemon: true, isProbe: true };
     const spawned = this.#spawner.spawn(start, { signal: "SIGKILL", stopTimeoutMs: 0 });
+    const secrets = maskedSecrets(worker);
     return new SystemProcess(spawned, handler, { ...start, secrets }, spawned.forget);
   }
 
@@ -173,7 +175,7 @@ class SystemProcess implements RunningProcess {
     start: ProgramStart,
     forget: () => Promise<void>,
   ) {
-    const { isDaemon = false, secrets = {}, isolation, stopSignal } = start;
+    const { isDaemon = false, isolation, stopSignal } = start;
     this.#child = child;
     this.#forget = forget;
     this.#stopSignal = stopSignal;
@@ -181,7 +183,7 @@ class SystemProcess implements RunningProcess {
     this.#isIsolated = isolation !== undefined;
     void input.then(() => this.#startedAt = performance.now());
     this.#input = new InputPipe(input, () => handler.writable());
-    const masker = new Masker(Object.values(secrets));
+    const masker = new Masker(Object.values(maskedSecrets(start)));
     const network = isolation?.image?.network;
     let portNote: string | undefined;
     const logTo = (stream: "line" | "errorLine") =>

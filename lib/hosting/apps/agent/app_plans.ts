@@ -164,8 +164,9 @@ export class AppPlans {
       : hookSecrets(application, eligible, deployment.secrets);
     const plans = eligible.map(({ plan }) => plan);
     const etcd = await this.#etcdVariables(application, plan?.name);
+    const isolation = this.#isolation(release, directory, application.volumes, plan?.name);
     return await liveCommand(this.#dependencies.workers, this.#name, plans, {
-      isolation: this.#isolation(release, directory, application.volumes, plan?.name),
+      isolation: this.#withStaged(isolation, versions),
       release: number,
       plan,
       cwd: plan?.cwd ?? directory,
@@ -214,6 +215,8 @@ export class AppPlans {
       return { ...etcd, env: { ...etcd.env, ...this.#copyVariables() } };
     };
     const override = this.overrides.get(plan.name) ?? this.#passedOverride(program, deployment);
+    const { volumes } = release.application;
+    const isolation = this.#isolation(release, directory, volumes, plan.name, true);
     return {
       ...withImageConfig(release, plan),
       supervision: this.setup.supervisionOf(release, plan),
@@ -233,9 +236,9 @@ export class AppPlans {
       cwd: cwd === undefined ? directory : cwd.startsWith("/") ? cwd : `${directory}/${cwd}`,
       env: this.#variables(release, plan.env),
       ...Object.keys(versions).length > 0 && { secrets: { versions, fetch } },
-      isolation: this.#isolation(release, directory, release.application.volumes, plan.name, true),
+      isolation: this.#withStaged(isolation, versions),
       ...plan.http?.tls === "auto" && { certify: this.#dependencies.certify },
-      ...(release.application.volumes || needsRelays(release.application)) && { beforeStart },
+      ...(volumes || needsRelays(release.application)) && { beforeStart },
     };
   }
 
@@ -284,6 +287,14 @@ export class AppPlans {
     const home = store.homeOf(this.#name);
     const plain = { release: directory, home, volumes, ...isFenced && { fence: this.#name } };
     return this.images.sandbox(release, plain, program, isWorker);
+  }
+
+  /** Tells an image's sandbox which of these secrets have come from a project's files. */
+  #withStaged(isolation: Isolation | undefined, versions: SecretVersions): Isolation | undefined {
+    const { secrets } = this.#dependencies;
+    if (isolation?.image === undefined || secrets === undefined) return isolation;
+    const stagedSecrets = () => secrets.staged(this.#name, versions);
+    return { ...isolation, image: { ...isolation.image, stagedSecrets } };
   }
 
   #variables(

@@ -4,6 +4,7 @@ import {
   ClusterError,
   type CommandOutput,
   type Json,
+  maskedSecrets,
   Masker,
   onAbort,
   type Processes,
@@ -96,7 +97,7 @@ export class Commands {
     const signal = AbortSignal.any([call.signal, this.#over.signal]);
     using live = await this.#source.command(app, { program }, signal);
     signal.throwIfAborted();
-    const { release, secrets } = live;
+    const { release } = live;
     const run = this.#node.ports.ids.next().slice(-8);
     const line = (text: string) => this.#source.log({ app, release, source: "exec", run, text });
     const note = (level: "info" | "warning", text: string) =>
@@ -113,7 +114,7 @@ export class Commands {
       isDaemon: detach,
       stopTimeoutMs: COMMAND_GRACE_MS,
     });
-    const masker = new Masker(Object.values(secrets));
+    const masker = new Masker(Object.values(maskedSecrets(start)));
     note("info", describe(request, call.principal, masker));
     let process: RunningCommand;
     try {

@@ -1,6 +1,7 @@
 import {
   ClusterError,
   type Json,
+  maskedSecrets,
   messageOf,
   type Processes,
   type ProgramEnd,
@@ -31,6 +32,7 @@ import type { ProgramCalls } from "./program_calls.ts";
 import type { HeldGroup } from "./program_group.ts";
 import type { ProgramOffers } from "./program_offers.ts";
 import type { RelayedWorkers } from "./relayed_workers.ts";
+import { warnOfUnlistedPorts } from "./unlisted_ports.ts";
 import { withPort } from "./web_workers.ts";
 import { withoutProcess, Worker, type WorkerHandler } from "./worker.ts";
 import { type CallForWorker, WorkerCalls } from "./worker_calls.ts";
@@ -214,7 +216,7 @@ export class ProgramWorkers implements WorkerHandler {
       worker.identity = rules &&
         new WorkerIdentity(this.#host, name, rules, () => allow && this.#owner.renew(number));
       const start = startOf(plan, this.#owner.held()?.token, allow && worker.identity?.env, added);
-      if (start.secrets !== undefined) worker.hide(Object.values(start.secrets));
+      if (start.secrets !== undefined) worker.hide(Object.values(maskedSecrets(start)));
       if (worker.identity) worker.identity.onRefusal = (reason) => worker.log(reason, "warn");
       const inbound = this.#owner.ports?.inboundOf?.(number) ?? [];
       const running = (command: readonly string[]) => {
@@ -233,6 +235,7 @@ export class ProgramWorkers implements WorkerHandler {
         ? new CheckCommand(clock, processes, check, log)
         : healthcheckOf({ clock, processes }, plan, process, start, { log, report });
       worker.began(process, this.#codecFor(worker));
+      void warnOfUnlistedPorts(clock, plan, worker, () => this.listeningPorts(number));
       const { maxMemoryBytes } = plan.supervision;
       if (maxMemoryBytes !== undefined) this.#host.memory.add(this, maxMemoryBytes);
     } catch (error) {

@@ -71,6 +71,7 @@ export class Worker implements ProcessHandler, Listener {
   /** Log lines on its standard output since the last other message. */
   #loggedInRow = 0;
   readonly #killed = new AbortController();
+  readonly #exited = new AbortController();
   /** Set once it is ready. */
   about: WorkerAbout | undefined;
   /** The concurrency that it asked for, if any. */
@@ -138,6 +139,11 @@ export class Worker implements ProcessHandler, Listener {
     return this.#killed.signal;
   }
 
+  /** Aborted when its process has ended. */
+  get exited(): AbortSignal {
+    return this.#exited.signal;
+  }
+
   /** Signals its process group. */
   kill(signal: "TERM" | "KILL"): void {
     this.#killed.abort();
@@ -178,6 +184,7 @@ export class Worker implements ProcessHandler, Listener {
   }
 
   ended(how: ProgramEnd): void {
+    this.#exited.abort();
     this.#codec?.ended();
     this.tickets?.ended();
     const report = () => this.#handler.ended(this.worker, how);
