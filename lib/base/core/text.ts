@@ -114,3 +114,23 @@ export function piecesOf(text: string, length: number): string[] {
   }
   return [...pieces, rest];
 }
+
+/**
+ * The start of a message, in at most `length` UTF-16 units. A cut is marked with `…`, and falls
+ * between two words unless that would drop over half of the rest.
+ */
+export function firstWords(message: string, length: number): string {
+  if (message.length <= length) return message.toWellFormed();
+  const space = message.lastIndexOf(" ", length - 1);
+  const kept = message.slice(0, space >= length / 2 ? space : length - 1);
+  return `${kept.replace(/[\ud800-\udbff]$/, "").toWellFormed()}…`;
+}
+
+/** Like {@linkcode firstWords}, for the end of a message. */
+export function lastWords(message: string, length: number): string {
+  if (message.length <= length) return message.toWellFormed();
+  const tail = message.slice(-length);
+  const space = tail.indexOf(" ");
+  const kept = tail.slice(space >= 0 && space < length / 2 ? space + 1 : 1);
+  return `…${kept.replace(/^[\udc00-\udfff]/, "").toWellFormed()}`;
+}

@@ -1,5 +1,11 @@
-import { assertEquals } from "@std/assert";
-import { nearestOf, sanitize, utf8Bytes } from "../../../lib/base/core/mod.ts";
+import { assert, assertEquals } from "@std/assert";
+import {
+  firstWords,
+  lastWords,
+  nearestOf,
+  sanitize,
+  utf8Bytes,
+} from "../../../lib/base/core/mod.ts";
 import fc from "fast-check";
 
 const WORDS = ["members", "status", "restore", "kv", "makeMasterOnError", "list"];
@@ -91,4 +97,19 @@ Deno.test("swapping adjacent letters counts as one edit", () => {
     "myport",
     undefined,
   ]);
+});
+
+Deno.test("a long message is cut between words, and says so", () => {
+  assertEquals(firstWords("check the interpreter", 21), "check the interpreter");
+  assertEquals(firstWords("check the interpreter", 16), "check the…");
+  assertEquals(lastWords("interpreter is missing", 16), "…is missing");
+  assertEquals(firstWords("see /a/very/long/path", 12), "see /a/very…");
+  const texts = fc.string({ unit: fc.constantFrom(..."ab \n😀"), size: "medium" });
+  const property = fc.property(texts, fc.integer({ min: 1, max: 40 }), (text, length) => {
+    for (const cut of [firstWords(text, length), lastWords(text, length)]) {
+      assert(cut.length <= length && cut.isWellFormed() && text.includes(cut.replace("…", "")));
+      assertEquals(cut.includes("…"), text.length > length);
+    }
+  });
+  fc.assert(property, { seed: 1 });
 });

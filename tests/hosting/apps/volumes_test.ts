@@ -223,6 +223,9 @@ Deno.test("a source must be the same mount everywhere, and a cache is made where
   const deploy = () => world.deploy(V1, { volumes });
   const marker = "/mnt/shared/.muster-volume";
   one.put("/mnt/shared/photo", "kept");
+  for (const each of [one, two]) each.put("/etc/shop.conf", "a file");
+  const onFile = { volumes: { conf: { path: "conf", source: "/etc/shop.conf" } } };
+  assertRun(await world.deploy(V1, onFile), 1, "must be an existing directory, not a file");
   assertRun(await deploy(), 1, "node2 cannot read /mnt/shared");
   two.resolve("/mnt/shared");
   assertRun(await deploy(), 1, "/mnt/shared is not mounted on node2");

@@ -7,7 +7,7 @@
  */
 import { constants } from "node:fs";
 import { lstat, open } from "node:fs/promises";
-import type { ConfinedFiles, FileSystem, Processes } from "../../core/mod.ts";
+import { type ConfinedFiles, type FileSystem, lastWords, type Processes } from "../../core/mod.ts";
 import { checkFilePermission } from "../read_file.ts";
 import { REMOVE, removeEntry } from "./remove_tree.ts";
 
@@ -85,7 +85,7 @@ async function run(
   const start = { command, cwd, env: { PATH: "/usr/bin:/bin" }, isolation };
   const process = await processes.startCommand(start, {
     bytes(_stream, bytes) {
-      said = (said + new TextDecoder().decode(bytes)).slice(-REASON_CHARACTERS);
+      said = lastWords(said + new TextDecoder().decode(bytes), REASON_CHARACTERS);
       return Promise.resolve();
     },
   });
@@ -99,5 +99,5 @@ async function run(
   }
   const { code } = await process.ended;
   if (code === 0) return;
-  throw new Error(said.trim().toWellFormed() || `${command[0]} exited with status ${code}`);
+  throw new Error(said.trim() || `${command[0]} exited with status ${code}`);
 }

@@ -78,7 +78,8 @@ export function startScript(
   const { env: exported, restore } = aliased(env, needsAlias);
   const variables = Object.entries(exported).map(([name, text]) => `${name}=${shellQuoted(text)}`);
   const rename = needsTool ? [...envTool, "-S", restore] : [];
-  const script = `{ cd -- ${shellQuoted(cwd)} || exit 127; unset OLDPWD
+  // Status 127 would add the advice about a missing command.
+  const script = `{ cd -- ${shellQuoted(cwd)} || exit 126; unset OLDPWD
 export ${variables.join(" ")}
 exec ${[...rename, ...command].map(shellQuoted).join(" ")}; }`;
   if (script.includes("\0")) throw new TypeError("an argument or variable contains NUL");

@@ -3,7 +3,12 @@
  * work in a sandbox whose root is the image, where symbolic links cannot lead to the host's files.
  */
 import { posix } from "node:path";
-import type { ImageRoot, Isolation, Processes } from "../../../base/core/mod.ts";
+import {
+  firstWords,
+  type ImageRoot,
+  type Isolation,
+  type Processes,
+} from "../../../base/core/mod.ts";
 import { ACCOUNT_FILE_BYTES, OUTPUT_LINE_CHARACTERS } from "../limits.ts";
 import { runTool } from "../volumes/mod.ts";
 
@@ -111,11 +116,10 @@ async function runScript(
       );
     },
     errors(bytes) {
-      stderr = (stderr + new TextDecoder().decode(bytes)).slice(0, OUTPUT_LINE_CHARACTERS);
+      stderr = (stderr + new TextDecoder().decode(bytes)).slice(0, 2 * OUTPUT_LINE_CHARACTERS);
     },
   });
   if (code === 0) return stdout;
-  throw new Error(
-    `in its image: ${stderr.trim().toWellFormed() || `a tool exited with status ${code}`}`,
-  );
+  const said = firstWords(stderr.trim(), OUTPUT_LINE_CHARACTERS);
+  throw new Error(`in its image: ${said || `a tool exited with status ${code}`}`);
 }

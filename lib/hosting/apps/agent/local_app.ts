@@ -1,4 +1,4 @@
-import { ClusterError, diskMessageOf, type NodeId } from "../../../base/core/mod.ts";
+import { ClusterError, diskMessageOf, firstWords, type NodeId } from "../../../base/core/mod.ts";
 import { type AppProgram, isSupervised } from "../config/mod.ts";
 import { OUTPUT_LINE_CHARACTERS } from "../limits.ts";
 import { entryOf, type ProgramReport } from "../placement/mod.ts";
@@ -338,8 +338,8 @@ export class LocalApp {
   /** Why its programs are stopped here, or which one is failing. */
   problem(): string | undefined {
     if (this.#plans.isSpare(this.state.running)) return undefined;
-    if (this.obstacle) return this.obstacle.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed();
-    return this.relays.problem?.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed() ??
+    if (this.obstacle) return firstWords(this.obstacle, OUTPUT_LINE_CHARACTERS);
+    return (this.relays.problem && firstWords(this.relays.problem, OUTPUT_LINE_CHARACTERS)) ??
       this.#dependencies.workers.problemOf(this.name);
   }
 

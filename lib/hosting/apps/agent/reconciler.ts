@@ -1,6 +1,7 @@
 import {
   backoffMs,
   ClusterError,
+  firstWords,
   fittingLog,
   messageOf,
   type Millis,
@@ -147,7 +148,7 @@ export class Reconciler {
         } catch (error) {
           if (over.aborted || this.#node.phase !== "member") continue;
           if (!this.#placementProblem) this.#warn("cannot run what is placed here", error);
-          this.#placementProblem = reasonOf(error).slice(0, OUTPUT_LINE_CHARACTERS);
+          this.#placementProblem = firstWords(reasonOf(error), OUTPUT_LINE_CHARACTERS);
         }
         this.#changed();
       } else this.#placementProblem = undefined;
@@ -234,7 +235,7 @@ export class Reconciler {
       // That a member stops is no fault of the release: the rollout goes on without it.
       const isInterrupted = signal.aborted || this.#node.phase !== "member";
       if (isInterrupted && step !== "migrate") return;
-      const reason = reasonOf(error, step).slice(0, FAILURE_CHARACTERS);
+      const reason = firstWords(reasonOf(error, step), FAILURE_CHARACTERS);
       outcome = { key, error: reason, output: logOf(error) };
       this.#warn("its part in the rollout failed", error);
     }
@@ -278,7 +279,7 @@ export class Reconciler {
       if (signal.aborted || this.#node.phase !== "member") return;
       this.#warn("cannot run the live release", error);
       this.local.sites.recordFailure();
-      this.#problem = reasonOf(error).slice(0, OUTPUT_LINE_CHARACTERS);
+      this.#problem = firstWords(reasonOf(error), OUTPUT_LINE_CHARACTERS);
       const pauseMs = backoffMs(CATCH_UP_RETRY_MS, LONGEST_CATCH_UP_RETRY_MS, this.#failures++);
       this.#retryAt = this.#node.ports.clock.now() + pauseMs;
     }
@@ -336,6 +337,6 @@ function logOf(error: unknown): string[] {
 }
 
 function bounded(log: readonly unknown[]): string[] {
-  const cut = (line: unknown) => String(line).slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed();
+  const cut = (line: unknown) => firstWords(String(line), OUTPUT_LINE_CHARACTERS);
   return fittingLog(log.slice(-OUTPUT_LINES).map(cut));
 }

@@ -1,5 +1,6 @@
 import {
   type Clock,
+  firstWords,
   fittingLog,
   type Invocation,
   type Millis,
@@ -37,7 +38,7 @@ export async function runGuarded(
   const lines: string[] = [];
   const keep = (line: string) => {
     print(line);
-    const cut = line.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed();
+    const cut = firstWords(line, OUTPUT_LINE_CHARACTERS);
     if (lines.push(cut) > OUTPUT_LINES) lines.shift();
   };
   if (stop.aborted) return { state: "failed", reason: stop.reason };

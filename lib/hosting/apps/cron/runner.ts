@@ -1,5 +1,6 @@
 import {
   type Clock,
+  firstWords,
   type Json,
   messageOf,
   type Processes,
@@ -250,7 +251,7 @@ export class CronRunner {
       stop: AbortSignal.any([stopped.signal, cancelled.signal]),
       print: (text) => this.#dependencies.log({ ...line, text }),
     }).catch((error): Ending => {
-      return { state: "failed", reason: messageOf(error).slice(0, FAILURE_CHARACTERS) };
+      return { state: "failed", reason: firstWords(messageOf(error), FAILURE_CHARACTERS) };
     });
     consuming.isRunning = false;
     unsubscribe();

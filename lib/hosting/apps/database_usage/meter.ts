@@ -1,6 +1,7 @@
 import {
   type Clock,
   ClusterError,
+  firstWords,
   Masker,
   onAbort,
   type Processes,
@@ -121,7 +122,7 @@ function isDatabaseServer(application: Application | undefined): boolean {
 function usageFrom({ code, out, err }: Outcome, masker: Masker): ServerUsage {
   if (code !== 0) {
     const reason = masker.mask(err).trim().split("\n").at(-1) || `its script exited with ${code}`;
-    throw new ClusterError("FAILED", reason.slice(0, MEASURE_ERROR_CHARACTERS).toWellFormed());
+    throw new ClusterError("FAILED", firstWords(reason, MEASURE_ERROR_CHARACTERS));
   }
   try {
     return readUsage(out);

@@ -5,6 +5,7 @@
 import { Buffer } from "node:buffer";
 import {
   ClusterError,
+  firstWords,
   isLoopback,
   legibleLine,
   type Processes,
@@ -161,7 +162,7 @@ export class Skopeo {
     }
     message = message.replace(/^(Error parsing image name|initializing source) \S+: /, "")
       .replace(/(sha256:[0-9a-f]{12})[0-9a-f]{52}/g, "$1");
-    const excerpt = message.slice(0, SKOPEO_ERROR_CHARACTERS).toWellFormed();
+    const excerpt = firstWords(message, SKOPEO_ERROR_CHARACTERS);
     const detail = `skopeo: ${legibleLine(excerpt)}`;
     // Image names are removed first, or a tag like `429` would be mistaken for an HTTP status.
     const reason = this.#explain(lastLine.replace(/docker:\/\/\S+|manifest \S+ in \S+/g, ""));

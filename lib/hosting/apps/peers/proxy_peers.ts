@@ -1,6 +1,7 @@
 import {
   type Address,
   defaultProxyPort,
+  firstWords,
   formatAddress,
   isLive,
   isLoopback,
@@ -211,5 +212,5 @@ export class ProxyPeers {
 
 function bounded(problems: readonly (readonly [NodeId, string])[]): string[] {
   return problems.slice(0, PORT_PROBLEMS)
-    .map(([, message]) => message.slice(0, PORT_PROBLEM_CHARACTERS).toWellFormed());
+    .map(([, message]) => firstWords(message, PORT_PROBLEM_CHARACTERS));
 }

@@ -4,7 +4,7 @@
  * or renamed, its placement has changed, or its holder has died. So the master watches each group
  * wherever it runs, between two members' turns and after the last.
  */
-import type { Millis, NodeId } from "../../../base/core/mod.ts";
+import { firstWords, type Millis, type NodeId } from "../../../base/core/mod.ts";
 import type { ProgramView } from "../../../base/wire/mod.ts";
 import { type AppProgram, programsOf } from "../config/mod.ts";
 import {
@@ -101,7 +101,7 @@ export function namingUntried(
     const untried = [...new Set(groupsOn(member)).difference(reached)];
     if (member.state !== "away" || untried.length === 0) return member;
     const problem = `no member was up to try the group ${untried.join(" or ")}`;
-    return { ...member, problem: problem.slice(0, OUTPUT_LINE_CHARACTERS) };
+    return { ...member, problem: firstWords(problem, OUTPUT_LINE_CHARACTERS) };
   });
 }
 

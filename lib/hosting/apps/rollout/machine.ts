@@ -1,4 +1,4 @@
-import { invariant, type Millis, type NodeId } from "../../../base/core/mod.ts";
+import { firstWords, invariant, type Millis, type NodeId } from "../../../base/core/mod.ts";
 import { hasMigration, needsIsolation, outputsOf, programsOf } from "../config/mod.ts";
 import {
   FAILURE_CHARACTERS,
@@ -237,7 +237,7 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
       if (isTrusted && !isSpare) {
         failed ??= { name, message: `${FAILURES[step]} on ${name}: ${why}`, output };
       }
-      const problem = why.slice(0, OUTPUT_LINE_CHARACTERS);
+      const problem = firstWords(why, OUTPUT_LINE_CHARACTERS);
       return { ...member, state: "failed", problem, ...step === "revert" && { leftIn: step } };
     };
     const status = observed.member(id);
@@ -412,7 +412,7 @@ function fail(
   output: readonly string[] = [],
 ): Rollout {
   const { step } = rollout;
-  const failure = { step, member, message: message.slice(0, FAILURE_CHARACTERS), output };
+  const failure = { step, member, message: firstWords(message, FAILURE_CHARACTERS), output };
   const reverting = moved(rollout.members, ["switching", "switched"], "reverting");
   const untouched = [
     "copying",

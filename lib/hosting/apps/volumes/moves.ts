@@ -1,5 +1,6 @@
 import {
   type Clock,
+  firstWords,
   type Json,
   messageOf,
   type Millis,
@@ -55,7 +56,7 @@ function sourceOf(
 }
 
 function shortened(error: string): string {
-  return error.slice(0, VOLUME_ERROR_CHARACTERS).toWellFormed();
+  return firstWords(error, VOLUME_ERROR_CHARACTERS);
 }
 
 /**

@@ -194,7 +194,10 @@ function newVolume(
   const marker = existing ?? { id: newId(), epoch: 0 };
   if (source !== undefined) {
     const lacking = answering.filter((each) => copyOn(each, place) === undefined);
-    if (lacking.length > 0) throw unavailable(name, `${namesOf(lacking)} cannot read ${source}`);
+    if (lacking.length > 0) {
+      const rule = "a volume's source must be an existing directory, not a file";
+      throw unavailable(name, `${namesOf(lacking)} cannot read ${source}: ${rule}`);
+    }
     if (existing === undefined) requests.push([host.id, { op: "adopt", ...place, marker }]);
     notes.push(`The volume ${name} is new: it is what is mounted at ${source} now`);
     return { kind, path, ...marker };

@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import {
   isJsonObject,
   type Json,
+  lastWords,
   MOUNT_POINT_MODES,
   onAbort,
   type Processes,
@@ -125,7 +126,7 @@ async function run(
   const code = await runTool(processes, { command, cwd, env, isolation }, signal, {
     ...streams,
     errors(bytes) {
-      said = (said + new TextDecoder().decode(bytes)).slice(-VOLUME_ERROR_CHARACTERS / 2);
+      said = lastWords(said + new TextDecoder().decode(bytes), VOLUME_ERROR_CHARACTERS / 2);
     },
   });
   if (code !== 0) throw new Error(said.trim() || `${command[0]} exited with status ${code}`);

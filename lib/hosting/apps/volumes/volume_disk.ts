@@ -140,8 +140,14 @@ export class VolumeDisk {
     const marker = await this.#readMarker(place);
     const isThere = marker !== undefined ||
       (await this.files.list(posix.dirname(source))).includes(posix.basename(source));
-    if (!isThere) return undefined;
+    if (!isThere || (marker === undefined && await this.#isFile(source))) return undefined;
     return { marker, realPath: await this.files.confinedTo?.(source).realPath() };
+  }
+
+  /** A directory that is not empty needs no synchronous call. */
+  async #isFile(path: string): Promise<boolean> {
+    if ((await this.files.list(path)).length > 0) return false;
+    return ["file", "other"].includes(this.files.info(path)?.kind ?? "");
   }
 
   async #readMarker(place: VolumePlace): Promise<Marker | undefined> {

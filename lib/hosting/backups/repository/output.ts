@@ -1,4 +1,10 @@
-import { diskMessageOf, isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
+import {
+  diskMessageOf,
+  firstWords,
+  isJsonObject,
+  type JsonObject,
+  lastWords,
+} from "../../../base/core/mod.ts";
 import { OUTPUT_CHARACTERS, REASON_CHARACTERS } from "../limits.ts";
 
 /** Splits UTF-8 into lines. A last one without a line break is dropped. */
@@ -29,5 +35,5 @@ export function reasonOf(error: unknown): string {
   const text = diskMessageOf(error).replace(/[\s\p{Cc}]+/gu, " ").trim();
   const half = REASON_CHARACTERS / 2;
   if (text.length <= REASON_CHARACTERS + 1) return text;
-  return `${text.slice(0, half)}…${text.slice(-half)}`.toWellFormed();
+  return `${firstWords(text, half + 1)} ${lastWords(text, half).slice(1)}`;
 }

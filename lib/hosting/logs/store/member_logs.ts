@@ -2,6 +2,7 @@ import {
   type Clock,
   diskMessageOf,
   type FileSystem,
+  firstWords,
   LOG_LINE_CHARACTERS,
   type Millis,
   piecesOf,
@@ -244,7 +245,7 @@ export class MemberLogs {
         await buffer.writeOldest((chunk) => stored.write(chunk, isLast));
       }
     } catch (error) {
-      problem = diskMessageOf(error).slice(0, 200);
+      problem = firstWords(diskMessageOf(error), 200);
     }
     if (problem !== undefined && log.problem === undefined) {
       this.#warn(`Cannot store the log of ${app}, so only its newest lines are kept: ${problem}`);

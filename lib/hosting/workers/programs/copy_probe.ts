@@ -5,6 +5,7 @@
 import { request } from "node:http";
 import {
   type Clock,
+  firstWords,
   isInteger,
   isJsonObject,
   onAbort,
@@ -58,7 +59,7 @@ export function readAnswer(status: number | undefined, body: string): Answer {
     ...isInteger(lagBytes, 0) && { lagBytes },
     ...needsRestart === true && { needsRestart },
     ...typeof note === "string" && note !== "" &&
-      { note: note.slice(0, COPY_NOTE_CHARACTERS).toWellFormed() },
+      { note: firstWords(note, COPY_NOTE_CHARACTERS) },
   };
 }
 

@@ -1,5 +1,6 @@
 import {
   type Clock,
+  firstWords,
   fittingLog,
   LOG_LINE_CHARACTERS,
   type Millis,
@@ -140,7 +141,7 @@ export class WorkerLogs {
     if (worker === undefined) return [];
     const { now } = this.#pagesOf(program, worker);
     const log = now.filter(({ level }) => level !== "info").slice(-LAST_WORDS_LINES)
-      .map(({ text }) => text.slice(0, LAST_WORDS_CHARACTERS));
+      .map(({ text }) => firstWords(text, LAST_WORDS_CHARACTERS));
     return fittingLog(log);
   }
 

@@ -1,4 +1,5 @@
 /** The contents of an alert message, before it is formatted for a channel such as Slack or mail. */
+import { firstWords } from "../../../base/core/mod.ts";
 import type { Finding, Severity, Subject } from "../../problems/mod.ts";
 import { ITEM_EFFECTS, LINE_CHARACTERS } from "./limits.ts";
 
@@ -91,5 +92,5 @@ export function isCritical({ severity }: Pick<Finding, "severity">): boolean {
 
 /** Cuts a line to a length. */
 export function shortened(line: string, characters: number = LINE_CHARACTERS): string {
-  return line.length <= characters ? line : `${line.slice(0, characters - 1).toWellFormed()}…`;
+  return firstWords(line, characters);
 }

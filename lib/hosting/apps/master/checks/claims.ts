@@ -1,6 +1,6 @@
 /** What an application file takes from the cluster and its machines, beyond its own sandbox. */
 import { posix } from "node:path";
-import { siteHosts, sitePrefix } from "../../../../base/core/mod.ts";
+import { firstWords, siteHosts, sitePrefix } from "../../../../base/core/mod.ts";
 import type { ProgramEntry } from "../../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../../workers/mod.ts";
 import {
@@ -164,7 +164,7 @@ function* pathsOf({ cwd = ".", envFile, http }: ProgramPlan): Generator<Claim> {
 /** As many claims as fit in an error, and their text for its message. */
 export function abridged(claims: readonly string[]): { named: string[]; text: string } {
   const named = claims.slice(0, NAMED_CLAIMS)
-    .map((text) => text.slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed());
+    .map((text) => firstWords(text, OUTPUT_LINE_CHARACTERS));
   const more = claims.length > named.length ? `; and ${claims.length - named.length} more` : "";
   return { named, text: named.join("; ") + more };
 }

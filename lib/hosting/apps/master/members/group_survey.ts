@@ -2,6 +2,7 @@
 import {
   type Clock,
   ClusterError,
+  firstWords,
   fittingLog,
   type Json,
   type NodeId,
@@ -47,6 +48,6 @@ export async function surveyGroups(
 
 function outputIn(reply: Json): string[] {
   const { lines } = reply as unknown as { lines: LogLine[] };
-  const cut = ({ text }: LogLine) => String(text).slice(0, OUTPUT_LINE_CHARACTERS).toWellFormed();
+  const cut = ({ text }: LogLine) => firstWords(String(text), OUTPUT_LINE_CHARACTERS);
   return fittingLog(lines.slice(-OUTPUT_LINES).map(cut));
 }
