@@ -3,7 +3,7 @@ import { isJsonObject } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { type Mention, mentionsIn, type SettingText } from "./mentions.ts";
 import { optionLine } from "./report.ts";
-import { conditionOf, type Service, type Stack } from "./services.ts";
+import { conditionOf, hasOwnName, type Service, type Stack } from "./services.ts";
 import { entriesOf, objectOf, stringsOf, valueAt } from "./values.ts";
 
 /** A setting of one service that refers to another, or to itself. */
@@ -18,7 +18,8 @@ const DOCKER_HOST = "host.docker.internal";
 const DOCKER_RESOLVER = /\b(resolver|nameserver)\b.{0,64}\b127\.0\.0\.11\b/;
 
 /** The names that Docker resolves for every service. A service's own name wins over an alias. */
-export function projectHosts({ services, absent, report }: Stack): Map<string, Service> {
+export function projectHosts(stack: Stack): Map<string, Service> {
+  const { services, absent, report } = stack;
   const hosts = new Map<string, Service>();
   const claims = [services, absent].flatMap((group) => [
     ...group.map((service) => ({ name: service.name, service })),
@@ -33,6 +34,9 @@ export function projectHosts({ services, absent, report }: Stack): Map<string, S
   const networks = services.map(({ settings }) => Object.keys(objectOf(settings["networks"])));
   if (new Set(networks.flat()).size > 1 && services.length > 1) {
     report("note", "networks", "they do not separate the services, which can all reach each other");
+  }
+  if (networks.flat().some((key) => hasOwnName(stack, "networks", key))) {
+    report("note", "networks.name", "other projects cannot join a network by its name");
   }
   return hosts;
 }

@@ -28,3 +28,4 @@ export type * from "./conversion.ts";
 export { convertProject } from "./convert_project.ts";
 export { type NestedVolume, nestedVolumesOf } from "./nested_volumes.ts";
 export { optionLine, reportLines } from "./report.ts";
+export { stringsOf } from "./values.ts";

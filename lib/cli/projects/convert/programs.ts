@@ -8,9 +8,9 @@ import type { Mount } from "./mounted_files.ts";
 import { optionLine } from "./report.ts";
 import type { SecretValues } from "./secret_values.ts";
 import { PROGRAM_OPTIONS } from "./service_options.ts";
-import { conditionOf, healthTestOf, type Service } from "./services.ts";
+import { conditionOf, healthTestOf, replicasOf, type Service } from "./services.ts";
 import { memoryLimitOf, portFields, supervisedFields } from "./supervision.ts";
-import { durationMs, isSet, stringOf, stringsOf, withoutEmpty } from "./values.ts";
+import { durationMs, isSet, stringOf, stringsOf, valueAt, withoutEmpty } from "./values.ts";
 
 /** A program, with the fields apart that may move to the top level of its application. */
 export interface Program {
@@ -76,6 +76,13 @@ function jobFields(draft: Draft): JsonObject {
   if (healthTestOf(service).length > 0) report("ignored", "healthcheck", "it runs to completion");
   for (const setting of ["ports", "expose"].filter((key) => isSet(settings[key]))) {
     report("note", setting, "it runs to completion, so nothing can connect to it");
+  }
+  const policy = valueAt(settings, "deploy.restart_policy.condition") ?? settings["restart"];
+  if (stringOf(policy).startsWith("on-failure")) {
+    report("note", "restart", "a run that fails is not repeated");
+  }
+  if (replicasOf(settings) > 1) {
+    report("note", "deploy.replicas", "only one copy runs to completion");
   }
   return { ...draft.runs === "once" && { once: true }, maxMemory: memoryLimitOf(draft) };
 }

@@ -45,6 +45,9 @@ const OPTIONAL_PORTS: readonly number[] = [22, 443, 2222, 2345, 5005, 8443, 9229
 const PORT_SETTING = /(?:(?:\b|pg|_)port(?:_number)?|(?:^| )-p)[\s=:>"']+(\d+)/gi;
 const WORKER_NAME = /worker|sidekiq|celery|queue|cron|scheduler|beat|processor|consumer/i;
 const JOB_NAME = /(^|[-_])(init|migrat(e|ions?|or)|setup|bootstrap|create-?buckets?)($|[-_])/i;
+/** Unlike `seed-node`, these names load data. */
+const SEED_NAME = /(^|[-_])(seed(s|er|ing)?|fixtures)([-_](db|data(base)?))?$/i;
+const STAYS_UP = /\b(sleep (inf|\d{4})|tail -[fF]|while (true|:))/;
 
 /** Decides a service's role. `references` are the settings of any service that name it. */
 export function roleOf(
@@ -69,9 +72,7 @@ export function roleOf(
     store?.port,
     listen,
   ]);
-  if (ports.length === 0 && clients.length > 0 && service.config) {
-    service.report("note", "expose", "others use its name, but it has no known port: add expose");
-  }
+  if (ports.length === 0) noteMissingPort(service, clients.length > 0, stack);
   const { mapped, exposed, image } = evidence;
   const isStore = store !== undefined || [...mapped, ...exposed, ...image].some(isDataPort);
   const isDataStore = isStore && !isWeb(options);
@@ -161,16 +162,28 @@ function scheduleOf(
     );
     return "once";
   }
-  if (/^(no|false|on-failure)/.test(policy)) {
-    report("note", "restart", 'it restarts whenever it exits, unless x-muster gives it "once"');
+  if (
+    /^(no|false|on-failure)/.test(policy) || (!policy && !isNeeded && mayExit(service, evidence))
+  ) {
+    const advice = "if it should run once in each deploy, give it once: true in x-muster";
+    report("note", "restart", `it restarts whenever it exits, even with success: ${advice}`);
   }
   return "always";
 }
 
 /** A name says less than an image that exposes a port and runs its own command. */
 function seemsJob(service: Service, { image }: Evidence): boolean {
-  if (!JOB_NAME.test(service.name) || /worker$/i.test(service.name)) return false;
+  // Before 0.8.0, a seed had to stay up for its deploy to succeed.
+  const isSeed = SEED_NAME.test(service.name) && !STAYS_UP.test(ownWordsOf(service).join(" "));
+  if (!(JOB_NAME.test(service.name) || isSeed) || /worker$/i.test(service.name)) return false;
   return image.length === 0 || ownWordsOf(service).length > 0;
+}
+
+/** Whether it may be a job after all. One that is built on a database's image inherits EXPOSE. */
+function mayExit(service: Service, evidence: Evidence): boolean {
+  if (JOB_NAME.test(service.name) || SEED_NAME.test(service.name)) return true;
+  const isCommandKnown = service.config !== undefined || ownWordsOf(service).length > 0;
+  return isCommandKnown && !isServer(service, evidence);
 }
 
 function isServer(service: Service, { mapped, exposed, image }: Evidence): boolean {
@@ -230,6 +243,15 @@ function firstSingle(
 ): number | undefined {
   return lists.map((ports) => ports.filter((port) => !excluded.includes(port)))
     .find((ports) => ports.length === 1)?.[0];
+}
+
+/** A client may have the address built in, so that no setting shows it. */
+function noteMissingPort(service: Service, hasClients: boolean, { services }: Stack): void {
+  const mayHaveClients = hasClients || (services.length > 1 && !WORKER_NAME.test(service.name));
+  if (!mayHaveClients || service.config === undefined) return;
+  const text = "it has no known port, so other services cannot connect to it: if it listens, add " +
+    "expose: [PORT]. Once it runs, muster logs names the port";
+  service.report("note", "expose", text);
 }
 
 function notePrivatePorts({ settings, options, report }: Service, isDataStore: boolean): void {

@@ -99,6 +99,12 @@ function checkExtension(model: JsonObject, names: readonly string[], report: Rep
   }
 }
 
+/** Whether the file gives a volume or network a `name`. The parser fills in the default ones. */
+export function hasOwnName({ project }: Stack, section: string, key: string): boolean {
+  const { name, external } = objectOf(fieldOf(objectOf(project.model[section]), key));
+  return name !== undefined && !external && name !== `${project.name}_${key}`;
+}
+
 /** The number of containers that Docker would start. */
 export function replicasOf(settings: JsonObject): number {
   return Number(stringOf(valueAt(settings, "deploy.replicas") ?? settings["scale"] ?? 1));

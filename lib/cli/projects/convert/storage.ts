@@ -17,7 +17,7 @@ import {
 } from "./mounted_files.ts";
 import { optionLine } from "./report.ts";
 import { volumeOptionsOf } from "./service_options.ts";
-import type { Service, Stack } from "./services.ts";
+import { hasOwnName, type Service, type Stack } from "./services.ts";
 import {
   fieldOf,
   isSet,
@@ -78,11 +78,15 @@ const DATABASE_FILE =
 /** Converts a service's `volumes`, `tmpfs`, `secrets` and `configs`, and its image's `VOLUME`s. */
 export function storageOf(service: Service, stack: Stack): Storage {
   const written = writtenEntries(service, stack);
-  const ephemeral = [
-    ...service.options.ephemeral ?? [],
+  const tmpfs = [
     ...stringsOf(service.settings["tmpfs"]).map((entry) => entry.split(":")[0] ?? ""),
     ...written.filter(({ type }) => type === "tmpfs").map(({ target }) => target),
-  ].map((path) => posix.resolve("/", path));
+  ];
+  if (tmpfs.length > 0) {
+    service.report("note", "tmpfs", "it is on disk, without a size limit, until the next restart");
+  }
+  const ephemeral = [...service.options.ephemeral ?? [], ...tmpfs]
+    .map((path) => posix.resolve("/", path));
   const parts = written.filter(({ target }) => !ephemeral.includes(target))
     .flatMap((entry) => convertEntry(entry, stack));
   const volumes = parts.filter((part) => part.type === "volume");
@@ -193,6 +197,11 @@ function convertNamed(entry: Entry, stack: Stack): VolumeUse[] {
   const hasDriver = (declared["driver"] ?? "local") !== "local" ||
     Object.values(objectOf(declared["driver_opts"])).some(isSet);
   const volume = volumeOf(entry, "named");
+  if (hasOwnName(stack, "volumes", entry.source)) {
+    const text = `the name ${stringOf(declared["name"])} is not used: the volume is ` +
+      `${volume.name}, and shares no data with another volume or project that has that name`;
+    entry.service.report("note", "volumes.name", text);
+  }
   if (!hasDriver && !isSet(declared["external"])) return [volume];
   if (optionsOf(entry) || isInCluster(volume, stack)) return [volume];
   const why = hasDriver ? "has a driver or driver_opts" : "is external";

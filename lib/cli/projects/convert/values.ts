@@ -4,14 +4,12 @@
  */
 import { createHash } from "node:crypto";
 import { isInteger, isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
+import { itemsOf, objectOf } from "../read/mod.ts";
 import { SAFE_NAME_CHARACTERS } from "./limits.ts";
 
-const UNIT_MS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
+export { itemsOf, objectOf };
 
-/** The value if it is an object, or else an empty one. */
-export function objectOf(value: unknown): JsonObject {
-  return isJsonObject(value) ? value : {};
-}
+const UNIT_MS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
 /** A field that the user has named, which may be `constructor`. */
 export function fieldOf<T>(record: Readonly<Record<string, T>>, name: string): T | undefined {
@@ -33,12 +31,7 @@ export function stringOf(value: unknown): string {
   return typeof value === "object" || value === undefined ? "" : String(value);
 }
 
-/** The items of an array, or a single value as one item. */
-export function itemsOf(value: unknown): unknown[] {
-  return [value ?? []].flat();
-}
-
-/** Those items as strings. */
+/** The items of an array, or a single value, as strings. */
 export function stringsOf(value: unknown): string[] {
   return itemsOf(value).map(stringOf);
 }

@@ -1,7 +1,8 @@
 /** Compares what an application's programs are started with, before and after a deploy. */
 import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
 import type { ImageConfig, ProjectApp, ReleaseImage } from "../../../hosting/apps/protocol/mod.ts";
-import type { ConvertedApplication } from "../convert/mod.ts";
+import { type ConvertedApplication, stringsOf } from "../convert/mod.ts";
+import { objectOf } from "../read/mod.ts";
 
 /** An application that is about to be deployed. */
 export interface WantedApp
@@ -82,14 +83,4 @@ function settingsOf(
     workingDir: String(program["cwd"] ?? image.workingDir),
     secretFiles: new Map(secretFiles),
   };
-}
-
-/** A field's object, or an empty one. */
-export function objectOf(value: unknown): JsonObject {
-  return isJsonObject(value) ? value : {};
-}
-
-/** The strings of a field that has one, several or none. */
-export function stringsOf(value: unknown): string[] {
-  return [value ?? []].flat().map(String);
 }

@@ -5,13 +5,9 @@
 import type { JsonObject } from "../../../base/core/mod.ts";
 import { type Application, publishedPortsOf } from "../../../hosting/apps/config/mod.ts";
 import type { ProjectApp } from "../../../hosting/apps/protocol/mod.ts";
-import {
-  changedSettings,
-  objectOf,
-  type ProgramSettings,
-  stringsOf,
-  type WantedApp,
-} from "./changed_settings.ts";
+import { stringsOf } from "../convert/mod.ts";
+import { objectOf } from "../read/mod.ts";
+import { changedSettings, type ProgramSettings, type WantedApp } from "./changed_settings.ts";
 import type { Hazard } from "./data_guard.ts";
 
 /**

@@ -17,5 +17,6 @@
  * @module
  */
 export { composeFileIn } from "./files.ts";
+export { itemsOf, objectOf } from "./model.ts";
 export type { ComposeProject, LocalPath, ProjectOptions, VariableUse } from "./project.ts";
 export { readProject } from "./read_project.ts";

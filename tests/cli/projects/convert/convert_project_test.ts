@@ -200,6 +200,53 @@ testRows([
     },
   },
   {
+    name: "a seed runs once, unless it stays up or is a cluster's node",
+    services: {
+      seed: { command: ["npm", "run", "seed"] },
+      "db-seeder": { command: ["sh", "-c", "./seed && sleep infinity"] },
+      "seed-node": {},
+    },
+    images: { seed: { ports: [3000] } },
+    fields: { "seed.once": true, "db-seeder.once": undefined, "seed-node.once": undefined },
+    noted: /^Note: seed \(restart\): it runs once/m,
+  },
+  {
+    name: "a service that Docker would not restart gets a note, unless it is a server",
+    services: {
+      api: { command: ["serve"], expose: ["80"] },
+      load: { command: ["load"] },
+      mail: { command: ["send"], restart: "always" },
+      "mongo-seed": {},
+    },
+    images: { "mongo-seed": { ports: [27017] } },
+    noted: /^Note: load, mongo-seed \(restart\): it restarts whenever it exits.*once: true.*$/,
+  },
+  {
+    name: "a service without a known port gets the line to add, though no setting names it",
+    services: { "machine-learning": {}, server: {}, worker: {} },
+    images: { "machine-learning": {}, server: { ports: [2283] }, worker: {} },
+    noted: /^Note: machine-learning \(expose\): .*add expose: \[PORT\]/m,
+  },
+  {
+    name: "a volume's or network's own name gets a note, unlike the parser's default",
+    services: {
+      web: { volumes: [volume("a", "/a"), volume("b", "/b")], networks: { n: {} }, expose: ["80"] },
+    },
+    top: {
+      volumes: { a: { name: "shop_a" }, b: { name: "media" } },
+      networks: { n: { name: "x" } },
+    },
+    noted: /^Note: networks.name: .*\nNote: web \(volumes.name\): the name media .* is b,.*$/,
+  },
+  {
+    name: "restart limits, a job's retries and copies, and tmpfs get notes",
+    services: {
+      init: { restart: "on-failure:3", scale: 2 },
+      web: { tmpfs: ["/run:size=1m"], deploy: { restart_policy: { max_attempts: 3 } } },
+    },
+    noted: /max_attempts.*\(tmpfs\): it is on disk.*not repeated.*only one copy/s,
+  },
+  {
     name: "a job cannot wait for a program of its own application",
     services: { db: DB, init: { ...DB, command: ["psql"], depends_on: { db: {} } } },
     refused: /would run before/,
