@@ -39,6 +39,8 @@ export interface PlannedDeploy extends ImageOptions {
   readonly isDryRun: boolean;
   /** The login for the image's registry, in place of a stored one. */
   readonly login?: string | undefined;
+  /** See `ImageRequest.sameAs`. */
+  readonly sameAs?: readonly string[];
 }
 
 /** An image that is ready to be deployed. */
@@ -168,7 +170,7 @@ async function askHolders<Reply>(
 async function ask(
   op: ImageRequest["op"],
   member: Member,
-  { session, context, request, refresh, login }: PlannedDeploy,
+  { session, context, request, refresh, login, sameAs = [] }: PlannedDeploy,
 ): Promise<unknown> {
   const body: ImageRequest = {
     op,
@@ -176,6 +178,7 @@ async function ask(
     plan: request,
     refresh,
     ...login && { login },
+    ...sameAs.length > 0 && { sameAs },
   };
   const call = { service: IMAGES_SERVICE, body: body as unknown as Json };
   using progress = new ByteProgress(session, context, "pull", `Pulling on ${member.name}`);

@@ -12,6 +12,7 @@ import type { Deployment } from "./deployment.ts";
 import { type Logins, ProjectImages, takeLogins } from "./images.ts";
 import { convertOrRefuse, planProject } from "./plan.ts";
 import { conversionReport, planLines, type PlanReport, planReport } from "./plan_report.ts";
+import { lockProject } from "./project_lock.ts";
 import { type AppResult, orderAdvice, ProjectRollouts, resultsText } from "./rollouts.ts";
 
 /** The flags that only an application has, each with what a project does instead. */
@@ -37,6 +38,9 @@ export async function deployProject(
   let report: PlanReport | undefined;
   let rollouts: ProjectRollouts | undefined;
   const code = await session.attempt(async () => {
+    // This read explains what a cluster or token lacks, which an error about the lock would not.
+    await readView(deployment);
+    await using _lock = isDryRun ? undefined : await lockProject(deployment);
     const view = await readIdleProject(deployment);
     checkLoginsAreSafe(logins, view);
     await using images = new ProjectImages(deployment, logins);
@@ -83,13 +87,15 @@ function withoutCluster(
   return EXIT.done;
 }
 
+function readView({ session, project }: Deployment): Promise<ProjectView> {
+  return session.askNew({ op: "project", project: project.name }, "deploy compose.yaml");
+}
+
 /** Reads the project once the rollouts that an interrupted deploy has left have ended. */
-async function readIdleProject({ session, project }: Deployment): Promise<ProjectView> {
+async function readIdleProject(deployment: Deployment): Promise<ProjectView> {
+  const { session } = deployment;
   while (true) {
-    const view = await session.askNew(
-      { op: "project", project: project.name },
-      "deploy compose.yaml",
-    );
+    const view = await readView(deployment);
     const rollout = view.apps.find((app) => app.rollout)?.rollout;
     if (rollout === undefined) return view;
     const { app, number } = rollout;

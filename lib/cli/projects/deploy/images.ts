@@ -76,11 +76,23 @@ export class ProjectImages implements AsyncDisposable {
     return applicationOf(app, this.#pinned.get(app.services[0] as string));
   }
 
-  /** Has a member download the chosen image, unless it was built here. */
-  async pull(app: ConvertedApplication): Promise<void> {
-    if (typeof app.file["image"] !== "string") return;
+  /** Has members download the chosen images, each once, except those that were built here. */
+  async pull(apps: readonly ConvertedApplication[]): Promise<void> {
+    const pulled = apps.filter(({ file }) => typeof file["image"] === "string");
+    const digests = new Map(pulled.map((app) => [app.name, this.imageOf(app).image.digest]));
+    const earlierWithImage = (app: ConvertedApplication) =>
+      pulled.slice(0, pulled.indexOf(app)).map(({ name }) => name)
+        .filter((name) => digests.get(name) === digests.get(app.name));
+    await forEachApp(pulled, (app) => this.#pull(app, earlierWithImage(app)), earlierWithImage);
+  }
+
+  async #pull(app: ConvertedApplication, sameAs: readonly string[]): Promise<void> {
     const { digest, source } = this.imageOf(app).image;
-    await this.#choose(app, { isDryRun: false });
+    await this.#choose(app, { sameAs }).catch((error) => {
+      // A member before 0.8.0 refuses `sameAs`.
+      if (sameAs.length === 0 || ClusterError.from(error).code !== "BAD_REQUEST") throw error;
+      return this.#choose(app, { sameAs: [] });
+    });
     if (this.imageOf(app).image.digest === digest) return;
     throw new ClusterError(
       "ROLLOUT_CONFLICT",
@@ -106,7 +118,12 @@ export class ProjectImages implements AsyncDisposable {
     }
   }
 
-  async #choose(app: ConvertedApplication, { isDryRun } = { isDryRun: true }): Promise<void> {
+  /** Without `download`, it only looks the image up, or builds it. */
+  async #choose(
+    app: ConvertedApplication,
+    download?: { sameAs: readonly string[] },
+  ): Promise<void> {
+    const isDryRun = download === undefined;
     const { args, context, project, steps } = this.#deployment;
     const session = this.#deployment.session.branch(labelOf(app));
     const application = this.applicationOf(app);
@@ -122,6 +139,7 @@ export class ProjectImages implements AsyncDisposable {
       plan,
       holders: steps.holdersOf(session, plan),
       isDryRun,
+      ...download,
       directory: project.directory,
       refresh: args.isOn("pull") || followsTag,
       builder: args.text("builder"),

@@ -44,7 +44,7 @@ export class ProjectRollouts {
   /** Pulls all images first, so that a registry's failure leaves every service as it is. */
   async run(images: ProjectImages, message: string): Promise<void> {
     const { apps } = this.#plan;
-    await forEachApp(apps.filter(({ changes }) => changes.length > 0), (app) => images.pull(app));
+    await images.pull(apps.filter(({ changes }) => changes.length > 0));
     // Unchanged applications take part, since one may link two others in the order.
     await forEachApp(apps, (app) => this.#deploy(app, images, message), ({ needs }) => needs);
     for (const { name: app } of this.#pruned) {

@@ -30,7 +30,8 @@ export async function relayImageRequest(
   body: Json,
   { pipe, rights, signal }: ServedCall,
 ): Promise<Json> {
-  const { op, member, plan: planRequest, refresh = false, login } = parseImageRequest(body);
+  const { op, member, plan: planRequest, refresh = false, ...request } = parseImageRequest(body);
+  const { login, sameAs = [] } = request;
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${IMAGES_SERVICE} is a stream`);
   const plan = await askMaster(
     { ...planRequest, op: "plan" } as unknown as Json,
@@ -72,7 +73,9 @@ export async function relayImageRequest(
   // layers under its digest. An admin's deploy asks the registry again instead of trusting them.
   const isDoubtful = plan.live?.needsIsolation === true && !lacksAdmin(rights);
   // A registry's manifest can name any digest, so it proves no right to a sibling's layer.
-  const deployable = siblings.filter((app) => rights?.allows(needToDeploy({ app })) ?? true);
+  const deployable = [...siblings, ...sameAs].filter((app) =>
+    rights?.allows(needToDeploy({ app })) ?? true
+  );
   return await send({
     app: plan.app,
     reference: source,

@@ -2,7 +2,8 @@
  * The messages with which `muster deploy` asks a member to pull a container image from a registry.
  */
 import type { Need } from "../../../base/core/mod.ts";
-import { boolean, object, oneOf, string } from "../../../base/core/shapes/mod.ts";
+import { array, boolean, object, oneOf, string } from "../../../base/core/shapes/mod.ts";
+import { APPS } from "../limits.ts";
 import type { ReleaseImage } from "./images.ts";
 import { APP_OPERATIONS, type AppOperations, needsOfAppRequest } from "./operations.ts";
 
@@ -30,6 +31,11 @@ export interface ImageRequest {
   readonly refresh?: boolean;
   /** `USER:PASSWORD@REGISTRY`, in place of the application's stored login. It is not stored. */
   readonly login?: string;
+  /**
+   * Applications that have just pulled the same image. Their layers are reused if the caller may
+   * deploy them too. Members before 0.8.0 refuse the field.
+   */
+  readonly sameAs?: readonly string[];
 }
 
 /** How far a pull is. */
@@ -54,7 +60,7 @@ const imageRequest = object({
   op: oneOf("pull", "resolve", "architecture"),
   member: string,
   plan: APP_OPERATIONS.plan.request,
-}, { refresh: boolean, login: string });
+}, { refresh: boolean, login: string, sameAs: array(string, APPS) });
 
 /** Validates a request, or throws `BAD_REQUEST`. */
 export function parseImageRequest(body: unknown): ImageRequest {

@@ -2,6 +2,7 @@
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { ProgressLine } from "../../../../lib/cli/terminal/mod.ts";
 import type { AppList } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { secondsUntil } from "../../../../scripts/prove/support/deployed_shop.ts";
 import { Host } from "../../../hosting/apps/host.ts";
 import { succeeds } from "../../../hosting/apps/images/needs.ts";
 import { giveOwnTun, NEEDS_OWN_TUN } from "../../../hosting/apps/images/own_tun.ts";
@@ -176,6 +177,9 @@ Deno.test(
         const { services: [db, migrate, web] } = JSON.parse(await shop.deploy(0, "--json"));
         assertEquals([db.changes, web.changes, migrate.digest], [[], ["image"], db.digest]);
         assertEquals(await shop.page(), "two hunter2-a started");
+        assertMatch(await shop.deploy(0), /add lock:deploy\/shop to the role/);
+        await host.muster("role ci deploy:shop-* lock:deploy/shop");
+        assertNotMatch(await shop.deploy(0), /lock:deploy/);
       });
       shop.token = host.token;
 
@@ -222,6 +226,81 @@ Deno.test(
         assertEquals(
           await host.shell("shop-web", "echo $(wget -qO- http://store:6379/starts)"),
           "started started\n",
+        );
+      });
+    }),
+);
+
+const LIBRARY_FILE = `
+services:
+  learner:
+    image: REGISTRY/tools:1
+    command: httpd -f -p 3003 -h /bin
+  server:
+    image: REGISTRY/tools:1
+    env_file: .env
+    command: [sh, -c, 'echo "FATAL: $$DB_USER:$$PASSWORD at $$DB_HOST $$REGION"; exec sleep 9999']
+x-muster:
+  learner: { minHealthyMs: 0 }
+  server: { minHealthyMs: 0, secrets: [REGION] }
+`;
+
+Deno.test(
+  "a project's logs are readable, and its deploys take turns",
+  NEEDS,
+  (t) =>
+    Host.with(async (host) => {
+      giveOwnTun(host);
+      await host.start("--isolate");
+      await using registry = await Registry.start({ hasLogin: true });
+      registry.push("tools:1", { layers: [busyboxLayer()] });
+      const shop = new Shop(host, registry);
+      shop.file = LIBRARY_FILE;
+      shop.password = "hunter2\nDB_USER=clerk\nDB_HOST=archive";
+      host.write("region", "north");
+      await host.muster("secret set shop-server REGION", "north");
+      const output = await shop.deploy(0);
+      const logged = (line: string) =>
+        secondsUntil(line, async () => (await host.muster("logs --project shop")).includes(line));
+
+      await t.step("an image that two services share is pulled once", () => {
+        assertEquals(output.match(/Pulled/g)?.length, 1);
+      });
+
+      await t.step("only the password and the operator's secret are masked", async () => {
+        await logged("FATAL: ");
+        assertMatch(await host.muster("logs shop-server"), /FATAL: clerk:\*{3} at archive \*{3}/);
+      });
+
+      await t.step("a port that only a client knows is named, and expose opens it", async () => {
+        assertMatch(output, /learner.* \(expose\): .*add expose/);
+        await logged("expose: [3003]");
+        shop.file = LIBRARY_FILE.replace("command: httpd", "expose: [3003]\n    command: httpd");
+        await shop.deploy(0);
+        await host.shell("shop-server", "wget -qO /dev/null http://learner:3003/busybox");
+      });
+
+      await t.step("a second deploy waits for the first", async () => {
+        const { file } = shop;
+        shop.file = file.replace("learner: { minHealthyMs: 0", "learner: { minHealthyMs: 100000");
+        const first = shop.start([]);
+        await first.line(/^learner: .* has started/);
+        shop.file = file.replace("9999", "9998");
+        const second = shop.start([]);
+        await second.line(/^Waiting for another deploy of shop/);
+        await host.muster("rollback shop-learner --cancel");
+        await outputOf(first, 1);
+        assertMatch(await outputOf(second, 0), /server deployed; learner unchanged$/);
+      });
+
+      await t.step("a file as a volume's source is refused as that", async () => {
+        shop.file = shop.file.replace("expose:", "volumes: [/conf]\n    expose:").replace(
+          "learner: {",
+          `learner: { volumes: { /conf: { source: ${host.folder}/region } },`,
+        );
+        assertMatch(
+          await shop.deploy(1),
+          /region: a volume's source must be an existing directory/,
         );
       });
     }),
