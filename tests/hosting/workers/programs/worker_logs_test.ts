@@ -126,7 +126,7 @@ Deno.test("a failure report quotes the worker's own last lines, truncated", () =
   assertEquals([words.length, words[0]], [LAST_WORDS_LINES, "line 2"]);
   logs.begin("a", 1);
   logs.add("a", 1, "x".repeat(LAST_WORDS_CHARACTERS + 1));
-  assertEquals(logs.lastWords("a", 1), ["x".repeat(LAST_WORDS_CHARACTERS)]);
+  assertEquals(logs.lastWords("a", 1), [`${"x".repeat(LAST_WORDS_CHARACTERS - 1)}…`]);
   assertEquals(logs.lastWords("a", undefined), []);
 });
 
