@@ -5,6 +5,12 @@ import type { Guard, StopPolicy } from "./guard.ts";
 import type { Pause, SandboxGroup } from "./pause/mod.ts";
 import { groupSignals } from "./process_group.ts";
 
+/**
+ * Milliseconds before the end of a lease at which workers get their stop signal. Redis saves some
+ * 200 MB in that time. Any more would stop programs for an election that merely takes long.
+ */
+const LEASE_NOTICE_MS: Millis = 2_000;
+
 /** A sandbox that may still have processes. */
 interface Member extends SandboxGroup {
   readonly fence: string;
@@ -79,7 +85,10 @@ export class Fence implements ProcessFence {
     return this.#own().length === 0;
   }
 
-  /** The same policy, with a lease that ends no later than the fence's. */
+  /**
+   * The same policy, with a lease that ends no later than the fence's. A worker gets notice, to
+   * save what it has in memory. A command or a hook does not, since it might then report success.
+   */
   limit(policy: StopPolicy): StopPolicy {
     const earlier = () => Math.min(this.leftMs, policy.lease?.leftMs ?? Infinity);
     const lease = {
@@ -87,7 +96,8 @@ export class Fence implements ProcessFence {
         return earlier();
       },
     };
-    return { ...policy, lease };
+    const isWorker = policy.lease === undefined && !policy.mark && policy.stopTimeoutMs > 0;
+    return { ...policy, lease, ...isWorker && { noticeMs: LEASE_NOTICE_MS } };
   }
 
   /** Adds a sandbox that waits for its preamble. */

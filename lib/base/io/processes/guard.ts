@@ -53,15 +53,27 @@ kill_all`;
  * Kills the target when its seconds have passed, as they do if we are frozen, or when the input
  * ends. The second argument gives the first seconds, and each line new ones and the target.
  * POSIX has no `read -t`, so a subshell is the timer. Cancelled early, it leaves its `sleep`.
+ *
+ * The further arguments are a stop signal, and the seconds of notice. The target gets the signal
+ * that long before its time has passed, and has that long after the stopper's if the input ends.
  */
 const WATCHDOG = `${PRELUDE}
-seconds=$2
+seconds=$2 signal=$3 notice=$4
+nap() { sleep "$1" & trap 'kill -s KILL $!; wait; exit' USR1; wait; }
+expire() {
+  if [ "$notice" -gt 0 ] && [ "$seconds" -gt "$notice" ]; then
+    nap $((seconds - notice)); send "$signal"; seconds=$notice
+  fi
+  nap "$seconds"; trap '' USR1; kill_all
+}
 while :; do
-  (sleep "$seconds" & trap 'kill -s KILL $!; wait; exit' USR1; wait; trap '' USR1; kill_all) &
+  expire &
   read -r seconds named || break
   target=$named
   kill -s USR1 $!; wait
 done
+tenths=$((notice * 10))
+while [ "$tenths" -gt 0 ] && send 0 && sleep 0.1; do tenths=$((tenths - 1)); done
 kill_all
 kill -s USR1 $!; wait
 kill -s KILL -- "-$$"`;
@@ -78,6 +90,8 @@ export interface StopPolicy {
   readonly mark?: Readonly<Record<string, string>>;
   /** It is killed when this runs out without a `renew`, and at once if we die. */
   readonly lease?: { readonly leftMs: Millis } | undefined;
+  /** With a lease: how long before that kill it gets the first signal. Default: it gets none. */
+  readonly noticeMs?: Millis;
 }
 
 /**
@@ -91,13 +105,15 @@ export class Guard {
   #target: number | undefined;
 
   /** Throws if `sh` cannot be started. */
-  constructor({ delayMs = 0, signal, stopTimeoutMs, mark, lease }: StopPolicy) {
+  constructor({ delayMs = 0, signal, stopTimeoutMs, mark, lease, noticeMs = 0 }: StopPolicy) {
     this.#lease = lease;
     const marked = Object.entries(mark ?? {}).flat().join("=");
     const tenths = [delayMs, stopTimeoutMs].map((ms) => Math.ceil(ms / 100));
-    this.#stopper = new Shell(STOPPER, marked, signal.slice("SIG".length), ...tenths);
+    const name = signal.slice("SIG".length);
+    this.#stopper = new Shell(STOPPER, marked, name, ...tenths);
     try {
-      if (lease) this.#watchdog = new Shell(WATCHDOG, marked, inSeconds(lease.leftMs));
+      this.#watchdog = lease &&
+        new Shell(WATCHDOG, marked, inSeconds(lease.leftMs), name, inSeconds(noticeMs));
     } catch (error) {
       void this.stop();
       throw error;

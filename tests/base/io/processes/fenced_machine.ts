@@ -1,6 +1,10 @@
-/** Sandboxes in a fence. As a program, it is a node that pauses a writer for `Deno.args[1]` ms. */
+/**
+ * Sandboxes in a fence. As a program, it is a node that pauses a writer for `Deno.args[1]` ms, or
+ * with `worker` runs one.
+ */
 import type {
   CommandOptions,
+  ProgramEnd,
   ProgramStart,
   RunningCommand,
 } from "../../../../lib/base/core/mod.ts";
@@ -57,6 +61,18 @@ export class FencedMachine {
     this.#renewed();
   }
 
+  has(name: string): boolean {
+    return Deno.readDirSync(this.isolation.release).some((entry) => entry.name === name);
+  }
+
+  /** Starts a worker that holds `lock`. Its stop signal makes it create `saved`, but not exit. */
+  spawnWorker(ended: (how: ProgramEnd) => void): void {
+    const script = `exec 9>lock 2>&-; flock 9; trap ': >saved' USR1; : >started; ${WRITER}`;
+    const start = { command: ["sh", "-c", script], isolation: this.isolation, isDaemon: true };
+    const handler = { line() {}, errorLine() {}, tooLong() {}, writable() {}, ended };
+    this.processes.spawn({ ...start, stopSignal: "SIGUSR1", stopTimeoutMs: HOUR_MS }, handler);
+  }
+
   async start(
     script: string,
     options: CommandOptions = {},
@@ -89,6 +105,7 @@ export class FencedMachine {
 if (import.meta.main) {
   const machine = new FencedMachine(Deno.args[0]!);
   await machine.isolate();
+  if (Deno.args[1] === "worker") await new Promise((ended) => machine.spawnWorker(ended));
   await machine.start(`exec 9>lock; flock 9; setsid env -i sh -c '${WRITER}'`);
   await machine.writes();
   // A busy machine may need a longer limit.

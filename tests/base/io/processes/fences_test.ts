@@ -1,5 +1,5 @@
 import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
-import { CannotRun } from "../../../../lib/base/core/mod.ts";
+import { CannotRun, type ProgramEnd } from "../../../../lib/base/core/mod.ts";
 import { outputOf, processTable } from "../../../../lib/base/io/processes/mod.ts";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
 import { eventually } from "../../../support/eventually.ts";
@@ -24,6 +24,19 @@ async function pauseOnce(machine: FencedMachine): Promise<void> {
   await processTable();
   const after = machine.written;
   assertEquals([after, await pause.resume(), await pause.resume()], [before, true, true]);
+}
+
+/** Runs `fenced_machine.ts` as a program. */
+function startNode({ folder }: FencedMachine, argument: string): Deno.ChildProcess {
+  const permissions = ["read", "write", "run", "env"].map((name) => `--allow-${name}`);
+  const args = [
+    "run",
+    ...permissions,
+    import.meta.resolve("./fenced_machine.ts"),
+    folder,
+    argument,
+  ];
+  return new Deno.Command(Deno.execPath(), { args, stdout: "piped" }).spawn();
 }
 
 /** The leader of the shells with which a node is pausing. */
@@ -52,6 +65,26 @@ test("the end of a fence's lease kills every process, and none starts", async (m
   await (await machine.start(WRITER, { lease: { leftMs: 1 } })).ended;
   machine.fence[Symbol.dispose]();
   await assertRejects(() => machine.start("true"), CannotRun, "no lease");
+});
+
+test("a worker gets its stop signal before the lease ends, and is killed then", async (machine) => {
+  const { promise: ended, resolve } = Promise.withResolvers<ProgramEnd>();
+  machine.spawnWorker(resolve);
+  const command = await machine.start(`trap ': >finished' TERM; echo up; ${WRITER}`);
+  await command.prints("up");
+  await eventually("the worker", () => machine.has("started"));
+  machine.renew(2_001);
+  assertEquals([(await ended).signal, (await command.ended).signal], ["SIGKILL", "SIGKILL"]);
+  assertEquals([machine.has("saved"), machine.has("finished")], [true, false]);
+});
+
+test("a worker gets its stop signal when its node dies, and is killed soon", async (machine) => {
+  const node = startNode(machine, "worker");
+  await eventually("the worker", () => machine.has("started"));
+  node.kill("SIGKILL");
+  await node.output();
+  await (await machine.start("flock lock true")).ended;
+  assert(machine.has("saved"));
 });
 
 test("a pause stops daemons, forks and nested sandboxes, also as they start", async (machine) => {
@@ -165,10 +198,7 @@ test("no program stays paused when the node or its shells are frozen or killed",
     { limitMs: HOUR_MS, kills: "all shells" },
   ];
   for (const { limitMs, kills } of cases) {
-    const permissions = ["read", "write", "run", "env"].map((name) => `--allow-${name}`);
-    const program = import.meta.resolve("./fenced_machine.ts");
-    const args = ["run", ...permissions, program, machine.folder, String(limitMs)];
-    const node = new Deno.Command(Deno.execPath(), { args, stdout: "piped" }).spawn();
+    const node = startNode(machine, String(limitMs));
     try {
       for await (const _ of node.stdout) break;
       const shell = await pauseShellOf(node.pid);
