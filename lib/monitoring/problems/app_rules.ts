@@ -3,6 +3,7 @@
  * replicas, dependencies that are down, cron runs and certificates.
  */
 import type { AppMemberView, AppView } from "../../hosting/apps/protocol/mod.ts";
+import { keptRoundAdvice } from "./kept_round_rules.ts";
 import type { Subject } from "./problem.ts";
 import { onlyFailsCheck, programSubject } from "./program_rules.ts";
 import { returnedCopyAdvice, standbyFaults } from "./standby_rules.ts";
@@ -23,6 +24,7 @@ export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
   const faults = [
     ...failedRollout(app),
     ...(app.volumes ?? []).flatMap((volume) => [...volumeFaults(app, volume, context)]),
+    ...keptRoundAdvice(app),
     ...adviceFor(app),
     ...restartAdvice(app),
     ...returnedCopyAdvice(app),

@@ -58,6 +58,7 @@ const TRAITS = {
   STANDBY_FAILING: { severity: "warning", rules: ["StandbyNotReady"], inPlannedWork: "lag" },
   STANDBY_NOT_PROMOTED: { severity: "critical", inPlannedWork: "outage" },
   OLD_FILES_KEPT: { severity: "advice" },
+  ROUND_KEPT: { severity: "advice" },
 
   NO_BACKUPS: { severity: "advice", rules: ["NoBackup"] },
   BACKUP_FAILED: { severity: "warning" },

@@ -4,6 +4,7 @@
  */
 import type { AppView } from "../../hosting/apps/protocol/mod.ts";
 import { appSubject } from "./app_rules.ts";
+import { emptiedVolumes } from "./kept_round_rules.ts";
 import type { ProblemEvent } from "./problem.ts";
 import { programSubject } from "./program_rules.ts";
 import { standbyEvents } from "./standby_rules.ts";
@@ -15,6 +16,7 @@ export function eventsOf(app: AppView, now: number): ProblemEvent[] {
   return [
     ...failovers(app),
     ...standbyEvents(app, appSubject(app)),
+    ...emptiedVolumes(app),
     ...firstCronFailures(app),
     ...rolloutFailures(app, now),
   ];

@@ -15,6 +15,7 @@
  * | rules for the cluster       | `cluster_rules.ts`, `member_rules.ts` |
  * | rules for what runs on it   | `app_rules.ts`, `program_rules.ts`    |
  * | rules for volumes           | `volume_rules.ts`, `standby_rules.ts` |
+ * | rules for kept rounds       | `kept_round_rules.ts`                 |
  * | rules for backups, queues   | `backup_rules.ts`, `queue_rules.ts`   |
  * | what explains a problem     | `causes.ts`, `planned_work.ts`        |
  * | one-time events             | `events.ts`                           |

@@ -276,6 +276,21 @@ Deno.test("a hung disk delays no other member's volume, and fails a move to its 
   assertRun(await world.run("volume", "delete", "shop/files"), 1, "start it with --deploys");
 });
 
+Deno.test("a volume moves off a read-only disk, and never starts there again", async () => {
+  using world = await VolumeWorld.start();
+  const disk = world.machines.fileSystem(1);
+  const file = { ...fileOn(1), programs: { app: DAEMON } };
+  assertRun(await world.deploy(V1, file, "--volume-on", "node1"), 0);
+  disk.readOnly = "/data1/volumes/";
+  await world.succeed("volume", "move", "shop/files", "node2");
+  await world.counts("2:v1");
+  disk.readOnly = undefined;
+  world.machines.world.cuts.partition([[1], [2, 3]]);
+  world.process(1).kill();
+  await world.boot(1);
+  await world.counts("2:v1");
+});
+
 const SEEDS = Deno.env.get("MUSTER_VOLUME_SEEDS")?.split(",").map(Number) ?? [1];
 
 Deno.test("a move loses no write, whoever is killed, frozen or cut off, and when", async () => {

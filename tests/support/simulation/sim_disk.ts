@@ -246,7 +246,7 @@ export class SimDisk {
 }
 
 /** One process's view of the disk: it reads its own writes, durable or not. */
-class MountedDisk implements Store {
+export class MountedDisk implements Store {
   readonly isDurable = true;
   readonly snapshotEntries: number;
   readonly #disk: SimDisk;

@@ -5,6 +5,7 @@ import {
   type Changes,
   type CopyView,
   failoverText,
+  keptRoundsOf,
   type MemberProgress,
   type PreviousCopyView,
   returnedCopyOf,
@@ -282,8 +283,9 @@ export function volumesText(volumes: readonly VolumeView[], paint: Paint): strin
       moveFailure && `the last move failed: ${moveFailure}`,
     ].flatMap((note) => note ? sanitize(`${app}/${name}: ${note}`) : []);
   });
+  const kept = volumes.flatMap(keptRoundsOf).map(({ text }) => sanitize(text));
   const header = ["VOLUME", "PATH", "MEMBER", "STATE", "SIZE", "DIRECTORY"];
-  return [table(header, rows, [4], paint), ...notes, ...standbyNotes(volumes)].join("\n");
+  return [table(header, rows, [4], paint), ...notes, ...standbyNotes(volumes), ...kept].join("\n");
 }
 
 /** The volumes of an application share a standby, so each note about it appears once. */

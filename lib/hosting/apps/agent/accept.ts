@@ -216,7 +216,7 @@ export async function acceptDeploys(
     logs,
     releases: () => agent.releases(),
   });
-  const volumes = new VolumeService(node, processes, held, (place) => agent.useOf(place));
+  const volumes = new VolumeService(node, processes, held, agent);
   await held.disk.cleanUp();
   await standbys.load();
   return {

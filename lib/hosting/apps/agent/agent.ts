@@ -13,7 +13,7 @@ import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from 
 import type { Assignment } from "../rollout/mod.ts";
 import { ISOLATES_TAG, type PeerDirectory, type SyncReply, type SyncRequest } from "../sync.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
-import type { VolumePlace, VolumeUse } from "../volumes/mod.ts";
+import { named, type VolumePlace, type VolumeUse } from "../volumes/mod.ts";
 import type { AppRelays } from "./app_relays.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import { LocalApp } from "./local_app.ts";
@@ -146,6 +146,14 @@ export class Agent {
   /** What may have a volume's files open. */
   useOf({ app, name }: VolumePlace): VolumeUse {
     return this.#apps.get(app)?.reconciler.local.useOf(name);
+  }
+
+  /** See `VolumeUsers.storeRecord`. An application that is not here cannot start. */
+  async storeRecord({ app, name }: VolumePlace, epoch: number): Promise<boolean> {
+    const record = named(this.#apps.get(app)?.reconciler.local.state.volumes, name);
+    if (record !== undefined && record.epoch < epoch) return false;
+    await this.#save();
+    return true;
   }
 
   /** See `LocalApp.isFenced`. */

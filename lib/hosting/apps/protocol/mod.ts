@@ -1,7 +1,7 @@
 /**
  * The service through which operators deploy: its operations (`operations.ts`) and what they
  * return (`views.ts`, `cron_views.ts`, `placement_views.ts`, `standby_views.ts`,
- * `project_views.ts`, `variable_views.ts`, `leftovers.ts`).
+ * `kept_rounds.ts`, `project_views.ts`, `variable_views.ts`, `leftovers.ts`).
  *
  * A client calls `plan`, uploads the files to one member, calls `deploy`, and calls `follow` until
  * the rollout has ended. Every operation may be repeated: those that start a rollout, with the same
@@ -24,6 +24,7 @@ export * from "./image_requests.ts";
 export type * from "./images.ts";
 export * from "./image_start.ts";
 export * from "./isolation.ts";
+export * from "./kept_rounds.ts";
 export type * from "./leftovers.ts";
 export * from "./limits.ts";
 export * from "./operations.ts";

@@ -1,5 +1,6 @@
 /** Reads a `StandbyView` for commands and alerts, so that they all say the same. */
 import { formatAge, isoTime } from "../../../base/core/mod.ts";
+import { keptCauseOf } from "./kept_rounds.ts";
 import type { PreviousCopyView, StandbyFailover, StandbyView, VolumeView } from "./volume_views.ts";
 
 const STATES: Readonly<Record<StandbyView["state"], string>> = {
@@ -22,7 +23,7 @@ export function standbyText({ member, state, ageMs }: StandbyView): string {
 /** What a failover may have lost, as a sentence. */
 export function failoverText(app: string, { from, to, lostSince }: StandbyFailover): string {
   return `${app} has failed over from ${from} to its asynchronous standby on ${to}: writes since ` +
-    `${isoTime(lostSince)} may be missing`;
+    `${isoTime(lostSince)} may be missing, and so may data that its programs had not saved`;
 }
 
 /** The files that the old holder set aside when it returned after the last failover. */
@@ -40,7 +41,7 @@ export function returnedCopyOf(volume: VolumeView): ReturnedCopy | undefined {
   const { from, lostSince } = standby.failover;
   // Both times are by the old holder's clock.
   const copy = previousCopies.findLast(({ member, id }) =>
-    member.name === from && timeOfCopyId(id) >= lostSince
+    member.name === from && keptCauseOf(id) === undefined && timeOfCopyId(id) >= lostSince
   );
   if (copy === undefined) return undefined;
   const text = `${from} may have writes to ${app}/${name} that the asynchronous standby missed: ` +
@@ -50,7 +51,7 @@ export function returnedCopyOf(volume: VolumeView): ReturnedCopy | undefined {
 
 /** The time in the id of a previous copy, in Unix milliseconds; `NaN` if it is undated. */
 export function timeOfCopyId(id: string): number {
-  return Date.parse(id.replace(/^(\d{4})(..)(..T..)(..)/, "$1-$2-$3:$4:"));
+  return Date.parse(id.replace(/^(\d{4})(..)(..T..)(..)(..Z).*/, "$1-$2-$3:$4:$5"));
 }
 
 /** Whether the files in use are reachable. Otherwise any other copy may be the last one. */

@@ -105,7 +105,10 @@ export interface VolumeCopyView {
 
 /** A copy that a restore, move or failover has set aside. It stays until an operator deletes it. */
 export interface PreviousCopyView extends Pick<VolumeCopyView, "member" | "bytes" | "directory"> {
-  /** When it was set aside, like `20260102T030405Z`; `undated` if version 0.5.0 did that. */
+  /**
+   * When it was set aside, like `20260102T030405Z`; `undated` if version 0.5.0 did that. A round
+   * that a standby keeps for some days has `-emptied` or `-crash` after the time.
+   */
   readonly id: string;
 }
 

@@ -8,6 +8,8 @@ export const HOLDER_LEASE_MS = 11_000;
 export const LEASE_EXPIRY_MS = HOLDER_LEASE_MS + 4_000;
 /** Milliseconds for one renewal, so that a second attempt fits into the lease. */
 export const LEASE_CALL_MS = 4_500;
+/** Milliseconds of a lease that a new process needs: one renewal before it would be stopped. */
+export const LEASE_START_MS = 5_000;
 /** Milliseconds without a renewal until a holder counts as silent: two have been missed. */
 export const HOLDER_SILENT_MS = 5_000;
 /** Milliseconds until an absent standby is replaced: a slow reboot should not cost a full copy. */
@@ -30,3 +32,9 @@ export const HANDOVER_POLL_MS = 25;
 export const ROUND_ERROR_CHARACTERS = 600;
 /** Milliseconds that a handover waits for a late command: requests are being held meanwhile. */
 export const HANDOVER_COMMAND_MS = 5_000;
+/** Rounds that a standby keeps of a volume for each cause: the first, and the latest two. */
+export const KEPT_ROUNDS = 3;
+/** Milliseconds of failures until a standby is replaced: time for an operator to free its disk. */
+export const FAILING_STANDBY_REPLACE_MS = 120_000;
+/** Milliseconds for which such a member does not replace another that fails: it is no better. */
+export const FAILED_STANDBY_AVOID_MS = 3_600_000;

@@ -14,6 +14,9 @@ import type { Markers } from "../records.ts";
 import { LEASE_SERVICE, STANDBY_SERVICE } from "../sync.ts";
 import { DESCRIBE_MS, ROUND_ERROR_CHARACTERS } from "./limits.ts";
 
+/** The `loss` of a holder whose files may still be read. */
+export const UNWRITABLE = "are on a disk that refuses writes";
+
 /** A holder's request for its lease. The master answers whether it is granted. */
 export interface HolderReport {
   /** The application. */
@@ -23,7 +26,7 @@ export interface HolderReport {
   /** Set if the last attempt at a round failed. */
   readonly failure?: RoundFailure;
   /** Set if the holder's files cannot be used. It continues "its files". */
-  readonly loss?: "are missing" | "are older than the standby's";
+  readonly loss?: "are missing" | "are older than the standby's" | typeof UNWRITABLE;
   /** Whether a command or cron run is in progress, which a handover would not stop. */
   readonly hasCommands: boolean;
 }
@@ -52,6 +55,8 @@ export interface RoundFailure {
   readonly message: string;
   /** Whether the standby had answered, so that the copying itself failed. */
   readonly hasBegun: boolean;
+  /** Set if the standby or the connection to it has failed. A master before 0.8.0 refuses it. */
+  readonly isRemote?: true | undefined;
 }
 
 /** A request to a standby. `describe` returns a `StoredRound`; `receive` is a round's stream. */
@@ -87,7 +92,7 @@ const holderReport = object({ app, hasCommands: boolean }, {
     ageMs: integer(0),
     pausedMs: integer(0),
   }),
-  failure: object({ barrier: integer(0), message, hasBegun: boolean }),
+  failure: object({ barrier: integer(0), message, hasBegun: boolean }, { isRemote: boolean }),
   loss: message,
 });
 

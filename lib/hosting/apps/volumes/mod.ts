@@ -47,6 +47,7 @@ export type {
 export * from "./moves.ts";
 export { type HomeInput, strandedProgram, type UsedVolume, usedVolumes } from "./home.ts";
 export * from "./placement.ts";
+export { previousOf } from "./previous.ts";
 export { discardRestored, stageRestored } from "./replacement.ts";
 export * from "./rules.ts";
 export * from "./service.ts";

@@ -9,6 +9,9 @@ import type { PreviousPlace, VolumePlace } from "./messages.ts";
 /** The id of `NAME.previous`, which Muster 0.5.0 wrote. Any other id is a time in UTC. */
 export const UNDATED = "undated";
 
+/** The directory of a previous copy, with its volume and id. See also `keptCauseOf`. */
+const PREVIOUS = /^([^.]+)\.previous(?:-(\d{8}T\d{6}Z(?:-emptied|-crash)?))?$/;
+
 /** The directory of a previous copy. It cannot clash with a volume, whose name never has a dot. */
 export function previousOf({ app, name, id }: PreviousPlace): VolumePlace {
   return { app, name: id === UNDATED ? `${name}.previous` : `${name}.previous-${id}` };
@@ -17,7 +20,7 @@ export function previousOf({ app, name, id }: PreviousPlace): VolumePlace {
 /** The previous copies among an application's directories. Each volume's newest comes first. */
 export function previousAmong(app: string, directories: readonly string[]): PreviousPlace[] {
   return directories.toSorted().reverse().flatMap((directory) => {
-    const [, name, id = UNDATED] = directory.match(/^([^.]+)\.previous(?:-(\d{8}T\d{6}Z))?$/) ?? [];
+    const [, name, id = UNDATED] = directory.match(PREVIOUS) ?? [];
     return name === undefined ? [] : { app, name, id };
   });
 }

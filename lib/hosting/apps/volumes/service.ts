@@ -26,9 +26,18 @@ import { previousOf } from "./previous.ts";
 import { replaceCopy } from "./replacement.ts";
 import type { Marker } from "./rules.ts";
 import { diskUsage, receiveArchive, sendArchive, type ToolSetting } from "./tools.ts";
+import { isBrokenDisk } from "./volume_disk.ts";
 
 /** What may have a volume's files open on this member, in order of precedence. */
 export type VolumeUse = "commands" | "programs" | "upkeep tasks" | undefined;
+
+/** What the service needs to know of the applications on this member. */
+export interface VolumeUsers {
+  /** What runs on a volume now. */
+  useOf(place: VolumePlace): VolumeUse;
+  /** Stores the master's word on a volume durably. Returns whether that has reached `epoch`. */
+  storeRecord(place: VolumePlace, epoch: number): Promise<boolean>;
+}
 
 type Marked = VolumePlace & { readonly marker: Marker };
 
@@ -43,24 +52,24 @@ export class VolumeService {
   readonly #node: NodeContext;
   readonly #processes: Processes;
   readonly #volumes: MemberVolumes;
-  readonly #useOf: (place: VolumePlace) => VolumeUse;
+  readonly #users: VolumeUsers;
   readonly #over = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
   /** By directory. */
   readonly #sizes = new Map<string, Size>();
   readonly #counts = new Semaphore(1);
 
-  /** `useOf` says what runs on a volume now. */
+  /** Does nothing until it is asked. */
   constructor(
     node: NodeContext,
     processes: Processes,
     volumes: MemberVolumes,
-    useOf: (place: VolumePlace) => VolumeUse,
+    users: VolumeUsers,
   ) {
     this.#node = node;
     this.#processes = processes;
     this.#volumes = volumes;
-    this.#useOf = useOf;
+    this.#users = users;
   }
 
   /** Serves a request of a member that may vote. */
@@ -197,7 +206,7 @@ export class VolumeService {
         ...newest && place.source === undefined && { previous: newest.directory },
         ...positions[at] && { position: positions[at] },
         bytes: sizes[at]?.bytes ?? null,
-        hasCommands: this.#useOf(place) === "commands",
+        hasCommands: this.#users.useOf(place) === "commands",
       };
     });
     return { copies, previous };
@@ -233,7 +242,7 @@ export class VolumeService {
     if (found?.marker?.id === id && found.marker.epoch >= epoch) {
       throw new Error("it has a later copy");
     }
-    const use = this.#useOf(request);
+    const use = this.#users.useOf(request);
     if (use !== undefined) throw new Error(`${use} of ${request.app} are using its old copy`);
     if (found && await disk.isEmpty(request)) return await disk.mark(request, request.marker);
     if ((await disk.previous(request)).length >= PREVIOUS_COPIES) {
@@ -250,7 +259,7 @@ export class VolumeService {
     if (found === undefined) return;
     const isSame = found.marker?.id === expected?.id && found.marker?.epoch === expected?.epoch;
     if (!isSame) throw new Error("it has changed meanwhile");
-    const use = this.#useOf(place);
+    const use = this.#users.useOf(place);
     if (use === "commands" || use === "programs") {
       throw new Error(`${use} of ${place.app} are using it`);
     }
@@ -267,20 +276,29 @@ export class VolumeService {
     this.#sizes.delete(disk.directoryOf(previousOf(found)));
   }
 
-  /** The new marker keeps any process from starting, even after a reboot without a master. */
+  /**
+   * The new marker keeps any process from starting, even after a reboot without a master. If the
+   * volumes' disk has turned read-only, the stored record of the move does that instead.
+   */
   async #release(request: Marked, signal: AbortSignal, mayBeLost = false): Promise<void> {
     const { disk, changes } = this.#volumes;
     const { id, epoch } = request.marker;
-    await changes.run(async () => {
-      const { marker } = await disk.find(request) ?? {};
-      if (marker?.id !== id && mayBeLost) return;
-      if (marker?.id !== id || marker.epoch > epoch) throw new Error("it does not hold it");
-      await disk.mark(request, request.marker);
-    });
-    while (this.#useOf(request) !== undefined) {
+    const wait = async () => {
       signal.throwIfAborted();
       await sleep(this.#node.ports.clock, MOVE_POLL_MS, signal);
+    };
+    try {
+      await changes.run(async () => {
+        const { marker } = await disk.find(request) ?? {};
+        if (marker?.id !== id && mayBeLost) return;
+        if (marker?.id !== id || marker.epoch > epoch) throw new Error("it does not hold it");
+        await disk.mark(request, request.marker);
+      });
+    } catch (error) {
+      if (!isBrokenDisk(error)) throw error;
+      while (!await this.#users.storeRecord(request, epoch)) await wait();
     }
+    while (this.#users.useOf(request) !== undefined) await wait();
   }
 
   async #send(request: Marked, writer: ChunkWriter, signal: AbortSignal): Promise<void> {
@@ -311,7 +329,7 @@ export class VolumeService {
     const { id, epoch } = request.marker;
     const isOld = found?.marker?.id === id && found.marker.epoch < epoch;
     if (found !== undefined && !isOld) throw new Error("it has another copy");
-    const use = found && this.#useOf(request);
+    const use = found && this.#users.useOf(request);
     if (use !== undefined) throw new Error(`${use} of ${request.app} are using its old copy`);
     await disk.setAside(request);
   }

@@ -7,6 +7,7 @@ import {
 } from "../../../base/core/mod.ts";
 import type { NodeContext } from "../../../base/part/mod.ts";
 import { isAppName } from "../config/mod.ts";
+import type { KeptCause } from "../protocol/mod.ts";
 import { LISTED_COPIES, MARKER_BYTES, OWNER_SAMPLES, VOLUME_CALL_MS } from "./limits.ts";
 import { markerText, parseMarker, type PreviousPlace, type VolumePlace } from "./messages.ts";
 import { hasOnlyMountPoints } from "./mount_points.ts";
@@ -24,6 +25,13 @@ const ROUND_NUMBER = ".standby-sent";
 export const STORED_ROUND = ".standby-in";
 /** Likewise, the directory in which a holder prepares rounds. */
 export const STAGED_ROUND = ".standby-out";
+const CRASHED = `${STAGED_ROUND}/crashed`;
+
+/** Whether an error shows that the disk itself has failed, or is read-only after a failure. */
+export function isBrokenDisk(error: unknown): boolean {
+  const { code } = (error ?? {}) as { code?: unknown };
+  return code === "EROFS" || code === "EIO";
+}
 
 /** A directory that exists. */
 export interface Found {
@@ -51,6 +59,7 @@ export interface Scratch extends AsyncDisposable {
  *     volumes/APP/NAME/copies/         during a backup, consistent copies of some of the files
  *     volumes/APP/.standby-in/         on a standby, its round
  *     volumes/APP/.standby-out/        on a holder, the files that it copied during a pause
+ *     volumes/APP/.standby-out/crashed exists from a crash of that member until its next round
  *     volumes/APP/.standby-sent        the number of the last round that it began to send
  *     volumes/.muster-tmp/             copies that are arriving, or being deleted
  *     SOURCE/.muster-volume            a mount's marker, which is absent while it is not mounted
@@ -315,9 +324,10 @@ export class VolumeDisk {
   }
 
   /** The place for a volume's next previous copy. */
-  async nextPrevious(volume: VolumePlace): Promise<VolumePlace> {
+  async nextPrevious(volume: VolumePlace, cause?: KeptCause): Promise<VolumePlace> {
     const [newest] = await this.previous(volume);
-    return previousOf({ ...volume, id: nextPreviousId(this.#ports.clock.wallTime(), newest?.id) });
+    const time = nextPreviousId(this.#ports.clock.wallTime(), newest?.id);
+    return previousOf({ ...volume, id: cause === undefined ? time : `${time}-${cause}` });
   }
 
   /**
@@ -332,6 +342,14 @@ export class VolumeDisk {
     await this.#ensure(this.homeOf(place));
     await this.mark(place, marker);
     await rename(this.directoryOf(place));
+  }
+
+  /** Likewise for a new previous copy. If it fails, a retry finds no copy without files. */
+  async moveInPrevious(...[place, ...rest]: Parameters<VolumeDisk["moveIn"]>): Promise<void> {
+    await this.moveIn(place, ...rest).catch(async (error) => {
+      if (await this.find(place) === undefined) await this.delete(place);
+      throw error;
+    });
   }
 
   /** Creates the directory of an application's volumes, if it is missing. */
@@ -355,8 +373,23 @@ export class VolumeDisk {
 
   /** Sets `lastRoundSent` durably, also on a full disk, from which a drain is the way out. */
   recordRoundSent(app: string, number: number): Promise<void> {
+    return this.#replaceWithReserve(`${this.#root}/${app}/${ROUND_NUMBER}`, `${number}\n`);
+  }
+
+  /** Whether this member has crashed since its last round, in whichever run of the node. */
+  hasCrashed(app: string): boolean {
+    return this.files.info(`${this.#root}/${app}/${CRASHED}`) !== undefined;
+  }
+
+  /** Sets `hasCrashed` durably, or clears it. Setting it fails unless this member sends rounds. */
+  recordCrash(app: string, hasCrashed: boolean): Promise<void> {
+    const path = `${this.#root}/${app}/${CRASHED}`;
+    return hasCrashed ? this.#replaceWithReserve(path, "") : this.files.remove(path);
+  }
+
+  #replaceWithReserve(path: string, text: string): Promise<void> {
     const files = this.files.withReserve?.(posix.dirname(this.#root)) ?? this.files;
-    return this.#replaceFile(files, `${this.#root}/${app}/${ROUND_NUMBER}`, `${number}\n`);
+    return this.#replaceFile(files, path, text);
   }
 
   /** Gives a copy in the data directory another name. It fails if a copy has that name. */

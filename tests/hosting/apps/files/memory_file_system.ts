@@ -17,6 +17,8 @@ export class MemoryFileSystem implements FileSystem {
   readonly inodes: Map<string, Inode> = new Map();
   /** What `room` reports: set it to 0 for a full disk. */
   freeBytes = Infinity;
+  /** The start of the paths that can no longer be created or renamed. */
+  readOnly: string | undefined;
   readonly #clock: Pick<Clock, "wallTime">;
 
   constructor(clock: Pick<Clock, "wallTime">) {
@@ -99,6 +101,7 @@ export class MemoryFileSystem implements FileSystem {
 
   rename(from: string, to: string): Promise<void> {
     return Promise.try(() => {
+      this.#checkWritable(from);
       this.#get(from);
       this.#get(parentOf(to));
       for (const [path, inode] of this.#take(from)) {
@@ -124,6 +127,11 @@ export class MemoryFileSystem implements FileSystem {
     return this.freeBytes;
   }
 
+  #checkWritable(path: string): void {
+    if (this.readOnly === undefined || !path.startsWith(this.readOnly)) return;
+    throw Object.assign(new Error(`Read-only file system: ${path}`), { code: "EROFS" });
+  }
+
   #take(top: string): [string, Inode][] {
     const tree = [...this.inodes].filter(([path]) => path === top || path.startsWith(`${top}/`));
     for (const [path] of tree) this.inodes.delete(path);
@@ -138,6 +146,7 @@ export class MemoryFileSystem implements FileSystem {
 
   #add(path: string, kind: Inode["kind"], mode: number, contents?: Uint8Array): Promise<void> {
     return Promise.try(() => {
+      this.#checkWritable(path);
       this.#get(parentOf(path));
       if (this.inodes.has(path)) throw new Error(`File exists: ${path}`);
       this.#set(path, kind, mode, contents);

@@ -5,8 +5,9 @@ import type { AppContext } from "../../../../lib/hosting/apps/standby/member/dep
 import { Holder } from "../../../../lib/hosting/apps/standby/member/holder.ts";
 import type { LocalCopies } from "../../../../lib/hosting/apps/standby/member/local_copies.ts";
 
-Deno.test("no process starts on the rest of a lease that an idle holder has let run down", async () => {
+Deno.test("no process starts on the rest of a lease that has run down", async () => {
   let now = 0;
+  let isGranted = true;
   const leases: ProgramLease[] = [];
   const context = {
     app: "db",
@@ -20,7 +21,7 @@ Deno.test("no process starts on the rest of a lease that an idle holder has let 
       },
     },
     assignment: () => ({}),
-    requestLease: () => Promise.resolve(true),
+    requestLease: () => Promise.resolve(isGranted),
   };
   // The last renewal comes 2 s after a process has last asked for the lease.
   const copies = { settle: () => Promise.resolve(void (now = 2_000)) };
@@ -30,4 +31,8 @@ Deno.test("no process starts on the rest of a lease that an idle holder has let 
   assertEquals([holder.isIdle, leases[0]?.leftMs], [true, 500]);
   assertEquals(await holder.acquire(), undefined);
   assertEquals(leases[0]?.leftMs, HOLDER_LEASE_MS);
+
+  isGranted = false;
+  now += HOLDER_LEASE_MS - 500;
+  assertEquals(await holder.acquire(), "has a standby, so it waits for the master");
 });

@@ -6,7 +6,7 @@ import type { MemoryFileSystem } from "../files/memory_file_system.ts";
 /** How long a round's files take to arrive. */
 export const ROUND_MS = 500;
 
-type Sent = { capturedAt: number; counts: [name: string, count: string][] };
+type Sent = { capturedAt: number; followsCrash: boolean; counts: [name: string, count: string][] };
 
 class Side {
   readonly files: MemoryFileSystem;
@@ -20,6 +20,8 @@ export class RoundSender extends Side {
     ...[order, signal]: Parameters<real.RoundSender["send"]>
   ): ReturnType<real.RoundSender["send"]> {
     const { clock } = this.dependencies.ports;
+    if (this.files.freeBytes === 0) throw new Error("the holder's disk is too full");
+    this.files.resolve(this.dependencies.directory);
     const moment = { capturedAt: Math.floor(clock.wallTime()), capturedAtMonotonic: clock.now() };
     const counts = Object.keys(order.volumes)
       .map((name) => [name, this.files.text(`${order.directoryOf(name)}/count`) ?? "0"]);
@@ -27,7 +29,7 @@ export class RoundSender extends Side {
     await sleep(clock, ROUND_MS, signal);
     await order.verify();
     const limit = clock.setTimer(20_000, () => stream.cancel());
-    await stream.send({ capturedAt: moment.capturedAt, counts });
+    await stream.send({ capturedAt: moment.capturedAt, followsCrash: order.followsCrash, counts });
     await stream.result.finally(() => limit.cancel());
     return { ...moment, pausedMs: 0 };
   }
@@ -51,7 +53,12 @@ export class RoundStore extends Side {
     const chunk = await Promise.race([incoming[Symbol.asyncIterator]().next(), aborted]);
     signal.throwIfAborted();
     if (this.files.freeBytes === 0) throw new Error("its disk is full");
-    const { capturedAt, counts } = chunk?.value as Sent;
+    const { capturedAt, followsCrash, counts } = chunk?.value as Sent;
+    for (const [name] of followsCrash ? counts : []) {
+      const count = this.files.text(this.#path(`${name}/count`));
+      const moveTo = (to: string) => Promise.resolve(this.files.put(`${to}/count`, count!));
+      if (count !== undefined) await round.keep({ name, cause: "crash", moveTo });
+    }
     for (const [name, count] of counts) this.files.put(this.#path(`${name}/count`), count);
     this.files.put(this.#path("round.json"), JSON.stringify({ ...round, capturedAt }));
   }

@@ -176,7 +176,7 @@ export class StandbyWorld extends DeployWorld {
   #write({ number: machine }: HostProcess, isMigration = false): void {
     const files = this.machines.fileSystem(machine);
     const directories = VOLUMES.map((name) => `/data${machine}/volumes/shop/${name}/data`);
-    if (directories.some((directory) => files.info(directory) === undefined)) return;
+    if (files.readOnly || directories.some((each) => files.info(each) === undefined)) return;
     const [found = 0, other] = directories.map((each) => Number(files.text(`${each}/count`) ?? 0));
     const writers = this.started.filter(({ name, isRunning }) => isRunning && name !== "install");
     if (writers.some((each) => each.machine !== machine)) this.violations.push("two writers");

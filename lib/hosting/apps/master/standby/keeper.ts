@@ -19,6 +19,7 @@ import {
   afterReport,
   awaitsRound,
   describeStandby,
+  FAILED_STANDBY_AVOID_MS,
   generationOf,
   HOLDER_SILENT_MS,
   type HolderReport,
@@ -60,6 +61,10 @@ interface Watch {
   stored?: { readonly answer: StoredRound; readonly member: NodeId; readonly at: Millis };
   /** When the standby may be asked again. */
   askAt: Millis;
+  /** Since when every round has failed on this standby, although it is up. */
+  failing?: { readonly member: NodeId; readonly since: Millis } | undefined;
+  /** When rounds last failed in that way on each member, unless one has succeeded since. */
+  readonly failedAt: Map<NodeId, Millis>;
 }
 
 /** Grants the holders' leases, and gives the rules of standbys what this master observes. */
@@ -168,7 +173,19 @@ export class StandbyKeeper {
     const watch = this.#watchOf(record);
     watch.report = report;
     watch.reportedAt = this.#driver.roster.awake.now();
+    this.#noteFailure(watch, record.standby?.member?.id, report);
     if (record.standby?.handover || !record.standby?.member) this.#wake();
+  }
+
+  #noteFailure(watch: Watch, member: NodeId | undefined, { failure }: HolderReport): void {
+    if (member === undefined) return;
+    if (failure?.isRemote && this.#driver.roster.host(member)?.isPresent) {
+      if (watch.failing?.member !== member) watch.failing = { member, since: watch.reportedAt };
+      watch.failedAt.set(member, watch.reportedAt);
+    } else {
+      watch.failing = undefined;
+      watch.failedAt.delete(member);
+    }
   }
 
   /** Only the latest committed record changes a watch: a request may hold an older one. */
@@ -178,7 +195,7 @@ export class StandbyKeeper {
     const known = this.#watches.get(record.name);
     const watch: Watch = known?.generation === generation
       ? known
-      : { generation, reportedAt: now, askAt: now };
+      : { generation, reportedAt: now, askAt: now, failedAt: new Map() };
     const isLatest = this.#dependencies.table.copy.apps.get(record.name) === record;
     if (!isLatest || !record.standby) return watch;
     const key = waitKeyOf(record);
@@ -193,6 +210,8 @@ export class StandbyKeeper {
     const host = roster.host(id);
     const { removed, state, since = this.#since } = membership.member(id) ?? {};
     const release = host?.reports.find(({ app }) => app === record.name)?.release ?? 0;
+    const { failing, failedAt } = this.#watchOf(record);
+    const lastFailedAt = failedAt.get(id);
     return {
       isPresent: host?.isPresent === true,
       hasLeft: host?.hasLeft === true,
@@ -200,18 +219,24 @@ export class StandbyKeeper {
       isDrained: table.copy.drains.has(id),
       silentMs: removed ? Infinity : host?.silentMs ?? roster.awake.since(since),
       unfit: host?.boot === undefined ? undefined : whyUnfit(record, host),
+      failingMs: failing?.member === id ? roster.awake.since(failing.since) : 0,
+      hasFailedRounds: lastFailedAt !== undefined &&
+        roster.awake.since(lastFailedAt) < FAILED_STANDBY_AVOID_MS,
       hasRelease: release === record.live?.release || release === rolloutOf(record)?.to?.release,
     };
   }
 
+  /** The holder that failed last comes last, since its disk may be the reason. */
   #candidates(record: AppRecord): NamedMember[] {
     const { placer, roster } = this.#driver;
+    const rank = ({ id, name }: NamedMember) =>
+      Number(name === record.standby?.failover?.from || this.#hostOf(record, id).hasFailedRounds);
     return holderCandidates(placer.liveInput(record)).flatMap((id) => {
       const { isPresent, isDrained, unfit, hasRelease } = this.#hostOf(record, id);
       const isAble = isPresent && !isDrained && unfit === undefined && hasRelease;
       if (!isAble || id === record.standby?.holder.id) return [];
       return { id, name: roster.host(id)?.name ?? id };
-    });
+    }).sort((one, other) => rank(one) - rank(other));
   }
 }
 

@@ -8,6 +8,7 @@ import {
   promotionObstacle,
   startHandover,
   startTakeover,
+  UNWRITABLE,
   withMember,
   withStandby,
 } from "../../standby/mod.ts";
@@ -19,7 +20,7 @@ import { checkIdle, strayNote } from "../starts.ts";
  * Starts a handover for `volume move`, or cancels one if `target` is the holder.
  *
  * @returns `false` if the volume needs an ordinary move: it has no standby, or goes to a member
- * that only a later release will match.
+ * that only a later release will match, or is on a failed disk, from which no round can be sent.
  */
 export async function moveByHandover(
   driver: StandbyDriver,
@@ -37,6 +38,8 @@ export async function moveByHandover(
   if (id === holder.id || (handover && id === member?.id)) return true;
   checkIdle(record);
   const observed = await driver.standbys.observeReported(record);
+  if (standby.takeover) throw refuse(`${holder.name} has failed, and ${member?.name} is taking over`);
+  if (observed.report?.loss === UNWRITABLE) return false;
   if (!isHolderWorking(standby, observed)) {
     throw refuse(driver.standbys.view(record)?.problem ?? `${holder.name} does not answer`);
   }

@@ -1,4 +1,5 @@
 import {
+  ClusterError,
   diskMessageOf,
   type Json,
   type Millis,
@@ -7,7 +8,7 @@ import {
 } from "../../../../base/core/mod.ts";
 import { nextEvent } from "../../dependencies.ts";
 import { DEPLOY_RETRY_MS } from "../../limits.ts";
-import { HOLDER_LEASE_MS, LEASE_CALL_MS, LEASE_RENEW_MS } from "../limits.ts";
+import { HOLDER_LEASE_MS, LEASE_CALL_MS, LEASE_RENEW_MS, LEASE_START_MS } from "../limits.ts";
 import type { HolderReport } from "../messages.ts";
 import type { AppContext } from "./dependencies.ts";
 import { HolderLease } from "./holder_lease.ts";
@@ -65,16 +66,15 @@ export class Holder {
       // A request in flight may be from before this member could have the lease.
       await this.#renewal;
       if (this.#lease.leftMs === 0) await this.#renew();
-    } else if (!assignment().standby && this.#lease.leftMs < LEASE_RENEW_MS + LEASE_CALL_MS) {
-      // Without a record, an idle holder stops renewing. What is left of its lease could end before
-      // the next renewal, which would kill the new process.
+    } else if (this.#lease.leftMs < LEASE_RENEW_MS + LEASE_CALL_MS) {
+      // An idle holder without a record stops renewing, and any holder may have missed a renewal.
       await this.#renew();
     }
     const { handover, member, needsAdoption } = assignment().standby ?? {};
     if (handover?.step === "stop") return `is being moved to ${member?.name}`;
     if (needsAdoption) return "waits for muster volume adopt";
     if (this.#loss !== undefined) return `cannot be used: the files here ${this.#loss}`;
-    if (this.#lease.leftMs > 0) return undefined;
+    if (this.#lease.leftMs >= LEASE_START_MS) return undefined;
     return "has a standby, so it waits for the master";
   }
 
@@ -119,14 +119,27 @@ export class Holder {
   }
 
   async #request(): Promise<void> {
-    const { node, requestLease, assignment, over } = this.#context;
+    const { node, assignment } = this.#context;
     const report = await this.#report();
     const requestedAt = node.ports.clock.now();
-    const isGranted = await requestLease(report as unknown as Json, LEASE_CALL_MS, over) === true;
+    const isGranted = await this.#send(report) === true;
     const { standby } = assignment();
     const isGivenUp = standby !== undefined &&
       (standby.barrier === this.#givenUpAt || standby.holder.id !== node.id);
     if (isGranted && !isGivenUp) this.#lease.extend(requestedAt);
+  }
+
+  async #send(report: HolderReport): Promise<Json> {
+    const { requestLease, over } = this.#context;
+    try {
+      return await requestLease(report as unknown as Json, LEASE_CALL_MS, over);
+    } catch (error) {
+      const isRefused = error instanceof ClusterError && error.code === "BAD_REQUEST";
+      if (!isRefused || !report.failure?.isRemote) throw error;
+      // The master is older than that field.
+      const { isRemote: _unknown, ...failure } = report.failure;
+      return await this.#send({ ...report, failure });
+    }
   }
 
   async #report(): Promise<HolderReport> {

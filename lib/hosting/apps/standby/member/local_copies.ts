@@ -5,9 +5,10 @@ import { DEPLOY_TICK_MS } from "../../limits.ts";
 import type { Assignment } from "../../rollout/mod.ts";
 import { type Marker, named, PREVIOUS_COPIES, STORED_ROUND } from "../../volumes/mod.ts";
 import type { StoredRound } from "../messages.ts";
-import type { Round, RoundStore } from "../rounds/mod.ts";
+import type { KeptVolume, Round, RoundStore } from "../rounds/mod.ts";
 import { generationOf } from "../rules/mod.ts";
 import type { AppContext } from "./dependencies.ts";
+import { keepRound, pruneKeptRounds } from "./kept_rounds.ts";
 
 /**
  * Receives an application's rounds, and *settles* its directories: it moves each to where the
@@ -102,7 +103,9 @@ export class LocalCopies {
         throw new Error(`it has ${PREVIOUS_COPIES} previous copies of ${name}: delete one`);
       }
       await disk.ensureApp(app);
-      await store.receive({ number, volumes }, call, signal);
+      const keep = (kept: KeptVolume) => keepRound(this.#context, kept, volumes[kept.name] as Marker);
+      await store.receive({ number, volumes, keep }, call, signal);
+      for (const name of Object.keys(volumes)) await pruneKeptRounds(this.#context, { app, name });
     }).catch((cause) => {
       throw new ClusterError("STORE_FAILED", diskMessageOf(cause), { cause });
     });
@@ -154,11 +157,7 @@ export class LocalCopies {
       return log(app, "info", `${copy} is now the volume`);
     }
     const previous = await disk.nextPrevious({ app, name });
-    await disk.moveIn(previous, { id, epoch }, take).catch(async (error) => {
-      // Every retry would otherwise add a previous copy without files.
-      if (await disk.find(previous) === undefined) await disk.delete(previous);
-      throw error;
-    });
+    await disk.moveInPrevious(previous, { id, epoch }, take);
     log(app, "info", `${copy} is kept as a previous copy in ${disk.directoryOf(previous)}`);
   }
 

@@ -38,7 +38,11 @@ export class MemberStandbys {
 
   /** Looks for the rounds of an earlier run, which the cluster may have forgotten since. */
   async load(): Promise<void> {
-    this.#foundOnDisk = await this.#dependencies.volumes.disk.appsWithRounds().catch(() => []);
+    const { node, volumes: { disk } } = this.#dependencies;
+    this.#foundOnDisk = await disk.appsWithRounds().catch(() => []);
+    if (!node.store.followsCrash) return;
+    // This fails on a standby, and on a disk that cannot be written. Neither sends rounds.
+    for (const app of this.#foundOnDisk) await disk.recordCrash(app, true).catch(() => {});
   }
 
   /** Loads the code that copies files, which most members never need. */

@@ -11,6 +11,7 @@
  * | when the holder sends a round                      | `outgoing_rounds.ts` |
  * | numbering and sending rounds to one standby        | `standby_link.ts`    |
  * | receiving rounds; promoting and setting aside      | `local_copies.ts`    |
+ * | keeping the round before a harmful one             | `kept_rounds.ts`     |
  *
  * @module
  */

@@ -1,4 +1,6 @@
 import {
+  CannotRun,
+  ClusterError,
   diskMessageOf,
   type Millis,
   type ProcessFence,
@@ -17,7 +19,7 @@ import {
   ROUND_INTERVAL_MS,
   ROUND_REST_FACTOR,
 } from "../limits.ts";
-import type { HolderReport, RoundFailure } from "../messages.ts";
+import { type HolderReport, type RoundFailure, UNWRITABLE } from "../messages.ts";
 import { generationOf, markersOf } from "../rules/mod.ts";
 import type { AppContext } from "./dependencies.ts";
 import type { LocalCopies } from "./local_copies.ts";
@@ -68,6 +70,7 @@ export class OutgoingRounds {
       ...round && { round },
       ...this.#failure && { failure: this.#failure },
       ...this.#link?.isBehind && { loss: "are older than the standby's" },
+      ...this.#link?.isUnwritable && { loss: UNWRITABLE },
       ...isMissing && { loss: "are missing" },
     };
   }
@@ -164,9 +167,10 @@ export class OutgoingRounds {
       if (message !== this.#failure?.message) {
         log(app, "warning", `The standby is falling behind: ${message}`);
       }
-      this.#failure = { barrier, message, hasBegun };
+      const isRemote = error instanceof ClusterError && !(error instanceof CannotRun);
+      this.#failure = { barrier, message, hasBegun, ...isRemote && { isRemote } };
     } finally {
-      this.#dueAt = hasBegun && options
+      this.#dueAt = hasBegun && options && !link.isUnwritable
         ? this.#scheduleAfter(startedAt, options.maxLossMs)
         : clock.now() + DEPLOY_TICK_MS;
       this.#events.ended();

@@ -2,7 +2,7 @@ import type { Millis, ProcessFence } from "../../../../base/core/mod.ts";
 import { openStream, type Stream } from "../../../../base/streams/mod.ts";
 import type { Markers, NamedMember, StandbyRecord } from "../../records.ts";
 import { STANDBY_SERVICE } from "../../sync.ts";
-import { STAGED_ROUND } from "../../volumes/mod.ts";
+import { isBrokenDisk, STAGED_ROUND } from "../../volumes/mod.ts";
 import { type ConfirmedRound, describeStandby } from "../messages.ts";
 import type { RoundSender } from "../rounds/mod.ts";
 import { generationOf } from "../rules/mod.ts";
@@ -18,6 +18,8 @@ export class StandbyLink {
   readonly member: NamedMember;
   /** Set once the standby has been seen to have later files than the holder. */
   isBehind = false;
+  /** Set while the holder's disk refuses writes, as it does after an I/O error. */
+  isUnwritable = false;
   readonly #context: AppContext;
   readonly #fence: ProcessFence;
   readonly #volumes: Markers;
@@ -92,17 +94,24 @@ export class StandbyLink {
     const directory = disk.homeOf({ app, name: STAGED_ROUND });
     this.#sender ??= new RoundSender({ ports, processes, files: disk.files, directory });
     const number = await disk.lastRoundSent(app) + 1;
-    await disk.recordRoundSent(app, number);
+    await disk.recordRoundSent(app, number).catch((error) => {
+      this.isUnwritable = isBrokenDisk(error);
+      throw error;
+    });
+    this.isUnwritable = false;
+    const followsCrash = disk.hasCrashed(app);
     const { capturedAtMonotonic: at, pausedMs } = await this.#sender.send({
       number,
       volumes: this.#volumes,
       directoryOf: (name) => disk.directoryOf({ app, name }),
       fence: this.#fence,
       pauseMs,
+      followsCrash,
       open: (signal) => this.#open(number, signal),
       verify: () => this.verify(),
     }, this.#signal);
     this.#last = { number, barrier, pausedMs: Math.ceil(pausedMs), at };
+    if (followsCrash) await disk.recordCrash(app, false);
   }
 
   /** Interrupts the round in progress, and any later one. */

@@ -28,7 +28,13 @@ export type Request =
   /** Runs rsync. Each side then sends its output as data, and its outcome. */
   | { readonly op: "rsync"; readonly bytes: number }
   /** Makes it the complete round. Without a digest, confirms that round instead. */
-  | { readonly op: "commit"; readonly capturedAt: number; readonly digest: number | null };
+  | {
+    readonly op: "commit";
+    readonly capturedAt: number;
+    readonly digest: number | null;
+    /** See `RoundOrder`. A holder before version 0.8.0 leaves it out. */
+    readonly followsCrash?: boolean;
+  };
 
 /** One end of a stream. */
 interface Endpoint {

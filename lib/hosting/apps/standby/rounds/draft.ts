@@ -1,6 +1,7 @@
 /** The standby's next round while it arrives. */
 import { sleep } from "../../../../base/core/mod.ts";
 import type { Channel } from "./channel.ts";
+import { FileCounts } from "./kept_round.ts";
 import { ROOM_CHECK_MS } from "./limits.ts";
 import { addToDigest, LIST, mebibytes, parseEntry } from "./listing.ts";
 import { checkRsync, runServer } from "./rsync.ts";
@@ -65,7 +66,9 @@ export class Draft implements AsyncDisposable {
     // What cannot be linked is missing from the listing, and so is sent again.
     const link = `cp -alT ${tree - 1} linking 2>/dev/null`;
     const create = `${link}; mkdir -p linking && mv -T linking ${tree}`;
-    await this.#shell.run("begin a round on the standby", `[ -d ${tree} ] || { ${create}; }`);
+    // On a read-only disk, this fails before the holder pauses its programs.
+    const resume = `if [ -d ${tree} ]; then touch ${tree}; else ${create}; fi`;
+    await this.#shell.run("begin a round on the standby", resume);
   }
 
   /** Sends its listing. */
@@ -101,14 +104,18 @@ export class Draft implements AsyncDisposable {
   }
 
   /** Makes it durable, and throws unless its listing has the holder's digest. */
-  async seal(expected: number): Promise<void> {
+  async seal(expected: number): Promise<FileCounts> {
+    const counts = new FileCounts();
     let digest = 0;
     await this.#shell.run(
       "sync the standby's files",
       `sync -f . & cd ${this.tree} && ${LIST} && wait $!`,
       {
         output(records) {
-          digest = records.map(parseEntry).reduce(addToDigest, digest);
+          for (const entry of records.map(parseEntry)) {
+            digest = addToDigest(digest, entry);
+            counts.add(entry);
+          }
         },
       },
     );
@@ -117,6 +124,7 @@ export class Draft implements AsyncDisposable {
         "the standby's files differ from those that were sent: the next round repairs them",
       );
     }
+    return counts;
   }
 
   /** Deletes the round that it has replaced. */

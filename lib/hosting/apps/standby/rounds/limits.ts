@@ -40,3 +40,13 @@ export const TOOL_ERROR_BYTES = 300;
 export const SHOWN_PATH_CHARACTERS = 120;
 /** Bytes of the standby's record: far more than the markers of an application's volumes take. */
 export const ROUND_RECORD_BYTES = 65_536;
+/** Files that a volume must lose to count as emptied, unless none is left: more than a journal. */
+export const EMPTIED_FILES = 10;
+/** Milliseconds from a failed pause until one is tried without a rehearsal: a dozen rounds. */
+export const PAUSE_RETRY_MS = 120_000;
+/** Times longer that each further wait is. */
+export const PAUSE_RETRY_FACTOR = 4;
+/** Milliseconds that such a wait lasts at most: visitors hardly notice one pause an hour. */
+export const PAUSE_RETRY_MAX_MS = 3_600_000;
+/** The share of `pauseMs` that a rehearsal may take, since a pause must also stop the programs. */
+export const REHEARSAL_SHARE = 0.8;

@@ -3,6 +3,7 @@ import { messageOf, type Millis } from "../../../../base/core/mod.ts";
 import {
   COARSE_CTIME_TICK_MS,
   CTIME_TICK_MS,
+  REHEARSAL_SHARE,
   REWRITE_QUIET_MS,
   ROUND_PATH_BYTES,
 } from "./limits.ts";
@@ -22,6 +23,10 @@ import { type Changes, findChanges, type Plan, planUpdate } from "./plan.ts";
 import type { RoundOrder } from "./round.ts";
 import { encodeRecords, failure, type Outcome, type Sandbox, type Shell } from "./shell.ts";
 import { CLEAR_STAGE, COMPARE_WITH_STAGE, LIVE, Stage } from "./stage.ts";
+
+/** Syncs the paths in its input. One that has vanished since is no error. */
+const SYNC_PATHS = `cd ${LIVE} && ! xargs -0r sync -- 2>&1 | grep '^sync: error syncing' >&2`;
+const SYNC_PURPOSE = "sync the holder's files";
 
 /** A listing of the volumes, and how it differs from the standby's copy. */
 export interface Scan extends Changes {
@@ -109,6 +114,35 @@ export class LiveVolumes {
   /** Waits for the writes in flight. A write sets the ctime first, so no scan would see its end. */
   async awaitWrites(): Promise<void> {
     if (!this.#order.fence.isEmpty) await this.#whilePaused(() => Promise.resolve());
+  }
+
+  /**
+   * Makes the volumes durable. A round must not have writes that a power cut takes from the holder,
+   * since the next round would then take them from the standby too.
+   */
+  syncAll(): Promise<void> {
+    return this.#shell.run(SYNC_PURPOSE, `sync -f ${LIVE}/*`);
+  }
+
+  /** Likewise for the entries of a plan alone, so that their staged copies are not synced too. */
+  sync({ sent }: Plan): Promise<void> {
+    const paths = sent.values().filter((entry) => "fd".includes(typeOf(entry)));
+    const input = encodeRecords(paths.map(({ path }) => path));
+    return this.#shell.run(SYNC_PURPOSE, SYNC_PATHS, { input });
+  }
+
+  /** Throws unless the work of `capture` ends in time without a pause. */
+  async rehearse(latest: Scan, expected: Plan): Promise<void> {
+    const { clock } = this.#sandbox.ports;
+    const { pauseMs } = this.#order;
+    const limitMs = REHEARSAL_SHARE * pauseMs;
+    await using stage = new Stage(this.#sandbox);
+    await stage.prepare(expected);
+    const expired = Promise.withResolvers<false>();
+    const timer = clock.setTimer(limitMs, () => expired.resolve(false));
+    const staged = stage.rehearse(expected).then(() => true);
+    const fits = await Promise.race([staged, expired.promise]).finally(() => timer.cancel());
+    if (!fits || latest.durationMs > limitMs) throw pauseTooShort(latest, pauseMs);
   }
 
   /** Pauses the programs, and stages what `copy` lacks. `latest` is the scan just before. */

@@ -20,16 +20,18 @@
  * | ------------------------------------------------- | ----------------------------- |
  * | the steps of a round on the holder                | `sender.ts`                   |
  * | listing, pausing and staging the volumes          | `live_volumes.ts`, `stage.ts` |
+ * | when a pause is worth another attempt             | `pause_backoff.ts`            |
  * | what the holder knows and asks of the standby     | `remote_copy.ts`              |
  * | listings, and what differs between two            | `listing.ts`, `plan.ts`       |
  * | what a live pass may have got wrong               | `doubts.ts`                   |
  * | the standby's complete round, and its next one    | `store.ts`, `draft.ts`        |
+ * | keeping that round before a harmful one           | `kept_round.ts`               |
  * | messages and heartbeats                           | `channel.ts`                  |
  * | tools in sandboxes                                | `shell.ts`, `rsync.ts`        |
  * | shared                                            | `round.ts`, `limits.ts`       |
  *
  * @module
  */
-export type { Round, RoundDependencies, RoundOrder, SentRound } from "./round.ts";
+export type { KeptVolume, Round, RoundDependencies, RoundOrder, SentRound } from "./round.ts";
 export { RoundSender } from "./sender.ts";
 export { RoundStore } from "./store.ts";

@@ -95,11 +95,16 @@ export class RemoteCopy {
     await visit(plan.sent.values(), (entry) => this.#memory.entries.set(entry.path, entry));
   }
 
+  /** Throws unless the standby can receive that many bytes. It sends an empty update. */
+  checkRoom(bytes: number): Promise<void> {
+    return this.sendStill({ removed: [], sent: new Map(), bytes }, LIVE);
+  }
+
   /** Completes the round, if the draft matches `volumes`. Without them, confirms the last one. */
-  async commit(capturedAt: number, volumes?: Listing): Promise<void> {
+  async commit(capturedAt: number, followsCrash: boolean, volumes?: Listing): Promise<void> {
     let digest = 0;
     await visit(volumes?.values() ?? [], (entry) => digest = addToDigest(digest, entry));
-    await this.#request({ op: "commit", capturedAt, digest: volumes ? digest : null });
+    await this.#request({ op: "commit", capturedAt, followsCrash, digest: volumes ? digest : null });
     await this.#answer();
   }
 

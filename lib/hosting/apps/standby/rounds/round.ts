@@ -7,6 +7,7 @@ import type {
   ProcessFence,
 } from "../../../../base/core/mod.ts";
 import type { Stream } from "../../../../base/streams/mod.ts";
+import type { KeptCause } from "../../protocol/mod.ts";
 import type { Marker } from "../../volumes/mod.ts";
 
 /** An application's volumes at one moment. */
@@ -39,10 +40,28 @@ export interface RoundOrder extends Omit<Round, "capturedAt"> {
   readonly fence: ProcessFence;
   /** How long those may be paused. */
   readonly pauseMs: number;
+  /** Whether the holder has crashed since its last round, and so may have lost writes. */
+  readonly followsCrash: boolean;
   /** Opens a stream without an idle limit to `RoundStore.receive`. It is called once. */
   open(signal: AbortSignal): Stream;
   /** Runs after the last read of the volumes. If it throws, the standby commits nothing. */
   verify(): Promise<void>;
+}
+
+/** A volume of the standby's complete round, which a round that may do harm is about to replace. */
+export interface KeptVolume {
+  /** The volume. */
+  readonly name: string;
+  /** Why it should be kept. */
+  readonly cause: KeptCause;
+  /** Moves a copy of it to the absent path `to`. It is absent if the disk has no room for one. */
+  readonly moveTo?: ((to: string) => Promise<void>) | undefined;
+}
+
+/** A round to receive. */
+export interface IncomingRound extends Omit<Round, "capturedAt"> {
+  /** Runs before the commit. If it throws, the standby commits nothing. */
+  keep(volume: KeptVolume): Promise<void>;
 }
 
 /** A round that is durable on the standby. */

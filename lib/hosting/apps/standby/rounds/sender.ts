@@ -11,6 +11,7 @@ import {
 } from "./limits.ts";
 import { type Entry, isCurrent, type Listing, typeOf, visit } from "./listing.ts";
 import { LiveVolumes, type Scan } from "./live_volumes.ts";
+import { PauseBackoff } from "./pause_backoff.ts";
 import { type Changes, findChanges, planUpdate } from "./plan.ts";
 import { CopyMemory, RemoteCopy } from "./remote_copy.ts";
 import type { RoundDependencies, RoundOrder, SentRound } from "./round.ts";
@@ -31,6 +32,7 @@ interface Sending {
 export class RoundSender {
   readonly #dependencies: RoundDependencies;
   readonly #memory = new CopyMemory();
+  readonly #backoff: PauseBackoff;
   readonly #stopped = new AbortController();
   #idle: Promise<unknown> = Promise.resolve();
   /** The rounds that have succeeded since the last failure. */
@@ -41,6 +43,7 @@ export class RoundSender {
   /** Starts nothing until the first round. */
   constructor(dependencies: RoundDependencies) {
     this.#dependencies = dependencies;
+    this.#backoff = new PauseBackoff(dependencies.ports.clock);
   }
 
   /**
@@ -112,7 +115,7 @@ export class RoundSender {
       if (!isCopied(scan)) scan = await this.#sendRest(sending, scan);
     }
     await order.verify();
-    await copy.commit(scan.capturedAt, isIdle ? undefined : scan.entries);
+    await copy.commit(scan.capturedAt, order.followsCrash, isIdle ? undefined : scan.entries);
     memory.entries = scan.entries;
     return scan;
   }
@@ -153,6 +156,7 @@ export class RoundSender {
   /** Sends the settled changes of a scan straight from the volumes. */
   async #sendPass({ order, volumes, copy }: Sending, scan: Scan): Promise<void> {
     await volumes.awaitWrites();
+    await volumes.syncAll();
     this.#uncheckedPass = scan;
     const { changed, removed } = await this.#compareSimilar(copy, scan);
     const quiet = changed.filter(({ isSettled }) => isSettled);
@@ -177,10 +181,23 @@ export class RoundSender {
   }
 
   /** Stages the remaining changes in a pause, and sends them. Returns the scan of that moment. */
-  async #sendRest({ volumes, copy }: Sending, latest: Scan): Promise<Scan> {
-    const { scan, plan } = await volumes.capture(latest, this.#memory.entries);
+  async #sendRest(sending: Sending, latest: Scan): Promise<Scan> {
+    const { order, volumes, copy } = sending;
+    if (!order.fence.isEmpty) await this.#checkPauseIsUseful(sending, latest);
+    const { scan, plan } = await this.#backoff.record(volumes.capture(latest, this.#memory.entries));
+    await volumes.sync(plan);
     await copy.sendStill(plan, STAGE);
     return scan;
+  }
+
+  /** After a failure, throws if this round would fail too: on the standby, or for lack of time. */
+  async #checkPauseIsUseful({ volumes, copy }: Sending, latest: Scan): Promise<void> {
+    if (this.#streak > 0 && !this.#backoff.needsRehearsal) return;
+    const expected = await planUpdate(latest.entries, latest);
+    await copy.checkRoom(expected.bytes);
+    if (!this.#backoff.needsRehearsal) return;
+    await volumes.rehearse(latest, expected);
+    await volumes.clearStage();
   }
 }
 

@@ -158,6 +158,16 @@ export class Shell implements AsyncDisposable {
   }
 }
 
+/**
+ * A command that copies the paths in its input. tar starts much faster than rsync, skips holes, and
+ * fails if a file changes under it. It replaces an existing file, and does not write to it.
+ */
+export function copyCommand(from: string, to: string): string {
+  return `{ tar -C ${from} -cSf - -b 128 --format=pax --no-recursion --null -T -` +
+    ` || : >/tmp/failed; } | tar -C ${to} -xpf - -b 128 --delay-directory-restore` +
+    " --warning=none && [ ! -e /tmp/failed ]";
+}
+
 /** The error for a tool that has failed. */
 export function failure(purpose: string, { status, errors }: Outcome): Error {
   const reason = errors.trim().split("\n")[0] || `exit status ${status}`;

@@ -2,7 +2,7 @@
 import { EARLY_STAGED_BYTES } from "./limits.ts";
 import { type Entry, mebibytes, typeOf } from "./listing.ts";
 import type { Plan } from "./plan.ts";
-import { encodeRecords, type Sandbox, Shell } from "./shell.ts";
+import { copyCommand, encodeRecords, type Sandbox, Shell } from "./shell.ts";
 
 /** Where the holder's sandboxes have the volumes, read-only. */
 export const LIVE = "/run/volumes";
@@ -14,10 +14,7 @@ export const CLEAR_STAGE = `rm -rf ${STAGE} || { chmod -R u+rwX ${STAGE}; rm -rf
 export const COMPARE_WITH_STAGE =
   `xargs -0 sh -c 'for path do cmp -s "${LIVE}/$path" "${STAGE}/$path" || exit 255; done' sh`;
 
-/** tar starts much faster than rsync, skips holes, and fails if a file changes under it. */
-const COPY = `{ tar -C ${LIVE} -cSf - -b 128 --format=pax --no-recursion --null -T -` +
-  ` || : >/tmp/failed; } | tar -C ${STAGE} -xpf - -b 128 --delay-directory-restore` +
-  " --warning=none && [ ! -e /tmp/failed ]";
+const COPY = copyCommand(LIVE, STAGE);
 const VERSIONS = `cd ${LIVE} && xargs -0 stat -c '%i %z' -- </tmp/large`;
 /** cp is faster still, and copies no data on XFS and Btrfs. */
 const COPY_LARGE = `cat >/tmp/large && ${VERSIONS} >/tmp/versions && xargs -0 cp -RP --parents` +
@@ -62,6 +59,13 @@ export class Stage implements AsyncDisposable {
     this.#checkRoom(bytes, sent.size);
     const input = encodeRecords(sent.keys().filter((path) => !copied.has(path)));
     await this.#shell.run(PURPOSE, COPY, { input });
+  }
+
+  /** Does the work of a pause while the files may change, and so leaves a useless stage. */
+  async rehearse({ sent }: Plan): Promise<void> {
+    await this.copyLarge();
+    const input = encodeRecords(sent.keys().filter((path) => !isLarge(sent.get(path))));
+    await this.#shell.attempt(COPY, { input });
   }
 
   [Symbol.asyncDispose](): Promise<void> {

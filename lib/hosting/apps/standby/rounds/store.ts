@@ -13,8 +13,9 @@ import type { ServedCall } from "../../../../base/rpc/mod.ts";
 import { ChunkWriter } from "../../../../base/streams/mod.ts";
 import { Channel, type Greeting, type Request, type Stamp } from "./channel.ts";
 import { DiskFull, Draft, isOutOfSpace, RECORD, sweep } from "./draft.ts";
+import { copyToKept, countFiles, type FileCounts, KEPT } from "./kept_round.ts";
 import { ROUND_NAME_BYTES, ROUND_RECORD_BYTES } from "./limits.ts";
-import type { Round, RoundDependencies } from "./round.ts";
+import type { IncomingRound, Round, RoundDependencies } from "./round.ts";
 import { Shell } from "./shell.ts";
 
 /** The version of this layout. Raise it with any change that earlier releases would misread. */
@@ -34,6 +35,8 @@ export class RoundStore {
    * stored: after a restart, the draft may have lost data, or the disk may be older.
    */
   #stamp: Stamp | null = null;
+  /** The files of the last tree that this instance has committed. */
+  #counted: { readonly tree: number; readonly counts: FileCounts } | undefined;
 
   /** Keep the instance between rounds: a new one has all its files compared by checksum. */
   constructor(dependencies: RoundDependencies) {
@@ -52,7 +55,7 @@ export class RoundStore {
 
   /** Serves the stream of `RoundSender.send`, and replaces the complete round atomically. */
   async receive(
-    round: Omit<Round, "capturedAt">,
+    round: IncomingRound,
     { pipe, incoming }: Pick<ServedCall, "pipe" | "incoming">,
     signal: AbortSignal,
   ): Promise<void> {
@@ -100,7 +103,8 @@ export class RoundStore {
     await this.#move(from, this.#path(tree, name));
   }
 
-  async #serve({ number, volumes }: Omit<Round, "capturedAt">, channel: Channel): Promise<void> {
+  async #serve(incoming: IncomingRound, channel: Channel): Promise<void> {
+    const { number, volumes } = incoming;
     await this.#create(this.#dependencies.directory);
     const { tree } = await this.#load();
     const hasRound = Object.keys(volumes).every((name) => this.#has(tree, name));
@@ -112,17 +116,40 @@ export class RoundStore {
       channel,
       tree + 1,
     );
-    const { capturedAt, digest } = await this.#serveUntilCommit(channel, draft);
+    const { capturedAt, digest, followsCrash = false } = await this.#serveUntilCommit(channel, draft);
     const round = { number, capturedAt, volumes };
     if (digest === null) {
       await this.#save({ tree, round });
     } else {
-      await draft.seal(digest);
+      const counts = await draft.seal(digest);
+      await this.#keepBeforeHarm(incoming, tree, { counts, followsCrash }, channel.signal);
       channel.signal.throwIfAborted();
       await this.#save({ tree: draft.tree, round });
+      this.#counted = { tree: draft.tree, counts };
       await draft.removePrevious();
     }
     await channel.send({});
+  }
+
+  /** Hands over a copy of each volume of the complete `tree` that the draft may harm. */
+  async #keepBeforeHarm(
+    incoming: IncomingRound,
+    tree: number,
+    draft: { readonly counts: FileCounts; readonly followsCrash: boolean },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { files, directory } = this.#dependencies;
+    const names = Object.keys(incoming.volumes).filter((name) => this.#has(tree, name));
+    if (names.length === 0) return;
+    await using shell = this.#shell(signal);
+    const counts = this.#counted?.tree === tree ? this.#counted.counts : await countFiles(shell, tree);
+    for (const name of names) {
+      const isEmptied = counts.isEmptiedIn(draft.counts, name);
+      if (!isEmptied && !draft.followsCrash) continue;
+      const isCopied = await copyToKept(shell, `${tree}/${name}`, files.room(directory) ?? Infinity);
+      const moveTo = isCopied ? (to: string) => this.#move(this.#path(KEPT), to) : undefined;
+      await incoming.keep({ name, cause: isEmptied ? "emptied" : "crash", moveTo });
+    }
   }
 
   async #serveUntilCommit(channel: Channel, draft: Draft): Promise<Request & { op: "commit" }> {
@@ -197,8 +224,8 @@ export class RoundStore {
     await sweep(shell, [tree]);
   }
 
-  #shell(): Shell {
-    return new Shell({ ...this.#dependencies, signal: new AbortController().signal });
+  #shell(signal: AbortSignal = new AbortController().signal): Shell {
+    return new Shell({ ...this.#dependencies, signal });
   }
 
   #has(...names: (string | number)[]): boolean {

@@ -17,6 +17,10 @@ export interface StandbyHost {
   readonly silentMs: Millis;
   /** Why it could never run the application, as in "it may not vote". Unknown until it reports. */
   readonly unfit: string | undefined;
+  /** For how long the holder's rounds have kept failing on it; 0 unless it is the standby. */
+  readonly failingMs: Millis;
+  /** Whether rounds have lately kept failing on it. */
+  readonly hasFailedRounds: boolean;
   /** Whether it has switched to the live release, or to that of a rollout. */
   readonly hasRelease: boolean;
 }

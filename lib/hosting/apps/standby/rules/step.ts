@@ -8,13 +8,14 @@ import {
 } from "../../records.ts";
 import {
   DRAINED_STANDBY_REPLACE_MS,
+  FAILING_STANDBY_REPLACE_MS,
   HOLDER_LEASE_MS,
   LEASE_EXPIRY_MS,
   STANDBY_REPLACE_MS,
 } from "../limits.ts";
 import { currentStandby, liveMarkers, liveOptions, withMember, withStandby } from "./changes.ts";
 import { stepHandover } from "./handover.ts";
-import { isHolderWorking, type StandbyObserved } from "./observed.ts";
+import { isHolderWorking, type StandbyHost, type StandbyObserved } from "./observed.ts";
 import { stepTakeover } from "./takeover.ts";
 
 /** Makes at most one change. It must see every version of a record before a rollout advances. */
@@ -108,7 +109,7 @@ function followMigration(record: AppRecord, standby: StandbyRecord): AppRecord {
   return { ...record, standby: { ...standby, isEligible: false, migration: "running" } };
 }
 
-/** Replaces a missing standby, but only while the holder can fill a new one. */
+/** Replaces a missing or failing standby, but only while the holder can fill a new one. */
 function chooseMember(
   record: AppRecord,
   standby: StandbyRecord,
@@ -119,8 +120,22 @@ function chooseMember(
   const isUseless = current?.unfit !== undefined || current?.silentMs === Infinity;
   const isRebooting = current?.isStarting || (current?.isDrained && current.hasLeft);
   const waitMs = isRebooting ? DRAINED_STANDBY_REPLACE_MS : STANDBY_REPLACE_MS;
-  if (current !== undefined && !isUseless && current.silentMs < waitMs) return record;
+  if (current !== undefined && !isUseless && current.silentMs < waitMs) {
+    return replaceFailing(record, standby, current, observed);
+  }
   const [next] = observed.candidates();
   if (next === undefined && !isUseless) return record;
   return withStandby(record, withMember(standby, next));
+}
+
+/** An eligible standby stays, since it would still take over and an empty one would not. */
+function replaceFailing(
+  record: AppRecord,
+  standby: StandbyRecord,
+  { failingMs }: StandbyHost,
+  { candidates, host }: StandbyObserved,
+): AppRecord {
+  if (standby.isEligible || failingMs < FAILING_STANDBY_REPLACE_MS) return record;
+  const next = candidates().find(({ id }) => !host(id).hasFailedRounds);
+  return next === undefined ? record : withStandby(record, withMember(standby, next));
 }

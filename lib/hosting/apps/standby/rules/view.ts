@@ -1,6 +1,7 @@
 import type { StandbyView } from "../../protocol/mod.ts";
 import type { AppRecord, StandbyRecord } from "../../records.ts";
 import { HOLDER_LEASE_MS } from "../limits.ts";
+import { UNWRITABLE } from "../messages.ts";
 import { currentStandby, liveOptions } from "./changes.ts";
 import { confirmedRound } from "./lease.ts";
 import type { StandbyObserved } from "./observed.ts";
@@ -56,7 +57,8 @@ function problemOf(
 ): string | undefined {
   const { holder, member, volumes, needsAdoption, isEligible, migration } = standby;
   const { report } = observed;
-  const adopt = `muster volume adopt ${app}/${Object.keys(volumes)[0]}`;
+  const title = `${app}/${Object.keys(volumes)[0]}`;
+  const adopt = `muster volume adopt ${title}`;
   if (state === "taking-over") return undefined;
   if (needsAdoption) {
     return "the cluster's state has gone back, so it does not know which copy is the latest: " +
@@ -67,11 +69,14 @@ function problemOf(
       ? `the files on ${holder.name} ${report.loss}`
       : `${holder.name} does not answer`;
     const obstacle = promotionObstacle(standby, observed);
-    if (obstacle !== undefined) return `${failure}, and ${obstacle}`;
+    const rescue = report?.loss === UNWRITABLE
+      ? `. While the files can be read, muster volume move ${title} NODE loses nothing`
+      : "";
+    if (obstacle !== undefined) return `${failure}, and ${obstacle}${rescue}`;
     if (isEligible) return undefined;
     const doubt = migration ? "may lack what migrate wrote" : "may be too far behind";
     return `${failure}, and the asynchronous standby ${doubt}: to promote it and lose the later ` +
-      `writes, run ${adopt} ${member?.name}`;
+      `writes, run ${adopt} ${member?.name}${rescue}`;
   }
   if (state === "unplaced") {
     return 'it needs another member that may vote, has --isolate, matches "on" and is not drained';

@@ -6,6 +6,7 @@ import { SYSTEM_FILES } from "../../../../../lib/base/io/disk/file_system.ts";
 import { SystemProcesses } from "../../../../../lib/base/io/processes/mod.ts";
 import { ChunkReader, openStream, type Stream } from "../../../../../lib/base/streams/mod.ts";
 import {
+  type KeptVolume,
   type RoundDependencies,
   type RoundOrder,
   RoundSender,
@@ -57,6 +58,8 @@ export class Pair implements AsyncDisposable {
   number = 0;
   /** The bytes of data that the holder has sent in that round. */
   sentBytes = 0;
+  /** The volumes that the standby has kept. The files of each are in `kept-INDEX`. */
+  readonly kept: string[] = [];
 
   static async create(): Promise<Pair> {
     const pair = new Pair();
@@ -82,7 +85,11 @@ export class Pair implements AsyncDisposable {
   async send(
     { onChunk, ...order }: Partial<RoundOrder> & { onChunk?(chunk: Json): unknown } = {},
   ): Promise<SentRound> {
-    const round = { number: ++this.number, volumes: VOLUMES };
+    const keep = async ({ name, cause, moveTo }: KeptVolume) => {
+      await moveTo?.(`${this.directory}/kept-${this.kept.length}`);
+      this.kept.push(`${name} ${cause}${moveTo ? "" : ", without room"}`);
+    };
+    const round = { number: ++this.number, volumes: VOLUMES, keep };
     this.sentBytes = 0;
     let served: Promise<unknown> = Promise.resolve();
     const open = (signal: AbortSignal): Stream => {
@@ -105,6 +112,7 @@ export class Pair implements AsyncDisposable {
       directoryOf: (name) => `${this.live}/${name}`,
       fence: fakeFence(),
       pauseMs: 60_000,
+      followsCrash: false,
       open,
       verify: () => Promise.resolve(),
       ...order,

@@ -1,0 +1,50 @@
+/** The previous copies that a standby makes of its own round, and their bounds. */
+import {
+  KEPT_ROUND_DAYS,
+  keptCauseOf,
+  keptCauseText,
+  timeOfCopyId,
+} from "../../protocol/mod.ts";
+import { type Marker, previousOf, type VolumePlace } from "../../volumes/mod.ts";
+import { KEPT_ROUNDS } from "../limits.ts";
+import type { KeptVolume } from "../rounds/mod.ts";
+import type { AppContext } from "./dependencies.ts";
+
+const DAY_MS = 86_400_000;
+
+/** Makes a volume of the standby's round a previous copy, and logs that. */
+export async function keepRound(
+  context: AppContext,
+  { name, cause, moveTo }: KeptVolume,
+  marker: Marker,
+): Promise<void> {
+  const { app, node, volumes: { changes, disk }, log } = context;
+  const news = keptCauseText(name, cause);
+  if (moveTo === undefined) {
+    return log(app, "warning", `${news}, and ${node.self.name} has no room for the earlier files`);
+  }
+  await changes.run(async () => {
+    const previous = await disk.nextPrevious({ app, name }, cause);
+    await disk.moveInPrevious(previous, marker, moveTo);
+    const place = `${disk.directoryOf(previous)} on ${node.self.name}`;
+    log(app, "warning", `${news}: the earlier files stay in ${place} for ${KEPT_ROUND_DAYS} days`);
+  });
+}
+
+/**
+ * Deletes a volume's kept rounds that are too old or too many. The first one stays longest, since a
+ * mistake that repeats itself has nothing more to destroy. Call it only after a round, which shows
+ * that the holder and the standby both have the volume.
+ */
+export function pruneKeptRounds(context: AppContext, volume: VolumePlace): Promise<void> {
+  const { node, volumes: { changes, disk } } = context;
+  const expiredAt = node.ports.clock.wallTime() - KEPT_ROUND_DAYS * DAY_MS;
+  return changes.run(async () => {
+    const kept = (await disk.previous(volume)).filter(({ id }) => keptCauseOf(id) !== undefined);
+    const expired = kept.filter(({ id }) => timeOfCopyId(id) <= expiredAt);
+    const recent = kept.filter((copy) => !expired.includes(copy));
+    const surplus = Map.groupBy(recent, ({ id }) => keptCauseOf(id)).values()
+      .flatMap((newestFirst) => newestFirst.slice(KEPT_ROUNDS - 1, -1));
+    for (const copy of [...expired, ...surplus]) await disk.delete(previousOf(copy));
+  });
+}

@@ -1,0 +1,38 @@
+/** Reports the rounds that a standby has kept, because a later one may have done harm. */
+import { type AppView, keptRoundsOf, timeOfCopyId } from "../../hosting/apps/protocol/mod.ts";
+import type { ProblemEvent } from "./problem.ts";
+import { command, type Symptom } from "./symptom.ts";
+import { volumeSubject } from "./volume_rules.ts";
+
+/** Points to each volume's kept rounds, until they expire or are deleted. */
+export function* keptRoundAdvice({ volumes = [] }: AppView): Iterable<Omit<Symptom, "sources">> {
+  for (const volume of volumes) {
+    const [newest, ...others] = keptRoundsOf(volume);
+    if (newest === undefined) continue;
+    yield {
+      code: "ROUND_KEPT",
+      subject: volumeSubject(volume),
+      message: newest.text,
+      detail: others.map(({ text }) => text).join("; ") || undefined,
+      next: command("volume", "list", volume.app),
+    };
+  }
+}
+
+/** Alerts only for the first emptying that is still kept, since a spool empties all the time. */
+export function* emptiedVolumes({ volumes = [] }: AppView): Iterable<ProblemEvent> {
+  for (const volume of volumes) {
+    const first = keptRoundsOf(volume).findLast(({ cause }) => cause === "emptied");
+    if (first === undefined) continue;
+    const subject = volumeSubject(volume);
+    yield {
+      id: `VOLUME_EMPTIED:${subject.name}:${first.id}`,
+      code: "VOLUME_EMPTIED",
+      subject,
+      severity: "warning",
+      at: timeOfCopyId(first.id),
+      message: first.text,
+      next: command("volume", "list", volume.app),
+    };
+  }
+}
