@@ -9,7 +9,7 @@
  * - no program stays paused, and rounds go on without an operator.
  *
  * Two controls run an edited bundle: `without-pause` must find a corrupt copy, and `without-lease`
- * two writers. A host that is killed keeps its page cache, so this tests no fsync.
+ * two writers. A host that is killed loses the data that it has not synced.
  *
  *     deno run -A scripts/prove/standby.ts [--short | --only NAME,…] [--seed N] [--shard I/N]
  *       [--clusters N] [--list] [--verbose]
@@ -43,6 +43,7 @@ type Result = "passed" | "FAILED" | "NOT HIT";
 const ALL = { ...SCENARIOS, ...MATRIX };
 const SHORT = [
   "slow-copy",
+  "unsynced-upload",
   "round-send-cut-holder+master",
   "paused-node-hangs",
   "drain-round-kill-standby",

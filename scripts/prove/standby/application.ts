@@ -18,7 +18,7 @@ const REDIS = "exec redis-server --bind 127.0.0.1 --dir databases --save '' --ap
   "--appendfsync always --auto-aof-rewrite-min-size 8kb";
 const MIGRATE = `[ -e notes/note ] || printf ${FIRST_NOTE} > notes/note
   echo $SCHEMA > files/schema.new
-  /usr/local/bin/gate migrate && mv files/schema.new files/schema`;
+  /usr/local/bin/gate migrate && sync -f files && mv files/schema.new files/schema && sync files`;
 
 /** The files of a release. Its writer refuses volumes that have not been migrated to `schema`. */
 export function releaseFiles(schema: number, migrates: boolean): Record<string, string> {

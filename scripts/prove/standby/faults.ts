@@ -7,17 +7,17 @@ import { freeze, NODE, processesOf, signalAll } from "./processes.ts";
 /** Long enough for an election, and for the others to consider a host down. */
 export const ABSENCE_MS = 7_000;
 /** Longer than the holder's lease. */
-const LEASE_MS = 13_000;
+export const LEASE_MS = 13_000;
 
 /** Ends a fault. */
 export type Undo = () => Promise<void> | void;
 type Inject = (lab: StandbyLab, host: IsolatedHost, peer?: IsolatedHost) => Promise<Undo> | Undo;
 
 export const FAULTS = {
-  /** A power failure: peers get no TCP reset. */
+  /** A power failure: peers get no TCP reset, and data that was not synced is lost. */
   async kill(lab, host) {
     const heal = lab.cut(host);
-    await lab.nodes.powerOff(host);
+    await lab.cutPower(host);
     return () => {
       heal();
       return lab.nodes.powerOn(host);

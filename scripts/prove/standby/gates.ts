@@ -2,6 +2,7 @@
  * Most steps of a round take milliseconds. To hit them from outside, each host has wrappers of the
  * round's tools in its `/usr/local/bin`. A wrapper waits at a *gate* if a FIFO of that name exists.
  */
+import { dirname } from "node:path";
 import type { IsolatedHost } from "../support/isolated_host.ts";
 
 /** The application has the gates `start`, `stop` and `migrate`. `TOOLS` has the others. */
@@ -20,8 +21,6 @@ export type Gate =
 export type Release = () => void;
 
 const BIN = "/usr/local/bin";
-/** The command that gives a host's node the wrappers. */
-export const MOUNT_GATES = `mount --bind gates ${BIN}`;
 
 /** What each wrapper does before it runs its tool. Each round has a new, private `/tmp`. */
 const TOOLS = {
@@ -36,13 +35,18 @@ const TOOLS = {
   restic: `case " $* " in *" restore "*) ${BIN}/gate download; esac`,
 };
 
-/** The directory that a host's programs see as `/usr/local/bin`. */
-export function gatesOf(host: IsolatedHost): string {
-  return `${host.disk}/home/gates`;
+/** The directory that a host's programs see as `/usr/local/bin`. No power cut affects it. */
+export function gatesOf({ disk, name }: IsolatedHost): string {
+  return `${dirname(disk)}-gates-${name}`;
 }
 
-/** Writes a host's wrappers. */
-export function installGates(host: IsolatedHost): void {
+/** The command that gives a host's node the wrappers. */
+export function mountGates(host: IsolatedHost): string {
+  return `mount --bind '${gatesOf(host)}' ${BIN}`;
+}
+
+/** Writes a host's wrappers, which stay until the result is disposed of. */
+export function installGates(host: IsolatedHost): Disposable {
   const install = (name: string, script: string): void =>
     Deno.writeTextFileSync(`${gatesOf(host)}/${name}`, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   Deno.mkdirSync(gatesOf(host));
@@ -50,6 +54,7 @@ export function installGates(host: IsolatedHost): void {
   for (const [tool, first] of Object.entries(TOOLS)) {
     install(tool, `${first}\nexec /usr/bin/${tool} "$@"`);
   }
+  return { [Symbol.dispose]: () => Deno.removeSync(gatesOf(host), { recursive: true }) };
 }
 
 /** The error of a scenario that has not reached its step, and so has tested nothing. */

@@ -2,13 +2,14 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { outputOf } from "../../../tests/support/npm_package.ts";
 import { installedCommand } from "../../package/installed.ts";
+import { LoopDisk } from "../support/disks.ts";
 import { HostNodes, typeOn, until, untilHealthy } from "../support/host_nodes.ts";
 import { IsolatedHost } from "../support/isolated_host.ts";
 import { CLIENT_HOST, type Heal, MEMBER_HOSTS, type NetworkLab } from "../support/network_lab.ts";
 import { APP, releaseFiles } from "./application.ts";
-import { installGates, MOUNT_GATES } from "./gates.ts";
+import { installGates, mountGates } from "./gates.ts";
 import { Observer } from "./observer.ts";
-import { processesOf } from "./processes.ts";
+import { freeze, processesOf } from "./processes.ts";
 import { Witness } from "./witness.ts";
 
 /** The address of the operator's host. */
@@ -38,6 +39,7 @@ export class StandbyLab implements AsyncDisposable {
   readonly #directory = Deno.makeTempDirSync({ prefix: "muster-standby-" });
   readonly #laptop: IsolatedHost;
   readonly #cleanup = new AsyncDisposableStack();
+  readonly #disks = new Map<IsolatedHost, LoopDisk>();
   readonly #timeline: string[] = [];
   #schema = 0;
   #hasBackup = false;
@@ -53,19 +55,23 @@ export class StandbyLab implements AsyncDisposable {
   /** Starts the cluster, and deploys the application. */
   async create(): Promise<void> {
     for (const [index, address] of MEMBER_HOSTS.entries()) {
-      await this.#mountDisk(`n${index}`);
+      const disk = await LoopDisk.create(`${this.#directory}/n${index}`);
+      this.#cleanup.defer(() => disk.remove());
       const host = this.#newHost(`n${index}`, address);
-      installGates(host);
+      this.#disks.set(host, disk);
+      this.#cleanup.use(installGates(host));
       void this.witness.listen(host);
       this.hosts.push(host);
     }
     this.#cleanup.use(this.witness);
     this.#cleanup.use(this.nodes);
     // The `sleep` keeps a host's other processes alive when only its node is killed.
-    const adapt = (node: string): string =>
-      `${MOUNT_GATES}; PATH=/usr/local/bin:$PATH
+    const adapt = (node: string, host: IsolatedHost): string =>
+      `${mountGates(host)}; PATH=/usr/local/bin:$PATH
       ${IsolatedHost.unprivileged(`${node} --isolate`)} || sleep infinity`;
     await this.nodes.found(this.#laptop, this.hosts as [IsolatedHost], adapt);
+    // The hosts' scripts and tokens must outlast a power cut.
+    await outputOf(["sync", "-f", ...this.hosts.map(({ disk }) => disk)], "/");
     await this.run(`muster login --clusterip ${MEMBER_HOSTS.join()} --token @admin.token`);
     await this.run(this.newRelease({ migrates: true }));
     const token = await this.run("cat admin.token");
@@ -101,6 +107,12 @@ export class StandbyLab implements AsyncDisposable {
     return `muster deploy ${APP}`;
   }
 
+  /** Deploys another application, with its volumes on `holder`. */
+  async deployBeside(name: string, holder: IsolatedHost, fields: object): Promise<void> {
+    this.#laptop.write(name, { "services.json": JSON.stringify({ name, ...fields }) });
+    await this.run(`muster deploy ${name} --volume-on ${holder.name}`);
+  }
+
   /** Makes a backup, unless there is one. */
   async ensureBackup(): Promise<void> {
     if (this.#hasBackup) return;
@@ -115,6 +127,15 @@ export class StandbyLab implements AsyncDisposable {
       return await this.observer.master() === name ||
         await this.attempt(`muster transfer ${name}`) === 0;
     });
+  }
+
+  /** Ends all processes of these hosts at once, and drops what their disks have not synced. */
+  async cutPower(...hosts: IsolatedHost[]): Promise<void> {
+    const disks = hosts.map((host) => this.#disks.get(host) as LoopDisk);
+    for (const host of hosts) freeze(host);
+    await Promise.all(disks.map((disk) => disk.cutPower()));
+    await this.nodes.powerOff(...hosts);
+    await Promise.all(disks.map((disk) => disk.mount()));
   }
 
   /** Cuts a host off from another, by default from everything. */
@@ -186,15 +207,6 @@ export class StandbyLab implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#cleanup.disposeAsync();
-  }
-
-  async #mountDisk(name: string): Promise<void> {
-    const script = `mkdir $0; truncate -s 4G $0.img; mkfs.ext4 -q -m 0 $0.img
-      mount -o loop,noinit_itable $0.img $0`;
-    await outputOf(["sh", "-ec", script, name], this.#directory);
-    this.#cleanup.defer(async () => {
-      await outputOf(["umount", "--lazy", name], this.#directory);
-    });
   }
 
   #newHost(name: string, address: string): IsolatedHost {

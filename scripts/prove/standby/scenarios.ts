@@ -10,6 +10,7 @@ import { holdAt } from "./gates.ts";
 import type { Roles, Scenario, StandbyLab } from "./lab.ts";
 import { PAUSE_SHELLS, processesOf, signalAll } from "./processes.ts";
 import { OPERATIONS, ROUND_STEPS } from "./steps.ts";
+import { UNSAVED } from "./unsaved.ts";
 
 const ROLES = ["holder", "standby", "third"] as const;
 
@@ -20,6 +21,7 @@ const restarts = ROLES.flatMap((first) =>
 
 export const SCENARIOS: Record<string, Scenario> = {
   ...Object.fromEntries(restarts),
+  ...UNSAVED,
   "slow-copy": slowCopy,
   "paused-node-crashes": orphanedPause("crash"),
   "paused-node-hangs": orphanedPause("hang"),
@@ -74,7 +76,7 @@ export const SCENARIOS: Record<string, Scenario> = {
     await lab.makeMaster(roles.third);
     const release = await ROUND_STEPS.send(lab, roles);
     const heal = await inject(lab, "link", roles.holder, roles.standby);
-    await lab.nodes.powerOff(roles.standby);
+    await lab.cutPower(roles.standby);
     release();
     await lab.nodes.powerOn(roles.standby);
     const boot = await inject(lab, "kill", roles.holder);
@@ -104,7 +106,7 @@ export const SCENARIOS: Record<string, Scenario> = {
     await lab.makeMaster(third);
     const heal = await inject(lab, "cut", holder);
     await lab.until("a takeover begins", () => lab.observer.standby?.state === "taking-over");
-    await lab.nodes.powerOff(third);
+    await lab.cutPower(third);
     await lab.nodes.powerOn(third);
     await lab.untilWrite(holder);
     await heal();
@@ -144,7 +146,7 @@ function restartAll(first: keyof Roles, second: keyof Roles): Scenario {
   return async (lab, roles) => {
     const last = ROLES.find((role) => role !== first && role !== second) as keyof Roles;
     const release = await ROUND_STEPS.send(lab, roles);
-    await lab.nodes.powerOff(...lab.hosts);
+    await lab.cutPower(...lab.hosts);
     release();
     await Promise.all([
       lab.nodes.powerOn(roles[first]),
@@ -160,7 +162,7 @@ function restartAll(first: keyof Roles, second: keyof Roles): Scenario {
 
 /** Fills a disk while a step is held. Returns a function that frees the space. */
 async function fillDisk(host: IsolatedHost, release: () => void): Promise<() => void> {
-  await typeOn(host, "fallocate -l 1T filler || cat /dev/zero >> filler || true");
+  await typeOn(host, "fallocate -l 1T filler || cat /dev/zero >> filler || true; sync filler");
   release();
   return () => Deno.removeSync(`${host.disk}/home/filler`);
 }

@@ -1,7 +1,7 @@
 """The six stores of the standby proof. Write N adds the row (N, session) to each.
 
 `read` runs a store's own integrity check and returns its rows. `add` returns once a row is
-committed. It sleeps halfway, so that a pause usually finds a transaction in flight.
+durable. It sleeps halfway, so that a pause usually finds a transaction in flight.
 """
 
 import hashlib
@@ -72,7 +72,8 @@ class Sqlite(Sql):
     def __init__(self, path, mode):
         super().__init__(sqlite3.connect(path, isolation_level=None))
         # With so small a cache, uncommitted pages reach the file.
-        for pragma in (f"journal_mode = {mode}", "cache_size = 2", "wal_autocheckpoint = 100"):
+        pragmas = ("cache_size = 2", "wal_autocheckpoint = 100", "synchronous = EXTRA")
+        for pragma in (f"journal_mode = {mode}", *pragmas):
             self.query(f"PRAGMA {pragma}")
 
 
@@ -118,6 +119,7 @@ class Git:
 
     def git(self, *arguments):
         settings = "-c user.name=Ada -c user.email=ada@example.com -c maintenance.auto=false"
+        settings += " -c core.fsync=all -c core.logAllRefUpdates=false"
         return run("git", "-C", str(self.ROOT), *settings.split(), *arguments)
 
     def read(self):
@@ -151,6 +153,7 @@ class Uploads:
     def add(self, number, session):
         partial = self.ROOT / "partial"
         partial.write_bytes(payload(number))
+        run("/usr/bin/sync", str(partial))
         time.sleep(HALFWAY_SECONDS)
         partial.rename(self.ROOT / f"{number}:{session}")
         for path in sorted(self.ROOT.iterdir(), key=lambda it: parse_row(it.name))[:-KEPT_UPLOADS]:
