@@ -108,3 +108,19 @@ Deno.test("a new volume goes beside one that its application depends on", async 
   await world.machines.pass(3_000);
   assertEquals(await forecast(world, pool), ["No member that is up runs db/main"]);
 });
+
+Deno.test("a first deploy warns of a host's loss only if its copies will not cover that", async () => {
+  using world = await DeployWorld.of([1, 2, 3].map(flagsOf));
+  const tcp = { port: 15432, primary: "http://127.0.0.1:$PORT/" };
+  const database = (copies: number, on: JsonObject = {}) => ({
+    volumes: { data: { path: "data", copies } },
+    programs: { app: { command: ["app"], tcp, on } },
+  });
+  const { out } = await world.deploy(V1, database(3), "--dry-run");
+  assertEquals(out.split("\n").filter((line) => line.includes("fail")), [
+    "shop can fail over only once three copies are ready: see muster volume list shop",
+  ]);
+  for (const file of [database(1), database(3, { n: "1" })]) {
+    assertEquals((await forecast(world, file))[0], "If node1 fails: shop/app stops");
+  }
+});

@@ -211,7 +211,8 @@ function sayHostLoss(session: AppSession, { hostLoss }: DeployPlan): void {
   if (hostLoss === undefined) return;
   session.facts["hostLoss"] = hostLoss as unknown as Json;
   for (const line of hostLoss.effects) session.say(line);
-  for (const line of hostLoss.advice) session.say(`  ${line}`);
+  const advice = hostLoss.advice.filter((line) => !hostLoss.effects.includes(line));
+  for (const line of advice) session.say(`  ${line}`);
 }
 
 /**

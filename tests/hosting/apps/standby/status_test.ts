@@ -35,7 +35,9 @@ async function metricsOf(world: StandbyWorld): Promise<string> {
 Deno.test("a standby counts as protection only when ready, and planned work is quiet", async () => {
   using world = await StandbyWorld.start();
   world.write(V1, STANDBY_FILE);
-  assertMatch(await runQuietly(world, "deploy", "/shop"), /shop\/app stops\n.*can fail over once/);
+  const first = await runQuietly(world, "deploy", "/shop");
+  assertMatch(first, /^shop can fail over once/m);
+  assertEquals(first.includes("fails:"), false, first);
   await world.protects(1, 2);
   const pauses = "shop/app fails over after a pause, without the latest writes";
   assertStringIncludes(await runQuietly(world, "deploy", "/shop", "--force"), pauses);

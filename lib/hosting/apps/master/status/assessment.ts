@@ -65,7 +65,8 @@ export class Assessment {
     const standby = this.#standbyAfter(record, application);
     const planned = this.#assessRelease({ application, input, standby });
     const assess = (app: string) => app === record.name ? planned : this.#assess(app);
-    return hostLossOf(record.name, assess, { ...cluster, critical: this.#critical });
+    const traits = { ...cluster, critical: this.#critical };
+    return hostLossOf(record.name, assess, traits, record.live === null);
   }
 
   /** Describes all applications for Prometheus. */

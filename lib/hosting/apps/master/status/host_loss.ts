@@ -28,6 +28,7 @@ export function hostLossOf(
   app: string,
   assess: (app: string) => Assessed,
   cluster: ClusterTraits,
+  isFirstDeploy: boolean,
 ): HostLossView {
   const needed = neededPrograms(app, assess);
   // It has only programs with `once`.
@@ -50,10 +51,48 @@ export function hostLossOf(
         "see muster machine add",
     );
   }
+  // A first deploy begins on one member, which needs no warning if copies will follow.
+  const coming = isFirstDeploy ? comingFailover(assess(app).release, cluster) : undefined;
+  const lasting = coming === undefined ? risks : withoutOwnPrograms(app, risks, assess);
   // A program that runs nowhere has no risks, which must not read as safety.
-  const effects = [...effectLines(risks), ...outageLines(needed)];
+  const effects = [...effectLines(lasting), ...coming ? [coming] : [], ...outageLines(needed)];
   if (effects.length === 0) effects.push(survivalLine(app, needed, cluster));
   return { risks, effects, advice: [...new Set(advice)], adviceByApp };
+}
+
+/** Says when a new application can fail over, if the cluster has all that this needs. */
+function comingFailover(
+  release: ReleaseState | undefined,
+  cluster: ClusterTraits,
+): string | undefined {
+  if (release === undefined || cluster.critical.length > 0) return undefined;
+  const { application: { name, volumes = {} }, input, standby } = release;
+  if (standby !== undefined) {
+    const isComing = !cluster.usesEtcd && missingForStandby(release, cluster).length === 0;
+    return isComing ? fillingText(name) : undefined;
+  }
+  const candidates = holderCandidates(input).filter((id) => !input.drained.includes(id));
+  const hosts = input.members.filter(({ id, isTrusted, presence }) =>
+    candidates.includes(id) && isTrusted && presence === "up"
+  );
+  const isComing = hosts.length >= 3 &&
+    Object.values(volumes).some(({ copies = 0 }) => copies >= 3);
+  return isComing ? copiesAdvice(release) : undefined;
+}
+
+function withoutOwnPrograms(
+  app: string,
+  risks: readonly RiskView[],
+  assess: (app: string) => Assessed,
+): RiskView[] {
+  return risks.filter(({ uses }) => uses.length > 0).map((risk) => {
+    const rest = { ...risk, programs: [] };
+    return { ...rest, text: riskText(app, rest, assess) };
+  });
+}
+
+function fillingText(app: string): string {
+  return `${app} can fail over once muster status shows its asynchronous standby as ready`;
 }
 
 /** Members with the same effect share a line. The worst comes first. */
@@ -122,7 +161,7 @@ function volumeAdvice(release: ReleaseState, cluster: ClusterTraits): string[] {
   }
   if (needs !== "") return [`The asynchronous standby of ${name} needs ${needs}`];
   if (standby.state === "filling" && standby.problem === undefined) {
-    return [`${name} can fail over once muster status shows its asynchronous standby as ready`];
+    return [fillingText(name)];
   }
   const why = standby.state === "ready"
     ? "its asynchronous standby lacks the release"
