@@ -397,7 +397,7 @@ function composeParts(
   const below = { local, connections, peers, registry, membership, consensus, names };
   const bootstrap = new Bootstrap(node, plan, kept, below);
   const founds = options.makeMasterOnError;
-  const reception = new Reception(node, founds, membership, bootstrap, others, warnings);
+  const reception = new Reception(node, founds, bootstrap, others, warnings);
   const tutorial = new Tutorial(node, membership, members);
 
   policies.onChange.subscribe((all) => services.follow(all));

@@ -11,7 +11,12 @@ import {
   RequestYielder,
   type Timer,
 } from "../base/core/mod.ts";
-import { checkDrainTimeout, removeMember, statusOf } from "../cluster/admin/mod.ts";
+import {
+  checkDrainTimeout,
+  forgottenMembers,
+  removeMember,
+  statusOf,
+} from "../cluster/admin/mod.ts";
 import { GIVE_UP_MS } from "../cluster/bootstrap/mod.ts";
 import {
   type CallContext,
@@ -323,6 +328,10 @@ export class RunningNode implements Node {
 
   membersView(): MembersView {
     return this.parts.members.all();
+  }
+
+  forgottenMembers(): JsonObject[] {
+    return forgottenMembers(this.parts).map((member) => ({ ...member }));
   }
 
   statusView(): JsonObject {

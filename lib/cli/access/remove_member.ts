@@ -1,4 +1,4 @@
-import { type Address, type JsonObject, parseAddress } from "../../base/core/mod.ts";
+import { type Address, ClusterError, type JsonObject, parseAddress } from "../../base/core/mod.ts";
 import { readMembersView } from "../../base/wire/mod.ts";
 import { DEPARTURE_MS } from "../limits.ts";
 import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
@@ -12,9 +12,22 @@ export function removeMember(
   const remove = ({ ask }: ClusterAccess) => ask({ type: "remove", node, ...force && { force } });
   const time = { wholeMs: target.timeoutMs ?? DEPARTURE_MS };
   return withConnection(target, async (access) => {
+    const through = (addresses: Address[]) =>
+      withConnection({ ...target, addresses }, remove, time);
     const others = await othersThan(node, access);
-    if (others.length === 0) return await remove(access);
-    return await withConnection({ ...target, addresses: others }, remove, time);
+    if (others.length > 0) return await through(others);
+    return await remove(access).catch(async (error) => {
+      if (!isUnknown(error)) throw error;
+      // The contacted member may be too old to remember a member that has been down for a day.
+      for (const voter of await otherVoters(access).catch(() => [])) {
+        try {
+          return await through([voter]);
+        } catch (other) {
+          if (!isUnknown(other) && ClusterError.from(other).code !== "NO_CLUSTER") throw other;
+        }
+      }
+      throw error;
+    });
   }, time);
 }
 
@@ -28,4 +41,15 @@ async function othersThan(node: string, { client, ask }: ClusterAccess): Promise
   const { members } = readMembersView(await ask({ type: "members" }));
   return members.filter((member) => member.state === "alive" && member.id !== id)
     .map((member) => parseAddress(member.address));
+}
+
+async function otherVoters({ client, ask }: ClusterAccess): Promise<Address[]> {
+  const { members } = readMembersView(await ask({ type: "members" }));
+  return members.filter(({ id, state, role }) =>
+    id !== client.node.id && state === "alive" && (role === "voter" || role === "master")
+  ).map(({ address }) => parseAddress(address));
+}
+
+function isUnknown(error: unknown): boolean {
+  return ClusterError.from(error).code === "UNKNOWN_MEMBER";
 }

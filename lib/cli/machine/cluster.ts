@@ -107,6 +107,15 @@ export class Cluster {
     this.mostVoters = Math.max(this.mostVoters, this.members.filter(votes).length);
   }
 
+  /** The members that the list has dropped, as far as the one that answers remembers them. */
+  forgottenMembers(): Promise<MemberView[]> {
+    return this.#patiently(async () => {
+      await using client = await this.#connect();
+      const reply = await client.request({ type: "members", forgotten: true }, MACHINE_REQUEST_MS);
+      return readMembersView({ members: reply["forgotten"] }).members;
+    });
+  }
+
   /** The versions of the members that answer, by name. */
   async versions(): Promise<Map<string, string>> {
     await using client = await this.#connect();

@@ -1,7 +1,7 @@
 import { lossObstacle } from "../../hosting/apps/copies/mod.ts";
 import type { VolumeList } from "../../hosting/apps/protocol/mod.ts";
-import { isLive, sleep } from "../../base/core/mod.ts";
-import type { MemberView } from "../../base/wire/mod.ts";
+import { ClusterError, isLive, sleep } from "../../base/core/mod.ts";
+import { type MemberView, readMemberView } from "../../base/wire/mod.ts";
 import { readTokens } from "../access/tokens.ts";
 import { UsageError } from "../exit_code.ts";
 import { hostTokenLines } from "../output/host_tokens.ts";
@@ -20,10 +20,9 @@ import { VolumeRescue } from "./volume_rescue.ts";
 
 /** The machine to remove. */
 interface Target {
-  readonly node: string;
-  readonly name: string;
-  /** Absent if the cluster has forgotten it. */
-  readonly member: MemberView | undefined;
+  readonly member: MemberView;
+  /** Whether the member list has dropped it. `member` is then pieced together. */
+  readonly isForgotten: boolean;
   /** Absent if it cannot be reached, or no longer has the node's unit. */
   readonly host: Host | undefined;
 }
@@ -33,36 +32,27 @@ export async function remove(session: Session): Promise<void> {
   const cluster = await openLogin(session, await currentLogin(session));
   const inventory = await takeInventory(cluster, []);
   const target = await findTarget(cluster, session.args.positionals[0] ?? "");
-  const { node, name, member, host } = target;
+  const { member, member: { id: node, name }, host } = target;
   const others = inventory.hosts.filter((each) => each.node !== node);
-  const isMember = member !== undefined && !member.removed;
+  const isMember = !member.removed;
   if (isMember) await checkRemoval(cluster, member, host === undefined ? inventory : undefined);
-  const rescue = isMember && isLive(member.state) ? undefined : await VolumeRescue.offer(
-    cluster,
-    { id: node, name, isForgotten: member === undefined, ...!isMember && { removed: true } },
-    host,
-  );
-  if ((member ?? host ?? rescue) === undefined) throw failure("Nothing was changed");
+  const rescue = isLive(member.state) ? undefined : await VolumeRescue.offer(cluster, member, host);
   if (isMember) await grantMissingTokens(cluster, { ...inventory, hosts: others });
   await rescue?.beforeRemoval();
-  const keptTokens = isMember ? await endMembership(cluster, member, rescue !== undefined) : [];
+  const keptTokens = isMember ? await endMembership(cluster, target, rescue !== undefined) : [];
   await cluster.refresh();
   await revokeAdminToken(cluster, node);
   await warnOfAdminToken(cluster, host, keptTokens);
   if (host !== undefined) {
     await session.step(host, "disable");
     session.say(`the unit is disabled; any data stays in ${host.data}`, host);
-  } else if (member === undefined) {
-    session.warn(
-      `the cluster had forgotten ${name}, so it can rejoin: if it does, repeat this command`,
-    );
   } else session.warn(`if ${name} returns with its old data, disable its muster.service`);
   const unfinished = await rescue?.afterRemoval() ?? [];
   forgetDestinations(cluster, target);
   await saveInventory(cluster, others, inventory.packages);
   session.say(`${name} is removed`);
   session.say("Remove its address from your DNS records, load balancers and firewall rules");
-  if (member?.role !== "observer") {
+  if (member.role !== "observer") {
     session.say(
       "It held the CA key: run muster ca --rotate, with --stolen if it may be compromised",
     );
@@ -92,7 +82,7 @@ async function checkRemoval(
  */
 async function endMembership(
   cluster: Cluster,
-  member: MemberView,
+  { member, isForgotten }: Target,
   acceptsLoss: boolean,
 ): Promise<string[]> {
   const { session } = cluster;
@@ -109,7 +99,14 @@ async function endMembership(
   for (const warning of standbyWarnings(member, volumes)) session.warn(warning);
   // The master protects the last of a volume's `copies` too.
   const force = givenUp.some(({ replication }) => replication !== undefined);
-  const removal = await cluster.remove(member.id, force);
+  // A member that does not remember a forgotten one accepts its ID only with `force`.
+  const removal = await cluster.remove(member.id, force || isForgotten).catch((error) => {
+    if (!isForgotten || ClusterError.from(error).code !== "UNKNOWN_MEMBER") throw error;
+    const advice = "run muster machine upgrade, and repeat this command";
+    throw failure(
+      `The cluster has forgotten ${member.name}, and is too old to remove it: ${advice}`,
+    );
+  });
   for (const line of hostTokenLines(removal)) session.print("err", line);
   return readTokens(removal["keptTokens"]).map(({ id }) => id);
 }
@@ -119,10 +116,12 @@ function willDrain({ args }: Session, { state }: MemberView): boolean {
 }
 
 /** Drops a removed machine's SSH destinations, unless another member now has its address. */
-function forgetDestinations(cluster: Cluster, { node, member, host }: Target): void {
+function forgetDestinations(cluster: Cluster, { member, host }: Target): void {
   for (const [address, destination] of Object.entries(cluster.destinations)) {
-    const isOwn = address === member?.address || destination === host?.destination;
-    const isReused = cluster.members.some((each) => each.address === address && each.id !== node);
+    const isOwn = address === member.address || destination === host?.destination;
+    const isReused = cluster.members.some((each) =>
+      each.address === address && each.id !== member.id
+    );
     if (isOwn && !isReused) delete cluster.destinations[address];
   }
 }
@@ -188,7 +187,8 @@ export function copyWarnings(
 async function findTarget(cluster: Cluster, text: string): Promise<Target> {
   const { session, destinations, members, view } = cluster;
   const isMeant = (member: MemberView) => isNameOf(cluster, member, text);
-  const meant = members.filter(isMeant);
+  const forgotten = await cluster.forgottenMembers();
+  const meant = (members.some(isMeant) ? members : forgotten).filter(isMeant);
   if (meant.length > 1) {
     const ids = meant.map(({ id, name }) => `${id} (${name})`).join(", ");
     throw new UsageError(`"${text}" names several members: choose one of ${ids}`);
@@ -202,12 +202,14 @@ async function findTarget(cluster: Cluster, text: string): Promise<Target> {
   const host = isWiped || (isOurs && found.node === (named?.id ?? found.node)) ? found : undefined;
   const node = named?.id ?? host?.node ?? await forgottenHolder(cluster, text);
   if (node === undefined) throw failure(`"${text}" is neither a member nor a member's host`);
-  const member = view.members.find(({ id }) => id === node);
-  if (member !== undefined) return { node, name: member.name, member, host };
-  return { node, name: text, member, host: host ?? await forgottenHost(cluster, node) };
+  const listed = view.members.find(({ id }) => id === node);
+  if (listed !== undefined) return { member: listed, isForgotten: false, host };
+  const member = forgotten.find(({ id }) => id === node) ??
+    readMemberView({ id: node, name: text, state: "dead" });
+  return { member, isForgotten: true, host: host ?? await forgottenHost(cluster, node) };
 }
 
-/** A forgotten member's address is unknown, so this tries the destinations that no member has. */
+/** A forgotten member's address may be unknown, so this tries the destinations of no member. */
 async function forgottenHost(
   { session, destinations, members }: Cluster,
   node: string,
@@ -218,7 +220,7 @@ async function forgottenHost(
   return found.filter(isHost).find((host) => host.node === node);
 }
 
-/** The cluster forgets a member that has been dead for a day, but its volumes still name it. */
+/** A member's volumes still name it when the member that was asked does not remember it. */
 async function forgottenHolder(cluster: Cluster, text: string): Promise<string | undefined> {
   const { volumes } = await cluster.volumes();
   return volumes.flatMap(({ copies }) => copies)

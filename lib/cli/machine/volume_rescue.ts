@@ -29,10 +29,8 @@ import {
 } from "./lost_volumes.ts";
 import type { Session } from "./session.ts";
 
-/** A member that is down. One that the cluster has forgotten counts as removed. */
-export type LostMember = Pick<MemberView, "id" | "name" | "removed"> & {
-  readonly isForgotten: boolean;
-};
+/** A member that is down. */
+export type LostMember = Pick<MemberView, "id" | "name" | "removed">;
 
 /** A recovery that the operator has agreed to. */
 export class VolumeRescue {
@@ -68,12 +66,6 @@ export class VolumeRescue {
       `${lost.length > 1 ? "s" : ""} ${lost.map(titleOf).join(", ")}. Without its disk:`,
       ...plan.flatMap(lostVolumeLines).map((line) => `  ${line}`),
     ];
-    // Unlike a removed member, a forgotten one can rejoin with its volumes.
-    const held = lost.flatMap(({ copies }) => copies).find((copy) => copy.member.id === host?.node);
-    if (member.isForgotten && held && host && !host.isRemoved) {
-      const giveUp = `power it off, and run muster machine remove ${held.member.name}`;
-      refuse([...lines, restartAdvice(host, giveUp)]);
-    }
     const obstacle = obstacleTo(plan, member, host) ?? (canConfirm(session) ? undefined : (
       `If it is gone for good, confirm that with muster machine remove ${name} --yes`
     ));

@@ -29,6 +29,8 @@ import {
 export interface RequestTarget {
   /** What `members` shows. */
   membersView(): MembersView;
+  /** The members that the list has dropped, and that can still be removed. */
+  forgottenMembers(): JsonObject[];
   /** What `status` shows. */
   statusView(): JsonObject;
   /** What `why` shows: of a member, or of `master`. */
@@ -70,6 +72,7 @@ export class AdminApi {
   /** The request handlers. */
   readonly messages: Messages = {
     "members": this.#request((message, { peer }) => {
+      if (message["forgotten"] === true) return { forgotten: this.#node.forgottenMembers() };
       const after = message["after"] === undefined ? undefined : textOf(message, "after");
       const page = membersPage(this.#node.membersView(), after);
       if (message["grant"] === true && peer.rights?.rules !== undefined) {

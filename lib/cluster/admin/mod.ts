@@ -27,6 +27,11 @@ export { LeaderReport } from "./leader_report.ts";
 export { MembersReport } from "./members_report.ts";
 export { checkDrainTimeout, Leave, type LeaveParts, type LeavingWorkers } from "./leave.ts";
 export { nodeInfo, type ShownNode, type ShownParts, statusOf } from "./status_report.ts";
-export { removeMember, type RemovingParts } from "./remove_member.ts";
+export {
+  forgottenMembers,
+  type Remembering,
+  removeMember,
+  type RemovingParts,
+} from "./remove_member.ts";
 export { AdminApi, type Answer, type RequestTarget } from "./admin_api.ts";
 export { relayedRequests } from "./relayed_requests.ts";

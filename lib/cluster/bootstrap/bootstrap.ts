@@ -15,6 +15,7 @@ import {
 import { FOUNDING_WAIT_MS, TWIN_MS } from "./limits.ts";
 import { leadershipMessage, withFolderTag } from "../consensus/mod.ts";
 import { type ForcedCluster, forcedText } from "./force_new_cluster.ts";
+import { type FormerMember, FormerMembers } from "./former_members.ts";
 import { forceWhereLost } from "./forced_return.ts";
 import { ExpectBootstrap, GATHER } from "./expect_bootstrap.ts";
 import {
@@ -66,6 +67,8 @@ export class Bootstrap {
   readonly seekers: Seekers;
   /** Checks that members can be dialled at their advertised addresses. */
   readonly addressCheck: AddressCheck;
+  /** The absent and the removed members. */
+  readonly former: FormerMembers;
   /** Saves the node's identity. */
   readonly keeper: IdentityKeeper;
   readonly #context: NodeContext;
@@ -98,6 +101,7 @@ export class Bootstrap {
     this.#routed = kept?.routed ?? [];
     this.#below = below;
     this.#startedAt = ports.clock.now();
+    this.former = new FormerMembers(membership, kept?.former);
     this.seekers = new Seekers(ports.clock, () => local.ownAddress.hasOthers(plan.named));
     this.addressCheck = new AddressCheck(context, membership, peers);
     checkVoterAddresses(context, membership, consensus, this.addressCheck);
@@ -152,6 +156,11 @@ export class Bootstrap {
     if (await this.#joinSeekers(tried)) return;
     if (makeMasterOnError) return await this.#found();
     throw noCluster(join, tried, [...this.seekers.passedBy]);
+  }
+
+  /** The members that could return with their data, and the voters, present or not. */
+  get remembered(): FormerMember[] {
+    return [...this.former.absent, ...this.#below.names.all];
   }
 
   /** Saves which services have a route: after a restart, the state may be unreachable. */
@@ -223,8 +232,10 @@ export class Bootstrap {
     const known = { cluster, isFounder: this.#isFounder, membership: membership.machine, voters };
     const identity = identityOf({ self, ...known, names, kept: this.#kept });
     const { certified } = this.#plan;
+    const former = this.former.toJSON();
     return {
       ...identity,
+      ...(former === undefined ? {} : { former }),
       ...(this.#routed.length === 0 ? {} : { routed: this.#routed }),
       ...(engine === undefined ? {} : { engine }),
       ...(certified === undefined ? {} : { certified: certified.keep() }),

@@ -37,6 +37,8 @@ export interface KeptIdentity {
   members: unknown[];
   /** The voters' names, since the log has only their ids. */
   voters: VoterName[];
+  /** The record of `FormerMembers`, which validates it. Absent while that is empty. */
+  former?: unknown;
   /** The external state backend; absent with the embedded one. */
   engine?: EngineIdentity;
   /** The services that had a route; absent if none did. */
@@ -76,11 +78,13 @@ export function readIdentity(store: Store): KeptIdentity | undefined {
   }
   const known = { voters: readVoterNames(voters), members };
   const certified = fields["certified"] as Json | undefined;
+  const { former } = fields;
   const engine = parseEngine(fields["engine"]);
   return {
     ...{ id, cluster, isFounder: isFounder === true, incarnation, address, ...known },
     ...(Array.isArray(routed) ? { routed: routed.map(String) } : {}),
     ...(certified === undefined ? {} : { certified }),
+    ...(former === undefined ? {} : { former }),
     ...(engine === undefined ? {} : { engine }),
   };
 }

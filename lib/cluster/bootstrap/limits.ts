@@ -52,6 +52,10 @@ export const FOUNDING_WAIT_MS = 500;
 export const IDENTITY_SAVE_MS = 1_000;
 /** Members stored on disk for rejoining: 256 records are 75 kB per save. */
 export const REMEMBERED_MEMBERS = 256;
+/** Absent members whose names are stored for a later removal: about 25 kB per save. */
+export const ABSENT_MEMBERS = 256;
+/** Removed members that stay out, as many as a secured cluster revokes: 120 kB per save. */
+export const REMOVED_MEMBERS = 3_072;
 /** Milliseconds before a restarted node that found no member retries; doubles each time. */
 export const REJOIN_SHORTEST_MS = 500;
 /** The longest pause between those retries, in milliseconds. */

@@ -22,6 +22,7 @@
  * | one cluster from N nodes that start together    | `expect_bootstrap.ts`                      |
  * | former fellow members that dial this address    | `seekers.ts`                               |
  * | the stored identity, and rejoining with it      | `kept_identity.ts`, `rejoin.ts`            |
+ * | absent and removed members, after the first day | `former_members.ts`                        |
  * | duplicates started from a copied data directory | `twin.ts`                                  |
  * | ownership of an external backend's state        | `claim_state.ts`                           |
  * | forced recovery: its checks, and the log change | `forced_return.ts`, `force_new_cluster.ts` |
@@ -41,6 +42,7 @@ export * from "./seekers.ts";
 export * from "./bootstrap.ts";
 export type * from "./bootstrap_plan.ts";
 export * from "./expect_bootstrap.ts";
+export * from "./former_members.ts";
 export { checkJoining } from "./join.ts";
 export * from "./kept_identity.ts";
 export * from "./other_clusters.ts";

@@ -7,7 +7,6 @@ import {
   type NodeId,
   setNewest,
 } from "../../base/core/mod.ts";
-import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
 import type {
   Connection,
@@ -25,7 +24,6 @@ export class Reception implements Omit<Gatekeeper, "authenticate"> {
   readonly name = "reception";
   readonly #context: NodeContext;
   readonly #founds: boolean;
-  readonly #membership: MembershipService;
   readonly #bootstrap: Bootstrap;
   readonly #others: OtherClusters;
   readonly #warnings: RateLimitedWarnings;
@@ -40,14 +38,12 @@ export class Reception implements Omit<Gatekeeper, "authenticate"> {
   constructor(
     context: NodeContext,
     founds: boolean,
-    membership: MembershipService,
     bootstrap: Bootstrap,
     others: OtherClusters,
     warnings: RateLimitedWarnings,
   ) {
     this.#context = context;
     this.#founds = founds;
-    this.#membership = membership;
     this.#bootstrap = bootstrap;
     this.#others = others;
     this.#warnings = warnings;
@@ -55,7 +51,7 @@ export class Reception implements Omit<Gatekeeper, "authenticate"> {
 
   /** Whether an operator removed that node. */
   isRemoved(node: NodeId): boolean {
-    return this.#membership.member(node)?.removed === true;
+    return this.#bootstrap.former.isRemoved(node);
   }
 
   /**

@@ -18,6 +18,7 @@ import type { AuthorityKeys } from "./authority_keys.ts";
 import { type CertificateSubject, issueCertificate } from "./certificates.ts";
 import type { Cryptography } from "./cryptography.ts";
 import type { MemberCertificate } from "./link_guard.ts";
+import { withEarlierRemovals } from "./policy_keeper.ts";
 import {
   ADMISSIONS_PER_SECOND,
   ADMISSIONS_WAITING,
@@ -121,6 +122,7 @@ export class CertificateIssuer {
   readonly #keys: AuthorityKeys;
   readonly #table: AgreedTable<SecurityTable, SecurityCommand>;
   readonly #warn: (message: string) => void;
+  readonly #removed: () => ReadonlySet<NodeId>;
   readonly #clock: Clock;
   readonly #admissions = new QueuedRateLimit(ADMISSIONS_PER_SECOND, ADMISSIONS_WAITING);
   readonly #renewals = new QueuedRateLimit(RENEWALS_PER_SECOND, RENEWALS_WAITING);
@@ -131,14 +133,20 @@ export class CertificateIssuer {
   /** Limits the warnings about copied certificates. */
   readonly #twins = new RateLimit(1, SKEW_AGAIN_MS);
 
-  /** `warn` reports a certificate that two machines use. */
+  /**
+   * @param warn reports a certificate that two machines use.
+   * @param removed returns the removed members that this node knows, also those that the table has
+   * dropped.
+   */
   constructor(
     clock: Clock,
     cryptography: Cryptography,
     keys: AuthorityKeys,
     table: AgreedTable<SecurityTable, SecurityCommand>,
     warn: (message: string) => void,
+    removed: () => ReadonlySet<NodeId> = () => new Set(),
   ) {
+    this.#removed = removed;
     this.#warn = warn;
     this.#clock = clock;
     this.#cryptography = cryptography;
@@ -244,6 +252,9 @@ export class CertificateIssuer {
     const key = this.#cryptography.keyDigest(publicKey);
     const by = token === undefined ? {} : { token };
     const wish = { node, kind, key, notAfter: 0, at: this.#wallTime(), ...by };
+    if (this.#removed().has(node)) {
+      throw new ClusterError("REMOVED", `${node} was removed; it may come back as a new node`);
+    }
     // Refuse a used-up token before it costs a rate limit slot or a signature.
     const objection = this.#table.copy.objectionTo(wish);
     if (objection !== undefined) throw ClusterError.from(objection.error);
@@ -264,7 +275,7 @@ export class CertificateIssuer {
     const issue = { ...wish, notAfter, at: now, authority: signer.record.pin };
     await this.#table.propose({ type: "security-issue", issue });
     const trust = table.authorities.map((authority) => authority.certificate);
-    const removed = [...table.removed.keys()];
+    const removed = withEarlierRemovals(this.#removed(), [...table.removed.keys()]);
     return { cluster, kind, chain: chainOf(certificate, signer.record), trust, removed };
   }
 

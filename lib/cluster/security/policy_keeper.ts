@@ -19,6 +19,7 @@ import {
   HEARD_MS,
   POLICY_RETRY_MS,
   POLICY_WAIT_MS,
+  REMOVED_NODES,
   SKEW_AGAIN_MS,
 } from "./rules/mod.ts";
 import type { SecurityCommand } from "./security_commands.ts";
@@ -223,6 +224,18 @@ export async function removeMember(
     knewAuthority: kind === "voter",
     unheard: unheard.map((each) => members.nameOf(each)),
   };
+}
+
+/**
+ * Adds the removals that a member already knows to the `current` ones, within `REMOVED_NODES`. The
+ * table drops a removal once the node's certificates are invalid, but a former voter can sign
+ * itself a new one, and any node could use a token to return under its old id.
+ */
+export function withEarlierRemovals(
+  earlier: Iterable<NodeId>,
+  current: readonly NodeId[],
+): NodeId[] {
+  return [...new Set(earlier).difference(new Set(current)), ...current].slice(-REMOVED_NODES);
 }
 
 /** The warning about clock skew. */

@@ -94,7 +94,7 @@ export async function presentCertificate(
   if (token !== undefined && !isLedTo(cryptography, certificate, token.pin)) {
     // This may also be its original token, which pins a long-replaced CA.
     const admitted = await admitAgain(token).catch((error) => {
-      if (error instanceof ClusterError && error.code === "OTHER_CLUSTER") throw error;
+      if (["OTHER_CLUSTER", "REMOVED"].includes(ClusterError.from(error).code)) throw error;
     });
     if (admitted !== undefined) return admitted;
   }

@@ -32,7 +32,13 @@ import { ClientSessions, type KnownToken } from "./client_sessions.ts";
 import type { FoundedSecurity } from "./found_security.ts";
 import { KeySharing } from "./key_sharing.ts";
 import { LeaseReview } from "./lease_review.ts";
-import { type Policy, PolicyKeeper, removeMember, skewText } from "./policy_keeper.ts";
+import {
+  type Policy,
+  PolicyKeeper,
+  removeMember,
+  skewText,
+  withEarlierRemovals,
+} from "./policy_keeper.ts";
 import { ProgramTokens } from "./program_tokens.ts";
 import { Renewal, securityMetrics } from "./renewal.ts";
 import { selfIssued } from "./returning_member.ts";
@@ -147,7 +153,8 @@ export class Security implements Part {
     this.#wrong = new WrongTokens(clock, warnOf("TOKEN_INVALID"));
     this.messages = new AdmissionRequests(calls, this.#wrong, (id) => this.#votersFor(id)).messages;
     const warnTaken = warnOf("IDENTITY_TAKEN");
-    this.#issuer = new CertificateIssuer(clock, cryptography, keys, table, warnTaken);
+    const removed = () => identity.guard.removed;
+    this.#issuer = new CertificateIssuer(clock, cryptography, keys, table, warnTaken, removed);
     this.#tokens = new TokenAdmin(cryptography, table, wallTime, state.log);
     this.#book = new TokenBook(table, wallTime);
     this.#leases = new LeaseReview(clock, state, this.#book);
@@ -256,8 +263,8 @@ export class Security implements Part {
     const { guard, current } = this.#identity;
     const { membership, connections } = this.#below;
     const before = guard.removed;
-    guard.removed = new Set(removed);
-    if (removed.join() !== [...before].join()) this.#identity.changed();
+    guard.removed = new Set(withEarlierRemovals(before, removed));
+    if ([...guard.removed].join() !== [...before].join()) this.#identity.changed();
     if (trust.join() !== current.trust.join()) this.#identity.replace({ ...current, trust });
     if (this.#identity.kind === "voter") this.#keepAuthorities();
     if (this.#identity.signer !== signing.pin) {
@@ -411,8 +418,11 @@ export class Security implements Part {
         return await this.#issuer.admit(cluster, parseAdmission(body)) as unknown as Json;
       case "renew":
         return await this.#issuer.renew(cluster, parseRenewal(body), from) as unknown as Json;
-      case "policy":
-        return await this.#policy.answer(from, body) as Json;
+      case "policy": {
+        const policy = await this.#policy.answer(from, body);
+        const current = policy["removed"] as NodeId[];
+        return { ...policy, removed: withEarlierRemovals(this.#identity.guard.removed, current) };
+      }
       case "known-tokens":
         return { known: this.#book.known(body["ids"]) as unknown as Json };
     }

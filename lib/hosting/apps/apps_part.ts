@@ -47,7 +47,7 @@ import {
   type VolumeList,
   withFilesOf,
 } from "./protocol/mod.ts";
-import { type AppRecord, isAdmitted } from "./records.ts";
+import { type AppRecord, isAdmitted, type NamedMember } from "./records.ts";
 import { secretUsers } from "./secret_users.ts";
 import {
   ACCESS_SERVICE,
@@ -319,10 +319,21 @@ export class Apps implements Part {
     return this.#table.copy.apps;
   }
 
+  /** The members that are drained, are approved, or have a volume, by the local copy. */
+  get remembered(): NamedMember[] {
+    const named = this.records.values().flatMap(({ approved, volumes = {} }) => [
+      ...approved,
+      ...Object.values(volumes).flatMap(({ holder, copies }) =>
+        copies?.placed.map(({ member }) => member) ?? holder ?? []
+      ),
+    ]);
+    return [...this.#table.copy.drains.values(), ...named];
+  }
+
   /** Throws `BAD_REQUEST` if a replicated volume cannot safely lose its copy on the member `id`. */
   async checkRemoval(id: NodeId): Promise<void> {
     const { membership, state: { leaderCalls } } = this.#below;
-    const { name, tags = {} } = membership.member(id) ?? {};
+    const { name = id, tags = {} } = membership.member(id) ?? {};
     const hasCopy = this.records.values().some((each) => copyOf(copiedVolume(each)?.[1], id));
     // If this node has no replica of the state, it has no records, and only the master can tell.
     const mayHaveCopy = this.records.size === 0 && DEPLOYS_TAG in tags;

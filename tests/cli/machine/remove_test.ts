@@ -7,13 +7,12 @@ import type { Host } from "../../../lib/cli/machine/host.ts";
 import { chooseSources } from "../../../lib/cli/machine/lost_volumes.ts";
 import { machineCommand } from "../../../lib/cli/machine/mod.ts";
 import { Session } from "../../../lib/cli/machine/session.ts";
-import { DEAD_RECORD_MS } from "../../../lib/cluster/membership/swim/limits.ts";
-import { Roster } from "../../../lib/cluster/membership/swim/roster.ts";
 import type {
   PreviousCopyView,
   StandbyView,
   VolumeView,
 } from "../../../lib/hosting/apps/protocol/mod.ts";
+import { forgetTheGone } from "../../cluster/bootstrap/forget_the_gone.ts";
 import { assertRun, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
 import { MAX_LOSS_MS, StandbyWorld } from "../../hosting/apps/standby/standby_world.ts";
 import { VolumeWorld } from "../../hosting/apps/volume_world.ts";
@@ -53,18 +52,6 @@ async function remove(
   });
   const environment = { XDG_CONFIG_HOME: "/config" };
   return await machines.until(machines.start(DESK, ["version"], { environment }).done);
-}
-
-/** Makes the dead members' records a day old, which would take too long to simulate. */
-async function forgetTheDead({ machines }: DeployWorld): Promise<void> {
-  using _aged = inject(Roster.prototype, "get", (get) => {
-    return function (this: Roster, id) {
-      const entry = get.call(this, id);
-      if (entry?.record.state === "dead") entry.since = -DEAD_RECORD_MS;
-      return entry;
-    };
-  });
-  await machines.pass(60_000);
 }
 
 Deno.test("a dead holder's stale standby is promoted only with consent", async () => {
@@ -113,17 +100,33 @@ Deno.test("a forgotten holder is given up only if its host does not answer", asy
   const { volumes: [volume] } = JSON.parse(await world.succeed("volume", "list", "--json"));
   world.process(1).kill();
   await world.machines.pass(20_000);
-  await forgetTheDead(world);
+  await forgetTheGone(world.machines);
   const host = { destination: "root@one", node: volume.copies[0].member.id };
   assertRun(
     await remove(world, ["--yes"], undefined, host),
     1,
     "root@one answers and has the data",
   );
-  assertRun(await remove(world, ["--yes"]), 0, "gets the old copy on node2", "can rejoin");
-  await world.boot(1);
-  await world.machines.pass(20_000);
+  assertRun(await remove(world, ["--yes"]), 0, "gets the old copy on node2", "node1 is removed");
+  const returning = world.machines.start(1, [
+    "--host",
+    "10.0.0.1",
+    "--data",
+    "/data1",
+    "--deploys",
+  ]);
+  assertRun(await world.machines.until(returning.done), 4, "removed");
   assertEquals([world.running, typeof volume.movedAt], ["2:v1", "number"]);
+});
+
+Deno.test("a forgotten member without volumes is removed by its name", async () => {
+  using world = await DeployWorld.of([[], [], []]);
+  world.process(1).kill();
+  await world.machines.pass(20_000);
+  await forgetTheGone(world.machines);
+  assertRun(await remove(world, []), 0, "node1 is removed");
+  const returning = world.machines.start(1, ["--host", "10.0.0.1", "--data", "/data1"]);
+  assertRun(await world.machines.until(returning.done), 4, "removed");
 });
 
 Deno.test("a lost volume gets its newest source, unless that is unknown", () => {

@@ -12,6 +12,7 @@ import { FakeLink } from "../../support/fake_link.ts";
 
 /** A node that notes what it is asked, and lets the test answer. */
 class AskedNode implements RequestTarget {
+  forgottenMembers = () => [];
   readonly asked: unknown[] = [];
   readonly listeners = new Set<(event: NodeEvent) => void>();
   removed = Promise.withResolvers<JsonObject>();

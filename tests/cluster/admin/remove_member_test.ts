@@ -6,7 +6,8 @@ async function removal(state: string, view: object, isForced = false) {
   const done: unknown[] = [];
   const parts = {
     membership: {
-      directory: { findOnly: (id: string) => ({ id, state }) },
+      machine: { members: () => [{ id: "b", state }] },
+      member: (id: string) => ({ id, state }),
       step: ({ type, node }: { type: string; node: string }) => void done.push([type, node]),
     },
     consensus: {
@@ -19,6 +20,7 @@ async function removal(state: string, view: object, isForced = false) {
       view: { voters: [], leader: undefined, ...view },
     },
     apps: { checkRemoval: () => Promise.resolve() },
+    bootstrap: { keeper: { saveOrStop: () => {} } },
     members: { view: ({ id }: { id: string }) => `view of ${id}` },
     more: [
       {},

@@ -13,7 +13,7 @@ Deno.test("a permanently refused machine that keeps dialling is reported once an
   const context = { phase: "member", ports: { clock } } as never;
   const warnings = new RateLimitedWarnings(clock, { emit });
   const none = {} as never;
-  const reception = new Reception(context, false, none, none, none, warnings);
+  const reception = new Reception(context, false, none, none, warnings);
   const refuse = (code: ErrorCode, hello: object) =>
     reception.rejected(new FakeLink(), new ClusterError(code, "no"), hello as never);
   const dial = (id: string, code: "REMOVED" | "WRONG_AUTHORITY") =>
@@ -46,7 +46,7 @@ function doorOf(phase: string, isClosing = false) {
     seekers: { receive: note("seeker") },
   };
   const [others, warnings] = [{ dialled: note("stranger") }, { warn: note("warned") }];
-  const parts = [context, true, { member: () => undefined }, bootstrap, others, warnings];
+  const parts = [context, true, bootstrap, others, warnings];
   const door = new Reception(...parts as unknown as ConstructorParameters<typeof Reception>);
   return { door, told };
 }

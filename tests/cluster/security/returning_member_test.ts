@@ -62,7 +62,7 @@ async function comesBackBy(how: Return): Promise<string> {
     },
     dial: (_address, _timeout, handler) => {
       dialled.push(guard.certificate === undefined ? "a stranger" : "itself");
-      const error = new ClusterError("REMOVED", "no");
+      const error = new ClusterError("TOKEN_USED_UP", "no");
       queueMicrotask(() => handler.failed({ kind: "rejected", message: "no", error }));
       return { cancel: () => {} };
     },

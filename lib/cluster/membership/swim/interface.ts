@@ -20,8 +20,8 @@ export type MembershipInput =
   | { type: "admit"; member: MemberRecord }
   /** Leave gracefully. The `left` effect follows. */
   | { type: "leave" }
-  /** An operator forces a member out. */
-  | { type: "remove"; node: NodeId }
+  /** An operator forces a member out. `forgotten` describes one that has no record any more. */
+  | { type: "remove"; node: NodeId; forgotten?: { name: string; address: string } }
   /** Our tags, services or dialability changed. */
   | {
     type: "describe";

@@ -61,8 +61,8 @@ export class MemberTable {
     if (this.#context.phase === "out") return;
     if (claim.forced === true && this.#context.isRemoved?.(claim.id) === false) {
       const state = claim.id === roster.selfId ? "alive" : roster.get(claim.id)?.record.state;
-      // The cluster forgets a removal once the node's certificates are invalid, so for an absent
-      // member this claim is harmless.
+      // A master of version 0.7.0 forgets a removal once the node's certificates are invalid, so
+      // for an absent member this claim is harmless.
       if (state === undefined || !isLive(state)) return;
       const reason = `${claim.id} was removed, which the cluster does not know`;
       return this.#context.reject(from, reason);
@@ -147,16 +147,26 @@ export class MemberTable {
   }
 
   /** Permanently removes a member at an operator's request. */
-  remove(id: NodeId): void {
-    const entry = this.#context.roster.get(id);
-    if (entry === undefined || entry.record.forced) return;
-    const { by: _by, refused: _refused, ...rest } = entry.record;
+  remove(id: NodeId, forgotten?: Pick<MemberRecord, "name" | "address">): void {
+    const { roster } = this.#context;
+    const entry = roster.get(id);
+    // Somebody else may have a forgotten member's address by now, so nobody should dial it.
+    const record: MemberRecord | undefined = entry?.record ?? (forgotten &&
+      {
+        ...forgotten,
+        id,
+        incarnation: 1,
+        state: "dead",
+        tags: {},
+        services: [],
+        undialable: true,
+      });
+    if (record === undefined || record.forced) return;
+    const { by: _by, refused: _refused, ...rest } = record;
     const cause = "an operator removed it";
-    const wasLive = isLive(entry.record.state);
-    const { selfId } = this.#context.roster;
-    this.#apply({ ...rest, state: "left", forced: true, cause }, cause, [selfId], "all");
+    this.#apply({ ...rest, state: "left", forced: true, cause }, cause, [roster.selfId], "all");
     // It is no longer in the live list, so the broadcast missed it.
-    if (wasLive) this.#dissemination.sendRecord(id, entry.record);
+    if (entry && isLive(record.state)) this.#dissemination.sendRecord(id, entry.record);
   }
 
   /** Forgets members that have been gone for `DEAD_RECORD_MS`. */
@@ -235,7 +245,11 @@ export class MemberTable {
         before?.address === record.address && before.name === record.name;
       if (isUpdate) roster.noteUpdate(entry, now, why, by);
       else roster.note(entry, now, why, by);
-      this.#notify(entry, before, why, by);
+      // Of a member that we did not know, only its arrival or its removal is news.
+      const isRemoval = record.forced === true && audience !== "nobody";
+      if (before !== undefined || isLive(record.state) || isRemoval) {
+        this.#notify(entry, before, why, by);
+      }
     } else if (before?.incarnation !== record.incarnation) roster.note(entry, now, cause, by);
     this.#dissemination.announce(record, audience);
     if (!isLive(record.state)) this.#local.noteGone(record);
@@ -257,7 +271,6 @@ export class MemberTable {
 
   #notify(entry: MemberEntry, before: MemberRecord | undefined, cause: string, by: NodeId[]): void {
     const { record } = entry;
-    if (before === undefined && !isLive(record.state)) return;
     const event: MemberEvent = {
       type: eventType(before?.state, record),
       member: this.#context.roster.view(entry),

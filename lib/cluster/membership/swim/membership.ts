@@ -230,7 +230,7 @@ export class Membership implements Machine<MembershipInput, MembershipEffect> {
       case "leave":
         return this.#leave.begin();
       case "remove":
-        if (input.node !== roster.selfId) return this.#table.remove(input.node);
+        if (input.node !== roster.selfId) return this.#table.remove(input.node, input.forgotten);
         return this.#local.forceOut("REMOVED", "an operator removed it");
       case "describe":
         return this.#describe(input.tags, input.services, input.isUndialable);

@@ -180,8 +180,8 @@ export class CopyKeeper {
   }
 
   /**
-   * The cluster forgets a member that has been dead for a day, and `muster remove` can then no
-   * longer name it. A new master waits first, because an unknown member may still be booting.
+   * The member list drops a member that has been dead for a day. A new master waits first, because
+   * an unknown member may still be booting.
    */
   #isForgotten(id: NodeId): boolean {
     return this.#dependencies.membership.member(id) === undefined &&
