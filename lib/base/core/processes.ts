@@ -299,9 +299,9 @@ export interface RunningCommand {
   stop(): void;
 }
 
-/** A process group's resource usage. */
+/** The resource usage of a process group, with the processes that it has started. */
 export interface ProcessUsage {
-  /** The total resident memory. */
+  /** The memory that they hold, without mapped files. A page that they share counts once. */
   readonly residentBytes: number;
   /** The total CPU time since each process started. */
   readonly cpuMs: number;
@@ -419,6 +419,8 @@ export interface Processes {
    * cannot be measured.
    */
   usage(leaders: readonly number[], told: (usage: UsageOfGroups | ClusterError) => void): void;
+  /** Kills the processes that `usage` has counted for a group, and that have outlived it. */
+  killRemains?(leader: number): Promise<void>;
 }
 
 /** A child program that inherits our standard input and output. */

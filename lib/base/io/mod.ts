@@ -8,6 +8,7 @@
  * @module
  */
 import type { Clock, Ports, ProcessUsage } from "../core/mod.ts";
+import type { TreeMeter } from "./usage/mod.ts";
 import { SystemClock, SystemIds, SystemRandom } from "./clock_and_entropy.ts";
 import { TcpNetwork } from "./tcp_network.ts";
 
@@ -33,6 +34,7 @@ export function clientPorts(clock: Clock = new SystemClock()): Ports {
 
 /** This machine's own ports. */
 export function systemPorts(clock?: Clock): Ports {
+  let meter: TreeMeter | undefined;
   return {
     ...clientPorts(clock),
     loadProcesses: (loaded) =>
@@ -43,7 +45,9 @@ export function systemPorts(clock?: Clock): Ports {
       void import("./disk/mod.ts").then(({ SYSTEM_FILES }) => loaded(SYSTEM_FILES)),
     askOwnUsage: (told) => void ownUsage().then(told, () => told()),
     measureUsage: (leaders, told) =>
-      void import("./usage/mod.ts").then(({ machineUsage }) => machineUsage(leaders))
+      void import("./usage/mod.ts").then((usage) =>
+        usage.machineUsage(leaders, meter ??= new usage.TreeMeter())
+      )
         .then(told, () => told({ trees: new Map() })),
   };
 }

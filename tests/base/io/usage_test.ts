@@ -4,10 +4,9 @@
  */
 import { assert, assertEquals } from "@std/assert";
 import { hostCpu, hostMemory } from "../../../lib/base/io/usage/host_usage.ts";
-import { parseKernelFiles } from "../../../lib/base/io/usage/kernel_files.ts";
+import { parseKernelFiles } from "../../../lib/base/io/processes/mod.ts";
 import { machineUsage } from "../../../lib/base/io/usage/mod.ts";
 import { bootTime, needsReboot } from "../../../lib/base/io/usage/pending_reboot.ts";
-import { treeUsage } from "../../../lib/base/io/usage/tree_usage.ts";
 import { inFolder } from "../../support/in_folder.ts";
 
 const MACHINE = `/proc/stat:cpu  100 10 20 5000 70 1 2 3 40 0
@@ -62,18 +61,6 @@ Deno.test("kernel files with text missing anywhere give only finite, non-negativ
     const values = Object.values({ ...hostCpu(files), ...hostMemory(files) });
     assert(values.every((value) => Number.isFinite(value) && value >= 0), `at ${at}`);
   }
-});
-
-Deno.test("memory that a program's processes share counts once", () => {
-  const tree = [1, 2].map((pid) => ({
-    pid,
-    group: 1,
-    identity: "",
-    cpuMs: 5,
-    residentBytes: 11_024,
-  }));
-  const files = parseKernelFiles("/proc/1/status:RssAnon: 1 kB\n/proc/2/status:RssAnon: 1 kB");
-  assertEquals(treeUsage(tree, files), { cpuMs: 10, residentBytes: 12_048 });
 });
 
 Deno.test("a program's usage includes children that have ended or left its process group", {

@@ -34,7 +34,8 @@
  * | reading a program's `envFile`              | `read_env_file.ts`                         |
  * | reading a file for an isolated program     | `read_isolated_file.ts`                    |
  * | waiting for the groups of a crashed node   | `group_record.ts`                          |
- * | the process table; memory and CPU usage    | `process_table.ts`, `process_usage.ts`     |
+ * | the process table; other files of `/proc`  | `process_table.ts`, `proc_files.ts`        |
+ * | memory and CPU usage                       | `process_usage.ts`, `tree_meter.ts`        |
  *
  * @module
  */
@@ -45,3 +46,5 @@ export { SystemProcesses } from "./system_processes.ts";
 export { hideFromPrograms } from "./environment.ts";
 export { mayRun } from "./process_group.ts";
 export { outputOf, type ProcessRow, processTable, TICK_MS } from "./process_table.ts";
+export { bytesIn, type KernelFiles, numbersIn, parseKernelFiles } from "./proc_files.ts";
+export { TreeMeter } from "./tree_meter.ts";

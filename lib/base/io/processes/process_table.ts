@@ -6,6 +6,8 @@ const BYTES_PER_KIB = 1_024;
 const SECONDS = { day: 86_400, hour: 3_600, minute: 60 };
 /** Milliseconds of a clock tick in `/proc`: `USER_HZ` is 100 wherever Deno runs. */
 export const TICK_MS = 10;
+/** The kernel's flag for a process that has forked without `exec`. */
+const PF_FORKNOEXEC = 0x40;
 /** Deno itself reads `/proc` only with `--allow-all`. A process may end before it is read. */
 const READ_PROC = `getconf PAGESIZE || echo 4096
 cat /proc/sys/kernel/random/boot_id || exit
@@ -23,6 +25,10 @@ export interface ProcessRow extends ProcessUsage {
   readonly name?: string;
   /** Its parent's id. */
   readonly parent?: number;
+  /** Its session. */
+  readonly session?: number;
+  /** Whether it has not called `exec` since it was forked, and so may share its parent's memory. */
+  readonly isFork?: boolean;
   /** Its start, in clock ticks since boot. */
   readonly startTicks?: number;
   /** The CPU time of the children that it has waited for. */
@@ -71,6 +77,8 @@ function parseProc(text: string): ProcessRow[] {
       name,
       parent: field(4),
       group: field(5),
+      session: field(6),
+      isFork: (field(9) & PF_FORKNOEXEC) !== 0,
       startTicks: field(22),
       identity: `${pid} ${boot} ${field(22)}`,
       residentBytes: field(24) * Number(pageBytes),

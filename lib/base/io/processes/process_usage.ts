@@ -1,46 +1,62 @@
-import { ClusterError, messageOf, type ProcessUsage, type UsageOfGroups } from "../../core/mod.ts";
-import { type ProcessRow, processTable } from "./process_table.ts";
+import { ClusterError, messageOf, type UsageOfGroups } from "../../core/mod.ts";
+import { type KernelFiles, parseKernelFiles } from "./proc_files.ts";
+import { outputOf, type ProcessRow, processTable } from "./process_table.ts";
 import { sandboxProcesses } from "./sandbox_processes.ts";
+import { TreeMeter } from "./tree_meter.ts";
+
+/** Deno itself reads `/proc` only with `--allow-all`. A process may end before it is read. */
+const READ_MEMORY = `grep -sE '^(Rss|Pss_)(Anon|Shmem)' /dev/null /proc/self/status "$@" || true`;
 
 /**
- * The memory and CPU time of process groups.
+ * The memory and CPU time of process groups, each with the processes that it has started.
  *
  * @throws {ClusterError} `NOT_PERMITTED` when processes cannot be listed here.
  */
 export async function processUsage(
   leaders: readonly number[],
   sandboxes?: ReadonlySet<number>,
+  meter?: TreeMeter,
 ): Promise<UsageOfGroups> {
   try {
-    return usageOf(await processTable(), leaders, sandboxes);
+    return await usageOf(await processTable(), leaders, sandboxes, meter);
   } catch (cause) {
     const message = `Cannot measure the memory of programs: ${messageOf(cause)}`;
     throw new ClusterError("NOT_PERMITTED", message, { cause });
   }
 }
 
-/** Sums processes by group, without the own processes of the `sandboxes` among them. */
-export function usageOf(
+/** Measures each leader's tree, without the own processes of the `sandboxes` among them. */
+export async function usageOf(
   rows: readonly ProcessRow[],
   leaders: readonly number[],
   sandboxes: ReadonlySet<number> = new Set(),
-): UsageOfGroups {
-  const asked = new Set(leaders);
-  const usage = new Map<number, ProcessUsage>();
-  const counted = new Set(rows.filter(({ group }) => asked.has(group)));
-  for (const leader of asked.intersection(sandboxes)) {
+  meter: TreeMeter = new TreeMeter(),
+): Promise<UsageOfGroups> {
+  const trees = meter.treesOf(rows, leaders);
+  const programs = new Map<number, number>();
+  for (const [leader, tree] of trees) {
+    if (!sandboxes.has(leader)) continue;
     const { wrappers, program } = sandboxProcesses(rows, leader);
     if (program === undefined) continue;
-    usage.set(leader, { residentBytes: 0, cpuMs: 0, pid: program.pid });
-    for (const wrapper of wrappers) counted.delete(wrapper);
+    programs.set(leader, program.pid);
+    trees.set(leader, tree.filter((row) => !wrappers.includes(row)));
   }
-  for (const row of counted) {
-    const { residentBytes = 0, cpuMs = 0, ...rest } = usage.get(row.group) ?? {};
-    usage.set(row.group, {
-      ...rest,
-      residentBytes: residentBytes + row.residentBytes,
-      cpuMs: cpuMs + row.cpuMs,
-    });
+  // Only `/proc` gives the parents.
+  const hasProc = rows.some(({ parent }) => parent !== undefined);
+  const read = async (paths: readonly string[]): Promise<KernelFiles> =>
+    parseKernelFiles(
+      hasProc && paths.length > 0 ? await outputOf("sh", ["-c", READ_MEMORY, "sh", ...paths]) : "",
+    );
+  const usage = await meter.measure(rows, trees, read);
+  for (const [leader, measured] of usage) {
+    const pid = programs.get(leader);
+    if (pid !== undefined) usage.set(leader, { ...measured, pid });
   }
   return usage;
+}
+
+/** Kills what is left of a measured tree, such as a child that has called `setsid`. */
+export async function killRemains(meter: TreeMeter, leader: number): Promise<void> {
+  const pids = meter.treesOf(await processTable(), [leader]).get(leader)?.map(({ pid }) => pid);
+  if (pids !== undefined) await outputOf("sh", ["-c", `kill -9 ${pids.join(" ")} || true`]);
 }

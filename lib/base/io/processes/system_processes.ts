@@ -26,12 +26,13 @@ import { LineSplitter } from "./line_splitter.ts";
 import { checkMayRun, mayStart, notPermitted } from "./may_run.ts";
 import { atMost, LEFTOVER_BYTES, LEFTOVER_MS, OutputPipe } from "./output_pipe.ts";
 import { type GroupSignals, groupSignals } from "./process_group.ts";
-import { processUsage } from "./process_usage.ts";
+import { killRemains, processUsage } from "./process_usage.ts";
 import { readEnvFile } from "./read_env_file.ts";
 import { processesWithoutInit, programIn } from "./sandbox_processes.ts";
 import { type Spawned, Spawner } from "./spawner.ts";
 import { takenPortNote } from "./taken_ports.ts";
 import { TopDownStop } from "./top_down_stop.ts";
+import { TreeMeter } from "./tree_meter.ts";
 import { windowsScriptNote } from "./windows_scripts.ts";
 
 /** Milliseconds within which even a busy machine has set up a sandbox. */
@@ -47,6 +48,7 @@ export class SystemProcesses implements Processes {
   /** The leaders of the groups of isolated programs. */
   readonly #sandboxes = new Set<number>();
   readonly #spawner = new Spawner();
+  readonly #meter = new TreeMeter();
 
   /** See `Processes.check`. */
   check(program: string, cwd?: string, env?: ProgramStart["env"]): string | undefined {
@@ -148,7 +150,13 @@ export class SystemProcesses implements Processes {
 
   /** Measures the memory and CPU usage of groups. */
   usage(leaders: readonly number[], told: (usage: UsageOfGroups | ClusterError) => void): void {
-    processUsage(leaders, this.#sandboxes).catch((error) => ClusterError.from(error)).then(told);
+    processUsage(leaders, this.#sandboxes, this.#meter).catch((error) => ClusterError.from(error))
+      .then(told);
+  }
+
+  /** See `Processes.killRemains`. */
+  async killRemains(leader: number): Promise<void> {
+    await killRemains(this.#meter, leader).catch(() => {});
   }
 }
 

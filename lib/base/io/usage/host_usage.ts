@@ -2,8 +2,7 @@
  * Computes the host's CPU and memory usage from `/proc`, within the limits of the node's cgroups.
  */
 import type { HostCpu, HostMemory } from "../../core/mod.ts";
-import { TICK_MS } from "../processes/mod.ts";
-import { bytesIn, type KernelFiles, numbersIn } from "./kernel_files.ts";
+import { bytesIn, type KernelFiles, numbersIn, TICK_MS } from "../processes/mod.ts";
 
 /**
  * The memory files of cgroup v2 and v1. `caches` are the keys in `memory.stat` that count as

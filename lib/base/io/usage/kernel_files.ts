@@ -1,8 +1,5 @@
-/** Reads and parses the files of `/proc` and of the node's cgroups that report CPU and memory. */
-import { mayRun, outputOf } from "../processes/mod.ts";
-
-/** The lines of files, by path. */
-export type KernelFiles = ReadonlyMap<string, readonly string[]>;
+/** Reads the files of `/proc` and of the node's cgroups that report CPU and memory. */
+import { type KernelFiles, mayRun, outputOf, parseKernelFiles } from "../processes/mod.ts";
 
 /**
  * Prints the relevant lines as `PATH:LINE`. It is a shell script because Deno reads `/proc` and
@@ -22,8 +19,8 @@ const SCRIPT = `while IFS=: read -r _ controllers path; do
     for name in $names; do set -- "$@" "/sys/fs/cgroup$top$path/$name"; done
   done
 done </proc/self/cgroup
-grep -sE '^([0-9]|cpu|btime|Mem|RssAnon|usage_usec|(total_)?(in)?active_file|slab_reclaimable)' \\
-  /proc/stat /proc/meminfo "$@" || true`;
+grep -sE -e '^([0-9]+( |$)|cpu|btime|Mem|(Rss|Pss_)(Anon|Shmem)|usage_usec)' \\
+  -e '^((total_)?(in)?active_file|slab_reclaimable)' /proc/stat /proc/meminfo "$@" || true`;
 
 /**
  * Reads the CPU and memory lines of `/proc/stat`, `/proc/meminfo`, the node's cgroup files and the
@@ -32,28 +29,4 @@ grep -sE '^([0-9]|cpu|btime|Mem|RssAnon|usage_usec|(total_)?(in)?active_file|sla
 export async function readKernelFiles(others: readonly string[]): Promise<KernelFiles> {
   if (Deno.build.os !== "linux" || !mayRun("sh")) return new Map();
   return parseKernelFiles(await outputOf("sh", ["-c", SCRIPT, "sh", ...others]).catch(() => ""));
-}
-
-/**
- * Parses the `PATH:LINE` output of `grep`. A cgroup's name may contain colons, but no file's line
- * has a slash, so the path ends at the first colon after the last slash.
- */
-export function parseKernelFiles(text: string): KernelFiles {
-  const files = new Map<string, string[]>();
-  for (const [, path = "", line = ""] of text.matchAll(/^(.*\/[^:\n]*):(.*)$/gm)) {
-    files.set(path, [...files.get(path) ?? [], line]);
-  }
-  return files;
-}
-
-/** The numbers of a file's first line that starts with `key`. */
-export function numbersIn(files: KernelFiles, path: string, key: string = ""): number[] {
-  const line = files.get(path)?.find((each) => each.startsWith(key));
-  return line?.match(/\d+/g)?.map(Number) ?? [];
-}
-
-/** A value that the kernel prints in KiB, in bytes. */
-export function bytesIn(files: KernelFiles, path: string, key: string): number | undefined {
-  const [kibibytes] = numbersIn(files, path, key);
-  return kibibytes === undefined ? undefined : kibibytes * 1_024;
 }

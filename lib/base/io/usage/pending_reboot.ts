@@ -1,6 +1,5 @@
 /** Finds out whether the host has installed an update that takes effect only after a reboot. */
-import { TICK_MS } from "../processes/mod.ts";
-import { type KernelFiles, numbersIn } from "./kernel_files.ts";
+import { type KernelFiles, numbersIn, TICK_MS } from "../processes/mod.ts";
 
 /** The file that says when the init process started. */
 export const INIT_STAT_FILE = "/proc/1/stat";

@@ -31,6 +31,8 @@ export class MemoryWatch {
   readonly #processes: Processes;
   /** The programs, with their limits in bytes. */
   readonly #programs = new Map<BoundedProgram, number>();
+  /** The workers that have been over their limit, by process id, until they have ended. */
+  readonly #oversized = new Map<number, BoundedProgram>();
   #previous: { readonly at: Millis; readonly usage: UsageOfGroups } = { at: 0, usage: new Map() };
   #next: { readonly at: Millis; readonly timer: Timer } | undefined;
   #isLooking = false;
@@ -62,6 +64,7 @@ export class MemoryWatch {
 
   #look(): void {
     this.#next = undefined;
+    this.#killRemains();
     for (const program of this.#programs.keys()) {
       if (program.pids.size === 0) this.#programs.delete(program);
     }
@@ -76,6 +79,15 @@ export class MemoryWatch {
       // On a busy machine the check itself takes long, while the workers go on growing.
       this.#lookWithin(Math.max(MEMORY_GROWING_LOOK_MS, at + waitMs - this.#clock.now()));
     });
+  }
+
+  /** A child that has left its group would keep its memory, and each new worker would add one. */
+  #killRemains(): void {
+    for (const [pid, { pids }] of this.#oversized) {
+      if ([...pids.values()].includes(pid)) continue;
+      this.#oversized.delete(pid);
+      void this.#processes.killRemains?.(pid);
+    }
   }
 
   /** Reports a check that began `at`. Returns the time from then to the next one. */
@@ -95,6 +107,7 @@ export class MemoryWatch {
           ? residentBytes / MEMORY_STEADY_LOOK_MS
           : (residentBytes - before) / (at - previous.at);
         waitMs = Math.min(waitMs, safeMs(residentBytes, bytesPerMs, limitBytes));
+        if (residentBytes > limitBytes) this.#oversized.set(pid, program);
         program.input({ type: "memory", worker, residentBytes });
       }
     }

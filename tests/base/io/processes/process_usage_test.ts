@@ -4,7 +4,7 @@ import { processUsage, usageOf } from "../../../../lib/base/io/processes/process
 import { parsePs } from "../../../../lib/base/io/processes/process_table.ts";
 import { played } from "../../../support/played_runtime.ts";
 
-Deno.test("memory and time of a group are the sums of its processes", () => {
+Deno.test("without /proc, memory and time of a group are the sums of its processes", async () => {
   const text = [
     "      1       1   9000 00:01:00",
     "    100     100   1000 00:00:02",
@@ -17,7 +17,7 @@ Deno.test("memory and time of a group are the sums of its processes", () => {
     "",
   ].join("\n");
   assertEquals(
-    usageOf(parsePs(text), [100, 200, 300]),
+    await usageOf(parsePs(text), [100, 200, 300]),
     new Map([
       [100, { residentBytes: 1_524 * 1_024, cpuMs: 2_000 + 3_600_000 + 172_800_000 }],
       [200, { residentBytes: 8 * 1_024, cpuMs: 1_500 }],

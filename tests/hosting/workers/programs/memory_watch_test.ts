@@ -131,3 +131,17 @@ Deno.test("a leak is seen just over the limit, and a steady worker is checked ra
   const [small, full] = [watched(() => 10).length, watched(() => 200).length];
   assert(small <= 22 && full <= 62, `${small} and ${full} checks in a minute`);
 });
+
+Deno.test("what outlives a worker is killed only if the worker was over its limit", () => {
+  const clock = new ManualClock();
+  const killed: number[] = [];
+  const machine = Object.assign(new Machine(), { killRemains: (pid: number) => killed.push(pid) });
+  const watch = new MemoryWatch(clock, machine as unknown as Processes);
+  const pids = new Map([[1, 100], [2, 300]]);
+  watch.add(program(pids), 2_000);
+  clock.advance(3 * MEMORY_LOOK_MS);
+  assertEquals(killed, []);
+  pids.clear();
+  clock.advance(6 * MEMORY_LOOK_MS);
+  assertEquals(killed, [300]);
+});

@@ -1,0 +1,141 @@
+/**
+ * Measures a program and all the processes that it has started, roughly as a cgroup would: a page
+ * counts once however many of them share it, and mapped files do not count, since the kernel can
+ * drop them.
+ *
+ * Only `smaps_rollup` has each process's share of a page, and reading it walks the page tables. So
+ * it is read only for trees with forks, and seldom. In between, the growth of each process's
+ * anonymous memory is added, which costs nothing to read. That errs towards too little.
+ */
+import type { Millis, ProcessUsage } from "../../core/mod.ts";
+import { bytesIn, type KernelFiles } from "./proc_files.ts";
+import { type ProcessRow, TICK_MS } from "./process_table.ts";
+
+/** Milliseconds between two walks of a tree's page tables, at least. */
+const WALK_EVERY_MS = 5_000;
+/** Resident bytes for each millisecond between walks: a walk takes about 1% of that time. */
+const WALKED_BYTES_PER_MS = 700_000;
+/** Milliseconds for which a fork may be a `vfork`, which reports its parent's memory as its own. */
+const VFORK_MS = 1_000;
+
+/** Reads the memory lines of files. Unreadable files are omitted. */
+export type ReadFiles = (paths: readonly string[]) => Promise<KernelFiles>;
+
+/** What the last measurement of a tree has left. */
+interface TreeState {
+  /** By the identity of each process: the part of its anonymous memory that others account for. */
+  readonly discounts: ReadonlyMap<string, number>;
+  /** The tree's shared memory segments and mapped tmpfs files, at the last walk. */
+  readonly segmentBytes: number;
+  readonly walkAt: Millis;
+}
+
+/** Measures process trees, and remembers their processes in case these lose their parent. */
+export class TreeMeter {
+  /** By leader, while any of the tree's processes runs. */
+  readonly #states = new Map<number, TreeState>();
+
+  /**
+   * For each leader that has any, the processes of its group or session, those that were measured
+   * with it before, and the descendants of all those.
+   */
+  treesOf(rows: readonly ProcessRow[], leaders: readonly number[]): Map<number, ProcessRow[]> {
+    const running = new Set(rows.map(({ identity }) => identity));
+    for (const [leader, { discounts }] of this.#states) {
+      if (running.isDisjointFrom(discounts)) this.#states.delete(leader);
+    }
+    const trees = new Map<number, ProcessRow[]>();
+    const children = Map.groupBy(rows, ({ parent }) => parent);
+    for (const leader of leaders) {
+      const known = this.#states.get(leader)?.discounts;
+      const tree = new Set(
+        rows.filter(({ group, session, identity }) =>
+          group === leader || session === leader || known?.has(identity)
+        ),
+      );
+      // Iterating a Set also visits the items added meanwhile, so this reaches every descendant.
+      for (const { pid } of tree) children.get(pid)?.forEach((child) => tree.add(child));
+      if (tree.size > 0) trees.set(leader, [...tree]);
+    }
+    return trees;
+  }
+
+  /** Measures trees from the process table `rows`, with one call of `read`. */
+  async measure(
+    rows: readonly ProcessRow[],
+    trees: ReadonlyMap<number, readonly ProcessRow[]>,
+    read: ReadFiles,
+    now: Millis = performance.now(),
+  ): Promise<Map<number, ProcessUsage>> {
+    // The table includes the shell that has just read it.
+    const nowTicks = rows.reduce((latest, { startTicks = 0 }) => Math.max(latest, startTicks), 0);
+    const isSettled = ({ isFork, startTicks = 0 }: ProcessRow): boolean =>
+      !isFork || (nowTicks - startTicks) * TICK_MS >= VFORK_MS;
+    const paths = [...trees].flatMap(([leader, tree]) => {
+      const settled = tree.filter(isSettled).sort(byAge);
+      const isDue = now >= (this.#states.get(leader)?.walkAt ?? now);
+      const walks = isDue && settled.some(({ isFork }) => isFork);
+      return settled.flatMap((row) => walks ? [statusOf(row), rollupOf(row)] : [statusOf(row)]);
+    });
+    const files = await read(paths);
+    const usage = new Map<number, ProcessUsage>();
+    for (const [leader, tree] of trees) {
+      const settled = tree.filter(isSettled).sort(byAge);
+      const residentBytes = this.#memoryOf(leader, settled, files, now);
+      const cpuMs = sum(tree.map((row) => row.cpuMs + (row.reapedCpuMs ?? 0)));
+      usage.set(leader, { residentBytes, cpuMs });
+    }
+    return usage;
+  }
+
+  /** `tree` has the oldest process first. */
+  #memoryOf(leader: number, tree: readonly ProcessRow[], files: KernelFiles, now: Millis): number {
+    const before = this.#states.get(leader);
+    const discounts = new Map<string, number>();
+    let anonymousBytes = 0;
+    let largestBytes = 0;
+    let mappedBytes = 0;
+    for (const row of tree) {
+      const own = anonymousBytesOf(row, files);
+      const share = bytesIn(files, rollupOf(row), "Pss_Anon");
+      // Until a walk, assume that a new fork shares all that it can with an older process.
+      const discount = share !== undefined
+        ? own - share
+        : before?.discounts.get(row.identity) ?? (row.isFork ? Math.min(own, largestBytes) : 0);
+      discounts.set(row.identity, discount);
+      anonymousBytes += Math.max(0, own - discount);
+      largestBytes = Math.max(largestBytes, own);
+      mappedBytes = Math.max(mappedBytes, bytesIn(files, statusOf(row), "RssShmem") ?? 0);
+    }
+    const shares = tree.flatMap((row) => bytesIn(files, rollupOf(row), "Pss_Shmem") ?? []);
+    const isWalked = tree.some((row) => files.has(rollupOf(row)));
+    const keepsSegments = !isWalked && tree.some(({ isFork }) => isFork);
+    const segmentBytes = keepsSegments ? before?.segmentBytes ?? 0 : sum(shares);
+    const restMs = sum(tree.map(({ residentBytes }) => residentBytes)) / WALKED_BYTES_PER_MS;
+    const walkAt = isWalked ? now + Math.max(WALK_EVERY_MS, restMs) : before?.walkAt ?? now;
+    this.#states.set(leader, { discounts, segmentBytes, walkAt });
+    return anonymousBytes + Math.max(segmentBytes, mappedBytes);
+  }
+}
+
+/** A process that has just ended has none. Without `/proc`, only the resident size is known. */
+function anonymousBytesOf(row: ProcessRow, files: KernelFiles): number {
+  return bytesIn(files, statusOf(row), "RssAnon") ?? (files.size === 0 ? row.residentBytes : 0);
+}
+
+function statusOf({ pid }: ProcessRow): string {
+  return `/proc/${pid}/status`;
+}
+
+function rollupOf({ pid }: ProcessRow): string {
+  return `/proc/${pid}/smaps_rollup`;
+}
+
+/** A fork that ends during a walk enlarges the shares that are read later, so parents go first. */
+function byAge(a: ProcessRow, b: ProcessRow): number {
+  return (a.startTicks ?? 0) - (b.startTicks ?? 0) || a.pid - b.pid;
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
+}
