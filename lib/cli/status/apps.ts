@@ -72,7 +72,9 @@ function activityOf({ isHeld, rollout, maintenance, placement = [] }: AppView): 
 function runningText({ placement = [] }: AppView): string {
   const wanted = placement.reduce((sum, program) => sum + program.wanted, 0);
   const missing = placement.reduce((sum, program) => sum + program.missing, 0);
-  return wanted === 0 ? NOTHING : `${wanted - missing} of ${wanted}`;
+  const unknown = placement.reduce((sum, program) => sum + (program.unknown ?? 0), 0);
+  if (wanted === 0) return NOTHING;
+  return `${wanted - missing} of ${wanted}${unknown > 0 ? `, ${unknown} unknown` : ""}`;
 }
 
 function riskNotes(app: AppView, reports: Reports): string[] {

@@ -24,7 +24,7 @@ import { STORE_SERVICE } from "./patroni_store/mod.ts";
 import type { Commands, CommandSource } from "./exec/mod.ts";
 import type { AppDependencies } from "./dependencies.ts";
 import { DEPLOY_CALL_MS, REMOVAL_CHECK_MS } from "./limits.ts";
-import type { Driver, MasterDependencies, VolumeRestores } from "./master/mod.ts";
+import type { Driver, MasterDependencies, OutageCause, VolumeRestores } from "./master/mod.ts";
 import {
   APPS_SERVICE,
   type AppView,
@@ -380,6 +380,15 @@ export class Apps implements Part {
   /** Only the master reports placement and programs with `cron`, which belong to no one member. */
   metrics(): Iterable<Metric> {
     return this.#driver.current?.metrics() ?? [];
+  }
+
+  /** The programs that are not known to serve, by `APP/PROGRAM`. Only the master can tell. */
+  outages(): ReadonlyMap<string, OutageCause> | undefined {
+    if (!this.#below.consensus.isLeading) return undefined;
+    const apps = [...this.records.keys()].filter((app) => !this.#below.hold.holds(`app:${app}`));
+    if (apps.length === 0) return new Map();
+    const assessment = this.#driver.current?.assess();
+    return assessment && new Map(apps.flatMap((app) => assessment.outages(app)));
   }
 
   get #dependencies(): MasterDependencies {

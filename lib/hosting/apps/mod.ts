@@ -72,3 +72,4 @@ export {
 } from "./secret_scope.ts";
 export type * from "./sync.ts";
 export { HOOK_MS } from "./limits.ts";
+export type { OutageCause } from "./master/mod.ts";

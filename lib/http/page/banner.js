@@ -37,10 +37,16 @@ function warningsOf({ data, error }) {
   }
   const warnings = [];
   // A program that runs nowhere has no risks, which must not read as safety.
-  const down = apps.filter(({ isHeld, placement }) =>
-    isHeld || placement?.some(({ wanted, missing }) => wanted > 0 && missing >= wanted)
+  const absent = (/** @type {AppView} */ { placement = [] }) =>
+    placement.filter(({ wanted, missing }) => wanted > 0 && missing >= wanted);
+  const down = apps.filter((app) =>
+    app.isHeld || absent(app).some(({ unknown, starting }) => !unknown && !starting)
   );
   if (down.length > 0) warnings.push(`All or part of ${namesOf(down, "and")} is not running`);
+  const unsure = apps.filter((app) => !down.includes(app) && absent(app).length > 0);
+  if (unsure.length > 0) {
+    warnings.push(`All or part of ${namesOf(unsure, "and")} is starting, or has not reported`);
+  }
   const exposed = apps.filter((app) => vitalMembers(app).length > 0);
   if (exposed.length > 0) {
     const hosts = exposed.flatMap(vitalMembers);

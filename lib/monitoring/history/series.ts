@@ -41,6 +41,8 @@ const FIELDS: ReadonlyMap<string, Fields> = new Map(Object.entries<Fields>({
     p99Ms: "peak",
     commitMs: "peak",
     ...WEB,
+    // The master's count, which includes the programs of members that are down.
+    programsUnserved: "peak",
   },
   member: { cpu: "peak", memory: "peak", disk: "peak" },
   app: { ...USAGE, ...WEB },

@@ -2,8 +2,8 @@
  * Finds the problems of a deployed application in the master's view of it: failed rollouts, missing
  * replicas, dependencies that are down, cron runs and certificates.
  */
-import type { AppMemberView, AppView } from "../../hosting/apps/protocol/mod.ts";
 import { keptRoundAdvice } from "./kept_round_rules.ts";
+import type { AppMemberView, AppView, PlacementView } from "../../hosting/apps/protocol/mod.ts";
 import type { Subject } from "./problem.ts";
 import { onlyFailsCheck, programSubject } from "./program_rules.ts";
 import { returnedCopyAdvice, standbyFaults } from "./standby_rules.ts";
@@ -15,6 +15,8 @@ export interface ClusterContext extends DownMembers {
   readonly apps: readonly AppView[];
   /** The programs that fail or answer with 5xx, by application name. */
   readonly programs: ReadonlyMap<string | undefined, readonly Symptom[]>;
+  /** The members that have a ready worker by their own account, by `APP/PROGRAM`. */
+  readonly ready: ReadonlyMap<string, readonly string[]>;
 }
 
 type Fault = Omit<Symptom, "sources">;
@@ -103,21 +105,25 @@ function* memberFaults(app: AppView, { programs }: ClusterContext): Iterable<Fau
   if (failing.length > 0) yield fault("APP_FAILING", "is failing", failing);
 }
 
-function* missingReplicas(app: AppView, { down, programs }: ClusterContext): Iterable<Fault> {
-  for (const { program, mode, wanted, missing } of app.placement ?? []) {
+function* missingReplicas(app: AppView, context: ClusterContext): Iterable<Fault> {
+  const { down } = context;
+  for (const count of app.placement ?? []) {
+    const { program, mode, wanted, missing, unknown } = count;
     // `volume_rules.ts` reports the missing copies of a replicated volume.
     if (missing === 0 || mode === "copies") continue;
     const name = `${app.name}/${program}`;
     const members = placedOn(app, program);
     const noun = mode === "replicas" ? "replicas" : "members";
-    const isRunning = onlyFailsCheck(name, programs.get(app.name));
+    const doubt = unknown ? `, of which ${unknown} may run on a silent member` : "";
+    const { severity, text } = missing === wanted ? absenceOf(app.name, count, context) : {
+      severity: "warning",
+      text: `is missing ${missing} of its ${wanted} ${noun}${doubt}`,
+    } as const;
     yield {
       code: "REPLICAS_MISSING",
       subject: programSubject(name),
-      severity: missing === wanted ? "critical" : "warning",
-      message: missing === wanted
-        ? `${name} ${isRunning ? "has no healthy worker" : "runs nowhere"}`
-        : `${name} is missing ${missing} of its ${wanted} ${noun}`,
+      severity,
+      message: `${name} ${text}`,
       next: command("why", name),
       members,
       possibleCauses: [
@@ -132,6 +138,27 @@ function* missingReplicas(app: AppView, { down, programs }: ClusterContext): Ite
       ],
     };
   }
+}
+
+/** What can be said of a program of which the master counts no copy as running. */
+function absenceOf(
+  app: string,
+  { program, unknown, starting }: PlacementView,
+  { programs, ready }: ClusterContext,
+): { severity: "critical" | "warning"; text: string } {
+  const name = `${app}/${program}`;
+  const symptoms = programs.get(app)?.filter(({ subject }) => subject.name === name) ?? [];
+  const serving = ready.get(name);
+  if (onlyFailsCheck(name, symptoms) || (serving !== undefined && symptoms.length > 0)) {
+    return { severity: "critical", text: "has no healthy worker" };
+  }
+  if (serving !== undefined) {
+    const text = `runs on ${namesText(serving)}, but the master has not confirmed that`;
+    return { severity: "warning", text };
+  }
+  if (unknown) return { severity: "warning", text: "is not known to run: its member is silent" };
+  const isStarting = starting && symptoms.length === 0;
+  return { severity: "critical", text: isStarting ? "is not ready yet" : "runs nowhere" };
 }
 
 function placedOn({ members }: AppView, program: string): string[] {
@@ -158,8 +185,9 @@ function* lostDependencies(app: AppView, context: ClusterContext): Iterable<Faul
 /** The possible causes if the program `APP/PROGRAM` is down, or `undefined` if it is serving. */
 function outageOf(
   program: string,
-  { apps, programs }: ClusterContext,
+  context: ClusterContext,
 ): { program: string; possibleCauses: string[] } | undefined {
+  const { apps, programs } = context;
   const owner = apps.find(({ name }) => program.startsWith(`${name}/`));
   const count = owner?.placement?.find((each) => `${owner.name}/${each.program}` === program);
   if (owner === undefined || count === undefined) return undefined;
@@ -167,7 +195,9 @@ function outageOf(
   const volumes = owner.volumes?.filter(({ kind, problem }) => problem && kind !== "source") ?? [];
   const failsEverywhere = programs.get(owner.name)
     ?.some(({ subject, severity }) => subject.name === program && severity === "critical");
-  if (volumes.length === 0 && !failsEverywhere && count.missing < count.wanted) return undefined;
+  const isAbsent = count.missing >= count.wanted &&
+    absenceOf(owner.name, count, context).severity === "critical";
+  if (volumes.length === 0 && !failsEverywhere && !isAbsent) return undefined;
   const own = [problemId("PROGRAM_FAILING", program), problemId("REPLICAS_MISSING", program)];
   return { program, possibleCauses: [...volumes.map(unavailableId), ...own] };
 }

@@ -13,7 +13,7 @@ import {
 import { downMembers, memberSymptoms } from "./member_rules.ts";
 import { plannedWorkFor, plansOf } from "./planned_work.ts";
 import type { Problem, ProblemEvent, ProblemList, Severity, Source } from "./problem.ts";
-import { failingPrograms, webErrors } from "./program_rules.ts";
+import { failingPrograms, readyMembers, webErrors } from "./program_rules.ts";
 import { queueSymptoms, transactionSymptoms } from "./queue_rules.ts";
 import type { Reports, SurveyHistory } from "./reports.ts";
 import { problemId, type Symptom } from "./symptom.ts";
@@ -83,6 +83,7 @@ function symptomsOf(reports: Reports, earlier: SurveyHistory): Map<string, Sympt
     apps,
     down,
     justDown,
+    ready: readyMembers(reports),
     programs: Map.groupBy(programs, ({ subject }) => subject.app),
   };
   const master = reports.members.find(({ id }) => id === reports.view.master);

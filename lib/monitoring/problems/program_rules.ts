@@ -37,6 +37,11 @@ export function* failingPrograms({ members }: Reports): Iterable<Symptom> {
   }
 }
 
+/** For each program, the members that say that it has a ready worker. */
+export function readyMembers({ members }: Reports): Map<string, string[]> {
+  return membersByProgram(members, "muster_program_ready_workers", 1);
+}
+
 /** Whether the worst failure of `APP/PROGRAM` is its check. It then runs, and may still serve. */
 export function onlyFailsCheck(program: string, symptoms: readonly Symptom[] = []): boolean {
   return symptoms.some(({ message }) => message.startsWith(`${program} ${FAILS_CHECK}`));

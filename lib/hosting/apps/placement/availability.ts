@@ -7,8 +7,17 @@ import { explain, type MemberReason } from "./reasons.ts";
 /**
  * The state of a program on a member where it is placed. `up`: the member has the release, and does
  * not report on single programs. `standby`: it waits for the lock. `stopped`: by an operator.
+ * `unknown`: the member is alive, but has not reported to the master lately.
  */
-export type CopyState = "ready" | "up" | "starting" | "standby" | "failing" | "stopped" | "down";
+export type CopyState =
+  | "ready"
+  | "up"
+  | "starting"
+  | "standby"
+  | "failing"
+  | "stopped"
+  | "down"
+  | "unknown";
 
 /** `stops`: until the member returns. `pauses`: until another member has taken over. */
 export type FailureEffect = "stops" | "pauses";
@@ -29,8 +38,12 @@ export interface CopyCount {
   readonly mode: "each" | "replicas" | "singleton" | "volume" | "copies" | "cron";
   /** The copies that should run, without those that an operator has stopped; 0 with `cron`. */
   readonly wanted: number;
-  /** How many of those do not run. */
+  /** How many of those are not known to run. */
   readonly missing: number;
+  /** How many of the missing may run, since their state is `unknown`. Absent if none. */
+  readonly unknown?: number;
+  /** How many of the missing are starting. Absent if none. */
+  readonly starting?: number;
 }
 
 /** A program's copies, and what each member's failure would do to it. */
@@ -79,11 +92,16 @@ export function availabilityOf(
     : mode === "singleton"
     ? 1
     : Math.max(1, (program.replicas ?? placed) - stopped);
+  const missing = Math.max(0, wanted - running.length);
+  const unknown = Math.min(missing, idsOf("unknown").length);
+  const starting = Math.min(missing - unknown, idsOf("starting").length);
   return {
     program: program.plan.name,
     mode,
     wanted,
-    missing: Math.max(0, wanted - running.length),
+    missing,
+    ...unknown > 0 && { unknown },
+    ...starting > 0 && { starting },
     members: copies.map((copy) => ({ ...copy, ifFails: effectOf(copy.id) })),
   };
 }
@@ -137,7 +155,7 @@ function modeOf({ holders = [] }: PlacementInput, program: Placeable): CopyCount
 }
 
 function stateOf({ programs }: PlacementInput, member: Candidate, program: Placeable): CopyState {
-  if (member.presence !== "up") return "down";
+  if (member.presence !== "up") return member.isSilent ? "unknown" : "down";
   if (program.cron) return member.hasRelease ? "up" : "starting";
   const report = reportOf(member, program);
   if (report === undefined) {

@@ -39,6 +39,8 @@ export interface Candidate {
   readonly isAdmitted: boolean;
   /** `away`: it is down or has yet to report, and keeps its replicas. `lost`: for too long. */
   readonly presence: "up" | "away" | "lost";
+  /** Set if it is not `up` only for lack of a report: the member list has it as alive. */
+  readonly isSilent?: boolean;
   /** Whether it has installed the release, or takes part in its rollout. */
   readonly hasRelease: boolean;
   /** Set if it has tried to install the live release, and failed. */

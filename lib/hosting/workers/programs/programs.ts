@@ -474,6 +474,8 @@ export class Programs implements OperatedPrograms {
       const view = running.view();
       const isLooping = view.state === "crash-looping";
       yield ["muster_program_crash_looping", Number(isLooping), { program }];
+      const ready = view.workers.filter(({ state }) => state === "ready");
+      yield ["muster_program_ready_workers", ready.length, { program }];
       yield ["muster_program_unready", Number(isUnready(view)), { program }];
       if (running.plan.supervision.checkRestartMs !== undefined || running.plan.healthcheck) {
         yield ["muster_program_check_failing", Number(failsCheck(running)), { program }];

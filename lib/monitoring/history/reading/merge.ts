@@ -74,5 +74,14 @@ function pointOf(subject: string, time: number, steps: readonly Step[]): Point {
     point[name] = value;
     if (rule === "count") point[`${name}PerSecond`] = value && value / seconds;
   }
-  return point;
+  return subject === "cluster" ? { ...point, programsDown: programsDownIn(point) } : point;
+}
+
+/** A member counts only its own programs, so while one is away, only the master can say "none". */
+function programsDownIn(point: Point): number | null {
+  const { programsDown = null, programsUnserved = null, membersDown, withoutMaster } = point;
+  const count = Math.max(programsDown ?? 0, programsUnserved ?? 0);
+  const isUnknown = programsDown === null ||
+    (Boolean(membersDown) && (programsUnserved === null || Boolean(withoutMaster)));
+  return count === 0 && isUnknown ? null : count;
 }

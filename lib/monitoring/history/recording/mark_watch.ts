@@ -1,13 +1,16 @@
 import { isLive } from "../../../base/core/mod.ts";
 import type { NodeEvent } from "../../../base/wire/mod.ts";
-import type { AppRecord, Rollout } from "../../../hosting/apps/mod.ts";
+import type { AppRecord, OutageCause, Rollout } from "../../../hosting/apps/mod.ts";
 import { UNREADY_GRACE_MS } from "../limits.ts";
 import type { Mark } from "../mark.ts";
 import { appOf } from "./sampler.ts";
 import type { HistorySources } from "./sources.ts";
 
 /** How many things are down, as fields of the subject `cluster`. */
-export type OutageCounts = Record<"membersDown" | "withoutMaster" | "programsDown", number>;
+export type OutageCounts = Record<"membersDown" | "withoutMaster" | "programsDown", number> & {
+  /** Absent unless this member is the master, and knows. */
+  programsUnserved?: number;
+};
 
 /** Something that is down, and the texts of the marks at its start and end. */
 interface Outage {
@@ -19,6 +22,15 @@ interface Outage {
   /** Whether the program may just be starting, as after a planned restart. */
   mayBeStarting?: boolean;
   /** Set once its start has been marked. */
+  isMarked?: true;
+}
+
+/** A deployed program that the master knows no serving copy of. */
+interface Unserved {
+  readonly since: number;
+  /** Set once it counts as down, and not as starting or unknown. */
+  isDown?: true;
+  /** Set once its start has been marked. A member that runs it marks its failures itself. */
   isMarked?: true;
 }
 
@@ -53,6 +65,8 @@ export class MarkWatch {
   readonly #sources: HistorySources;
   readonly #add: (mark: Mark) => void;
   readonly #outages = new Map<string, Outage>();
+  /** `undefined` unless this member is the master. */
+  #unserved: Map<string, Unserved> | undefined;
   /** A record is replaced when it changes, so each needs reading only once. */
   readonly #read = new WeakSet<AppRecord>();
   /** The programs in which a worker has failed since the last check. */
@@ -114,11 +128,41 @@ export class MarkWatch {
       }
     }
     for (const [key, outage] of found) if (!this.#outages.has(key)) this.#outages.set(key, outage);
+    this.#checkUnserved(time, this.#sources.apps.outages?.());
+  }
+
+  /** No member reports the outage of a program whose members are down, so the master does. */
+  #checkUnserved(time: number, causes: ReadonlyMap<string, OutageCause> | undefined): void {
+    const before = this.#unserved;
+    this.#unserved = causes && new Map();
+    if (causes === undefined) return;
+    const about = (program: string) => ({ kind: "outage", app: String(appOf(program)) }) as const;
+    for (const [program, { isMarked }] of before ?? []) {
+      if (!isMarked || causes.has(program)) continue;
+      const text = `${program} ran again`;
+      this.#add({ ...about(program), time, tone: "good", label: "recovered", text });
+    }
+    for (const [program, cause] of causes) {
+      const known = before?.get(program);
+      this.#unserved?.set(program, known ?? { since: time });
+      if (known === undefined || cause === "unknown") continue;
+      if (cause !== "starting" || time - known.since >= UNREADY_GRACE_MS) known.isDown = true;
+      if (cause !== "lost" || known.isMarked) continue;
+      known.isMarked = true;
+      const text = `${program} was not served by any member`;
+      this.#add({
+        ...about(program),
+        time: known.since,
+        tone: "bad",
+        label: `${program} down`,
+        text,
+      });
+    }
   }
 
   /** Whether a program is down or the master is missing, as of the last check. */
   get hasOutages(): boolean {
-    return this.#outages.size > 0;
+    return this.#outages.size > 0 || Boolean(this.#unserved?.size);
   }
 
   /** How many things are down now. */
@@ -127,7 +171,13 @@ export class MarkWatch {
     const withoutMaster = Number(this.#outages.get(NO_MASTER)?.isMarked === true);
     const down = [...this.#sources.membership.metrics()]
       .filter(([name, value]) => name === "muster_member_up" && value === 0);
-    return { membersDown: down.length, withoutMaster, programsDown: marked.length - withoutMaster };
+    const unserved = this.#unserved && [...this.#unserved.values()].filter(({ isDown }) => isDown);
+    return {
+      membersDown: down.length,
+      withoutMaster,
+      programsDown: marked.length - withoutMaster,
+      ...unserved && { programsUnserved: unserved.length },
+    };
   }
 
   *#findOutages(since: number): Iterable<[key: string, outage: Outage]> {

@@ -2,7 +2,7 @@ import type { Part } from "../../../base/part/mod.ts";
 import type { MemberCalls } from "../../../base/rpc/mod.ts";
 import type { Leadership } from "../../../cluster/consensus/mod.ts";
 import type { MembershipService } from "../../../cluster/membership/mod.ts";
-import type { AppRecord } from "../../../hosting/apps/mod.ts";
+import type { AppRecord, OutageCause } from "../../../hosting/apps/mod.ts";
 
 /** The parts that the history reads. */
 export interface HistorySources {
@@ -19,7 +19,10 @@ export interface HistorySources {
   /** Reports the free disk space. */
   readonly disk: Part;
   /** The applications, whose records have their latest rollouts and failovers. */
-  readonly apps: { readonly records: ReadonlyMap<string, AppRecord> };
+  readonly apps: {
+    readonly records: ReadonlyMap<string, AppRecord>;
+    outages?(): ReadonlyMap<string, OutageCause> | undefined;
+  };
   /** Calls to specific members. */
   readonly rpc: { readonly client: MemberCalls };
 }

@@ -332,7 +332,7 @@ export const METRICS: readonly MetricKind[] = [
   {
     name: "muster_program_memory_bytes",
     type: "gauge",
-    help: "Resident memory of a program's workers and their descendants",
+    help: "Memory of a program's workers and their descendants, without mapped files",
     labels: ["program"],
   },
   {
@@ -358,6 +358,12 @@ export const METRICS: readonly MetricKind[] = [
     name: "muster_program_crash_looping",
     type: "gauge",
     help: "Whether a program on this node is crash-looping",
+    labels: ["program"],
+  },
+  {
+    name: "muster_program_ready_workers",
+    type: "gauge",
+    help: "Workers of a program on this node that are ready",
     labels: ["program"],
   },
   {

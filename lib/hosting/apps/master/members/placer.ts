@@ -1,4 +1,10 @@
-import type { Clock, Json, Millis, NodeId } from "../../../../base/core/mod.ts";
+import {
+  type Clock,
+  isLive,
+  type Json,
+  type Millis,
+  type NodeId,
+} from "../../../../base/core/mod.ts";
 import type { MembershipService } from "../../../../cluster/membership/mod.ts";
 import { jsonEquals } from "../../../../cluster/state/store/mod.ts";
 import type { AppTable } from "../../app_table.ts";
@@ -108,13 +114,15 @@ export class Placer {
     const candidateOf = (host: Host): Candidate => {
       const { id, name, tags, isTrusted, reports } = host;
       const report = reports.find(({ app }) => app === record.name);
+      const presence = this.#presenceOf(host);
       return {
         id,
         name,
         tags,
         isTrusted,
         isAdmitted: isAdmitted(record, host),
-        presence: this.#presenceOf(host),
+        presence,
+        isSilent: presence !== "up" && this.#isAlive(id),
         hasRelease: hasRelease(host),
         cannotInstall: files !== undefined && report?.problem !== undefined && !report.isCurrent &&
           !report.installed.includes(files),
@@ -173,8 +181,13 @@ export class Placer {
       const { removed, since = this.#since } = membership.member(id) ?? {};
       if (removed || roster.awake.since(Math.max(since, this.#since)) >= RESCHEDULE_MS) return [];
       const unknown = { isTrusted: false, isAdmitted: true, hasRelease: false, hasProblem: false };
-      return { id, name, tags: {}, presence: "away", load: 0, programs: [], ...unknown };
+      const isSilent = this.#isAlive(id);
+      return { id, name, tags: {}, presence: "away", isSilent, load: 0, programs: [], ...unknown };
     });
+  }
+
+  #isAlive(id: NodeId): boolean {
+    return isLive(this.#dependencies.membership.record(id)?.state ?? "dead");
   }
 
   #loadOn(host: Host, except: string): number {

@@ -9,6 +9,7 @@ import {
   type FailureRisk,
   type PlacementInput,
   usedPrograms,
+  type ProgramReport,
 } from "../../placement/mod.ts";
 import type { PlacementView, StandbyView } from "../../protocol/mod.ts";
 
@@ -76,9 +77,33 @@ export function canTakeOver({ standby, input }: ReleaseState): boolean {
     input.members.some(({ id, hasRelease }) => id === standby.member?.id && hasRelease);
 }
 
-function summaryOf({ mode, wanted, missing }: CopyCount): string {
+function summaryOf({ mode, wanted, missing, unknown }: CopyCount): string {
   if (mode === "cron") return MODES.cron;
-  return `${MODES[mode]}, ${wanted === 0 ? "stopped" : `${wanted - missing} of ${wanted} up`}`;
+  const up = `${wanted - missing} of ${wanted} up${unknown ? `, ${unknown} unknown` : ""}`;
+  return `${MODES[mode]}, ${wanted === 0 ? "stopped" : up}`;
+}
+
+/** Why no copy of a program is known to serve. `lost`: no member that is up even tries to. */
+export type OutageCause = "lost" | "failing" | "starting" | "unknown";
+
+/** The programs that should run and have no copy that is known to serve, each with the cause. */
+export function outagesOf({ programs, release }: Assessed): [string, OutageCause][] {
+  return programs.flatMap(
+    ({ program, mode, wanted, missing, members }): [string, OutageCause][] => {
+      const isPrimary = ({ name, copy }: ProgramReport) => name === program && copy?.isPrimary;
+      const serves = mode === "copies"
+        ? release?.input.members.some((each) =>
+          each.presence === "up" && each.programs.some(isPrimary)
+        )
+        : missing < wanted;
+      if (wanted === 0 || serves) return [];
+      const causes = ["unknown", "failing", "starting"] as const;
+      return [[
+        program,
+        causes.find((each) => members.some(({ state }) => state === each)) ?? "lost",
+      ]];
+    },
+  );
 }
 
 /** A risk as a phrase, which names the application but not the member. */

@@ -11,6 +11,8 @@ import {
   assessRelease,
   canTakeOver,
   type ReleaseState,
+  type OutageCause,
+  outagesOf,
   riskText,
 } from "./assessed.ts";
 import { type ClusterTraits, hostLossOf } from "./host_loss.ts";
@@ -67,6 +69,11 @@ export class Assessment {
     const assess = (app: string) => app === record.name ? planned : this.#assess(app);
     const traits = { ...cluster, critical: this.#critical };
     return hostLossOf(record.name, assess, traits, record.live === null);
+  }
+
+  /** The programs of one application that are not known to serve, by `APP/PROGRAM`. */
+  outages(app: string): [string, OutageCause][] {
+    return outagesOf(this.#assess(app)).map(([program, cause]) => [`${app}/${program}`, cause]);
   }
 
   /** Describes all applications for Prometheus. */

@@ -18,3 +18,4 @@ export { Assessment, criticalVoters } from "./assessment.ts";
 export type { ClusterTraits } from "./host_loss.ts";
 export { variablesView } from "./variables.ts";
 export { appView, heldView, listedView, membersBehind, planView, rolloutView } from "./views.ts";
+export type { OutageCause } from "./assessed.ts";

@@ -9,6 +9,7 @@ import {
   standbyText,
   type VolumeView,
 } from "../../protocol/mod.ts";
+import type { MemberCopy } from "../../placement/mod.ts";
 import { type AppRecord, releaseOf, type Rollout, rolloutOf } from "../../records.ts";
 
 const ROLLOUT_NAMES: Record<RolloutKind, string> = {
@@ -29,7 +30,9 @@ export function problemsOf(
     ...members.flatMap((member) => lagOf(record, member) ?? []),
     ...strandedPrograms(record, members).map((program): AppProblem => ({
       kind: "member",
-      level: "bad",
+      level: placement.some((each) => each.program === program && each.unknown)
+        ? "doubtful"
+        : "bad",
       message: `Every member that runs ${program} is down or silent`,
     })),
     ...placement.flatMap((each) => placementProblems(record, each)),
@@ -61,17 +64,16 @@ function placementProblems(
   { program, mode, wanted, missing, members = [] }: PlacementView,
 ): AppProblem[] {
   const placed = members.filter(({ isPlaced }) => isPlaced);
-  const down = placed.filter(({ state }) => state === "down").map(({ name }) => name);
+  const down = placed.filter(({ state }) => state === "down" || state === "unknown")
+    .map(({ name }) => name);
   const isCounted = mode === "replicas" || mode === "singleton" || placed.length === 0;
   const isExplained = down.length > 0
     ? down.length === placed.length
     : !isCounted || rolloutOf(record) !== undefined;
   if (missing === 0 || isExplained || mode === "copies") return [];
   const noun = mode === "replicas" ? "replicas" : "members";
-  const entry = releaseOf(record, record.live)?.application.programs[program];
-  const mayServe = entry?.["healthcheck"] && placed.some(({ state }) => state === "failing");
   const what = missing === wanted
-    ? mayServe ? "has no healthy worker" : "runs nowhere"
+    ? outageText(placed)
     : `is missing ${missing} of its ${wanted} ${noun}`;
   const starting = placed.filter(({ state }) => state === "starting").map(({ name }) => name);
   const why = down.length > 0
@@ -81,6 +83,14 @@ function placementProblems(
     : `see muster why ${record.name}/${program}`;
   const level = missing === wanted && starting.length === 0 ? "bad" : "doubtful";
   return [{ kind: "placement", level, message: `${program} ${what}: ${why}` }];
+}
+
+/** A copy that is failing, starting or on a silent member may have a worker that serves. */
+function outageText(placed: readonly MemberCopy[]): string {
+  const has = (wanted: MemberCopy["state"]) => placed.some(({ state }) => state === wanted);
+  if (has("unknown")) return "is not known to run";
+  if (has("starting")) return "is not ready yet";
+  return has("failing") ? "has no healthy worker" : "runs nowhere";
 }
 
 /** A run's failure counts until a later run succeeds. */
