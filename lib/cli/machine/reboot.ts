@@ -179,24 +179,34 @@ class RollingReboot {
   }
 
   async #bringBack(host: Host, mark: RebootMark): Promise<void> {
-    await this.#release(host, mark);
+    const staysDrained = await this.#release(host, mark);
     // Even with --force, the host's copies get some time to catch up before the next host stops.
     const warnings = this.#isForced
       ? await awaitSpare(this.#cluster, host).catch((error) => [messageOf(error)])
       : await this.#awaitSpare(host);
     this.#session.sayHealthy(host, warnings);
-    if (!mark.ownsDrain) this.#session.say("stays drained, as it was before", host);
+    if (staysDrained) this.#session.say("stays drained, as muster drain has asked", host);
   }
 
-  /** Removes the drain and then the mark, unless another command has taken the host over. */
-  async #release(host: Host, mark: RebootMark): Promise<void> {
+  /**
+   * Removes the drain and then the mark, unless another command has taken the host over. Returns
+   * whether the member stays drained.
+   */
+  async #release(host: Host, mark: RebootMark): Promise<boolean> {
     await this.#session.step(host, "reboot_state");
-    await this.#undrain(host, mark);
+    const staysDrained = await this.#undrain(host, mark);
     await this.#session.step(host, "unmark_reboot");
+    return staysDrained;
   }
 
-  async #undrain({ node }: Host, { ownsDrain }: RebootMark): Promise<void> {
-    if (ownsDrain && this.#cluster.members.length > 1) await this.#cluster.undrain(node);
+  /** Leaves an operator's drain, also one that has replaced ours. Returns whether there is one. */
+  async #undrain(host: Host, mark: RebootMark): Promise<boolean> {
+    if (this.#cluster.members.length === 1) return !mark.ownsDrain;
+    if (await hasLeftoverDrain(this.#cluster, { host, mark })) {
+      await this.#cluster.undrain(host.node);
+    }
+    const { drained = [] } = await this.#cluster.apps();
+    return drained.some(({ id }) => id === host.node);
   }
 
   /** Waits until a host is healthy and the cluster could lose one. Returns the host's warnings. */

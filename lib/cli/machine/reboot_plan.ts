@@ -61,10 +61,10 @@ export function hasBooted({ host, mark }: RebootTarget): boolean {
   return mark !== undefined && mark.boot !== host.id;
 }
 
-/** Whether a member has an interrupted command's drain, and not a later one of the operator's. */
+/** Whether a member has the drain of the marked reboot, and not a later one of the operator's. */
 export async function hasLeftoverDrain(
   cluster: Cluster,
-  { host, mark }: RebootTarget,
+  { host, mark }: Pick<RebootTarget, "host" | "mark">,
 ): Promise<boolean> {
   if (!mark?.ownsDrain) return false;
   const drain = (await cluster.apps()).drained?.find(({ id }) => id === host.node);

@@ -181,6 +181,17 @@ Deno.test("a second command takes no second host down, and finishes the first", 
   assertEquals(await hosts.drained(), ["node2"]);
 });
 
+Deno.test("an operator's drain during the reboot outlasts it", async () => {
+  using world = await DeployWorld.of([["--deploys"], ["--deploys"], ["--deploys"]]);
+  using hosts = await Hosts.of(world);
+  const command = hosts.start("node2");
+  const host = await hosts.shutDown();
+  await world.run("drain", "node2");
+  await hosts.boot(host);
+  assertRun(await hosts.end(command), 0, "host2: stays drained");
+  assertEquals(await hosts.drained(), ["node2"]);
+});
+
 for (const count of [1, 2]) {
   Deno.test(`a cluster of ${count} warns of its outage, and is rebooted`, async () => {
     using world = await DeployWorld.of(Array(count).fill(["--deploys"]));
