@@ -394,7 +394,8 @@ function composeParts(
     voterRefusal: () => later.supplies().voterRefusal,
   };
   const { registry } = rpc;
-  const below = { local, connections, peers, registry, membership, consensus, names };
+  const hasUsed = (table: string): boolean => state.log?.hasUsed(table) === true;
+  const below = { local, connections, peers, registry, membership, consensus, names, hasUsed };
   const bootstrap = new Bootstrap(node, plan, kept, below);
   const founds = options.makeMasterOnError;
   const reception = new Reception(node, founds, bootstrap, others, warnings);

@@ -1,4 +1,5 @@
 import {
+  capabilitiesIn,
   ClusterError,
   composedName,
   INCARNATION_JUMP,
@@ -24,6 +25,7 @@ import {
 } from "../membership/swim/mod.ts";
 import { errorMessage, numberOf } from "../../base/wire/mod.ts";
 import { type AddressCheck, whoListens } from "./address_check.ts";
+import { checkNewEnough } from "./older_nodes.ts";
 import { type Leadership, leadershipData } from "../consensus/mod.ts";
 import type { MembershipService } from "../membership/mod.ts";
 import type { NodeContext } from "../../base/part/mod.ts";
@@ -37,6 +39,7 @@ class JoinRequest {
 /** Accepts or refuses join requests. */
 export class Admission {
   readonly #voterRefusal: () => string | undefined;
+  readonly #hasUsed: (table: string) => boolean;
   readonly #context: NodeContext;
   readonly #membership: MembershipService;
   readonly #consensus: Leadership;
@@ -49,7 +52,9 @@ export class Admission {
     consensus: Leadership,
     addressCheck: AddressCheck,
     voterRefusal: () => string | undefined,
+    hasUsed: (table: string) => boolean = () => false,
   ) {
+    this.#hasUsed = hasUsed;
     this.#voterRefusal = voterRefusal;
     this.#context = context;
     this.#membership = membership;
@@ -77,6 +82,7 @@ export class Admission {
         throw new ClusterError("FORBIDDEN", voterRefusal);
       }
       this.#checkVoters(from);
+      this.#checkVersion(member);
       // Check again: another node may have taken the name during validation.
       const again = machine.admission(member, true);
       if (!again.ok) throw new ClusterError(again.code, again.message);
@@ -101,6 +107,13 @@ export class Admission {
     } finally {
       request.isJudged = false;
     }
+  }
+
+  /** An observer never gets the log, and a member that returns may have run without it so far. */
+  #checkVersion(member: MemberRecord): void {
+    const { id, name, tags, services, returned } = member;
+    if (returned || isObserver(member) || !this.#consensus.electorate.mayVote(id)) return;
+    checkNewEnough(name, capabilitiesIn(tags, services), this.#hasUsed);
   }
 
   /**

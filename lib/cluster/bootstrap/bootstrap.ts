@@ -111,6 +111,7 @@ export class Bootstrap {
       consensus,
       this.addressCheck,
       plan.voterRefusal,
+      below.hasUsed,
     );
     this.keeper = new IdentityKeeper(
       store,

@@ -46,4 +46,6 @@ export interface BootstrapParts {
   readonly consensus: Leadership;
   /** The voters' remembered names. */
   readonly names: VoterNames;
+  /** Whether the local copy of the Raft log has used a table. */
+  readonly hasUsed: (table: string) => boolean;
 }

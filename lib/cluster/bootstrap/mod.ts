@@ -12,8 +12,8 @@
  *              ─ join ───► Admission: are the name and address free, and can it be dialled?
  *
  * `join` carries the node's description. The reply is `joined` or an `error` (`NAME_TAKEN`,
- * `ADDRESS_TAKEN`, `REMOVED`, `NOT_A_MEMBER`). Each attempt emits a `join-attempt` event. The
- * node's identity is on disk before it votes or acknowledges anything.
+ * `ADDRESS_TAKEN`, `REMOVED`, `NEWER_CLUSTER`, `NOT_A_MEMBER`). Each attempt emits a
+ * `join-attempt` event. The node's identity is on disk before it votes or acknowledges anything.
  *
  * | owns                                            | file                                       |
  * |-------------------------------------------------|--------------------------------------------|
@@ -30,6 +30,7 @@
  * | advancing term and revision after either        | `regain.ts`                                |
  * | accepting connections; logging refusals         | `reception.ts`                             |
  * | answering join requests                         | `admission.ts`                             |
+ * | refusing a node that is too old for the log     | `older_nodes.ts`                           |
  * | checking which node listens at an address       | `ask_address.ts`, `address_check.ts`       |
  * | warning of two clusters that share an address   | `other_clusters.ts`                        |
  * | limits                                          | `limits.ts`                                |

@@ -43,6 +43,11 @@ export class MasterLog {
     return this.epoch as string;
   }
 
+  /** Whether a command of a table has been applied to the local copy. Any member may ask. */
+  hasUsed(table: string): boolean {
+    return this.#replica.hasUsed(table);
+  }
+
   /**
    * Passes a `featureGate`. Versions without it cannot run this cluster afterwards.
    *

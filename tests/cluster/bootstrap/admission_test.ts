@@ -123,7 +123,11 @@ Deno.test("a refusal is sent and closes the connection; an internal error is not
     const gone = { state: "dead", tags: {} };
     const membership = { machine, members: () => [observer, gone] } as unknown as MembershipService;
     const { leader, voters } = leadership;
-    const consensus = { leader, view: { voters } } as unknown as ConsensusService;
+    const consensus = {
+      leader,
+      view: { voters },
+      electorate: { mayVote: () => true },
+    } as unknown as ConsensusService;
     const check = new AddressCheck(context, membership, {} as PeerPool);
     const admission = new Admission(context, membership, consensus, check, () => undefined);
     const ask = (id: number) => admission.admit(connection, { type: "join", id, member: ASKED });
