@@ -336,6 +336,8 @@ export interface MachineUsage {
   readonly memory?: HostMemory | undefined;
   /** Whether the host has installed an update, such as a kernel, that needs a reboot. */
   readonly needsReboot?: boolean | undefined;
+  /** Whether the node or one of the programs uses a system library that has been replaced. */
+  readonly needsRestart?: boolean | undefined;
   /** Process groups, each with all its descendants. */
   readonly trees: UsageOfGroups;
 }

@@ -85,6 +85,7 @@ export async function installSoftware(
 ): Promise<void> {
   const { host, missing, servers = [] } = software;
   const enabled = session.args.texts("enable");
+  await session.step(host, "needrestart");
   if (missing.length > 0 || host.isInstalling) {
     await installPackages(session, host, missing, servers);
   }

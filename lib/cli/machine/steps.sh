@@ -343,6 +343,17 @@ step_pipes() {
   echo 'fs.pipe-user-pages-soft = 1048576' | write 644 "$file"
 }
 
+# After a library update, Ubuntu's needrestart would restart the node without a drain. It may be
+# installed later, so the file is written without it too.
+step_needrestart() {
+  file=/etc/needrestart/conf.d/muster.conf
+  ! exists "$file" || return 0
+  write 644 "$file" <<'END'
+# muster status says when the node needs a restart, and muster machine reboot drains it first.
+$nrconf{override_rc}{qr(^muster\.service$)} = 0;
+END
+}
+
 # Reports a pasta from before October 2024, which can hold back the end of a large transfer.
 # Debian 12's does not print its own version.
 step_pasta() {

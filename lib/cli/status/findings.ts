@@ -10,6 +10,12 @@ import { SHOWN_PROBLEMS } from "../limits.ts";
 import { problemLines, problemText } from "../output/problem_lines.ts";
 import { displayWidth, formatAge, type Paint, sanitize, wrapText } from "../terminal/mod.ts";
 
+/** The advice that shares one line for all hosts, with what they need. The last comes first. */
+const PENDING_UPDATES: ReadonlyMap<string, string> = new Map([
+  ["RESTART_REQUIRED", "a restart to use updated libraries"],
+  ["REBOOT_REQUIRED", "a reboot"],
+]);
+
 /** The advice that other sections of the overview give. */
 const SHOWN_ELSEWHERE = ["NODE_NOTE", "SINGLE_POINT_OF_FAILURE", "NO_BACKUPS", "NO_CHANNEL"];
 
@@ -55,15 +61,15 @@ export function adviceLines(
     const fits = displayWidth(`  ${line}`) <= (paint.columns ?? Infinity);
     return fits ? [line] : [text, `  Next: ${next}`];
   };
-  const pieces = advice.filter(({ code }) => code !== "REBOOT_REQUIRED").map((each) => {
+  const pieces = advice.filter(({ code }) => !PENDING_UPDATES.has(code)).map((each) => {
     const text = problemText(each);
     const isComplete = each.code === "APP_NOTE" || text.includes(each.next);
     return isComplete ? [text] : withCommand(text, each.next);
   });
-  const hosts = advice.filter(({ code }) => code === "REBOOT_REQUIRED")
-    .map(({ subject }) => subject.name);
-  if (hosts.length > 0) {
-    const text = `${namesText(hosts)} ${hosts.length === 1 ? "needs" : "need"} a reboot`;
+  for (const [pending, need] of PENDING_UPDATES) {
+    const hosts = advice.filter(({ code }) => code === pending).map(({ subject }) => subject.name);
+    if (hosts.length === 0) continue;
+    const text = `${namesText(hosts)} ${hosts.length === 1 ? "needs" : "need"} ${need}`;
     const isEveryHost = hosts.length === reports.view.members.length;
     pieces.unshift(withCommand(text, command("machine", "reboot", ...isEveryHost ? [] : hosts)));
   }

@@ -34,6 +34,7 @@ function rowOf(member: MemberView, problems: readonly Problem[], reports: Report
   if (report !== undefined && DEPLOYS_TAG in member.tags) {
     const needsReboot = gaugeOf(report, "muster_host_reboot_required");
     if (needsReboot !== 0) notes.push(needsReboot === 1 ? "needs a reboot" : "kernel not checked");
+    if (problems.some(({ code }) => code === "RESTART_REQUIRED")) notes.push("needs a restart");
   }
   return {
     name: member.name,

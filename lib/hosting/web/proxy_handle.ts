@@ -29,6 +29,9 @@ import type {
   WebProxy,
 } from "./types.ts";
 
+/** These have a use after free, a socket leak and a panic: denoland/deno 35706, 35898 and 35867. */
+const OUTDATED_DENO = /^2\.9\.[0-4](?!\d)/;
+
 /** Creates a node's proxy. Its process starts with the first route. */
 export function createProxy(context: ProxyContext): WebProxy {
   return new ProxyHandle(context);
@@ -46,6 +49,8 @@ interface OpenRoute {
 class ProxyHandle implements WebProxy {
   restarts = 0;
   peerStatus: PeerStatus | undefined;
+  /** Set once the first process has been started. */
+  outdatedRuntime: string | undefined;
   readonly relays: RelayHandle = new RelayHandle({
     start: () => {
       if (this.#isStopped) throw new ClusterError("SHUTTING_DOWN", "The node is stopping");
@@ -233,6 +238,7 @@ class ProxyHandle implements WebProxy {
   }
 
   #start(): ProxyProcess {
+    this.#checkRuntime();
     const process = new ProxyProcess(this.#context, {
       report: (report) => this.#record(report),
       lost: (why, hadStarted) => this.#lost(why, hadStarted),
@@ -249,6 +255,14 @@ class ProxyHandle implements WebProxy {
     void this.#enter(this.#phase);
     if (this.#peers !== null) void process.ask({ type: "peers", plan: this.#peers });
     return process;
+  }
+
+  #checkRuntime(): void {
+    const { deno } = Deno.version;
+    if (this.outdatedRuntime !== undefined || !OUTDATED_DENO.test(deno)) return;
+    this.outdatedRuntime = deno;
+    const fault = `On Deno ${deno}, TLS connections can crash the HTTP proxy or leak sockets`;
+    this.#context.warn(`${fault}: restart this node with Deno 2.9.5 or later`, "NOT_SUPPORTED");
   }
 
   #lost(why: string, hadStarted: boolean): void {

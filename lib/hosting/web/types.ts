@@ -324,6 +324,8 @@ export interface WebProxy {
   readonly pid: number | undefined;
   /** How often the process has ended unexpectedly. */
   readonly restarts: number;
+  /** The version of Deno, if that has known faults on the proxy's paths. */
+  readonly outdatedRuntime?: string | undefined;
   /** Its private ports, which `drain` leaves open. */
   readonly relays: Relays;
   /** The state of the proxy port, while the process runs with a plan. */

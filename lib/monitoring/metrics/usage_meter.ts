@@ -114,10 +114,11 @@ function programsOf(
 }
 
 function* metricsOf(
-  { at, cpu, memory, needsReboot, programs }: Measurement,
+  { at, cpu, memory, needsReboot, needsRestart, programs }: Measurement,
   before: Measurement | undefined,
 ): Iterable<Metric> {
   if (needsReboot !== undefined) yield ["muster_host_reboot_required", Number(needsReboot)];
+  if (needsRestart !== undefined) yield ["muster_host_restart_required", Number(needsRestart)];
   if (memory !== undefined) {
     yield ["muster_host_memory_bytes", memory.bytes];
     yield ["muster_host_memory_available_bytes", memory.availableBytes];

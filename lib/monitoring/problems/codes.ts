@@ -27,6 +27,8 @@ const TRAITS = {
   MEMBER_DOWN: { severity: "warning", rules: ["MemberDown"], inPlannedWork: "outage" },
   MEMBER_DRAINED: { severity: "advice", rules: ["MemberDrained"] },
   REBOOT_REQUIRED: { severity: "advice" },
+  RESTART_REQUIRED: { severity: "advice" },
+  RUNTIME_OUTDATED: { severity: "advice" },
   NO_QUORUM: { severity: "critical", rules: ["NoQuorum"] },
   DISK_LOW: { severity: "warning", rules: ["DiskLow"] },
   DISK_STALLED: { severity: "critical" },

@@ -227,6 +227,20 @@ function* faultsOf(
       message: `${name} needs a reboot to finish an update`,
       next: command("machine", "reboot", name),
     };
+  } else if (isServer && gaugeOf(member, "muster_host_restart_required") === 1) {
+    yield {
+      code: "RESTART_REQUIRED",
+      message: `${name} needs a restart to use updated libraries`,
+      next: command("machine", "reboot", name),
+    };
+  }
+  for (const { labels } of samplesOf(member, "muster_http_proxy_runtime_outdated")) {
+    yield {
+      code: "RUNTIME_OUTDATED",
+      message: `The HTTP proxy of ${name} can crash on Deno ${labels["version"]}`,
+      detail: "restart the node with Deno 2.9.5 or later",
+      next: command("machine", "upgrade"),
+    };
   }
   const keepsExiting = recentProxyRestarts(member, earlier) > TOLERATED_PROXY_RESTARTS;
   if (keepsExiting || gaugeOf(member, "muster_http_proxy_up") === 0) {

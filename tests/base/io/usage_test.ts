@@ -7,6 +7,7 @@ import { hostCpu, hostMemory } from "../../../lib/base/io/usage/host_usage.ts";
 import { parseKernelFiles } from "../../../lib/base/io/processes/mod.ts";
 import { machineUsage } from "../../../lib/base/io/usage/mod.ts";
 import { bootTime, needsReboot } from "../../../lib/base/io/usage/pending_reboot.ts";
+import { NEEDS_BUBBLEWRAP } from "../../support/bubblewrap.ts";
 import { inFolder } from "../../support/in_folder.ts";
 
 const MACHINE = `/proc/stat:cpu  100 10 20 5000 70 1 2 3 40 0
@@ -79,6 +80,36 @@ setsid python3 -uc 'import sys; held = b"x" * 50_000_000; print(); sys.stdin.rea
   await child.stdin.close();
   await child.status;
   assert(usage && usage.residentBytes > 50e6 && usage.cpuMs >= 180, JSON.stringify(usage));
+});
+
+Deno.test("a program needs a restart once an update has replaced its library, and only then", {
+  ignore: NEEDS_BUBBLEWRAP.ignore,
+}, async () => {
+  // The sandbox has its own `/usr/lib/locale`, where a copy of a system library can be replaced.
+  const script = `import ctypes, os, shutil, sys
+ctypes.CDLL("libm.so.6")
+source = next(line.split()[-1] for line in open("/proc/self/maps") if "/libm.so" in line)
+for path in ["/tmp/libown.so", "/usr/lib/locale/libupdated.so.6"]:
+    ctypes.CDLL(shutil.copy(source, path))
+    os.remove(path)
+    print(flush=True)
+    sys.stdin.readline()`;
+  const mounts = ["--ro-bind", "/", "/", "--tmpfs", "/tmp", "--tmpfs", "/usr/lib/locale"];
+  const child = new Deno.Command("bwrap", {
+    args: [...mounts, "/usr/bin/python3", "-c", script],
+    detached: true,
+    stdin: "piped",
+    stdout: "piped",
+  }).spawn();
+  const input = child.stdin.getWriter();
+  const found = [];
+  for await (const _ of child.stdout) {
+    found.push((await machineUsage([child.pid])).needsRestart);
+    await input.write(new Uint8Array([0x0a]));
+  }
+  await input.close();
+  await child.status;
+  assertEquals(found, [false, true]);
 });
 
 Deno.test("a host has booted when its init process started, or else its kernel", () => {

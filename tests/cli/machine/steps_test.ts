@@ -54,6 +54,15 @@ test("the quota of pipes is raised only from the kernel's default", async (host)
   assertEquals(host.read("/etc/sysctl.d/30-muster.conf"), "fs.pipe-user-pages-soft = 1048576");
 });
 
+test("needrestart is told to leave the node alone, unless the operator has edited that", async (host) => {
+  const file = "/etc/needrestart/conf.d/muster.conf";
+  assertEquals((await host.step("needrestart"))("ended"), [""]);
+  assertEquals(host.read(file).split("\n")[1], "$nrconf{override_rc}{qr(^muster\\.service$)} = 0;");
+  host.write(file, "# mine");
+  await host.step("needrestart");
+  assertEquals(host.read(file), "# mine");
+});
+
 test("a pasta that can stall transfers is reported", async (host) => {
   const rows = [
     { query: "echo 0.0~git20230309.7c7625d-1", isOutdated: true },

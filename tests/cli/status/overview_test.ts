@@ -43,6 +43,8 @@ interface Scenario {
   readonly dead?: string;
   /** The hosts that need a reboot; `null` if they are too old to say. */
   readonly updated?: string[] | null;
+  /** Further metrics of every host. */
+  readonly metrics?: unknown[];
   readonly apps?: object[];
   readonly reports?: Partial<Record<keyof Reports, unknown>>;
   readonly columns?: number;
@@ -62,6 +64,7 @@ function overview(scenario: Scenario): string[] {
       ["muster_host_memory_bytes", 4 * GIB],
       ["muster_host_memory_available_bytes", 2 * GIB],
       ...updated ? [["muster_host_reboot_required", Number(updated.includes(name))]] : [],
+      ...scenario.metrics ?? [],
     ];
     const samples = Map.groupBy(readMemberMetrics({ metrics }).samples, ({ name }) => name);
     return { id: name, name, samples };
@@ -100,6 +103,15 @@ Deno.test("everything is all right only if all was checked, and nothing is unusu
   const noted = app("shop", { problems: [{ kind: "note", message: "Set KEY" }] });
   const cases: (Scenario & { shows: RegExp })[] = [
     { updated: HOSTS, shows: /^Everything is all right\n.*: muster machine reboot$/s },
+    {
+      metrics: [["muster_host_restart_required", 1]],
+      updated: ["bob"],
+      shows: /^ada .*needs a restart$.*bob needs a reboot.*updated libraries.*reboot ada eve$/ms,
+    },
+    {
+      metrics: [["muster_http_proxy_runtime_outdated", 1, { version: "2.9.4" }]],
+      shows: /proxy of ada can crash on Deno 2\.9\.4.*2\.9\.5/s,
+    },
     { updated: null, shows: /^bob .* kernel not checked$/m },
     { reports: { status: {}, backups: {}, channels: {} }, shows: /^Everything.*Backups +off/s },
     { reports: { apps: forbidden }, shows: /^There is 1 problem.*Cannot check applications/s },

@@ -22,6 +22,7 @@ import { freePort } from "../../support/free_ports.ts";
 import { inFolder } from "../../support/in_folder.ts";
 import { isAlive } from "../../support/is_alive.ts";
 import { outputOf } from "../../support/npm_package.ts";
+import { played } from "../../support/played_runtime.ts";
 import { ask, head, RawClient, startWorker, upload, writeCertificate } from "./http_peers.ts";
 
 /** Gives the proxy port 0 in place of the machine's port 80, which `"auto"` would bind. */
@@ -508,4 +509,12 @@ test("the proxy starts after an upgrade has replaced the node's executable", asy
   Deno.execPath = () => `${execPath()} (deleted)`;
   const route = await proxy.open("web", { port: 0 }).finally(() => Deno.execPath = execPath);
   assertEquals(await ask(route.port, "GET /.muster/up"), "503 No worker is ready");
+});
+
+test("a Deno with known faults in TLS is named once", async (proxy, _cwd, warnings) => {
+  using _runtime = played(Deno, { version: { ...Deno.version, deno: "2.9.4" } });
+  await (await proxy.open("web", { port: 0 })).close(0);
+  await proxy.open("web", { port: 0 });
+  assertEquals([proxy.outdatedRuntime, warnings.length], ["2.9.4", 1]);
+  assertMatch(warnings.join(), /On Deno 2\.9\.4, .* 2\.9\.5 or later/);
 });

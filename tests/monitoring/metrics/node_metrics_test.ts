@@ -66,7 +66,9 @@ Deno.test("real nodes tell every metric of the table, with its labels, and no ot
     // No node has deploys or queues in PostgreSQL: the tests of each feature check those metrics.
     const wanted = METRICS.filter(({ name }) =>
       !/^muster_(?:(?:app|backup|volume|standby|cron|disk_used|https|http_forwarded|program_(?:check|layer))_|member_drained)/
-        .test(name) && name !== "muster_queue_database_up"
+        .test(name) &&
+      name !== "muster_queue_database_up" &&
+      name !== "muster_http_proxy_runtime_outdated"
     ).map((
       { name, labels = [] },
     ) => `${name} ${labels.toSorted()}`);

@@ -5,7 +5,7 @@
  * |--------------------------------------------|---------------------|
  * | reading `/proc` and the node's cgroups     | `kernel_files.ts`   |
  * | the host's usage, within cgroup limits     | `host_usage.ts`     |
- * | whether the host needs a reboot            | `pending_reboot.ts` |
+ * | whether an update needs a restart          | `pending_reboot.ts` |
  *
  * @module
  */
@@ -13,7 +13,7 @@ import type { MachineUsage } from "../../core/mod.ts";
 import { type KernelFiles, processTable, TreeMeter } from "../processes/mod.ts";
 import { hostCpu, hostMemory } from "./host_usage.ts";
 import { readKernelFiles } from "./kernel_files.ts";
-import { bootTime, INIT_STAT_FILE, needsReboot } from "./pending_reboot.ts";
+import { bootTime, INIT_STAT_FILE, needsReboot, needsRestart } from "./pending_reboot.ts";
 
 export { TreeMeter };
 
@@ -29,11 +29,15 @@ export async function machineUsage(
   let files: KernelFiles = new Map();
   const read = async (paths: readonly string[]) =>
     files = await readKernelFiles([INIT_STAT_FILE, ...paths]);
-  const trees = await meter.measure(rows, meter.treesOf(rows, leaders), read);
+  const processes = meter.treesOf(rows, leaders);
+  const trees = await meter.measure(rows, processes, read);
+  // A fork has its parent's libraries.
+  const pids = [...processes.values()].flat().flatMap(({ pid, isFork }) => isFork ? [] : pid);
   return {
     cpu: hostCpu(files),
     memory: hostMemory(files),
     needsReboot: await needsReboot("/", bootTime(files)),
+    needsRestart: await needsRestart([Deno.pid, ...pids]),
     trees,
   };
 }

@@ -1,8 +1,24 @@
-/** Finds out whether the host has installed an update that takes effect only after a reboot. */
-import { type KernelFiles, numbersIn, TICK_MS } from "../processes/mod.ts";
+/** Finds out whether the host has installed an update that takes effect only after a restart. */
+import { type KernelFiles, mayRun, numbersIn, outputOf, TICK_MS } from "../processes/mod.ts";
 
 /** The file that says when the init process started. */
 export const INIT_STAT_FILE = "/proc/1/stat";
+
+/**
+ * Matches the code of a system library or program that has been replaced since it was mapped. A
+ * database server's own binary is under `/usr/lib`, and is left to that server's report.
+ */
+const REPLACED_CODE = String
+  .raw` r.x. .* (/usr)?/(lib(64)?/.*\.so[.0-9]*|s?bin/[^/]*) \(deleted\)$`;
+
+/** Whether one of these processes runs code that an update has replaced, if that can be read. */
+export async function needsRestart(pids: readonly number[]): Promise<boolean | undefined> {
+  if (Deno.build.os !== "linux" || !mayRun("sh")) return undefined;
+  const maps = pids.map((pid) => `/proc/${pid}/maps`);
+  const script = 'grep -lsE "$0" "$@" || true';
+  return await outputOf("sh", ["-c", script, REPLACED_CODE, ...maps])
+    .then((found) => found !== "", () => undefined);
+}
 
 /**
  * When the host booted, in Unix milliseconds. A container shares a kernel that booted earlier, so

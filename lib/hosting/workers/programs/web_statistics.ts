@@ -3,7 +3,7 @@ import type { Route, WebProxy } from "../../web/mod.ts";
 import type { TrafficView } from "../../../base/wire/mod.ts";
 
 /** What is reported about the proxy process. */
-type ProxyState = Pick<WebProxy, "pid" | "restarts">;
+type ProxyState = Pick<WebProxy, "pid" | "restarts" | "outdatedRuntime">;
 
 /** A web program's traffic, as `ps` shows it. */
 export function trafficView(route: Route, { pid, restarts }: ProxyState): TrafficView {
@@ -38,7 +38,10 @@ export function* trafficMetrics(program: string, route: Route): Iterable<Metric>
 }
 
 /** The metrics of the proxy, for a node that has a port open. */
-export function* proxyMetrics({ pid, restarts }: ProxyState): Iterable<Metric> {
+export function* proxyMetrics(
+  { pid, restarts, outdatedRuntime: version }: ProxyState,
+): Iterable<Metric> {
+  if (version !== undefined) yield ["muster_http_proxy_runtime_outdated", 1, { version }];
   yield ["muster_http_proxy_up", Number(pid !== undefined)];
   yield ["muster_http_proxy_restarts_total", restarts];
 }

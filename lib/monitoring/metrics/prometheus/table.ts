@@ -135,6 +135,11 @@ export const METRICS: readonly MetricKind[] = [
     help: "Whether an update, such as a new kernel, needs a reboot",
   },
   {
+    name: "muster_host_restart_required",
+    type: "gauge",
+    help: "Whether the node or a worker uses a system library that an update has replaced",
+  },
+  {
     name: "muster_started_after_crash",
     type: "gauge",
     help: "Whether the node's previous run did not close its data directory",
@@ -419,6 +424,12 @@ export const METRICS: readonly MetricKind[] = [
     type: "gauge",
     help: "The port that a web program is served on, while it is open",
     labels: ["program"],
+  },
+  {
+    name: "muster_http_proxy_runtime_outdated",
+    type: "gauge",
+    help: "Always 1, and only present if the proxy's version of Deno has known faults",
+    labels: ["version"],
   },
   {
     name: "muster_http_proxy_up",

@@ -7,9 +7,10 @@ import {
   availabilityOf,
   type CopyCount,
   type FailureRisk,
+  type MemberCopy,
   type PlacementInput,
-  usedPrograms,
   type ProgramReport,
+  usedPrograms,
 } from "../../placement/mod.ts";
 import type { PlacementView, StandbyView } from "../../protocol/mod.ts";
 
@@ -83,8 +84,11 @@ function summaryOf({ mode, wanted, missing, unknown }: CopyCount): string {
   return `${MODES[mode]}, ${wanted === 0 ? "stopped" : up}`;
 }
 
-/** Why no copy of a program is known to serve. `lost`: no member that is up even tries to. */
-export type OutageCause = "lost" | "failing" | "starting" | "unknown";
+/**
+ * Why no copy of a program is known to serve. `lost`: a member has gone down without a drain, or
+ * none is eligible. `waiting`: for a drained member, a lock or a new primary.
+ */
+export type OutageCause = "lost" | "waiting" | "failing" | "starting" | "unknown";
 
 /** The programs that should run and have no copy that is known to serve, each with the cause. */
 export function outagesOf({ programs, release }: Assessed): [string, OutageCause][] {
@@ -97,13 +101,18 @@ export function outagesOf({ programs, release }: Assessed): [string, OutageCause
         )
         : missing < wanted;
       if (wanted === 0 || serves) return [];
-      const causes = ["unknown", "failing", "starting"] as const;
-      return [[
-        program,
-        causes.find((each) => members.some(({ state }) => state === each)) ?? "lost",
-      ]];
+      return [[program, causeOf(members, release?.input.drained ?? [])]];
     },
   );
+}
+
+function causeOf(members: readonly MemberCopy[], drained: readonly NodeId[]): OutageCause {
+  const placed = members.filter(({ state }) => state !== null);
+  const reported = (["unknown", "failing", "starting"] as const)
+    .find((cause) => placed.some(({ state }) => state === cause));
+  const isLost = placed.length === 0 ||
+    placed.some(({ id, state }) => state === "down" && !drained.includes(id));
+  return reported ?? (isLost ? "lost" : "waiting");
 }
 
 /** A risk as a phrase, which names the application but not the member. */

@@ -10,9 +10,9 @@ import {
   type Assessed,
   assessRelease,
   canTakeOver,
-  type ReleaseState,
   type OutageCause,
   outagesOf,
+  type ReleaseState,
   riskText,
 } from "./assessed.ts";
 import { type ClusterTraits, hostLossOf } from "./host_loss.ts";
