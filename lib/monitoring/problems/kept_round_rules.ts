@@ -4,16 +4,15 @@ import type { ProblemEvent } from "./problem.ts";
 import { command, type Symptom } from "./symptom.ts";
 import { volumeSubject } from "./volume_rules.ts";
 
-/** Points to each volume's kept rounds, until they expire or are deleted. */
+/** Points to a volume's newest kept round of each cause, until it expires or is deleted. */
 export function* keptRoundAdvice({ volumes = [] }: AppView): Iterable<Omit<Symptom, "sources">> {
   for (const volume of volumes) {
-    const [newest, ...others] = keptRoundsOf(volume);
-    if (newest === undefined) continue;
+    const byCause = Map.groupBy(keptRoundsOf(volume), ({ cause }) => cause);
+    if (byCause.size === 0) continue;
     yield {
       code: "ROUND_KEPT",
       subject: volumeSubject(volume),
-      message: newest.text,
-      detail: others.map(({ text }) => text).join("; ") || undefined,
+      message: [...byCause.values()].map(([newest]) => newest?.text).join(". "),
       next: command("volume", "list", volume.app),
     };
   }

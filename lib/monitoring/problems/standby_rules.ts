@@ -5,6 +5,7 @@ import {
   type AppView,
   failoverText,
   hasCurrentCopy,
+  keptCauseOf,
   returnedCopyOf,
   standbyText,
   type StandbyView,
@@ -93,7 +94,7 @@ function keptFilesSentences(volume: VolumeView): string[] {
   }
   // Only the last failover is on record, and a copy does not say why it was set aside.
   const earlier = previousCopies.filter(({ id, member }) =>
-    timeOfCopyId(id) < (standby?.failover?.at ?? 0) &&
+    keptCauseOf(id) === undefined && timeOfCopyId(id) < (standby?.failover?.at ?? 0) &&
     !(id === returned?.id && member.id === returned.member.id)
   ).map(({ member, directory }) => `${directory} on ${member.name}`);
   if (earlier.length > 0) {

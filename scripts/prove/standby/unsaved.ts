@@ -42,7 +42,8 @@ export const UNSAVED: Record<string, Scenario> = {
       );
     await onHolder('mount --bind -o ro "$0" "$0"');
     await lab.untilWrite(holder);
-    assertEquals((await lab.settled(0)).standby.name, third.name);
+    await lab.until("a standby is ready", () => lab.observer.standby?.state === "ready");
+    assertEquals(lab.observer.standby?.member?.name, third.name);
     await onHolder('umount --lazy "$0"');
   },
 

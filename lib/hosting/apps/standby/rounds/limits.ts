@@ -42,6 +42,8 @@ export const SHOWN_PATH_CHARACTERS = 120;
 export const ROUND_RECORD_BYTES = 65_536;
 /** Files that a volume must lose to count as emptied, unless none is left: more than a journal. */
 export const EMPTIED_FILES = 10;
+/** The share of its bytes that it must lose too, which `git gc` in a large volume does not. */
+export const EMPTIED_BYTES_SHARE = 0.1;
 /** Milliseconds from a failed pause until one is tried without a rehearsal: a dozen rounds. */
 export const PAUSE_RETRY_MS = 120_000;
 /** Times longer that each further wait is. */

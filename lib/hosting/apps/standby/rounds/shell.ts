@@ -160,7 +160,7 @@ export class Shell implements AsyncDisposable {
 
 /**
  * A command that copies the paths in its input. tar starts much faster than rsync, skips holes, and
- * fails if a file changes under it. It replaces an existing file, and does not write to it.
+ * fails if a file changes under it.
  */
 export function copyCommand(from: string, to: string): string {
   return `{ tar -C ${from} -cSf - -b 128 --format=pax --no-recursion --null -T -` +

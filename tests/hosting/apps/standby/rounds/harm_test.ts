@@ -35,6 +35,11 @@ test("the round before is kept if a volume is emptied, and not if it only change
   await pair.send();
   await pair.shell("mv many moved; rm moved/aa moved/ab db-wal db-shm");
   await pair.send();
+  // As in `git gc`.
+  await pair.shell("mkdir loose; seq 100 | split -l 1 - loose/");
+  await pair.send();
+  await pair.shell("cat loose/* >../pack; rm -r loose; cat ../pack >>moved/ac; rm ../pack");
+  await pair.send();
   assertEquals(pair.kept, []);
 
   const before = await contentsOf(`${pair.live}/files`);
@@ -52,6 +57,8 @@ test("the round before is kept if a volume is emptied, and not if it only change
 });
 
 test("after a crash the round before is kept, and shares no file with the next", async (pair) => {
+  // Copying a large file takes long enough for tar to notice any change of its links.
+  await pair.shell("head -c 9000000 /dev/zero >large; ln -s large link");
   await pair.shell("echo whole >upload; mkdir fixed; echo same >fixed/other; chmod 500 fixed");
   await pair.send({ followsCrash: true });
   assertEquals(pair.kept, []);
