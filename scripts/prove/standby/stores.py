@@ -132,6 +132,7 @@ class Git:
         if number == 1:
             self.git("add", "page")
         self.git("commit", "-qam", f"{number}:{session}")
+        run("/usr/bin/sync", str(self.ROOT / ".git/refs/heads"))
         if number % COMMITS_PER_GC == 0:
             self.git("gc", "--quiet")
 
@@ -156,6 +157,7 @@ class Uploads:
         run("/usr/bin/sync", str(partial))
         time.sleep(HALFWAY_SECONDS)
         partial.rename(self.ROOT / f"{number}:{session}")
+        run("/usr/bin/sync", str(self.ROOT))
         for path in sorted(self.ROOT.iterdir(), key=lambda it: parse_row(it.name))[:-KEPT_UPLOADS]:
             path.unlink()
 

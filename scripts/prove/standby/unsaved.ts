@@ -37,7 +37,7 @@ export const UNSAVED: Record<string, Scenario> = {
     const [{ pid } = { pid: 0 }] = processesOf(holder, NODE);
     const onHolder = (script: string): Promise<string> =>
       outputOf(
-        ["nsenter", "-m", "-t", `${pid}`, "sh", "-ec", script, "/var/lib/muster/volumes"],
+        ["nsenter", "-m", "-p", "-t", `${pid}`, "sh", "-ec", script, "/var/lib/muster/volumes"],
         "/",
       );
     await onHolder('mount --bind -o ro "$0" "$0"');

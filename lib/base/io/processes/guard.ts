@@ -56,15 +56,17 @@ kill_all`;
  *
  * The further arguments are a stop signal, and the seconds of notice. The target gets the signal
  * that long before its time has passed, and has that long after the stopper's if the input ends.
+ * No renewal takes the signal back, since a program may be half stopped and yet never exit.
  */
 const WATCHDOG = `${PRELUDE}
 seconds=$2 signal=$3 notice=$4
 nap() { sleep "$1" & trap 'kill -s KILL $!; wait; exit' USR1; wait; }
 expire() {
   if [ "$notice" -gt 0 ] && [ "$seconds" -gt "$notice" ]; then
-    nap $((seconds - notice)); send "$signal"; seconds=$notice
+    nap $((seconds - notice)); trap '' USR1; send "$signal"; sleep "$notice"
+  else nap "$seconds"; trap '' USR1
   fi
-  nap "$seconds"; trap '' USR1; kill_all
+  kill_all
 }
 while :; do
   expire &

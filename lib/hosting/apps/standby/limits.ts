@@ -8,7 +8,7 @@ export const HOLDER_LEASE_MS = 11_000;
 export const LEASE_EXPIRY_MS = HOLDER_LEASE_MS + 4_000;
 /** Milliseconds for one renewal, so that a second attempt fits into the lease. */
 export const LEASE_CALL_MS = 4_500;
-/** Milliseconds of a lease that a new process needs: one renewal before it would be stopped. */
+/** Milliseconds of a lease that a first process needs: one renewal before it would be stopped. */
 export const LEASE_START_MS = 5_000;
 /** Milliseconds without a renewal until a holder counts as silent: two have been missed. */
 export const HOLDER_SILENT_MS = 5_000;

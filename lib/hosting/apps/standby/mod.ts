@@ -25,6 +25,12 @@
  *
  * @module
  */
-export { DESCRIBE_MS, FAILED_STANDBY_AVOID_MS, HOLDER_LEASE_MS, HOLDER_SILENT_MS, STANDBY_START_MS } from "./limits.ts";
+export {
+  DESCRIBE_MS,
+  FAILED_STANDBY_AVOID_MS,
+  HOLDER_LEASE_MS,
+  HOLDER_SILENT_MS,
+  STANDBY_START_MS,
+} from "./limits.ts";
 export * from "./messages.ts";
 export * from "./rules/mod.ts";

@@ -76,6 +76,16 @@ test("a worker gets its stop signal before the lease ends, and is killed then", 
   machine.renew(2_001);
   assertEquals([(await ended).signal, (await command.ended).signal], ["SIGKILL", "SIGKILL"]);
   assertEquals([machine.has("saved"), machine.has("finished")], [true, false]);
+
+  // A renewal after the signal comes too late.
+  for (const name of ["started", "saved"]) Deno.removeSync(`${machine.isolation.release}/${name}`);
+  machine.renew(HOUR_MS);
+  const halfStopped = new Promise<ProgramEnd>((resolve) => machine.spawnWorker(resolve));
+  await eventually("the worker", () => machine.has("started"));
+  machine.renew(2_001);
+  await eventually("the signal", () => machine.has("saved"));
+  machine.renew(HOUR_MS);
+  assertEquals((await halfStopped).signal, "SIGKILL");
 });
 
 test("a worker gets its stop signal when its node dies, and is killed soon", async (machine) => {

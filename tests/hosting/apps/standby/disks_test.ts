@@ -24,6 +24,28 @@ Deno.test("a holder whose disk turns read-only fails over, and is not the next s
   await world.assertLostWritesKept();
 });
 
+Deno.test("a holder whose disk is repaired runs again, even if its standby is away", async () => {
+  using world = await StandbyWorld.deployed();
+  const disk = world.machines.fileSystem(1);
+  disk.readOnly = "/data1/volumes/";
+  await world.until(() => !!world.record?.standby?.takeover, () => "no takeover");
+  world.process(2).kill();
+  await world.machines.pass(20_000);
+  assertStringIncludes((await world.standbyView()).problem!, "muster volume move shop/db NODE");
+  disk.readOnly = undefined;
+  await world.runs("1:v1");
+});
+
+Deno.test("programs outlast 7 s without a renewal of their lease", async () => {
+  using world = await StandbyWorld.deployed();
+  {
+    using _silent = world.dropRenewals();
+    await world.machines.pass(6_900);
+  }
+  await world.machines.pass(5_000);
+  assertEquals([world.running, world.ran("app", "v1")], ["1:v1", [1]]);
+});
+
 Deno.test("a standby whose rounds keep failing is replaced, but not by one that fails too", async () => {
   using world = await StandbyWorld.deployed();
   const { machines } = world;

@@ -57,7 +57,9 @@ export class RoundStore extends Side {
     for (const [name] of followsCrash ? counts : []) {
       const count = this.files.text(this.#path(`${name}/count`));
       const moveTo = (to: string) => Promise.resolve(this.files.put(`${to}/count`, count!));
-      if (count !== undefined) await round.keep({ name, cause: "crash", moveTo });
+      if (count !== undefined) {
+        await round.keep({ name, cause: "crash", failure: undefined, moveTo });
+      }
     }
     for (const [name, count] of counts) this.files.put(this.#path(`${name}/count`), count);
     this.files.put(this.#path("round.json"), JSON.stringify({ ...round, capturedAt }));

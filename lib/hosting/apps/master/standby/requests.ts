@@ -38,7 +38,9 @@ export async function moveByHandover(
   if (id === holder.id || (handover && id === member?.id)) return true;
   checkIdle(record);
   const observed = await driver.standbys.observeReported(record);
-  if (standby.takeover) throw refuse(`${holder.name} has failed, and ${member?.name} is taking over`);
+  if (standby.takeover) {
+    throw refuse(`${holder.name} has failed, and ${member?.name} is taking over`);
+  }
   if (observed.report?.loss === UNWRITABLE) return false;
   if (!isHolderWorking(standby, observed)) {
     throw refuse(driver.standbys.view(record)?.problem ?? `${holder.name} does not answer`);

@@ -74,7 +74,8 @@ export class Holder {
     if (handover?.step === "stop") return `is being moved to ${member?.name}`;
     if (needsAdoption) return "waits for muster volume adopt";
     if (this.#loss !== undefined) return `cannot be used: the files here ${this.#loss}`;
-    if (this.#lease.leftMs >= LEASE_START_MS) return undefined;
+    // Programs that run are asked for too, and keep the whole lease.
+    if (this.#lease.leftMs > (this.#fence.isEmpty ? LEASE_START_MS : 0)) return undefined;
     return "has a standby, so it waits for the master";
   }
 

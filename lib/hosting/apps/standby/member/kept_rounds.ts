@@ -1,10 +1,5 @@
 /** The previous copies that a standby makes of its own round, and their bounds. */
-import {
-  KEPT_ROUND_DAYS,
-  keptCauseOf,
-  keptCauseText,
-  timeOfCopyId,
-} from "../../protocol/mod.ts";
+import { KEPT_ROUND_DAYS, keptCauseOf, keptCauseText, timeOfCopyId } from "../../protocol/mod.ts";
 import { type Marker, previousOf, type VolumePlace } from "../../volumes/mod.ts";
 import { KEPT_ROUNDS } from "../limits.ts";
 import type { KeptVolume } from "../rounds/mod.ts";
@@ -15,13 +10,14 @@ const DAY_MS = 86_400_000;
 /** Makes a volume of the standby's round a previous copy, and logs that. */
 export async function keepRound(
   context: AppContext,
-  { name, cause, moveTo }: KeptVolume,
+  { name, cause, failure, moveTo }: KeptVolume,
   marker: Marker,
 ): Promise<void> {
   const { app, node, volumes: { changes, disk }, log } = context;
   const news = keptCauseText(name, cause);
-  if (moveTo === undefined) {
-    return log(app, "warning", `${news}, and ${node.self.name} has no room for the earlier files`);
+  if (failure !== undefined) {
+    const text = `${news}, and ${node.self.name} cannot keep the earlier files: ${failure}`;
+    return log(app, "warning", text);
   }
   await changes.run(async () => {
     const previous = await disk.nextPrevious({ app, name }, cause);
@@ -29,12 +25,14 @@ export async function keepRound(
     const place = `${disk.directoryOf(previous)} on ${node.self.name}`;
     log(app, "warning", `${news}: the earlier files stay in ${place} for ${KEPT_ROUND_DAYS} days`);
   });
+  // If the commit fails, each further attempt keeps the round again.
+  await pruneKeptRounds(context, { app, name });
 }
 
 /**
  * Deletes a volume's kept rounds that are too old or too many. The first one stays longest, since a
- * mistake that repeats itself has nothing more to destroy. Call it only after a round, which shows
- * that the holder and the standby both have the volume.
+ * mistake that repeats itself has nothing more to destroy. Call it only at the end of a round, which
+ * shows that the holder and the standby both have the volume.
  */
 export function pruneKeptRounds(context: AppContext, volume: VolumePlace): Promise<void> {
   const { node, volumes: { changes, disk } } = context;

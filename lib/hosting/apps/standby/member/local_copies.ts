@@ -103,7 +103,8 @@ export class LocalCopies {
         throw new Error(`it has ${PREVIOUS_COPIES} previous copies of ${name}: delete one`);
       }
       await disk.ensureApp(app);
-      const keep = (kept: KeptVolume) => keepRound(this.#context, kept, volumes[kept.name] as Marker);
+      const keep = (kept: KeptVolume) =>
+        keepRound(this.#context, kept, volumes[kept.name] as Marker);
       await store.receive({ number, volumes, keep }, call, signal);
       for (const name of Object.keys(volumes)) await pruneKeptRounds(this.#context, { app, name });
     }).catch((cause) => {

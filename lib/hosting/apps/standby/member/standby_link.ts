@@ -60,6 +60,8 @@ export class StandbyLink {
   /** Asks the standby what it has. Throws if no round may be sent to it. */
   async compare(): Promise<void> {
     const { app, members, volumes: { disk }, node: { ports: { clock } } } = this.#context;
+    // A repaired disk must be noticed even if the standby is away.
+    if (this.isUnwritable) await this.#recordNumber(await disk.lastRoundSent(app));
     const wanted = { app, generation: this.#generation };
     const { round } = await describeStandby(members, this.member.id, wanted, this.#signal);
     this.isBehind ||= (round?.number ?? 0) > await disk.lastRoundSent(app);
@@ -94,11 +96,7 @@ export class StandbyLink {
     const directory = disk.homeOf({ app, name: STAGED_ROUND });
     this.#sender ??= new RoundSender({ ports, processes, files: disk.files, directory });
     const number = await disk.lastRoundSent(app) + 1;
-    await disk.recordRoundSent(app, number).catch((error) => {
-      this.isUnwritable = isBrokenDisk(error);
-      throw error;
-    });
-    this.isUnwritable = false;
+    await this.#recordNumber(number);
     const followsCrash = disk.hasCrashed(app);
     const { capturedAtMonotonic: at, pausedMs } = await this.#sender.send({
       number,
@@ -122,6 +120,15 @@ export class StandbyLink {
   /** Ends its processes. No round may be in progress. */
   async close(): Promise<void> {
     await this.#sender?.stop();
+  }
+
+  async #recordNumber(number: number): Promise<void> {
+    const { app, volumes: { disk } } = this.#context;
+    await disk.recordRoundSent(app, number).catch((error) => {
+      this.isUnwritable = isBrokenDisk(error);
+      throw error;
+    });
+    this.isUnwritable = false;
   }
 
   #open(number: number, signal: AbortSignal): Stream {

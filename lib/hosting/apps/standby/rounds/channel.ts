@@ -2,7 +2,14 @@
  * The stream of a round. An object is a message, a string is base64 data that belongs to the next
  * message, and `null` is a heartbeat. The holder sends requests, and the standby answers each.
  */
-import { type Clock, type Json, onAbort, setAwakeTimer, sleep } from "../../../../base/core/mod.ts";
+import {
+  type Clock,
+  ClusterError,
+  type Json,
+  onAbort,
+  setAwakeTimer,
+  sleep,
+} from "../../../../base/core/mod.ts";
 import { base64Pieces } from "../../protocol/mod.ts";
 import {
   READ_AHEAD_CHUNKS,
@@ -95,9 +102,8 @@ export class Channel implements Disposable {
     const stopListening = onAbort(this.signal, () => reject(this.signal.reason));
     const timer = Number.isFinite(limitMs)
       ? setAwakeTimer(this.#clock, limitMs, () => {
-        this.fail(
-          new Error(`the ${this.#endpoint.peer} has not answered for ${limitMs / 1_000} s`),
-        );
+        const reason = `the ${this.#endpoint.peer} has not answered for ${limitMs / 1_000} s`;
+        this.fail(new ClusterError("TIMEOUT", reason));
       })
       : undefined;
     promise.then(resolve, reject);

@@ -1,9 +1,9 @@
 /** Copies a volume of the standby's complete round before a round that may do harm replaces it. */
 import { EMPTIED_BYTES_SHARE, EMPTIED_FILES } from "./limits.ts";
 import { type Entry, lengthOf, LIST, parseEntry, typeOf } from "./listing.ts";
-import { copyCommand, encodeRecords, type Shell } from "./shell.ts";
+import { copyCommand, encodeRecords, failure, type Shell } from "./shell.ts";
 
-/** The directory of the store in which the copy is made. */
+/** The directory of the store in which the copies are made. */
 export const KEPT = "kept";
 
 const NO_FILES = { files: 0, bytes: 0 };
@@ -39,26 +39,38 @@ export async function countFiles(shell: Shell, tree: number): Promise<FileCounts
 }
 
 /**
- * Makes `KEPT` a durable copy of the directory `from`. Programs may later write to the files that
- * `from` shares with the draft, so those are copied, and only the others are linked.
+ * Makes `KEPT/NAME` a durable copy of a volume in `tree`. Programs may later write to the files that
+ * it shares with the draft, so those are copied, and only the others are linked.
  *
- * @returns `false` if that would take more than half of `roomBytes`: rounds need the rest.
+ * @returns why there is no copy. That must not stop rounds, and nor may a copy take their room.
  */
-export async function copyToKept(shell: Shell, from: string, roomBytes: number): Promise<boolean> {
+export async function copyToKept(
+  shell: Shell,
+  tree: number,
+  name: string,
+  roomBytes: number,
+): Promise<string | undefined> {
+  const from = `${tree}/${name}`;
+  const to = `${KEPT}/${name}`;
   const copied = ["."];
   let bytes = 0;
   await list(shell, from, (entry) => {
     if (entry.isLinked || typeOf(entry) === "d") copied.push(`./${entry.path}`);
     if (entry.isLinked) bytes += entry.bytes;
   });
-  if (2 * bytes > roomBytes) return false;
-  const link = `find . ! -type d -links 1 -exec cp -Pl --parents -t "$OLDPWD/${KEPT}" {} +`;
-  await shell.run(
-    "keep the round before on the standby",
-    `mkdir ${KEPT} && (cd ${from} && ${link}) && ${copyCommand(from, KEPT)} && sync -f .`,
+  if (2 * bytes > roomBytes) return "they would take over half of its free space";
+  const link = `find . ! -type d -links 1 -exec cp -Pl --parents -t "$OLDPWD/${to}" {} +`;
+  // tar adds files to these directories, and then restores their modes.
+  const unlock = `find ${to} -type d ! -perm -700 -exec chmod u+rwx {} ';'`;
+  const outcome = await shell.attempt(
+    `mkdir -p ${to} && (cd ${from} && ${link}) && ${unlock} && ${
+      copyCommand(from, to)
+    } && sync -f .`,
     { input: encodeRecords(copied) },
   );
-  return true;
+  if (outcome.status === 0) return undefined;
+  await shell.attempt(`${unlock}; rm -rf ${to}`);
+  return failure("copy them", outcome).message;
 }
 
 function list(shell: Shell, directory: string, take: (entry: Entry) => void): Promise<void> {

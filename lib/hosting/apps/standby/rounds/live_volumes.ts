@@ -140,9 +140,10 @@ export class LiveVolumes {
     await stage.prepare(expected);
     const expired = Promise.withResolvers<false>();
     const timer = clock.setTimer(limitMs, () => expired.resolve(false));
-    const staged = stage.rehearse(expected).then(() => true);
+    const staged = Promise.all([this.#list(latest.entries), stage.copyLarge()])
+      .then(() => stage.rehearseRest(expected)).then(() => true);
     const fits = await Promise.race([staged, expired.promise]).finally(() => timer.cancel());
-    if (!fits || latest.durationMs > limitMs) throw pauseTooShort(latest, pauseMs);
+    if (!fits) throw pauseTooShort(latest, pauseMs);
   }
 
   /** Pauses the programs, and stages what `copy` lacks. `latest` is the scan just before. */

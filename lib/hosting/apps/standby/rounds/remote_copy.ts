@@ -1,5 +1,6 @@
 /** The standby's files as the holder sees them: what it knows of them, and how it changes them. */
 import { setImmediate } from "node:timers/promises";
+import { ClusterError } from "../../../../base/core/mod.ts";
 import type { Channel, Greeting, Request } from "./channel.ts";
 import { FILE_COST_BYTES } from "./limits.ts";
 import {
@@ -12,7 +13,7 @@ import {
   visit,
 } from "./listing.ts";
 import type { Plan } from "./plan.ts";
-import { REPLACE, runClient, VANISHED } from "./rsync.ts";
+import { isReceiverError, REPLACE, runClient, VANISHED } from "./rsync.ts";
 import { encodeRecords, failure, recordSplitter, type Sandbox } from "./shell.ts";
 import { LIVE } from "./stage.ts";
 
@@ -104,7 +105,12 @@ export class RemoteCopy {
   async commit(capturedAt: number, followsCrash: boolean, volumes?: Listing): Promise<void> {
     let digest = 0;
     await visit(volumes?.values() ?? [], (entry) => digest = addToDigest(digest, entry));
-    await this.#request({ op: "commit", capturedAt, followsCrash, digest: volumes ? digest : null });
+    await this.#request({
+      op: "commit",
+      capturedAt,
+      followsCrash,
+      digest: volumes ? digest : null,
+    });
     await this.#answer();
   }
 
@@ -149,7 +155,10 @@ export class RemoteCopy {
     });
     await this.#answer();
     const failed = outcomes.find(({ status }) => !accepted.includes(status));
-    if (failed) throw failure("send the files", failed);
+    if (failed === undefined) return;
+    const error = failure("send the files", failed);
+    const isRemote = outcomes.some(({ errors }) => isReceiverError(errors));
+    throw isRemote ? new ClusterError("STORE_FAILED", error.message) : error;
   }
 
   #request(request: Request): Promise<void> {

@@ -54,8 +54,10 @@ export interface KeptVolume {
   readonly name: string;
   /** Why it should be kept. */
   readonly cause: KeptCause;
-  /** Moves a copy of it to the absent path `to`. It is absent if the disk has no room for one. */
-  readonly moveTo?: ((to: string) => Promise<void>) | undefined;
+  /** Why no copy of it could be made, if so. */
+  readonly failure: string | undefined;
+  /** Moves the copy to the absent path `to`. */
+  moveTo(to: string): Promise<void>;
 }
 
 /** A round to receive. */

@@ -42,6 +42,11 @@ exec rsync --rsh='sh /tmp/relay' --blocking-io --timeout=${ROUND_STALL_MS / 1_00
   --from0 --files-from=/tmp/paths "$@" . standby:. 3<&0 4>&1 >/dev/null`;
 const SERVER = "set -f; read -r arguments && exec rsync $arguments";
 
+/** Whether rsync's first error is from one of its two processes on the standby. */
+export function isReceiverError(errors: string): boolean {
+  return /^\s*rsync: \[(receiver|generator)\]/.test(errors);
+}
+
 /** Throws unless rsync is installed. */
 export async function checkRsync(shell: Shell, side: "holder" | "standby"): Promise<void> {
   const { status } = await shell.attempt("command -v rsync");

@@ -49,7 +49,8 @@ export class RoundSender {
   /**
    * Sends a round, and resolves once it is durable on the standby.
    *
-   * @throws {Error} with the cause and the remedy, for operators.
+   * @throws {Error} with the cause and the remedy, for operators. It is a `ClusterError` if the
+   * standby or the connection has failed.
    */
   send(order: RoundOrder, signal: AbortSignal): Promise<SentRound> {
     const { files, directory } = this.#dependencies;
@@ -184,7 +185,9 @@ export class RoundSender {
   async #sendRest(sending: Sending, latest: Scan): Promise<Scan> {
     const { order, volumes, copy } = sending;
     if (!order.fence.isEmpty) await this.#checkPauseIsUseful(sending, latest);
-    const { scan, plan } = await this.#backoff.record(volumes.capture(latest, this.#memory.entries));
+    const { scan, plan } = await this.#backoff.record(
+      volumes.capture(latest, this.#memory.entries),
+    );
     await volumes.sync(plan);
     await copy.sendStill(plan, STAGE);
     return scan;

@@ -61,9 +61,8 @@ export class Stage implements AsyncDisposable {
     await this.#shell.run(PURPOSE, COPY, { input });
   }
 
-  /** Does the work of a pause while the files may change, and so leaves a useless stage. */
-  async rehearse({ sent }: Plan): Promise<void> {
-    await this.copyLarge();
+  /** Does the work of `copyRest` while the files may change, and so leaves a useless stage. */
+  async rehearseRest({ sent }: Plan): Promise<void> {
     const input = encodeRecords(sent.keys().filter((path) => !isLarge(sent.get(path))));
     await this.#shell.attempt(COPY, { input });
   }

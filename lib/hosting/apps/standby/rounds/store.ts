@@ -15,7 +15,7 @@ import { Channel, type Greeting, type Request, type Stamp } from "./channel.ts";
 import { DiskFull, Draft, isOutOfSpace, RECORD, sweep } from "./draft.ts";
 import { copyToKept, countFiles, type FileCounts, KEPT } from "./kept_round.ts";
 import { ROUND_NAME_BYTES, ROUND_RECORD_BYTES } from "./limits.ts";
-import type { IncomingRound, Round, RoundDependencies } from "./round.ts";
+import type { IncomingRound, KeptVolume, Round, RoundDependencies } from "./round.ts";
 import { Shell } from "./shell.ts";
 
 /** The version of this layout. Raise it with any change that earlier releases would misread. */
@@ -116,14 +116,16 @@ export class RoundStore {
       channel,
       tree + 1,
     );
-    const { capturedAt, digest, followsCrash = false } = await this.#serveUntilCommit(channel, draft);
+    const { capturedAt, digest, followsCrash = false } = await this.#serveUntilCommit(
+      channel,
+      draft,
+    );
     const round = { number, capturedAt, volumes };
     if (digest === null) {
       await this.#save({ tree, round });
     } else {
       const counts = await draft.seal(digest);
       await this.#keepBeforeHarm(incoming, tree, { counts, followsCrash }, channel.signal);
-      channel.signal.throwIfAborted();
       await this.#save({ tree: draft.tree, round });
       this.#counted = { tree: draft.tree, counts };
       await draft.removePrevious();
@@ -140,16 +142,22 @@ export class RoundStore {
   ): Promise<void> {
     const { files, directory } = this.#dependencies;
     const names = Object.keys(incoming.volumes).filter((name) => this.#has(tree, name));
-    if (names.length === 0) return;
+    if (names.length === 0) return signal.throwIfAborted();
     await using shell = this.#shell(signal);
-    const counts = this.#counted?.tree === tree ? this.#counted.counts : await countFiles(shell, tree);
+    const counts = this.#counted?.tree === tree
+      ? this.#counted.counts
+      : await countFiles(shell, tree);
+    const kept: KeptVolume[] = [];
     for (const name of names) {
       const isEmptied = counts.isEmptiedIn(draft.counts, name);
       if (!isEmptied && !draft.followsCrash) continue;
-      const isCopied = await copyToKept(shell, `${tree}/${name}`, files.room(directory) ?? Infinity);
-      const moveTo = isCopied ? (to: string) => this.#move(this.#path(KEPT), to) : undefined;
-      await incoming.keep({ name, cause: isEmptied ? "emptied" : "crash", moveTo });
+      const failure = await copyToKept(shell, tree, name, files.room(directory) ?? Infinity);
+      const moveTo = (to: string) => this.#move(this.#path(KEPT, name), to);
+      kept.push({ name, cause: isEmptied ? "emptied" : "crash", failure, moveTo });
     }
+    // The copies have hard links into `tree`, so none leaves until only the commit is left to do.
+    signal.throwIfAborted();
+    for (const volume of kept) await incoming.keep(volume);
   }
 
   async #serveUntilCommit(channel: Channel, draft: Draft): Promise<Request & { op: "commit" }> {

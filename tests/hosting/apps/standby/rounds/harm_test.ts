@@ -12,22 +12,22 @@ function test(name: string, body: (pair: Pair) => Promise<void>): void {
   });
 }
 
-/** Has the holder's tools run a script first, which sees their arguments. */
-function wrapTools({ holder, directory }: Pair, scripts: Record<string, string>): void {
-  const tools = { from: `${directory}/tools`, to: "/run/tools" };
+/** Has one side's tools run a script first, which sees their arguments. */
+function wrapTools(pair: Pair, side: "holder" | "standby", scripts: Record<string, string>): void {
+  const tools = { from: `${pair.directory}/tools`, to: "/run/tools" };
   Deno.mkdirSync(tools.from);
   for (const [name, script] of Object.entries(scripts)) {
     const text = `#!/bin/sh\n${script}\nPATH=/usr/bin:/bin exec ${name} "$@"\n`;
     Deno.writeTextFileSync(`${tools.from}/${name}`, text, { mode: 0o755 });
   }
-  const { processes } = holder;
+  const { processes } = pair;
   const startCommand: typeof processes.startCommand = (program, output) => {
     const mounts = [...program.isolation!.mounts!, tools];
     const env = { ...program.env, PATH: `${tools.to}:/usr/bin:/bin` };
     const isolation = { ...program.isolation!, mounts };
     return processes.startCommand({ ...program, env, isolation }, output);
   };
-  Object.assign(holder, { processes: { startCommand } });
+  Object.assign(pair[side], { processes: { startCommand } });
 }
 
 test("the round before is kept if a volume is emptied, and not if it only changes", async (pair) => {
@@ -59,11 +59,13 @@ test("the round before is kept if a volume is emptied, and not if it only change
 test("after a crash the round before is kept, and shares no file with the next", async (pair) => {
   // Copying a large file takes long enough for tar to notice any change of its links.
   await pair.shell("head -c 9000000 /dev/zero >large; ln -s large link");
-  await pair.shell("echo whole >upload; mkdir fixed; echo same >fixed/other; chmod 500 fixed");
+  await pair.shell(
+    "echo whole >upload; mkdir fixed; echo same >fixed/other; echo 1 >fixed/own; chmod 500 fixed",
+  );
   await pair.send({ followsCrash: true });
   assertEquals(pair.kept, []);
   const before = await contentsOf(`${pair.live}/files`);
-  await pair.shell(": >upload; echo new >later");
+  await pair.shell(": >upload; echo 2 >fixed/own; echo new >later");
   await pair.send({ followsCrash: true });
   await pair.assertCopy();
   assertEquals(pair.kept, ["files crash", "constructor crash"]);
@@ -71,14 +73,21 @@ test("after a crash the round before is kept, and shares no file with the next",
   pair.standby.files.room = () => 8_192;
   await pair.shell("touch next");
   await pair.send({ followsCrash: true });
-  assertEquals(pair.kept[2], "files crash, without room");
+  assertEquals(pair.kept[2], "files crash: they would take over half of its free space");
+
+  pair.standby.files.room = () => Infinity;
+  wrapTools(pair, "standby", { tar: "echo broken >&2; exit 2" });
+  await pair.shell("touch last");
+  await pair.send({ followsCrash: true });
+  await pair.assertCopy();
+  assertEquals(pair.kept[4], "files crash: cannot copy them: broken");
   await pair.shell("echo promoted >>fixed/other", pair.copy);
   assertEquals(await contentsOf(`${pair.directory}/kept-0`), before);
 });
 
 test("the standby commits nothing that the holder's disk has not synced", async (pair) => {
   const log = `${pair.holder.directory}/synced`;
-  wrapTools(pair, {
+  wrapTools(pair, "holder", {
     sync: `echo "$*" >>'${log}'
       [ ! -e /run/volumes/files/broken ] || { echo "sync: error syncing 'x'" >&2; exit 1; }`,
   });
@@ -99,7 +108,7 @@ test("the standby commits nothing that the holder's disk has not synced", async 
 });
 
 test("programs are not paused again for a round that cannot finish", async (pair) => {
-  wrapTools(pair, { tar: "[ ! -e /run/volumes/files/slow ] || exec sleep 600" });
+  wrapTools(pair, "holder", { tar: "[ ! -e /run/volumes/files/slow ] || exec sleep 600" });
   await pair.shell("echo 1 >db");
   await pair.send();
   let pauses = 0;

@@ -85,9 +85,9 @@ export class Pair implements AsyncDisposable {
   async send(
     { onChunk, ...order }: Partial<RoundOrder> & { onChunk?(chunk: Json): unknown } = {},
   ): Promise<SentRound> {
-    const keep = async ({ name, cause, moveTo }: KeptVolume) => {
-      await moveTo?.(`${this.directory}/kept-${this.kept.length}`);
-      this.kept.push(`${name} ${cause}${moveTo ? "" : ", without room"}`);
+    const keep = async ({ name, cause, failure, moveTo }: KeptVolume) => {
+      if (failure === undefined) await moveTo(`${this.directory}/kept-${this.kept.length}`);
+      this.kept.push(`${name} ${cause}${failure ? `: ${failure}` : ""}`);
     };
     const round = { number: ++this.number, volumes: VOLUMES, keep };
     this.sentBytes = 0;
