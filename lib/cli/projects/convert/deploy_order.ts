@@ -43,9 +43,12 @@ export function dependenciesOf(draft: Draft, drafts: readonly Draft[]): string[]
   // A shared `env_file` gives a data store the addresses of all others.
   const refersTo = (one: Draft, other: Draft) =>
     dependsOn(one, other) || (!one.isDataStore && one.mentioned.has(other.service));
-  // Some image must have the name of such a data store as a default.
+  // Some image must have the name of such a data store as a default. One that refers to others is
+  // rather a client, such as a backup tool whose image inherits a database's EXPOSE.
+  const isLinked = (store: Draft, other: Draft) =>
+    refersTo(other, store) || dependsOn(store, other) || store.mentioned.has(other.service);
   const implied = drafts.filter((store) =>
-    store.isDataStore && !drafts.some((each) => each !== store && refersTo(each, store))
+    store.isDataStore && !drafts.some((other) => other !== store && isLinked(store, other))
   );
   const found = new Set([draft]);
   for (const one of found) {

@@ -84,6 +84,15 @@ Deno.test("a database that no setting names counts as needed, and an optional on
   assertEquals(webWith({ depends_on: { db: { required: false } } }), "keeps running");
 });
 
+Deno.test("a database's client does not count as needed, though its image exposes that port", () => {
+  const client = { depends_on: { db: {} } };
+  const services = { db: { image: "postgres" }, dumps: client, web: client };
+  const { fates } = planOf({ services, images: { dumps: { ports: [5432] } } }, {
+    dumps: { effect: "stops" },
+  });
+  assertEquals(fates["web"], "keeps running");
+});
+
 Deno.test("the plan says which services a deploy pauses", () => {
   const services = { ...SITE.services, docs: { container_name: "manual" } };
   assertMatch(planOf({ ...SITE, services }, {}).text, /cache, docs, web: A deploy pauses it/);
