@@ -1,4 +1,6 @@
 import { assertEquals, assertStringIncludes } from "@std/assert";
+import { readApplication } from "../../../lib/hosting/apps/config/mod.ts";
+import { assessRelease } from "../../../lib/hosting/apps/master/status/assessed.ts";
 import { type AssessedApp, risksOf } from "../../../lib/hosting/apps/placement/mod.ts";
 import { METRICS_SERVICE } from "../../../lib/monitoring/metrics/mod.ts";
 import { prometheusText } from "../../../lib/monitoring/metrics/prometheus/mod.ts";
@@ -112,5 +114,30 @@ Deno.test("a risk passes along uses, also in a cycle, but only from the programs
     risksOf("shop", (app) => apps[app] as AssessedApp)
       .map(({ member, effect, programs, uses }) => [member.name, effect, programs, uses]),
     [["ada", "pauses", ["web"], ["pool/bouncer"]], ["bob", "stops", [], ["db/pg"]]],
+  );
+});
+
+Deno.test("an application may need the servers in its names, unless it only runs once", () => {
+  const app = (name: string, named: string[], main: object = {}) =>
+    readApplication({
+      name,
+      project: "shop",
+      image: "shop:1",
+      names: Object.fromEntries(named.map((to) => [to, { program: `${to}/main`, ports: [80] }])),
+      programs: { main: { ...main, ..."once" in main ? {} : { ports: [80] } } },
+    });
+  const apps = [
+    app("db", ["db"]),
+    app("proxy", ["db", "proxy", "web"]),
+    app("web", ["db", "proxy", "web"]),
+    app("seed", ["db", "proxy", "web"], { once: true }),
+  ];
+  const input = { programs: [], members: [], drained: [], previous: undefined, isRolling: false };
+  const liveOf = (name: string) => apps.find((each) => each.name === name);
+  assertEquals(
+    apps.map((application) =>
+      assessRelease({ application, input, standby: undefined }, [], liveOf).uses
+    ),
+    [[], ["db/main"], ["db/main"], []],
   );
 });

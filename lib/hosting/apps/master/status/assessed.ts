@@ -1,6 +1,6 @@
 /** Assesses one release, and words what a member's failure would do to it. */
 import { formatAge, type NodeId } from "../../../../base/core/mod.ts";
-import { type Application, namedPrograms } from "../../config/mod.ts";
+import { type Application, namedPrograms, programsOf } from "../../config/mod.ts";
 import {
   type AssessedApp,
   type Availability,
@@ -64,6 +64,8 @@ function serversOf(
   application: Application,
   liveOf: (app: string) => Application | undefined,
 ): string[] {
+  // Nothing of it runs between deploys, so no failure can interrupt it.
+  if (programsOf(application).every(({ isOnce }) => isOnce)) return [];
   const ownerOf = (program: string) => program.split("/")[0] as string;
   const hasNameForIt = (other: Application | undefined) =>
     Object.values(other?.names ?? {}).some(({ program }) => ownerOf(program) === application.name);
