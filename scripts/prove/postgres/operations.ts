@@ -180,6 +180,7 @@ export const OPERATIONS: Record<string, Scenario> = {
     assertMatch(await lab.run(`${adopt} ${asynchronous.name}`, 1), /may have later writes/);
     assertMatch(await lab.run(`${adopt} ${primary.name}`), /db\/postgres stays stopped/);
     await lab.run("muster start db/postgres");
+    await lab.settled();
     assert((await lab.run("muster volume list db")).includes("previous"));
   },
 

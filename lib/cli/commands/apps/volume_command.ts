@@ -439,7 +439,8 @@ async function finishCopies(run: VolumeRun, list: VolumeList, view: VolumeView):
 async function stopSteps(session: AppSession, app: string): Promise<string[]> {
   const { placement = [] } = await session.ask({ op: "show", app }, ROLLOUT_OUTAGE_MS);
   return placement.filter(({ mode, members = [] }) =>
-    mode === "copies" && members.length > 0 && members.every(({ state }) => state === "stopped")
+    mode === "copies" && members.some(({ state }) => state === "stopped") &&
+    members.every(({ state }) => state === "stopped" || state === null)
   ).map(({ program }) => `${app}/${program} stays stopped, until muster start ${app}/${program}`);
 }
 
