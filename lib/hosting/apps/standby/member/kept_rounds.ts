@@ -31,8 +31,8 @@ export async function keepRound(
 
 /**
  * Deletes a volume's kept rounds that are too old or too many. The first one stays longest, since a
- * mistake that repeats itself has nothing more to destroy. Call it only at the end of a round, which
- * shows that the holder and the standby both have the volume.
+ * mistake that repeats itself has nothing more to destroy. Call it only at the end of a round,
+ * which shows that the holder and the standby both have the volume.
  */
 export function pruneKeptRounds(context: AppContext, volume: VolumePlace): Promise<void> {
   const { node, volumes: { changes, disk } } = context;

@@ -39,8 +39,8 @@ export async function countFiles(shell: Shell, tree: number): Promise<FileCounts
 }
 
 /**
- * Makes `KEPT/NAME` a durable copy of a volume in `tree`. Programs may later write to the files that
- * it shares with the draft, so those are copied, and only the others are linked.
+ * Makes `KEPT/NAME` a durable copy of a volume in `tree`. Programs may later write to the files
+ * that it shares with the draft, so those are copied, and only the others are linked.
  *
  * @returns why there is no copy. That must not stop rounds, and nor may a copy take their room.
  */
