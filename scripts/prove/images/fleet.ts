@@ -53,17 +53,20 @@ export class Fleet implements AsyncDisposable {
 
   /**
    * Boots a server that trusts the registry. Images cannot be stored on overlayfs, which the
-   * server's root is, so its data directory is a bind mount from this machine.
+   * server's root is, so its data directory is a bind mount.
    */
   server(name: string): Promise<Machine> {
-    return this.lab.server(name, undefined, ({ root, address }) =>
-      sh(`cd ${this.#directory}
+    const beforeBoot = async (server: Machine): Promise<void> => {
+      const { root } = server;
+      await sh(`cd ${this.#directory}
         echo ${CLIENT_HOST} ${PUBLIC_NAMES.join(" ")} >> ${root}/etc/hosts
         for name in ${this.registry.address} ${PUBLIC_NAMES.join(" ")}; do
           install -D -m 644 -t ${root}/etc/containers/certs.d/$name ca.crt
         done
-        install -d -o ${ROOT_ID} -g ${ROOT_ID} ${address} ${root}/etc/containers
-        mount --mkdir --bind ${address} ${root}/var/lib/muster`));
+        install -d -o ${ROOT_ID} -g ${ROOT_ID} ${root}/etc/containers`);
+      await server.addPlainDirectory("/var/lib/muster");
+    };
+    return this.lab.server(name, { diskDirectory: this.#directory, beforeBoot });
   }
 
   /** Runs `muster machine WORDS` with the build `variant`. Returns its output and warnings. */

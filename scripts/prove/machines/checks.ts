@@ -17,7 +17,7 @@ const IMITATIONS = {
 /** Each check names the host and the fix. The faulty host is never the first. */
 export async function proveChecks(lab: Lab): Promise<void> {
   const [ada, grace, alan] = await lab.boot("ada", "grace", "alan");
-  await lab.server("plain", ["/usr/sbin/sshd", "-D"]);
+  await lab.server("plain", { init: ["/usr/sbin/sshd", "-D"] });
   const laptop = await lab.laptop();
   await laptop.skipNpx();
   const flag = await packageFor(laptop);

@@ -38,6 +38,15 @@ async function createCgroup(): Promise<void> {
   addEventListener("unload", () => remove(path));
 }
 
+/** How a server differs from the usual one. */
+export interface ServerOptions {
+  /** Its process 1, instead of systemd. */
+  readonly init?: readonly string[];
+  /** Where to keep a disk that is too large for memory. */
+  readonly diskDirectory?: string;
+  readonly beforeBoot?: (server: Machine) => Promise<unknown>;
+}
+
 /** The servers and laptops of one scenario, in a subnet of their own. */
 export class Lab implements AsyncDisposable {
   readonly network: NetworkLab;
@@ -69,16 +78,17 @@ export class Lab implements AsyncDisposable {
   /** Boots an empty server. Its users `admin` and `colleague` have sudo, and `guest` does not. */
   async server(
     name: string,
-    init?: readonly string[],
-    beforeBoot?: (server: Machine) => Promise<unknown>,
+    { init, diskDirectory, beforeBoot }: ServerOptions = {},
   ): Promise<Machine> {
-    const server = await this.#machine(name, [SERVER_IMAGE]);
+    const server = await this.#machine(name, [SERVER_IMAGE], diskDirectory);
     await sh(`cd ${server.root}/etc/ssh; ssh-keygen -q -t ed25519 -N '' -f ssh_host_ed25519_key
       chown ${ROOT_ID}:${ROOT_ID} ssh_host_*`);
     // A user's own systemd would start for each of hundreds of logins.
     Deno.symlinkSync("/dev/null", `${server.root}/etc/systemd/system/user@.service`);
     server.write("/etc/ssh/keys", Deno.readTextFileSync(`${KEY_FILE}.pub`));
     server.write("/etc/ssh/sshd_config.d/users.conf", "AuthorizedKeysFile /etc/ssh/keys\n");
+    // dpkg syncs each file on a real server. The image turns that off, for speed.
+    server.write("/etc/apt/apt.conf.d/sync", 'DPkg::Post-Invoke { "sync -f /"; };\n');
     await beforeBoot?.(server);
     await server.boot(init);
     await server.reachable();
@@ -118,10 +128,14 @@ export class Lab implements AsyncDisposable {
     return this.destroyAllBut();
   }
 
-  async #machine(name: string, images: readonly string[]): Promise<Machine> {
+  async #machine(
+    name: string,
+    images: readonly string[],
+    diskDirectory?: string,
+  ): Promise<Machine> {
     const address = `10.77.${this.#subnet}.${++this.#addresses}`;
     const machine = new Machine(name, address, Deno.env.get(CGROUP) as string);
-    await machine.assemble(this.network, images);
+    await machine.assemble(this.network, images, diskDirectory);
     return machine;
   }
 }

@@ -1,4 +1,5 @@
 import { assert } from "@std/assert";
+import { LoopDisk } from "../support/disks.ts";
 import type { NetworkLab } from "../support/network_lab.ts";
 import { ROOT_ID } from "./images.ts";
 import { attempt, type Outcome, sh, succeeded, until } from "./shell.ts";
@@ -6,8 +7,11 @@ import { attempt, type Outcome, sh, succeeded, until } from "./shell.ts";
 const BOOT = Deno.readTextFileSync(new URL("boot.sh", import.meta.url));
 const PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin";
 
+/** The disk's file is sparse. */
+const DISK_SIZE = "16G";
+
 /**
- * A computer with namespaces of every kind, and a disk in memory. Its root is an unprivileged user
+ * A computer with namespaces of every kind, and a disk of its own. Its root is an unprivileged user
  * of the real machine.
  */
 export class Machine {
@@ -18,6 +22,10 @@ export class Machine {
   readonly #cgroup: string;
   /** Keeps the user and network namespaces from one boot to the next. */
   readonly #holder: Deno.ChildProcess;
+  #disk!: LoopDisk;
+  #images: readonly string[] = [];
+  /** Its directories that are not on overlayfs. */
+  readonly #plainDirectories: string[] = [];
   #running: Deno.ChildProcess | undefined;
   #initPid = 0;
   #boots = 0;
@@ -31,25 +39,41 @@ export class Machine {
     this.#holder = new Deno.Command("unshare", { args, stdout: "piped" }).spawn();
   }
 
-  /** Connects it, and makes its disk from images, the topmost first. */
-  async assemble(network: NetworkLab, images: readonly string[]): Promise<void> {
+  /**
+   * Connects it, and makes its file system from images, the topmost first. Its changes go to a disk
+   * whose file is in `diskDirectory`, by default in memory.
+   */
+  async assemble(
+    network: NetworkLab,
+    images: readonly string[],
+    diskDirectory = "/run/disks",
+  ): Promise<void> {
     await this.#holder.stdout.getReader().read();
+    this.#images = images;
+    this.#disk = await LoopDisk.create(`${diskDirectory}/${this.address}`, DISK_SIZE);
+    await this.#mountRoot();
     await sh(
       `for map in uid gid; do echo 0 ${ROOT_ID} 65536 > /proc/${this.#holder.pid}/$map"_map"; done
-      mkdir -p ${this.root}; cd ${this.root}/..
-      install -d -o ${ROOT_ID} -g ${ROOT_ID} changes work
-      mount -t overlay -o "lowerdir=$1,upperdir=changes,workdir=work" overlay root
-      echo ${this.name} > root/etc/hostname
-      printf '127.0.0.1 localhost\n127.0.1.1 ${this.name}\n' > root/etc/hosts`,
-      images.join(":"),
+      cd ${this.root}; echo ${this.name} > etc/hostname
+      printf '127.0.0.1 localhost\n127.0.1.1 ${this.name}\n' > etc/hosts`,
     );
     network.attach(this.address, this.#holder.pid);
   }
 
+  /** Puts a directory straight on its disk, from the next boot on. The rest is on overlayfs. */
+  async addPlainDirectory(path: string): Promise<void> {
+    this.#plainDirectories.push(path);
+    await sh(`install -d -o ${ROOT_ID} -g ${ROOT_ID} ${this.#disk.path}/plain${path}`);
+    await this.#mountPlainDirectory(path);
+  }
+
   /** Starts a command as its process 1. */
   async boot(init: readonly string[] = ["/sbin/init"]): Promise<void> {
-    const cgroup = `${this.#cgroup}-${++this.#boots}`;
-    const script = `mkdir ${cgroup}; chown -R ${ROOT_ID}:${ROOT_ID} ${cgroup}
+    this.#boots++;
+    const cgroup = this.#bootCgroup;
+    // What the proof has prepared on the disk must survive a power failure.
+    const script = `sync -f ${this.#disk.path}
+      mkdir ${cgroup}; chown -R ${ROOT_ID}:${ROOT_ID} ${cgroup}
       echo 0 > ${cgroup}/cgroup.procs
       exec nsenter -t ${this.#holder.pid} --user --net \
         unshare --mount --pid --cgroup --uts --ipc --fork sh -c "$@"`;
@@ -86,19 +110,26 @@ export class Machine {
     this.#running = undefined;
   }
 
-  /** Ends all of its processes at once. */
+  /** Ends all of its processes at once, and loses the writes that they have not synced. */
   async powerOff(): Promise<void> {
     if (this.#running === undefined) return;
-    Deno.kill(this.#initPid, "SIGKILL");
-    await this.#running.status;
-    this.#running = undefined;
+    // The disk must fail before they end, because the unmounting of their overlays would sync it.
+    await this.#controlCgroup("freeze", "frozen 1");
+    await this.#disk.cutPower();
+    await this.#controlCgroup("kill", "populated 0");
+    await this.halted();
+    await sh(`umount -l ${this.root}`);
+    await this.#disk.mount();
+    await this.#mountRoot();
   }
 
   /** Ends it, and frees its disk. */
   async destroy(): Promise<void> {
-    await this.powerOff();
+    if (this.#running !== undefined) Deno.kill(this.#initPid, "SIGKILL");
+    await this.halted();
     this.#holder.kill("SIGKILL");
-    await sh(`cd ${this.root}/..; umount -l root; rm -rf changes`);
+    await sh(`umount -l ${this.root}`);
+    await this.#disk.remove();
   }
 
   /** The words that run a command on it as root, without SSH. */
@@ -118,9 +149,34 @@ export class Machine {
     return succeeded(`${this.name}: ${script}`, await this.attempt(script));
   }
 
-  /** Writes a file that belongs to its root. */
+  /** Writes a file that belongs to its root, and syncs it. */
   write(path: string, text: string, mode = 0o644): void {
     Deno.writeTextFileSync(this.root + path, text, { mode });
     Deno.chownSync(this.root + path, ROOT_ID, ROOT_ID);
+    using file = Deno.openSync(this.root + path);
+    file.syncSync();
+  }
+
+  get #bootCgroup(): string {
+    return `${this.#cgroup}-${this.#boots}`;
+  }
+
+  /** Applies an action to all of its processes, and waits until its cgroup reports `event`. */
+  async #controlCgroup(action: "freeze" | "kill", event: string): Promise<void> {
+    await sh(`cd ${this.#bootCgroup}; echo 1 > cgroup.${action}
+      timeout 60 sh -c 'until grep -q "${event}" cgroup.events; do sleep 0.01; done'`);
+  }
+
+  async #mountRoot(): Promise<void> {
+    await sh(
+      `cd ${this.#disk.path}; install -d -o ${ROOT_ID} -g ${ROOT_ID} changes work
+      mount --mkdir -t overlay -o "lowerdir=$1,upperdir=changes,workdir=work" overlay ${this.root}`,
+      this.#images.join(":"),
+    );
+    for (const path of this.#plainDirectories) await this.#mountPlainDirectory(path);
+  }
+
+  async #mountPlainDirectory(path: string): Promise<void> {
+    await sh(`mount --mkdir --bind ${this.#disk.path}/plain${path} ${this.root}${path}`);
   }
 }

@@ -4,7 +4,7 @@ import type { Machine } from "./machine.ts";
 import { clusterOf, executableOf } from "./observe.ts";
 import { packageFor } from "./packages.ts";
 
-/** Steps outlast a cut connection, but not their server. Its disk keeps even unsynced writes. */
+/** Steps outlast a cut connection, but not their server. Its disk loses unsynced writes. */
 export async function provePowerLoss(lab: Lab): Promise<void> {
   const servers = await lab.boot("ada", "grace");
   const [ada, grace] = servers;

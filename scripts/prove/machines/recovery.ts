@@ -61,13 +61,11 @@ export async function proveRecovery(lab: Lab): Promise<void> {
   }
 
   function newServer(name: string): Promise<Machine> {
-    return lab.server(
-      name,
-      undefined,
-      ({ root }) =>
+    return lab.server(name, {
+      beforeBoot: ({ root }) =>
         sh(`echo ${nas.address} nas >> ${root}/etc/hosts
         mount --mkdir --bind ${nas.root}/srv/shared ${root}/mnt/nas`),
-    );
+    });
   }
 
   async function newLaptop(): Promise<Laptop> {

@@ -44,8 +44,11 @@ export async function lockFile(path: string): Promise<Disposable> {
 }
 
 /** Repeats a check until it does not throw. */
-export async function until<Result>(check: () => Result | Promise<Result>): Promise<Result> {
-  for (const deadline = performance.now() + WAIT_MS;; await delay(300)) {
+export async function until<Result>(
+  check: () => Result | Promise<Result>,
+  timeoutMs: number = WAIT_MS,
+): Promise<Result> {
+  for (const deadline = performance.now() + timeoutMs;; await delay(300)) {
     try {
       return await check();
     } catch (error) {

@@ -42,11 +42,10 @@ export class LoopDisk {
   /** Mounts it again after either fault, as a boot does. The host's processes must have ended. */
   async mount(): Promise<void> {
     // The mount namespace of another host may still hold the failed file system. Mounting the same
-    // file would share that, so the disk continues as a copy.
+    // file would share that, so the disk then continues as a copy.
     const old = `"$1.${this.#boots++}"`;
-    await this.#run(
-      `umount --lazy "$0"; mv "$1" ${old}; cp --sparse=always ${old} "$1"; rm ${old}`,
-    );
+    await this.#run(`umount --lazy "$0"; users=$(losetup -j "$1"); [ -n "$users" ] || exit 0
+      mv "$1" ${old}; cp --sparse=always ${old} "$1"; rm ${old}`);
     await this.#attach();
   }
 
