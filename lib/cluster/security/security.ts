@@ -124,6 +124,7 @@ export class Security implements Part {
   readonly #members: RotationMembers;
   readonly #rotation: AuthorityRotation;
   readonly #over = new AbortController();
+  #isRepeatingRemovals = false;
   readonly #sealed: SealedData;
   readonly #start: SecurityStart;
 
@@ -274,6 +275,7 @@ export class Security implements Part {
       const reason = "An operator removed this node from the cluster";
       return this.#context.fail(new ClusterError("REMOVED", reason));
     }
+    if (this.#identity.kind === "voter") void this.#repeatRemovals(removed);
     for (const node of removed) {
       if (membership.member(node) !== undefined) membership.step({ type: "remove", node });
     }
@@ -284,6 +286,24 @@ export class Security implements Part {
       const { id, authority } = standing.identity;
       if (guard.removed.has(id)) connection.close("that member was removed from the cluster");
       else if (!counting.has(authority)) connection.close("its certificate is no longer valid");
+    }
+  }
+
+  /**
+   * Tells the master of the removals that its policy lacks. A master of version 0.7.0 forgets them
+   * with the table, and would admit those nodes again. After a failure, the next policy retries.
+   */
+  async #repeatRemovals(known: readonly NodeId[]): Promise<void> {
+    if (this.#isRepeatingRemovals) return;
+    this.#isRepeatingRemovals = true;
+    try {
+      for (const node of this.#identity.guard.removed.difference(new Set(known))) {
+        await this.#calls.leader({ op: "remove", node });
+      }
+    } catch {
+      // This member refuses those nodes meanwhile.
+    } finally {
+      this.#isRepeatingRemovals = false;
     }
   }
 
