@@ -10,8 +10,8 @@ Deno.test("version 0.6.0 cannot join a cluster that uses a field of 0.7.0, excep
   inFolder(async (folder) => {
     await using site = new VersionedCluster(folder, MAIN);
     await site.found();
-    const programs = { seed: { command: "true", once: true }, app: { command: "cat" } };
-    await site.ok(`deploy ${site.write("shop", { programs })}`);
+    const programs = { app: { command: "sleep 600", protocol: "none", minHealthyMs: 100 } };
+    await site.ok(`deploy ${site.write("shop", { project: "store", programs })}`);
     const old = await mainOf("cdff3962");
     const token = await site.ok("token create --voter");
     const flags = ["--myport", "0", "--data", `${folder}/grace`, "--token", token.trim()];
