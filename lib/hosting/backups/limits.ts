@@ -96,8 +96,8 @@ export const ARCHIVE_RETRY_MS = 5_000;
 export const ARCHIVE_BATCH_MS = 3_600_000;
 /** Milliseconds that archives are kept, by default: most mistakes are noticed within a week. */
 export const KEEP_ARCHIVE_MS = 7 * 86_400_000;
-/** Milliseconds between two snapshots that count towards that: one is kept about every hour. */
-export const COUNTED_PAUSE_MS = 2 * ARCHIVE_BATCH_MS;
+/** Milliseconds between two snapshots that count towards that: a quiet server keeps one in 3 h. */
+export const COUNTED_PAUSE_MS = 4 * ARCHIVE_BATCH_MS;
 /** Milliseconds that a snapshot may be late before that is a problem: failovers are shorter. */
 export const STALE_ARCHIVE_MS = 540_000;
 /** Milliseconds that a gap stays a problem after its end: long enough for alerts to be sent. */

@@ -40,8 +40,9 @@ class Repository {
     return archiveHistories({ snapshots, archives: parseArchives(this.listed) }, ["own"]);
   }
 
-  archive(after: number, last: number, hour = last): ArchiveSnapshot {
-    const fields = { epoch: this.epoch, stored: last * HOUR_MS, span: span(after, last, hour) };
+  archive(after: number, last: number, hour = last, storedHour = last): ArchiveSnapshot {
+    const stored = Math.round(storedHour * HOUR_MS);
+    const fields = { epoch: this.epoch, stored, span: span(after, last, hour) };
     this.#store([ARCHIVE_TAG, ...tagsOf({ ...VOLUME, ...fields })]);
     return parseArchives(this.listed.slice(-1))[0]!;
   }
@@ -168,8 +169,22 @@ Deno.test("a clock that jumps ahead does not expire the archive", () => {
   assertEquals(startAt(100), 52);
   assertEquals(startAt(200), 152, "an archive that has ended still expires");
   repository.archive(100, 9_000);
-  assertEquals(startAt(9_000), 54);
+  assertEquals(startAt(9_000), 56);
   assertEquals(startAt(101), 53, "the clock has been corrected");
+});
+
+Deno.test("the few snapshots that a quiet database keeps do not prolong the archive", () => {
+  const repository = new Repository();
+  const end = 48 * 60;
+  // As `flush.py` reports it: a segment takes 90 minutes, and the last whole one is never deleted.
+  let after = 0;
+  for (let minute = 100; minute <= end; minute += 10) {
+    const whole = Math.floor(minute / 90) * 90;
+    if (minute % 60 === 0) after = whole - 90;
+    repository.archive(after, minute, 0, minute / 60);
+  }
+  repository.expire(0);
+  assertEquals(retentionStart(repository.histories, end * MINUTE_MS, 24 * HOUR_MS), 24 * HOUR_MS);
 });
 
 Deno.test("a wrong time from the primary neither expires nor hides other times", () => {

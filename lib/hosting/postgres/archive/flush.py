@@ -27,8 +27,8 @@ POLL_SECONDS = 0.02
 # The node accepts this many spans. Each beyond the first follows a gap.
 MAX_SPANS = 16
 # A segment is finished once it has this many pieces. That bounds the files, and tries the archiver
-# of an idle server. Hourly base backups finish it sooner. It must take under two hours, or the node
-# would keep so few snapshots that it takes the time between them for an outage.
+# of an idle server. Hourly base backups finish it sooner. The node keeps a snapshot for every two
+# segments, and treats more than COUNTED_PAUSE_MS between snapshots as an outage.
 MAX_PIECES = 90
 
 END_QUERY = "SELECT pg_walfile_name(lsn), (lsn - '0/0')::bigint FROM pg_current_wal_flush_lsn() lsn"
