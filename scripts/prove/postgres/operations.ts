@@ -238,7 +238,10 @@ export const OPERATIONS: Record<string, Scenario> = {
     await lab.sql("CREATE TABLE later ()");
     await lab.run("muster stop db/postgres");
     await lab.runSlow("muster volume restore db/data");
-    await until("it is stopped", async () => / stopped/.test(await lab.run("muster ps db")));
+    await until(
+      "it is stopped",
+      async () => /postgres +\w+ +stopped/.test(await lab.run("muster ps")),
+    );
     await lab.run("muster start db/postgres");
     await lab.settled();
     assertEquals(await lab.sql("SELECT to_regclass('later')"), "");
