@@ -57,6 +57,6 @@ export async function usageOf(
 
 /** Kills what is left of a measured tree, such as a child that has called `setsid`. */
 export async function killRemains(meter: TreeMeter, leader: number): Promise<void> {
-  const pids = meter.treesOf(await processTable(), [leader]).get(leader)?.map(({ pid }) => pid);
-  if (pids !== undefined) await outputOf("sh", ["-c", `kill -9 ${pids.join(" ")} || true`]);
+  const pids = meter.remainsOf(await processTable(), leader).map(({ pid }) => pid);
+  if (pids.length > 0) await outputOf("sh", ["-c", `kill -9 ${pids.join(" ")} || true`]);
 }

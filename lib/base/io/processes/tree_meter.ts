@@ -23,6 +23,8 @@ export type ReadFiles = (paths: readonly string[]) => Promise<KernelFiles>;
 
 /** What the last measurement of a tree has left. */
 interface TreeState {
+  /** The leader's identity, since its id may be reused while other processes of the tree run. */
+  readonly leader: string | undefined;
   /** By the identity of each process: the part of its anonymous memory that others account for. */
   readonly discounts: ReadonlyMap<string, number>;
   /** The tree's shared memory segments and mapped tmpfs files, at the last walk. */
@@ -47,17 +49,27 @@ export class TreeMeter {
     const trees = new Map<number, ProcessRow[]>();
     const children = Map.groupBy(rows, ({ parent }) => parent);
     for (const leader of leaders) {
+      const present = identityOf(rows, leader);
+      if (present && present !== this.#states.get(leader)?.leader) this.#states.delete(leader);
       const known = this.#states.get(leader)?.discounts;
-      const tree = new Set(
-        rows.filter(({ group, session, identity }) =>
-          group === leader || session === leader || known?.has(identity)
-        ),
+      const roots = rows.filter(({ group, session, identity }) =>
+        group === leader || session === leader || known?.has(identity)
       );
-      // Iterating a Set also visits the items added meanwhile, so this reaches every descendant.
-      for (const { pid } of tree) children.get(pid)?.forEach((child) => tree.add(child));
-      if (tree.size > 0) trees.set(leader, [...tree]);
+      if (roots.length > 0) trees.set(leader, withDescendants(roots, children));
     }
     return trees;
+  }
+
+  /**
+   * The processes that were measured with a leader that has ended, and their descendants. Its group
+   * and session are left out, since they may be those of a new process with the same id.
+   */
+  remainsOf(rows: readonly ProcessRow[], leader: number): ProcessRow[] {
+    const state = this.#states.get(leader);
+    // That new process may have been measured already.
+    if (rows.some(({ identity }) => identity === state?.leader)) return [];
+    const roots = rows.filter(({ identity }) => state?.discounts.has(identity));
+    return withDescendants(roots, Map.groupBy(rows, ({ parent }) => parent));
   }
 
   /** Measures trees from the process table `rows`, with one call of `read`. */
@@ -81,7 +93,7 @@ export class TreeMeter {
     const usage = new Map<number, ProcessUsage>();
     for (const [leader, tree] of trees) {
       const settled = tree.filter(isSettled).sort(byAge);
-      const residentBytes = this.#memoryOf(leader, settled, files, now);
+      const residentBytes = this.#memoryOf(leader, identityOf(rows, leader), settled, files, now);
       const cpuMs = sum(tree.map((row) => row.cpuMs + (row.reapedCpuMs ?? 0)));
       usage.set(leader, { residentBytes, cpuMs });
     }
@@ -89,8 +101,17 @@ export class TreeMeter {
   }
 
   /** `tree` has the oldest process first. */
-  #memoryOf(leader: number, tree: readonly ProcessRow[], files: KernelFiles, now: Millis): number {
+  #memoryOf(
+    leader: number,
+    identity: string | undefined,
+    tree: readonly ProcessRow[],
+    files: KernelFiles,
+    now: Millis,
+  ): number {
     const before = this.#states.get(leader);
+    const hasForks = tree.some(({ isFork }) => isFork);
+    // Without forks nothing is shared any more, and no walk would correct the earlier discounts.
+    const earlier = hasForks ? before?.discounts : undefined;
     const discounts = new Map<string, number>();
     let anonymousBytes = 0;
     let largestBytes = 0;
@@ -101,7 +122,7 @@ export class TreeMeter {
       // Until a walk, assume that a new fork shares all that it can with an older process.
       const discount = share !== undefined
         ? own - share
-        : before?.discounts.get(row.identity) ?? (row.isFork ? Math.min(own, largestBytes) : 0);
+        : earlier?.get(row.identity) ?? (row.isFork ? Math.min(own, largestBytes) : 0);
       discounts.set(row.identity, discount);
       anonymousBytes += Math.max(0, own - discount);
       largestBytes = Math.max(largestBytes, own);
@@ -109,13 +130,26 @@ export class TreeMeter {
     }
     const shares = tree.flatMap((row) => bytesIn(files, rollupOf(row), "Pss_Shmem") ?? []);
     const isWalked = tree.some((row) => files.has(rollupOf(row)));
-    const keepsSegments = !isWalked && tree.some(({ isFork }) => isFork);
-    const segmentBytes = keepsSegments ? before?.segmentBytes ?? 0 : sum(shares);
+    const segmentBytes = hasForks && !isWalked ? before?.segmentBytes ?? 0 : sum(shares);
     const restMs = sum(tree.map(({ residentBytes }) => residentBytes)) / WALKED_BYTES_PER_MS;
     const walkAt = isWalked ? now + Math.max(WALK_EVERY_MS, restMs) : before?.walkAt ?? now;
-    this.#states.set(leader, { discounts, segmentBytes, walkAt });
+    this.#states.set(leader, { leader: identity, discounts, segmentBytes, walkAt });
     return anonymousBytes + Math.max(segmentBytes, mappedBytes);
   }
+}
+
+function identityOf(rows: readonly ProcessRow[], id: number): string | undefined {
+  return rows.find(({ pid }) => pid === id)?.identity;
+}
+
+function withDescendants(
+  roots: readonly ProcessRow[],
+  children: ReadonlyMap<number | undefined, readonly ProcessRow[]>,
+): ProcessRow[] {
+  const tree = new Set(roots);
+  // Iterating a Set also visits the items added meanwhile, so this reaches every descendant.
+  for (const { pid } of tree) children.get(pid)?.forEach((child) => tree.add(child));
+  return [...tree];
 }
 
 /** A process that has just ended has none. Without `/proc`, only the resident size is known. */

@@ -82,6 +82,8 @@ Deno.test("shared pages count once, and page tables are walked only for forks, a
     },
     { at: 18_000, all: huge, expected: [20_000, true] },
     { at: 60_000, all: huge, expected: [20_000, false] },
+    // The fork has ended, as it does after a snapshot of Redis.
+    { at: 61_000, all: huge.slice(0, 1), expected: [20_000, false] },
   ];
   for (const { at, all, expected } of steps) {
     assertEquals(await measured(meter, at, all), expected, `at ${at}`);
@@ -95,6 +97,18 @@ Deno.test("a child counts after it has left the group, and after it has lost its
   const stranger = { pid: 3, anonymous: 100, group: 3, parent: 0 };
   assertEquals(await measured(meter, 0, [parent, child, stranger]), [11, false]);
   assertEquals(await measured(meter, 1, [parent, { ...child, parent: 0 }, stranger]), [11, false]);
+});
+
+Deno.test("a new process with an ended leader's id has nothing to do with its remains", async () => {
+  const meter = new TreeMeter();
+  const daemon = { pid: 2, anonymous: 10, group: 2, parent: 0 };
+  await measured(meter, 0, [{ pid: 1, anonymous: 1 }, { ...daemon, parent: 1 }]);
+  const heir = { pid: 1, anonymous: 5, identity: "heir" };
+  const rows = [daemon, { pid: 3, group: 2, parent: 2 }, { ...heir, group: 1 }]
+    .map((each) => ({ identity: `${each.pid}`, cpuMs: 0, residentBytes: 0, ...each }));
+  assertEquals(meter.remainsOf(rows, 1).map(({ pid }) => pid), [2, 3]);
+  assertEquals(await measured(meter, 1, [heir, daemon]), [5, false]);
+  assertEquals(meter.remainsOf(rows, 1), []);
 });
 
 /** Eight forks share 100 MB, and one of them calls `setsid` and takes 60 MB of its own. */
