@@ -193,7 +193,7 @@ export class RoundStore {
       throw new Error(`${path} was written by a later release: upgrade this member`);
     }
     if (isInteger(stored?.tree, 1)) return stored;
-    throw new Error(`${path} is damaged: delete its directory, and the holder sends a new copy`);
+    throw new Error(`${path} is damaged: rename its directory, and the holder sends a new copy`);
   }
 
   async #save(stored: Stored): Promise<void> {
