@@ -6,10 +6,15 @@
 import type { ProgramStart } from "./processes.ts";
 
 const CREDENTIAL_NAME =
-  /PASS|PW|SECRET|TOKEN|KEY|SALT|PEPPER|CRED|AUTH|PRIV|SIGN|CRYPT|CIPHER|HASH|SEED|COOKIE|JWT|PSK|LICEN|HOOK|DSN|CODE|(^|_)(PIN|OTP|PAT|SK)(_|$)/i;
+  /PASS|PAS?W|PS?W|KENNWORT|SENHA|CONTRASE|CLAVE|LOGIN|SECRET|TOKEN|KEY|SALT|PEPPER|CRED|AUTH|PRIV|SIGN|CRYPT|CIPHER|HASH|SEED|COOKIE|JWT|PSK|LICEN|HOOK|DSN|CODE|(^|_)(PIN|OTP|PAT|SK|MDP)(_|$)/i;
 /** These endings outweigh such a word, as in `KEYCLOAK_HOST` or `ACCESS_TOKEN_TTL`. */
 const SETTING_NAME =
   /(^|_)(HOST(NAME)?|PORT|USER(NAME)?|NAME|TITLE|DB|DATABASE|DOMAIN|DIR|FILE|TTL|DRIVER|PROVIDERS?|TYPE|METHOD|MODE)$/i;
+/** Except if the ending only says whose credential it is, as in `PASSWORD_DB`. */
+const OWNED_CREDENTIAL =
+  /(PASS(WORD|WD|PHRASE)?|PS?WD?|SECRET|TOKEN|KEY|SALT)_(\w+_)?(USER|DB|DATABASE|HOST|DOMAIN)$/i;
+/** As in `USER:PASSWORD`, `USER/PASSWORD@HOST` or a URL with a login. A URL's path can be a key. */
+const HAS_CREDENTIAL = /:(?![\d/])|[:/].*@|:\/\/[^/]+\/.*[a-z]/i;
 /** A switch, or a URL that has only a host. */
 const NEVER_SECRET = /^(true|false|null|none|[a-z]+:\/\/[a-z][a-z.-]*(:\d+)?\/?)$/i;
 /** What a person types between punctuation, like `shop`, `Berlin`, `INFO`, `db2` or `512mb`. */
@@ -38,9 +43,8 @@ export function maskedSecrets(
 
 function isSetting(name: string, value: string): boolean {
   if (NEVER_SECRET.test(value)) return true;
-  const hasSettingName = SETTING_NAME.test(name);
+  const hasSettingName = SETTING_NAME.test(name) && !OWNED_CREDENTIAL.test(name);
   if (!hasSettingName && (CREDENTIAL_NAME.test(name) || value.includes(" "))) return false;
-  // As in `USER:PASSWORD`, or a URL with a login.
-  if (/:(?![\d/])|:.*@/.test(value)) return false;
+  if (HAS_CREDENTIAL.test(value)) return false;
   return value.split(/[ ,./:@_-]/).every((word) => ORDINARY_WORD.test(word));
 }
