@@ -8,6 +8,8 @@ export interface ConvertOptions {
   readonly images: Readonly<Record<string, ImageConfig>>;
   /** The project's volumes in the cluster, also those of undeployed applications. */
   readonly existingVolumes: readonly ExistingVolume[];
+  /** The services that the live releases keep running. */
+  readonly running?: readonly string[];
   /** Whether credentials that are written in the Compose file also become secrets. */
   readonly canStoreSecrets: boolean;
 }

@@ -139,19 +139,19 @@ function scheduleOf(
   service: Service,
   evidence: Evidence,
   hasClients: boolean,
-  { services }: Stack,
+  stack: Stack,
 ): Role["runs"] {
   const { name, settings, options, report } = service;
   if (options["cron"] !== undefined) return "cron";
   if (options.once !== undefined) return options.once ? "once" : "always";
-  const conditions = services.map((other) => conditionOf(other, service));
+  const conditions = stack.services.map((other) => conditionOf(other, service));
   const isJob = stringOf(valueAt(settings, "deploy.mode")).endsWith("-job");
   if (isJob || conditions.includes("service_completed_successfully")) return "once";
   const policy = stringOf(
     valueAt(settings, "deploy.restart_policy.condition") ?? settings["restart"],
   );
   const mayEnd = /^(no|none|false)$/.test(policy) ||
-    (seemsJob(service, evidence) && /^(on-failure|$)/.test(policy));
+    (seemsJob(service, evidence, stack) && /^(on-failure|$)/.test(policy));
   const isNeeded = hasClients || conditions.includes("service_healthy");
   if (mayEnd && !isNeeded && !isServer(service, evidence)) {
     const line = optionLine(name, "once: false");
@@ -172,11 +172,20 @@ function scheduleOf(
 }
 
 /** A name says less than an image that exposes a port and runs its own command. */
-function seemsJob(service: Service, { image }: Evidence): boolean {
-  // Before 0.8.0, a seed had to stay up for its deploy to succeed.
-  const isSeed = SEED_NAME.test(service.name) && !STAYS_UP.test(ownWordsOf(service).join(" "));
-  if (!(JOB_NAME.test(service.name) || isSeed) || /worker$/i.test(service.name)) return false;
+function seemsJob(service: Service, { image }: Evidence, stack: Stack): boolean {
+  if (/worker$/i.test(service.name)) return false;
+  if (!JOB_NAME.test(service.name) && !seemsSeed(service, stack)) return false;
   return image.length === 0 || ownWordsOf(service).length > 0;
+}
+
+/**
+ * A seed loads data into another service, unlike a torrent seeder. Before 0.8.0, every seed kept
+ * running, so one that does now must not be stopped on a guess.
+ */
+function seemsSeed(service: Service, { services, running = [] }: Stack): boolean {
+  if (!SEED_NAME.test(service.name) || running.includes(service.name)) return false;
+  return services.some((other) => conditionOf(service, other) !== undefined) &&
+    !STAYS_UP.test(ownWordsOf(service).join(" "));
 }
 
 /** Whether it may be a job after all. One that is built on a database's image inherits EXPOSE. */

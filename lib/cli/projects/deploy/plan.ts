@@ -19,7 +19,7 @@ import {
   convertProject,
   reportLines,
 } from "../convert/mod.ts";
-import type { ComposeProject } from "../read/mod.ts";
+import { type ComposeProject, objectOf } from "../read/mod.ts";
 import { findHazards, type Hazard } from "./data_guard.ts";
 import {
   assumptionsOf,
@@ -71,7 +71,11 @@ export function convertOrRefuse(
   const existingVolumes = (view?.apps ?? [])
     .flatMap((app) => app.volumes.map(({ name }) => ({ application: app.name, name })));
   const canStoreSecrets = view?.canStoreSecrets ?? true;
-  const conversion = convertProject(project, { images, existingVolumes, canStoreSecrets });
+  const running = (view?.apps ?? [])
+    .flatMap(({ live }) => Object.entries(objectOf(live?.application?.["programs"])))
+    .filter(([, program]) => !objectOf(program)["once"] && !objectOf(program)["cron"])
+    .map(([name]) => name);
+  const conversion = convertProject(project, { images, existingVolumes, running, canStoreSecrets });
   const refused = conversion.findings.filter(({ kind }) => kind === "refused");
   if (refused.length === 0) return conversion;
   throw new UsageError([`Cannot deploy ${project.name}:`, ...reportLines(refused)].join("\n"));

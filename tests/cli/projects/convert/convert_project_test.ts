@@ -202,13 +202,20 @@ testRows([
   {
     name: "a seed runs once, unless it stays up or is a cluster's node",
     services: {
-      seed: { command: ["npm", "run", "seed"] },
-      "db-seeder": { command: ["sh", "-c", "./seed && sleep infinity"] },
-      "seed-node": {},
+      db: { image: "postgres:17" },
+      seed: { command: ["npm", "run", "seed"], depends_on: { db: {} } },
+      "db-seeder": { command: ["sh", "-c", "./seed && sleep infinity"], depends_on: { db: {} } },
+      "seed-node": { depends_on: { db: {} } },
     },
     images: { seed: { ports: [3000] } },
     fields: { "seed.once": true, "db-seeder.once": undefined, "seed-node.once": undefined },
     noted: /^Note: seed \(restart\): it runs once/m,
+  },
+  {
+    name: "a seeder that uses no other service keeps running, and gets a note",
+    services: { "torrent-seeder": { command: ["aria2c", "--seed-ratio=0", "a.torrent"] } },
+    fields: { "torrent-seeder.once": undefined },
+    noted: /^Note: torrent-seeder \(restart\): it restarts whenever it exits/m,
   },
   {
     name: "a service that Docker would not restart gets a note, unless it is a server",

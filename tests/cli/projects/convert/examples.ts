@@ -8,7 +8,11 @@ import {
   reportLines,
 } from "../../../../lib/cli/projects/convert/mod.ts";
 import { valueAt } from "../../../../lib/cli/projects/convert/values.ts";
-import type { LocalPath, VariableUse } from "../../../../lib/cli/projects/read/mod.ts";
+import type {
+  ComposeProject,
+  LocalPath,
+  VariableUse,
+} from "../../../../lib/cli/projects/read/mod.ts";
 import type { ImageConfig } from "../../../../lib/hosting/apps/protocol/mod.ts";
 
 const DIRECTORY = "/srv/projects/shop";
@@ -76,12 +80,18 @@ export function volume(source: string, target: string): JsonObject {
 /** Converts an example. */
 export function convert(example: Example): Conversion {
   const { existingVolumes = [], canStoreSecrets = true } = example;
+  const images = withDefaults(PLAIN_IMAGE, example.images);
+  return convertProject(projectOf(example), { images, existingVolumes, canStoreSecrets });
+}
+
+/** An example as Docker's parser would read it. */
+export function projectOf(example: Example): ComposeProject {
   const services = withDefaults<JsonObject>({ image: "app" }, example.services);
   const paths = Object.entries({ data: { kind: "absent" }, ...example.paths })
     .map((
       [relative, path],
     ) => [local(relative), { ...!relative.startsWith("..") && { relative }, ...path }]);
-  return convertProject({
+  return {
     name: "shop",
     directory: DIRECTORY,
     model: { services, "x-muster": example.options, ...example.top },
@@ -90,7 +100,7 @@ export function convert(example: Example): Conversion {
     disabledServices: [],
     envFiles: example.envFiles?.map(local) ?? [],
     paths: Object.fromEntries(paths),
-  }, { images: withDefaults(PLAIN_IMAGE, example.images), existingVolumes, canStoreSecrets });
+  };
 }
 
 /** All of a conversion that is printed or becomes part of a release. */
