@@ -81,7 +81,7 @@ Deno.test("a plan warns that a standby of Redis has only what Redis has saved", 
     const file = { ...VOLUMES, standby: true, programs };
     const { code, out, err } = await world.deploy({ version: "v0" }, file, "--dry-run");
     assertEquals(code, 0, err);
-    return /Warning: shop\/app .*once an hour.*--appendonly yes/.test(out + err);
+    return /Warning: shop\/app .*once an hour.*--appendonly yes.*starts empty/.test(out + err);
   }
   assertEquals(await isWarned("valkey-server --dir storage"), true);
   assertEquals(await isWarned("redis-server --dir storage --appendonly yes"), false);

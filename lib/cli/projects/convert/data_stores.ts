@@ -16,6 +16,8 @@ export interface DataStore {
 }
 
 const REDIS_PORT = 6379;
+const KEEP_DATA = "If it has data, first send it CONFIG SET appendonly yes and wait until INFO " +
+  "shows aof_rewrite_in_progress:0, or it starts empty";
 
 const DATA_STORES: readonly DataStore[] = [
   {
@@ -85,11 +87,11 @@ function remedyForSaves(service: Service, texts: readonly SettingText[]): string
   if (has(/appendonly[\s="']+yes/i)) return undefined;
   if (!image.includes("bitnami")) {
     return "by default, it saves as seldom as once an hour. Unless it is only a cache, add " +
-      "--appendonly yes to its command. If it has data, first send it CONFIG SET appendonly yes";
+      `--appendonly yes to its command. ${KEEP_DATA}`;
   }
   const variable = [...service.environment]
     .find(([name, value]) => name.endsWith("_AOF_ENABLED") && value !== "yes")?.[0];
-  return variable && `send it CONFIG SET appendonly yes, and then set ${variable}=yes`;
+  return variable && `set ${variable}=yes. ${KEEP_DATA}`;
 }
 
 /** Whether a port is the standard one of a data store. */

@@ -95,7 +95,8 @@ export function snapshotWarnings(application: Application): string[] {
   }).map(({ plan }) =>
     `${name}/${plan.name} keeps its data in memory, and by default saves as seldom as once an ` +
     "hour. A failover loses every write since then: add --appendonly yes. If it has data, first " +
-    "send it CONFIG SET appendonly yes"
+    "send it CONFIG SET appendonly yes and wait until INFO shows aof_rewrite_in_progress:0, or " +
+    "it starts empty"
   );
 }
 
