@@ -14,8 +14,14 @@ export async function lockProject(
 ): Promise<AsyncDisposable | undefined> {
   const name = `deploy/${project.name}`;
   const engine = new ClientEngine(context.ports().clock, session.client);
-  const acquire = (wait: boolean) =>
-    acquireLock(engine, name, { ttlMs: PROJECT_LOCK_MS, wait, signal: session.signal });
+  const warning = `This deploy has lost the lock ${name}. If another one runs meanwhile, deploy ` +
+    "again with the file that you want";
+  async function acquire(wait: boolean): Promise<AsyncDisposable> {
+    const options = { ttlMs: PROJECT_LOCK_MS, wait, signal: session.signal };
+    const lock = await acquireLock(engine, name, options);
+    void lock.lost.then(() => session.warn([warning]));
+    return lock;
+  }
   try {
     return await acquire(false);
   } catch (error) {
