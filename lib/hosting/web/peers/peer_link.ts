@@ -1,5 +1,11 @@
 import type { Socket } from "node:net";
-import { isJsonObject, type JsonObject, messageOf, type NodeId } from "../../../base/core/mod.ts";
+import {
+  firstWords,
+  isJsonObject,
+  type JsonObject,
+  messageOf,
+  type NodeId,
+} from "../../../base/core/mod.ts";
 import type { PeerContact, PeerMember, StreamKind } from "../peer_plan.ts";
 import { Dial } from "./dial.ts";
 import {
@@ -219,7 +225,7 @@ export class PeerLink {
       this.#probe = undefined;
       this.failure = REJECTED.test((error as { code?: string }).code ?? "")
         ? "the port is closed, or a firewall rejects the connection"
-        : messageOf(error).slice(0, PEER_REASON_CHARACTERS);
+        : firstWords(messageOf(error), PEER_REASON_CHARACTERS);
       if (this.ready === undefined) return;
       this.ready = undefined;
       changed();

@@ -1,5 +1,6 @@
 import type { Socket } from "node:net";
 import {
+  firstWords,
   isJsonObject,
   type JsonObject,
   type NodeId,
@@ -193,7 +194,7 @@ export class PeerNetwork implements Peers {
       return this.announce();
     }
     const refuse = (reason: string): void => {
-      const refused = reason.slice(0, PEER_REASON_CHARACTERS);
+      const refused = firstWords(reason, PEER_REASON_CHARACTERS);
       if (!socket.destroyed) socket.end(lineOf({ refused }), () => socket.destroy());
     };
     const service = this.#services.get(kind as StreamKind);

@@ -2,6 +2,7 @@ import {
   CannotRun,
   ClusterError,
   diskMessageOf,
+  firstWords,
   type Millis,
   type ProcessFence,
   Semaphore,
@@ -162,8 +163,8 @@ export class OutgoingRounds {
       this.#failure = undefined;
     } catch (error) {
       if (link !== this.#link || over.aborted) return;
-      const message = `a round to ${link.member.name} failed: ${diskMessageOf(error)}`
-        .replace(/\s+/g, " ").slice(0, ROUND_ERROR_CHARACTERS).toWellFormed();
+      const reason = `a round to ${link.member.name} failed: ${diskMessageOf(error)}`;
+      const message = firstWords(reason.replace(/\s+/g, " "), ROUND_ERROR_CHARACTERS);
       if (message !== this.#failure?.message) {
         log(app, "warning", `The standby is falling behind: ${message}`);
       }
