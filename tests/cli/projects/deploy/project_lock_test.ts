@@ -24,5 +24,5 @@ Deno.test("a deploy warns if it loses its project's lock, but not if it releases
     clock.advance(PROJECT_LOCK_MS);
   }
   assertEquals(warnings.length, 1);
-  assertMatch(warnings.join(), /lost the lock deploy\/shop/);
+  assertMatch(warnings.join(), /lost the lock muster-project\/shop/);
 });
