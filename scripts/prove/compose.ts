@@ -4,13 +4,16 @@
  *     deno run -A scripts/prove/compose.ts [--verbose] [SCENARIO...]
  *
  * It runs all of `SCENARIOS` by default, and needs root, `debootstrap`, `docker-registry`, `pebble`
- * and a statically linked `docker-compose`. It shares its cached layers with `images.ts`.
+ * and a statically linked `docker-compose`. It shares its cached layers with `images.ts`. The
+ * first run of `directus` installs that application from npm, and needs `g++` and `make`.
  *
  * @module
  */
 import { proveChanges } from "./compose/changes.ts";
+import { buildDirectusLayer } from "./compose/directus_image.ts";
 import { proveGuide } from "./compose/guide.ts";
 import { proveHostLoss } from "./compose/host_loss.ts";
+import { provePowerCuts } from "./compose/power_cuts.ts";
 import { BLOG, BOARD } from "./compose/stacks.ts";
 import { runScenarios, type Scenarios } from "./images/scenarios.ts";
 
@@ -18,6 +21,7 @@ const SCENARIOS: Scenarios = {
   "guide": proveGuide,
   "changes": proveChanges,
   "host-loss": (fleet) => proveHostLoss(fleet, [BOARD, BLOG]),
+  "directus": provePowerCuts,
 };
 
-await runScenarios(SCENARIOS, "public");
+await runScenarios(SCENARIOS, "public", { directus: buildDirectusLayer });

@@ -54,7 +54,8 @@ export function redis(): TestImage {
     layers: [...debianWith("redis"), layer([{ path: "data/" }])],
     config: {
       Env: [PATH],
-      Cmd: ["redis-server"],
+      // The official image is compiled with this default.
+      Cmd: ["redis-server", "--protected-mode", "no"],
       WorkingDir: "/data",
       ExposedPorts: { "6379/tcp": {} },
       Volumes: { "/data": {} },

@@ -11,7 +11,7 @@ import {
   withoutRestarts,
   workersOn,
 } from "./projects.ts";
-import type { Stack } from "./stacks.ts";
+import type { NoteStack } from "./stacks.ts";
 import { Visitor } from "./visitor.ts";
 
 /**
@@ -19,7 +19,7 @@ import { Visitor } from "./visitor.ts";
  * them back on new hosts. The registry is unreachable in both. A host is lost only once the
  * standbys have every note, so no note may be missing.
  */
-export async function proveHostLoss(fleet: Fleet, stacks: readonly Stack[]): Promise<void> {
+export async function proveHostLoss(fleet: Fleet, stacks: readonly NoteStack[]): Promise<void> {
   const { lab } = fleet;
   const visitors = stacks.map(({ site }) => new Visitor(site));
   const servers = await setUpServers(fleet);

@@ -2,15 +2,20 @@
 import type { TestImage } from "../../../tests/support/images.ts";
 import { nginx, postgres } from "../images/catalog.ts";
 import { mariadb, notes, redis } from "./catalog.ts";
+import { directus } from "./directus_image.ts";
 import { notesAt, type NoteSite } from "./visitor.ts";
 
-/** A Compose project, with what it takes to run and use it. */
+/** A Compose project, with what it takes to run it. */
 export interface Stack {
   readonly name: string;
   /** Has `compose.yaml`, and a `production.yaml` that gives every volume a standby. */
   readonly directory: string;
   /** Its images, by their repository and tag in the registry. */
   readonly images: Readonly<Record<string, () => TestImage>>;
+}
+
+/** A stack whose site keeps notes. */
+export interface NoteStack extends Stack {
   readonly site: NoteSite;
 }
 
@@ -18,7 +23,7 @@ export interface Stack {
 export const PORTS = { board: 8080, blog: 8081, staging: 8082, cache: 16379 } as const;
 
 /** nginx in front of a program, whose notes pass through Redis and a worker to PostgreSQL. */
-export const BOARD: Stack = {
+export const BOARD: NoteStack = {
   name: "board",
   directory: `${import.meta.dirname}/board`,
   images: {
@@ -31,9 +36,20 @@ export const BOARD: Stack = {
 };
 
 /** A public program with uploaded files, and MariaDB. */
-export const BLOG: Stack = {
+export const BLOG: NoteStack = {
   name: "blog",
   directory: `${import.meta.dirname}/blog`,
   images: { "acme/notes:1": () => notes("1"), "library/mariadb:11": mariadb },
   site: notesAt({ port: PORTS.blog, hosts: [] }),
+};
+
+/** A third-party application with PostgreSQL, Redis and uploads. */
+export const DIRECTUS: Stack = {
+  name: "directus",
+  directory: `${import.meta.dirname}/directus`,
+  images: {
+    "directus/directus:11": directus,
+    "library/postgres:17": postgres,
+    "library/redis:8": redis,
+  },
 };

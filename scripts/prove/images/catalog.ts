@@ -19,8 +19,9 @@ fi
 chmod 700 "$PGDATA"
 if [ ! -e "$PGDATA/PG_VERSION" ]; then
   # This trusts the loopback address. Only other clients need the password.
-  initdb -U postgres -A trust --pwfile <(echo "$POSTGRES_PASSWORD")
+  initdb -U "\${POSTGRES_USER-postgres}" -A trust --pwfile <(echo "$POSTGRES_PASSWORD")
   echo 'host all all all scram-sha-256' >>"$PGDATA/pg_hba.conf"
+  [ -z "\${POSTGRES_DB-}" ] || echo "CREATE DATABASE $POSTGRES_DB" | postgres --single postgres
 fi
 exec "$@"
 `;

@@ -26,7 +26,12 @@ export async function buildLayers(): Promise<void> {
   await build(LAYERS, `unshare --mount sh ${SCRIPT} "$1" ${SERVER_IMAGE}`);
 }
 
+/** The Debian base layer, as a tar archive. */
+export function debian(): Uint8Array {
+  return Deno.readFileSync(`${LAYERS}/debian.tar`);
+}
+
 /** The Debian base layer and the layer that adds `name`, as tar archives. */
 export function debianWith(name: LayerName): Uint8Array[] {
-  return ["debian", name].map((each) => Deno.readFileSync(`${LAYERS}/${each}.tar`));
+  return [debian(), Deno.readFileSync(`${LAYERS}/${name}.tar`)];
 }

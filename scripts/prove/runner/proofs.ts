@@ -29,7 +29,17 @@ const BANK = [...LAB, "go", "postgresql", "mariadb-install-db", "SQL drivers"];
 const XATMI = [...BANK, "cc", "make", "pkg-config", "ecpg", "/usr/include/db.h"];
 const STORES = ["git", "redis-server", "/usr/sbin/mariadbd", "SQL drivers"];
 const CLIENTS = ["curl", "openssl", "pgrep", "ssh-keygen"];
-const SERVERS = [...LAB, ...CLIENTS, "releases", "debootstrap", "nsenter", "npm", "npx"];
+const SERVERS = [
+  ...LAB,
+  ...CLIENTS,
+  "releases",
+  "debootstrap",
+  "nsenter",
+  "npm",
+  "npx",
+  "mkfs.ext4",
+  "python3",
+];
 const REAL_APPS = [...LAB, ...CLIENTS, "git", "apt-get", "micromamba", "npm"];
 
 /**
@@ -154,7 +164,7 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
   },
   compose: {
     script: "compose.ts",
-    needs: [...SERVERS, "docker-registry", "docker-compose", "pebble"],
+    needs: [...SERVERS, "docker-registry", "docker-compose", "pebble", "g++", "make", "micromamba"],
     short: ["changes"],
   },
   workflows: {

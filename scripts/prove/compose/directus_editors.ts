@@ -1,0 +1,177 @@
+/** The users of a Directus site, who add rows and upload files through its REST API. */
+import { createHash, randomBytes } from "node:crypto";
+import { setTimeout as delay } from "node:timers/promises";
+import { assert } from "@std/assert";
+import type { Machine } from "../machines/machine.ts";
+import { until } from "../machines/shell.ts";
+
+/** As in `directus/production.yaml` and `directus/compose.yaml`. */
+const PORT = 8055;
+const TOKEN = "a-token-of-the-proof";
+
+const REQUEST_MS = 10_000;
+const UPLOAD_BYTES = 50_000;
+/** The pause between two writes of a kind. */
+const PACE_MS = { row: 250, upload: 500 } as const;
+
+/** A write that Directus has acknowledged. */
+export interface Write {
+  readonly kind: keyof typeof PACE_MS;
+  readonly id: string;
+  /** The SHA-256 of an upload. */
+  readonly digest?: string;
+  readonly server: Machine;
+  /** Both are on the clock of `performance.now()`. */
+  readonly sentAt: number;
+  readonly acknowledgedAt: number;
+}
+
+/** What has become of a write. An upload is a row and a file, and each can be lost alone. */
+export interface Loss {
+  readonly write: Write;
+  readonly damage: "missing row" | "missing file" | "empty file" | "altered file";
+}
+
+/** One editor who adds rows and one who uploads files. Both use the servers in turn. */
+export class Editors implements AsyncDisposable {
+  /** The servers that they use. */
+  servers: readonly Machine[];
+  #writes: Write[] = [];
+  #working: Promise<unknown> | undefined;
+  #isStopped = false;
+
+  constructor(servers: readonly Machine[]) {
+    this.servers = servers;
+  }
+
+  /** The acknowledged writes that are not known to be lost, oldest first. */
+  get writes(): readonly Write[] {
+    return this.#writes;
+  }
+
+  /** Creates the collection, and starts writing. */
+  async start(server: Machine): Promise<void> {
+    await until(() => request(server, "/server/ping"));
+    const fields = [{ field: "id", type: "string", schema: { is_primary_key: true } }];
+    await request(
+      server,
+      "/collections",
+      JSON.stringify({ collection: "notes", schema: {}, fields }),
+    );
+    this.#working = Promise.all([this.#keepWriting("row"), this.#keepWriting("upload")]);
+  }
+
+  /** Waits until each server has acknowledged a new write of each kind. */
+  async awaitWrites(timeoutMs: number): Promise<void> {
+    const from = performance.now();
+    await until(() => {
+      const recent = this.#writes.filter(({ sentAt }) => sentAt > from);
+      for (const server of this.servers) {
+        const kinds = new Set(
+          recent.filter((each) => each.server === server).map(({ kind }) => kind),
+        );
+        assert(kinds.size === 2, `${server.name} has accepted only: ${[...kinds]}`);
+      }
+    }, timeoutMs);
+  }
+
+  /** Reads every write so far. Returns those that are lost, and forgets them. */
+  async takeLosses(server: Machine): Promise<Loss[]> {
+    const expected = [...this.#writes];
+    const stored = new Set([
+      ...await listIds(server, "/items/notes"),
+      ...await listIds(server, "/files"),
+    ]);
+    const losses: Loss[] = [];
+    for (const write of expected) {
+      const damage = stored.has(write.id) ? await damageOfFile(server, write) : "missing row";
+      if (damage !== undefined) losses.push({ write, damage });
+    }
+    const lost = new Set(losses.map(({ write }) => write));
+    this.#writes = this.#writes.filter((write) => !lost.has(write));
+    return losses;
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isStopped = true;
+    await this.#working;
+  }
+
+  async #keepWriting(kind: Write["kind"]): Promise<void> {
+    for (let turn = 0; !this.#isStopped; turn++) {
+      const server = this.servers[turn % this.servers.length] as Machine;
+      const sentAt = performance.now();
+      // A write that fails is in doubt, and may be stored or not.
+      const result = await (kind === "row" ? addRow : upload)(server).catch(() => undefined);
+      if (result) {
+        this.#writes.push({ kind, ...result, server, sentAt, acknowledgedAt: performance.now() });
+      }
+      await delay(PACE_MS[kind]);
+    }
+  }
+}
+
+async function addRow(server: Machine): Promise<{ id: string }> {
+  const id = crypto.randomUUID();
+  await request(server, "/items/notes", JSON.stringify({ id }));
+  return { id };
+}
+
+async function upload(server: Machine): Promise<{ id: string; digest: string }> {
+  const bytes = new Uint8Array(randomBytes(UPLOAD_BYTES));
+  const form = new FormData();
+  form.set("file", new Blob([bytes]), "upload.bin");
+  const { data } = JSON.parse(await request(server, "/files", form));
+  return { id: data.id, digest: digestOf(bytes) };
+}
+
+async function listIds(server: Machine, path: string): Promise<string[]> {
+  // Directus caches answers by their query, so each query is new.
+  const query = `fields=id&limit=-1&filter[id][_neq]=${crypto.randomUUID()}`;
+  const { data } = JSON.parse(await until(() => request(server, `${path}?${query}`)));
+  return data.map(({ id }: { id: string }) => id);
+}
+
+async function damageOfFile(server: Machine, write: Write): Promise<Loss["damage"] | undefined> {
+  if (write.kind === "row") return undefined;
+  return await until(async () => {
+    const response = await send(server, `/assets/${write.id}`);
+    const bytes = await readAvailable(response);
+    // Directus does not tell a missing file from a forbidden one.
+    if (response.status === 403) return "missing file";
+    assert(response.ok, `Status ${response.status} for the upload ${write.id}`);
+    if (bytes.length === 0) return "empty file";
+    return digestOf(bytes) === write.digest ? undefined : "altered file";
+  });
+}
+
+/** Reads a body until it ends or fails. Directus announces the length that its database has. */
+async function readAvailable({ body }: Response): Promise<Uint8Array> {
+  const chunks: Uint8Array[] = [];
+  await body?.pipeTo(new WritableStream({ write: (chunk) => void chunks.push(chunk) }))
+    .catch(() => {});
+  return await new Blob(chunks as BlobPart[]).bytes();
+}
+
+/** Returns the body of a successful response. */
+async function request(server: Machine, path: string, body?: string | FormData): Promise<string> {
+  const response = await send(server, path, body);
+  const text = await response.text();
+  assert(response.ok, `Status ${response.status} for ${path}: ${text}`);
+  return text;
+}
+
+function send({ address }: Machine, path: string, body?: string | FormData): Promise<Response> {
+  const headers = new Headers({ authorization: `Bearer ${TOKEN}`, connection: "close" });
+  if (typeof body === "string") headers.set("content-type", "application/json");
+  return fetch(`http://${address}:${PORT}${path}`, {
+    method: body === undefined ? "GET" : "POST",
+    headers,
+    body: body ?? null,
+    signal: AbortSignal.timeout(REQUEST_MS),
+  });
+}
+
+function digestOf(bytes: Uint8Array): string {
+  return createHash("sha256").update(bytes).digest("hex");
+}
