@@ -20,6 +20,11 @@ export class FileCounts {
     this.#counts.set(volume, { files: files + 1, bytes: bytes + lengthOf(entry) });
   }
 
+  /** Whether a volume has any. */
+  has(volume: string): boolean {
+    return this.#counts.has(volume);
+  }
+
   /** Whether a volume has lost all of those files in the `next` tree, or most of many. */
   isEmptiedIn(next: FileCounts, volume: string): boolean {
     const before = this.#counts.get(volume) ?? NO_FILES;

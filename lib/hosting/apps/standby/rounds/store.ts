@@ -148,7 +148,7 @@ export class RoundStore {
       ? this.#counted.counts
       : await countFiles(shell, tree);
     const kept: KeptVolume[] = [];
-    for (const name of names) {
+    for (const name of names.filter((name) => counts.has(name))) {
       const isEmptied = counts.isEmptiedIn(draft.counts, name);
       if (!isEmptied && !draft.followsCrash) continue;
       const failure = await copyToKept(shell, tree, name, files.room(directory) ?? Infinity);

@@ -68,19 +68,19 @@ test("after a crash the round before is kept, and shares no file with the next",
   await pair.shell(": >upload; echo 2 >fixed/own; echo new >later");
   await pair.send({ followsCrash: true });
   await pair.assertCopy();
-  assertEquals(pair.kept, ["files crash", "constructor crash"]);
+  assertEquals(pair.kept, ["files crash"]);
 
   pair.standby.files.room = () => 8_192;
   await pair.shell("touch next");
   await pair.send({ followsCrash: true });
-  assertEquals(pair.kept[2], "files crash: they would take over half of its free space");
+  assertEquals(pair.kept[1], "files crash: they would take over half of its free space");
 
   pair.standby.files.room = () => Infinity;
   wrapTools(pair, "standby", { tar: "echo broken >&2; exit 2" });
   await pair.shell("touch last");
   await pair.send({ followsCrash: true });
   await pair.assertCopy();
-  assertEquals(pair.kept[4], "files crash: cannot copy them: broken");
+  assertEquals(pair.kept[2], "files crash: cannot copy them: broken");
   await pair.shell("echo promoted >>fixed/other", pair.copy);
   assertEquals(await contentsOf(`${pair.directory}/kept-0`), before);
 });
