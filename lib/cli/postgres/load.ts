@@ -25,7 +25,7 @@ export const LOAD_FLAGS: readonly Flag[] = [
 /** For the commands whose source may be empty by mistake. */
 export const ALLOW_EMPTY_FLAG: Flag = {
   name: "allow-empty",
-  summary: "replace the database even if the source has no rows",
+  summary: "replace the database even if the source has no tables or other objects",
 };
 
 /** What a command wants to load. */
@@ -38,7 +38,7 @@ export interface LoadRequest {
   readonly description: string;
   /** The size of the data, for the check of the disks. By default that of the current database. */
   readonly bytes?: number | undefined;
-  /** Whether a source without rows may replace a database. */
+  /** Whether a source without any object may replace a database. */
   readonly mayBeEmpty?: boolean;
 }
 

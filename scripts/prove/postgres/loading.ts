@@ -48,11 +48,11 @@ export const LOADING: Record<string, Scenario> = {
     console.log(await lab.run(`muster postgres copy db ${replaced} wiki --yes`));
     await lab.run(`muster postgres drop db ${replaced} --yes`);
     await lab.run(`muster exec db -- pg_dump wiki > wiki.sql
-      muster exec db -- pg_dump --schema-only wiki > empty.sql
+      muster exec db -- pg_dump template1 > empty.sql
       muster exec db -- pg_dump --format tar wiki > wiki.tar
       gzip --keep wiki.sql
       mkdir wiki.dir && tar -xf wiki.tar -C wiki.dir`);
-    assertMatch(await lab.run(`${command} empty.sql --yes`, 1), /no rows.*--allow-empty/);
+    assertMatch(await lab.run(`${command} empty.sql --yes`, 1), /no tables.*--allow-empty/);
     assertMatch(await lab.run(`head -c -150 wiki.sql | ${command} - --yes`, 1), /truncated/);
     await lab.run(`${command} empty.sql --yes --allow-empty`);
     for (const source of ["wiki.sql", "wiki.tar", "wiki.dir", "- < wiki.sql.gz"]) {

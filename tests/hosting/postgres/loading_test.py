@@ -261,11 +261,15 @@ class Essentials(Case):
         self.refuses(plain[: plain.index(b"\\.\n") + 3], "truncated")
         self.assertEqual(list(Path().rglob("ran")), [])
 
-    def test_an_empty_dump_replaces_no_data_unasked(self) -> None:
-        dump = dump_of("CREATE TABLE t (v text)")
-        self.refuses(dump, "no rows.*--allow-empty")
-        load(self.app, dump, may_be_empty=True)
+    def test_an_empty_dump_replaces_nothing_unasked(self) -> None:
+        empty = dump_of("DROP SCHEMA public; CREATE SCHEMA public")
+        for dump in (empty, dumped(""), dumped("-Ft")):
+            self.refuses(dump, "no tables or other objects.*--allow-empty")
+        load(self.app, dump_of("CREATE TABLE t (v text)"))
         self.assertEqual(sql(self.url, "TABLE t"), [])
+        load(self.app, dump_of("CREATE FUNCTION f() RETURNS int RETURN 1"))
+        load(self.app, empty, may_be_empty=True)
+        self.assertEqual(load(self.app, empty)["tables"], 0)
 
     def test_an_extensions_script_calls_nothing_of_the_dump(self) -> None:
         body = "LANGUAGE plpgsql SET search_path = '' AS $$BEGIN RAISE 'ran as %', user; END$$"
@@ -568,7 +572,7 @@ class Dumps(Case):
     def test_policies_are_never_omitted(self) -> None:
         dump = dump_of("CREATE ROLE anon; CREATE TABLE t (); CREATE POLICY p ON t TO anon")
         self.refuses(dump.replace(b"anon", b"gone"), "names a role.*gone")
-        self.assertRegex(load(self.app, dump, may_be_empty=True)["warnings"], "policies.*anon")
+        self.assertRegex(load(self.app, dump)["warnings"], "policies.*anon")
 
     def test_a_copy_has_the_same_objects_and_owners(self) -> None:
         script = """CREATE SCHEMA "a b"; CREATE EXTENSION citext SCHEMA "a b";

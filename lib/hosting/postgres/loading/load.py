@@ -26,13 +26,12 @@ JOBS = 2
 AS_ADVICE = "With --as NAME, restore omits what needs a superuser, and constraints that fail"
 
 TABLE_COUNT = "SELECT count(*) FROM pg_tables WHERE tableowner = %s"
-# This goes by the tables' files, since the superuser must not read their rows.
-HAS_DATA = """
+# An object in a schema depends on it.
+HAS_OBJECTS = """
 SELECT EXISTS (SELECT FROM pg_largeobject_metadata) OR EXISTS (
-    SELECT FROM pg_class c
-    WHERE relkind = 'r' AND relpersistence <> 't' AND oid >= 16384 AND pg_relation_size(oid) > 0
-        AND NOT EXISTS (
-            SELECT FROM pg_depend WHERE classid = c.tableoid AND objid = c.oid AND deptype = 'e'))
+    SELECT FROM pg_namespace n
+    WHERE nspname !~ '^(pg_|information_schema$)' AND (nspname <> 'public' OR EXISTS (
+        SELECT FROM pg_depend WHERE refclassid = n.tableoid AND refobjid = n.oid)))
 """
 POLICY_ROLES = """
 SELECT DISTINCT rolname FROM pg_policy JOIN pg_roles r ON r.oid = ANY (polroles)
@@ -96,11 +95,11 @@ class Attempt:
             oid = staging.create(control, plan, role.name, self.extensions)
             loader = self._loader(role)
             loader.load(self.entries, drops_checks)
-            if plan.replaced and not self.may_be_empty:
-                _check_not_emptied(plan.name, role.name)
             emit(step="Analyzing it")
             loader.finish()
             staging.hand_over(control, role.name, plan.owner)
+            if plan.replaced and not self.may_be_empty:
+                _check_not_emptied(plan.name, role.name)
             privileges.apply(control, role.name, plan.owner, self._privileges(loader.has_omitted))
             summary = _inspect(control, plan, role, oid)
             emit(step=f"{'Exchanging it with' if plan.replaced else 'Naming it'} {plan.name}")
@@ -150,15 +149,16 @@ def _choose_contents(
 
 
 def _check_not_emptied(current: str, loaded: str) -> None:
-    if not _has_data(loaded) and _has_data(current):
+    if not _has_objects(loaded) and _has_objects(current):
         raise Failure(
-            f"the dump has no rows, but {current} has data: to replace it anyway, add --allow-empty"
+            "the dump creates no tables or other objects:"
+            f" to replace {current} with an empty database, add --allow-empty"
         )
 
 
-def _has_data(database: str) -> bool:
+def _has_objects(database: str) -> bool:
     with session_in(database) as cursor:
-        return bool(column(cursor, HAS_DATA)[0])
+        return bool(column(cursor, HAS_OBJECTS)[0])
 
 
 def _inspect(control: Any, plan: Plan, role: Role, oid: int) -> dict[str, Any]:

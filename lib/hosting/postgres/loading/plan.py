@@ -74,7 +74,7 @@ class Request:
     copies: dict[str, str]
     # Whether the operator has agreed to replace a database.
     may_replace: bool = False
-    # Whether a dump without rows may replace a database that has some.
+    # Whether a dump without any object may replace a database that has some.
     may_be_empty: bool = False
 
 
