@@ -452,6 +452,11 @@ class Dumps(Case):
         load(self.app, dumped("").replace(b"\n", b"\r\n"))
         self.expect("new")
 
+    def test_plain_sql_omits_nothing_for_an_extension_that_it_has(self) -> None:
+        dump_of("CREATE EXTENSION citext; CREATE TABLE t (v citext); CREATE UNIQUE INDEX ON t (v)")
+        plain = dumped("").replace(b"btree (v)", b"btree (v public.citext_newer_ops)")
+        self.refuses(plain, "citext_newer_ops")
+
     def test_bad_plain_sql_is_refused(self) -> None:
         dump_of(f"CREATE TABLE t AS SELECT 'new' AS v; {PLACEHOLDER}")
         plain = dumped("")

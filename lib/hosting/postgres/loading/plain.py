@@ -18,6 +18,7 @@ from psycopg2.extensions import TRANSACTION_STATUS_IDLE
 
 from loading import contents
 from loading.contents import Entry
+from loading.control import column
 from loading.dump import explanation_of
 from loading.progress import ERROR_CHARACTERS, NAME_CHARACTERS, POLL_SECONDS, Progress, warn_of
 from loading.sources import CHUNK_BYTES, SQL_HEADER, Source
@@ -134,7 +135,14 @@ class PlainDump:
     def _load(self, cursor: Any, entries: Collection[Entry]) -> list[Entry]:
         """Returns the entries that it has omitted, since they depend on others that are."""
         wanted = {each.number for each in entries}
-        omitted = [each for each in self.entries if each.number not in wanted]
+        created = column(cursor, "SELECT 'EXTENSION - ' || extname FROM pg_extension")
+        omitted = [
+            each
+            for each in self.entries
+            if each.number not in wanted
+            and each.title not in created
+            and not each.is_a("COMMENT", "DATABASE")
+        ]
         dependents = []
         # Forced row security applies even to the owner, and would fail a materialized view.
         for entry in sorted(self.entries, key=lambda each: each.is_a("ROW SECURITY")):
