@@ -271,6 +271,15 @@ class Essentials(Case):
         load(self.app, empty, may_be_empty=True)
         self.assertEqual(load(self.app, empty)["tables"], 0)
 
+    def test_an_archive_names_no_file_outside_it(self) -> None:
+        dump_of("CREATE TABLE t AS SELECT 'new' AS v; SELECT lo_from_bytea(7, 'large')")
+        (VOLUME / "outside").write_text("outside")
+        for depth in (1, 342):
+            line = f"7 {'../' * depth}outside"
+            script = f"pg_dump source -Fd -f d; echo {line} > $(ls d/blobs*.toc); tar c d; rm -r d"
+            archive = subprocess.check_output(script, shell=True)
+            self.refuses(archive, "damaged|invalid file name|too long")
+
     def test_an_extensions_script_calls_nothing_of_the_dump(self) -> None:
         body = "LANGUAGE plpgsql SET search_path = '' AS $$BEGIN RAISE 'ran as %', user; END$$"
         for trap in (

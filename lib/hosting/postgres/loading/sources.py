@@ -92,8 +92,9 @@ class Source:
                 shutil.copyfileobj(upload, file, CHUNK_BYTES)
             return replace(self, is_plain=is_plain)
         if self.directory and head.startswith(TAR_MAGIC, TAR_MAGIC_OFFSET):
-            unpack(upload, self.directory)
-            return replace(self, path=str(self.directory))
+            # The directory's real path is too long for pg_restore and its messages.
+            descriptor = os.open(unpack(upload, self.directory), os.O_RDONLY)
+            return replace(self, path=f"/proc/self/fd/{descriptor}", descriptors=(descriptor,))
         raise Failure(
             f'the file is not from pg_dump, whose SQL starts with "{SQL_HEADER.decode()}"'
         )

@@ -20,10 +20,16 @@ MEMBER = re.compile(r"(toc\.dat|(blob_)?\d+\.dat|blobs(_\d+)?\.toc)(\.gz|\.lz4|\
 # How pg_dump ends an uncompressed table: after COPY data, after an INSERT, or without any.
 TABLE_END = re.compile(rb"(\\\.\n|;\n|\A)\n\n\Z")
 LZ4_END = bytes(4)
+# A dump names its own files, and pg_restore without recent fixes follows "../" in those names. Its
+# paths have under 1,024 bytes, so no name can lead out of this many nested directories.
+DEPTH = 1024 // len("../")
 
 
-def unpack(upload: Any, directory: Path) -> None:
-    directory.mkdir(0o700)
+def unpack(upload: Any, top: Path) -> Path:
+    """Creates `top`, and returns the directory within it that has the dump."""
+    top.mkdir(0o700)
+    directory = top / ("d/" * DEPTH)
+    directory.mkdir(parents=True)
     with tarfile.open(fileobj=upload, mode="r|", bufsize=BUFFER_BYTES) as archive:
         for member in archive:
             path = directory / member.name.rpartition("/")[2]
@@ -46,6 +52,7 @@ def unpack(upload: Any, directory: Path) -> None:
         alias = directory / f"{path.stem.removeprefix('blobs_')}.dat"
         if not alias.exists():
             os.link(path, alias)
+    return directory
 
 
 def _is_whole(path: Path, file: IO[bytes]) -> bool:
