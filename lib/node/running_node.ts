@@ -330,6 +330,7 @@ export class RunningNode implements Node {
     return this.parts.members.all();
   }
 
+  /** The absent members that have expired from the member list, and can still be removed. */
   forgottenMembers(): JsonObject[] {
     return forgottenMembers(this.parts).map((member) => ({ ...member }));
   }

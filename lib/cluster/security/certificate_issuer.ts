@@ -134,6 +134,8 @@ export class CertificateIssuer {
   readonly #twins = new RateLimit(1, SKEW_AGAIN_MS);
 
   /**
+   * Signs with `keys`.
+   *
    * @param warn reports a certificate that two machines use.
    * @param removed returns the removed members that this node knows, also those that the table has
    * dropped.

@@ -162,7 +162,5 @@ export const PORTS_PER_PROGRAM = 32;
 export const PORT_POLL_SHORTEST_MS = 100;
 /** Milliseconds between the later ones: each starts a process, and a client waits for 15 s. */
 export const PORT_POLL_LONGEST_MS = 10_000;
-/** Milliseconds before each look for ports that a program omits: some open after minutes. */
-export const UNLISTED_PORT_PAUSES_MS: readonly number[] = [1_000, 4_000, 15_000, 40_000, 240_000];
 /** Ports that a warning names, so that it stays one line. */
 export const UNLISTED_PORTS = 5;

@@ -47,4 +47,4 @@ export { hideFromPrograms } from "./environment.ts";
 export { mayRun } from "./process_group.ts";
 export { outputOf, type ProcessRow, processTable, TICK_MS } from "./process_table.ts";
 export { bytesIn, type KernelFiles, numbersIn, parseKernelFiles } from "./proc_files.ts";
-export { TreeMeter } from "./tree_meter.ts";
+export { type ReadFiles, TreeMeter } from "./tree_meter.ts";

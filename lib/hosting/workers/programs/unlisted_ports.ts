@@ -1,9 +1,12 @@
 /** Finds the ports that a worker listens on, but that its project's names cannot lead to. */
 import { type Clock, sleep } from "../../../base/core/mod.ts";
-import { UNLISTED_PORT_PAUSES_MS, UNLISTED_PORTS } from "../limits.ts";
+import { UNLISTED_PORTS } from "../limits.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import { networkOf } from "./own_network.ts";
 import type { Worker } from "./worker.ts";
+
+/** Milliseconds before each look for ports: some open after minutes. */
+const PAUSES_MS: readonly number[] = [1_000, 4_000, 15_000, 40_000, 240_000];
 
 /**
  * Warns of each such port once, in the worker's log. A client may have the port built in, and would
@@ -18,7 +21,7 @@ export async function warnOfUnlistedPorts(
   if (plan.namedPrograms === undefined) return;
   const known = new Set([networkOf(plan)?.listen, ...plan.ports?.numbers ?? []]);
   const over = AbortSignal.any([worker.killed, worker.exited]);
-  for (const pauseMs of UNLISTED_PORT_PAUSES_MS) {
+  for (const pauseMs of PAUSES_MS) {
     await sleep(clock, pauseMs, over);
     if (over.aborted) return;
     const ports = [...await listeningPorts() ?? []].filter((port) => !known.has(port));

@@ -1,5 +1,5 @@
 /** Copies a volume of the standby's complete round before a round that may do harm replaces it. */
-import { EMPTIED_BYTES_SHARE, EMPTIED_FILES } from "./limits.ts";
+import { EMPTIED_FILES, EMPTIED_PERCENT } from "./limits.ts";
 import { type Entry, lengthOf, LIST, parseEntry, typeOf } from "./listing.ts";
 import { copyCommand, encodeRecords, failure, type Shell } from "./shell.ts";
 
@@ -31,7 +31,7 @@ export class FileCounts {
     const left = next.#counts.get(volume) ?? NO_FILES;
     const lost = before.files - left.files;
     if (left.files === 0) return lost > 0;
-    const hasShrunk = before.bytes - left.bytes >= EMPTIED_BYTES_SHARE * before.bytes;
+    const hasShrunk = before.bytes - left.bytes >= before.bytes * EMPTIED_PERCENT / 100;
     return hasShrunk && lost > left.files && lost >= EMPTIED_FILES;
   }
 }

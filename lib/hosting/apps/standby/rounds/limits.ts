@@ -42,13 +42,13 @@ export const SHOWN_PATH_CHARACTERS = 120;
 export const ROUND_RECORD_BYTES = 65_536;
 /** Files that a volume must lose to count as emptied, unless none is left: more than a journal. */
 export const EMPTIED_FILES = 10;
-/** The share of its bytes that it must lose too, which `git gc` in a large volume does not. */
-export const EMPTIED_BYTES_SHARE = 0.1;
+/** Percent of its bytes that it must lose too, which `git gc` in a large volume does not. */
+export const EMPTIED_PERCENT = 10;
 /** Milliseconds from a failed pause until one is tried without a rehearsal: a dozen rounds. */
 export const PAUSE_RETRY_MS = 120_000;
-/** Times longer that each further wait is. */
+/** Times longer that each further wait is: three attempts in the first hour. */
 export const PAUSE_RETRY_FACTOR = 4;
 /** Milliseconds that such a wait lasts at most: visitors hardly notice one pause an hour. */
 export const PAUSE_RETRY_MAX_MS = 3_600_000;
-/** The share of `pauseMs` that a rehearsal may take, since a pause must also stop the programs. */
-export const REHEARSAL_SHARE = 0.8;
+/** Percent of `pauseMs` that a rehearsal may take, since a pause must also stop the programs. */
+export const REHEARSAL_PERCENT = 80;

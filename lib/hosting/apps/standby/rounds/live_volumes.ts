@@ -3,7 +3,7 @@ import { messageOf, type Millis } from "../../../../base/core/mod.ts";
 import {
   COARSE_CTIME_TICK_MS,
   CTIME_TICK_MS,
-  REHEARSAL_SHARE,
+  REHEARSAL_PERCENT,
   REWRITE_QUIET_MS,
   ROUND_PATH_BYTES,
 } from "./limits.ts";
@@ -135,7 +135,7 @@ export class LiveVolumes {
   async rehearse(latest: Scan, expected: Plan): Promise<void> {
     const { clock } = this.#sandbox.ports;
     const { pauseMs } = this.#order;
-    const limitMs = REHEARSAL_SHARE * pauseMs;
+    const limitMs = pauseMs * REHEARSAL_PERCENT / 100;
     await using stage = new Stage(this.#sandbox);
     await stage.prepare(expected);
     const expired = Promise.withResolvers<false>();
