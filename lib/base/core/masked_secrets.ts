@@ -12,7 +12,7 @@ const SETTING_NAME =
   /(^|_)(HOST(NAME)?|PORT|USER(NAME)?|NAME|TITLE|DB|DATABASE|DOMAIN|DIR|FILE|TTL|DRIVER|PROVIDERS?|TYPE|METHOD|MODE)$/i;
 /** Except if the ending only says whose credential it is, as in `PASSWORD_DB`. */
 const OWNED_CREDENTIAL =
-  /(PASS(WORD|WD|PHRASE)?|PS?WD?|SECRET|TOKEN|KEY|SALT)_(\w+_)?(USER|DB|DATABASE|HOST|DOMAIN)$/i;
+  /(PASS(WORD|WD|PHRASE)?|PS?WD?|KENNWORT|CRED\w*|PIN|SECRET|TOKEN|KEY|SALT)_(\w+_)?(USER|DB|DATABASE|HOST|DOMAIN)$/i;
 /** As in `USER:PASSWORD`, `USER/PASSWORD@HOST` or a URL with a login. A URL's path can be a key. */
 const HAS_CREDENTIAL = /:(?![\d/])|[:/].*@|:\/\/[^/]+\/.*[a-z]/i;
 /** A switch, or a URL that has only a host. */

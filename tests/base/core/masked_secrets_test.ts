@@ -36,6 +36,8 @@ const CREDENTIALS = {
   DB_PASWORD: "summer",
   DB_KENNWORT: "sommer",
   PASSWORD_DB: "summer",
+  CREDENTIALS_DB: "summer",
+  PIN_USER: "1234",
   MYSQL_PASS_USER: "hunter2",
   SECRET_DATABASE: "correct horse battery",
   API_KEY_USER: "summer",

@@ -263,7 +263,7 @@ class Essentials(Case):
 
     def test_an_empty_dump_replaces_nothing_unasked(self) -> None:
         empty = dump_of("DROP SCHEMA public; CREATE SCHEMA public")
-        for dump in (empty, dumped(""), dumped("-Ft")):
+        for dump in (empty, dumped(""), dumped("-Ft"), dump_of("CREATE EXTENSION citext")):
             self.refuses(dump, "no tables or other objects.*--allow-empty")
         load(self.app, dump_of("CREATE TABLE t (v text)"))
         self.assertEqual(sql(self.url, "TABLE t"), [])

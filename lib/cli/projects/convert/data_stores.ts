@@ -1,4 +1,5 @@
 /** Recognizes databases, caches and brokers by their image's name or their ports. */
+import { APPEND_ONLY_STEPS } from "../../../hosting/apps/protocol/mod.ts";
 import type { SettingText } from "./mentions.ts";
 import { ownWordsOf, type Service } from "./services.ts";
 import { stringOf } from "./values.ts";
@@ -16,8 +17,7 @@ export interface DataStore {
 }
 
 const REDIS_PORT = 6379;
-const KEEP_DATA = "If it has data, first send it CONFIG SET appendonly yes and wait until INFO " +
-  "shows aof_rewrite_in_progress:0, or it starts empty";
+const KEEP_DATA = `If it has data, first ${APPEND_ONLY_STEPS}, or it starts empty`;
 
 const DATA_STORES: readonly DataStore[] = [
   {

@@ -6,10 +6,11 @@
  * volume leaves the data behind, as does telling the program to look in another directory.
  */
 import { isWithin, type JsonObject } from "../../../base/core/mod.ts";
-import type {
-  ProjectApp,
-  ProjectVolume,
-  ReleaseImage,
+import {
+  APPEND_ONLY_STEPS,
+  type ProjectApp,
+  type ProjectVolume,
+  type ReleaseImage,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { nestedVolumesOf } from "../convert/mod.ts";
 import { objectOf } from "../read/mod.ts";
@@ -20,9 +21,9 @@ const DATA_VARIABLE =
   /^PGDATA$|(^|_)(DATA|DATABASE|DB|SQLITE|STORAGE)_*(DIR|DIRECTORY|FOLDER|PATH)$/i;
 /** The same as an argument. With `--appendonly yes`, Redis ignores its existing snapshot. */
 const DATA_ARGUMENT = /(?:^|\s)(--(?:data-?dir|dbpath|dir|dbfilename|appendonly))[= ](\S+)/g;
-const APPEND_ONLY_REMEDY = "To turn it on and keep the data, first send the running server " +
-  "CONFIG SET appendonly yes, and wait until INFO shows aof_rewrite_in_progress:0. To turn it " +
-  "off, first send SAVE";
+const APPEND_ONLY_REMEDY =
+  `To turn it on and keep a running server's data, first ${APPEND_ONLY_STEPS}. ` +
+  "To turn it off, first send SAVE";
 /** A variable's value that is the path or the URL of an SQLite database. */
 const DATABASE_FILE = /^(sqlite3?:|file:|\.?\/)\S*\.(db|sqlite3?)(?=\?|$)/;
 

@@ -11,7 +11,7 @@
  * `isolation.ts` the errors for a lack of `--isolate`.
  * `image_start.ts` says what an image starts. `image_requests.ts` has the stream that
  * pulls an image, and `images.ts` its record. `database_usage.ts` describes a PostgreSQL server,
- * and `disk_usage.ts` a member's disk.
+ * and `disk_usage.ts` a member's disk. `redis_advice.ts` is shared by plans and warnings.
  *
  * @module
  */
@@ -30,6 +30,7 @@ export * from "./limits.ts";
 export * from "./operations.ts";
 export type * from "./placement_views.ts";
 export * from "./project_views.ts";
+export * from "./redis_advice.ts";
 export * from "./standby_views.ts";
 export * from "./tunnel.ts";
 export type * from "./variable_views.ts";

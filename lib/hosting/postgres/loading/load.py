@@ -26,12 +26,13 @@ JOBS = 2
 AS_ADVICE = "With --as NAME, restore omits what needs a superuser, and constraints that fail"
 
 TABLE_COUNT = "SELECT count(*) FROM pg_tables WHERE tableowner = %s"
-# An object in a schema depends on it.
+# An object in a schema depends on it. Extensions do not count, since an unused database has some.
 HAS_OBJECTS = """
 SELECT EXISTS (SELECT FROM pg_largeobject_metadata) OR EXISTS (
-    SELECT FROM pg_namespace n
-    WHERE nspname !~ '^(pg_|information_schema$)' AND (nspname <> 'public' OR EXISTS (
-        SELECT FROM pg_depend WHERE refclassid = n.tableoid AND refobjid = n.oid)))
+    SELECT FROM pg_namespace n JOIN pg_depend d ON refclassid = n.tableoid AND refobjid = n.oid
+    WHERE nspname !~ '^(pg_|information_schema$)' AND classid <> 'pg_extension'::regclass
+        AND NOT EXISTS (
+            SELECT FROM pg_depend WHERE classid = d.classid AND objid = d.objid AND deptype = 'e'))
 """
 POLICY_ROLES = """
 SELECT DISTINCT rolname FROM pg_policy JOIN pg_roles r ON r.oid = ANY (polroles)

@@ -254,7 +254,7 @@ testRows([
 Deno.test("a server that saves its memory only now and then gets a note with the remedy", () => {
   const conf = [volume("data", "/data"), bind("conf", "/etc/redis.conf")];
   const rows = [
-    { service: {}, remedy: /once an hour.*--appendonly yes.*CONFIG SET.*starts empty/ },
+    { service: {}, remedy: /once an hour.*--appendonly yes.*CONFIG SET.*status:ok.*starts empty/ },
     { service: { image: "valkey/valkey:8" }, remedy: /--appendonly yes/ },
     { service: { command: ["redis-server", "--save", "60", "1"] }, remedy: /--appendonly yes/ },
     { service: { volumes: conf }, text: "# appendonly yes", remedy: /--appendonly yes/ },

@@ -10,6 +10,7 @@ import {
   volumePathWarnings,
 } from "../../config/mod.ts";
 import { entryOf, isEligible, type Placement } from "../../placement/mod.ts";
+import { APPEND_ONLY_STEPS } from "../../protocol/mod.ts";
 import { kindOf } from "../../volumes/mod.ts";
 import { publicPathWarnings } from "../checks/mod.ts";
 import type { Host } from "../members/mod.ts";
@@ -95,8 +96,7 @@ export function snapshotWarnings(application: Application): string[] {
   }).map(({ plan }) =>
     `${name}/${plan.name} keeps its data in memory, and by default saves as seldom as once an ` +
     "hour. A failover loses every write since then: add --appendonly yes. If it has data, first " +
-    "send it CONFIG SET appendonly yes and wait until INFO shows aof_rewrite_in_progress:0, or " +
-    "it starts empty"
+    `${APPEND_ONLY_STEPS}, or it starts empty`
   );
 }
 
