@@ -11,7 +11,8 @@ cp node/bin/node root/usr/local/bin
 cp -P node/lib/*.so* root/usr/local/lib
 
 (
-  export PATH="$PWD/node/bin:$PATH" npm_config_nodedir="$PWD/node" CPATH="$PWD/node/include"
+  export PATH="$PWD/node/bin:$PATH" npm_config_nodedir="$PWD/node"
+  export CPATH="$PWD/node/include" LIBRARY_PATH="$PWD/node/lib"
   cd root/directus
   echo '{ "private": true, "type": "module" }' >package.json
   npm install --ignore-scripts --no-audit --no-fund directus@11.17.4 pm2@6
