@@ -2,7 +2,6 @@ import {
   ClusterError,
   copyToSend,
   type ErrorCode,
-  firstWords,
   isClusterError,
   isJsonObject,
   messageOf,
@@ -56,12 +55,12 @@ export function isFinal(error: unknown): boolean {
 
 /** An error as a job stores it: with its stack and causes, unless it is the cluster's. */
 export function errorText(error: unknown): string {
-  if (isClusterError(error)) return firstWords(messageOf(error), JOB_ERROR_CHARACTERS);
+  if (isClusterError(error)) return messageOf(error).slice(0, JOB_ERROR_CHARACTERS);
   let text = stackOf(error);
   for (let left = CAUSES; left > 0 && (error = fieldOf(error, "cause")) !== undefined; left--) {
     text += `\nCaused by: ${stackOf(error)}`;
   }
-  return firstWords(text, JOB_ERROR_CHARACTERS);
+  return text.slice(0, JOB_ERROR_CHARACTERS);
 }
 
 /** Explains the refusal of a member that does not know an operation or field of workflows. */

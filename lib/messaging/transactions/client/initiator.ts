@@ -2,7 +2,6 @@ import {
   checkCallback,
   type Clock,
   ClusterError,
-  firstWords,
   type Json,
   messageOf,
   type Millis,
@@ -138,7 +137,7 @@ export class Initiator implements TransactionAccess {
         .catch((error) => error.code === "BAD_REQUEST" ? ask(begin) : Promise.reject(error));
     if (token === null) return { id, finished, duplicate: true };
     const abort = (error: unknown): Promise<TxOutcome | undefined> =>
-      ask({ op: "abort", id, reason: firstWords(messageOf(error), TX_REASON_CHARACTERS) })
+      ask({ op: "abort", id, reason: messageOf(error).slice(0, TX_REASON_CHARACTERS) })
         .catch(() => undefined);
     const tx = new OpenTransaction(id, this.#channel, { tx: token, traceparent });
     let value: Value;

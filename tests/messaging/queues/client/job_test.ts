@@ -32,7 +32,7 @@ Deno.test("what a handler returns or throws settles its job", async () => {
     [throwing(new Error("boom")), "fail", "job_test.ts"],
     [throwing(new ClusterError("TIMEOUT", "slow")), "fail", '"error":"slow"'],
     [throwing(hostile), "fail", ""],
-    [throwing("x".repeat(9_000)), "fail", `"${"x".repeat(JOB_ERROR_CHARACTERS - 1)}…"`],
+    [throwing("x".repeat(9_000)), "fail", `"${"x".repeat(JOB_ERROR_CHARACTERS)}"`],
     [throwing(Object.assign(new Error("bad"), { code: "REJECT" })), "dead", "bad"],
     [() => [NaN], "dead", "The result cannot be stored"],
     [() => "x".repeat(RESULT_BYTES), "dead", "The result cannot be stored"],
