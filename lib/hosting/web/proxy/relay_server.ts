@@ -29,7 +29,7 @@ export class RelayServer {
   /**
    * The address of the private port with this number, or that leads to this route.
    *
-   * @throws {Error} if it is not bound: whoever has the port must not be taken for the program.
+   * @throws {Error} if it is not bound: another process on the port must not pass as the program.
    */
   addressOf(target: number | string): Address | undefined {
     const port = this.#ports.values().find((each) =>

@@ -4,6 +4,7 @@
  * | owns                                | file                                         |
  * |-------------------------------------|----------------------------------------------|
  * | a node's programs; preflight checks | `programs.ts`, `check_program.ts`            |
+ * | their versions; replacing those     | `program_versions.ts`, `program_switches.ts` |
  * | operators' orders to one program    | `program_handle.ts`                          |
  * | names and conflicts between owners  | `plan_owners.ts`                             |
  * | what is reported about them         | `program_status.ts`                          |
