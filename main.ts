@@ -7,7 +7,7 @@ if (import.meta.main) {
     await (await import("./lib/hosting/web/mod.ts")).runProxy();
   }
   if (Deno.args[0] === "internal-backup-copies") {
-    await (await import("./lib/hosting/backups/member/copies/mod.ts")).runCopies(
+    await (await import("./lib/hosting/backups/member/consistency/mod.ts")).runConsistencyStep(
       Deno.args.slice(1),
     );
   }

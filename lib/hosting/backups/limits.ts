@@ -44,7 +44,7 @@ export const LOCK_RETRY_MS = 30_000;
 /** Milliseconds that a deletion waits for a lock: another cluster's archive holds one briefly. */
 export const DELETION_LOCK_MS = 10_000;
 /** Milliseconds for copying a volume's databases: 100 GB take as long on a slow disk. */
-export const COPIES_MS = 3_600_000;
+export const CONSISTENCY_MS = 3_600_000;
 /** Reads of a volume in one run if Git repacks meanwhile: the later ones are short. */
 export const VOLUME_READS = 3;
 /** Milliseconds that restic gets to remove its lock when it is stopped: one request. */

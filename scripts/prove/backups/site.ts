@@ -23,7 +23,7 @@ import { IsolatedHost } from "../support/isolated_host.ts";
 import { MEMBER_HOSTS, type NetworkLab } from "../support/network_lab.ts";
 
 const DISK_BYTES = 768 * 2 ** 20;
-const COPIES = import.meta.resolve("../../../lib/hosting/backups/member/copies/mod.ts");
+const CONSISTENCY = import.meta.resolve("../../../lib/hosting/backups/member/consistency/mod.ts");
 /** The part of a run that holds the databases. */
 export const BOOKS = "volume:ledger/books";
 
@@ -256,7 +256,8 @@ export class Site {
     if (missed.includes(BOOKS)) return;
     await inFolder(async (folder) => {
       await this.restic("restore", idOf(BOOKS), "--target", folder);
-      const merge = `import { runCopies } from "${COPIES}"; await runCopies(["merge"]);`;
+      const merge =
+        `import { runConsistencyStep } from "${CONSISTENCY}"; await runConsistencyStep(["merge"]);`;
       await outputOf([Deno.execPath(), "eval", merge], folder);
       checkDatabases(`${folder}/data`, ledger);
     });

@@ -6,7 +6,7 @@
  * | the requests                            | `jobs.ts`            |
  * | serving them, and the files of releases | `member_jobs.ts`     |
  * | backing up and fetching a volume        | `volume_jobs.ts`     |
- * | consistent copies of changing files     | `copies/`            |
+ * | consistent copies of changing files     | `consistency/`       |
  * | the pipelines of a `backup` command     | `pipefail.ts`        |
  * | what a backup says about differences    | `notes.ts`           |
  * | flushing and storing an archive         | `archive_job.ts`     |

@@ -1,5 +1,5 @@
 /** Tells the operator where a volume's backup may differ from the volume. */
-import type { CopiesReports } from "./copies/mod.ts";
+import type { ConsistencyReports } from "./consistency/mod.ts";
 import type { Saved } from "./jobs.ts";
 
 /** The result of a backup job: its snapshot, and the non-empty notes joined into one line. */
@@ -9,7 +9,9 @@ export function savedWith(snapshot: string, notes: readonly (string | undefined)
 }
 
 /** The notes on files that got no consistent copy. */
-export function notesOf({ damaged, undecodable }: CopiesReports["make"]): (string | undefined)[] {
+export function notesOf(
+  { damaged, undecodable }: ConsistencyReports["make"],
+): (string | undefined)[] {
   return [
     damaged && `${damaged} is not a valid SQLite database, and was copied as it is`,
     undecodable && `paths and links that are not UTF-8, like ${undecodable}, are stored unchecked`,
@@ -17,7 +19,7 @@ export function notesOf({ damaged, undecodable }: CopiesReports["make"]): (strin
 }
 
 /** The note on files that were still changing during restic's last attempt to read the volume. */
-export function changesNote({ count, examples }: CopiesReports["check"]): string | undefined {
+export function changesNote({ count, examples }: ConsistencyReports["check"]): string | undefined {
   if (count === 0) return undefined;
   const more = count > examples.length ? ` and ${count - examples.length} more` : "";
   return `${examples.join(", ")}${more} changed during the backup, and may be torn or absent`;

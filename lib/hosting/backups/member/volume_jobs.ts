@@ -12,7 +12,7 @@ import {
 } from "../../apps/volumes/mod.ts";
 import { formatAge, messageOf } from "../../../base/core/mod.ts";
 import { ownExecutable } from "../../web/mod.ts";
-import { COPIES_MS, VOLUME_READS } from "../limits.ts";
+import { CONSISTENCY_MS, VOLUME_READS } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
 import {
   lineReader,
@@ -23,14 +23,14 @@ import {
   spanText,
 } from "../repository/mod.ts";
 import { BASE_FILE, parseBaseReport } from "./archive_reports.ts";
-import { COPIES_SOURCE, type CopiesReports } from "./copies/mod.ts";
+import { CONSISTENCY_SOURCE, type ConsistencyReports } from "./consistency/mod.ts";
 import type { Job, Saved } from "./jobs.ts";
 import { changesNote, notesOf, savedWith } from "./notes.ts";
 import { NO_PIPEFAIL, withPipefail } from "./pipefail.ts";
 import { noSpaceMessage, type RoomGuard, withRoom } from "./room.ts";
 
-/** How a compiled binary is told to run `copies/`. `main.ts` repeats it. */
-const COPIES_ARGUMENT = "internal-backup-copies";
+/** How a compiled binary is told to run `consistency/`. `main.ts` repeats it. */
+const CONSISTENCY_ARGUMENT = "internal-backup-copies";
 const DENO_FLAGS = ["--quiet", "--no-config", "--no-lock", "--no-npm", "--allow-all", "--ext=js"];
 /** Gives all files to root. It skips those that root owns, since any `chown` clears setuid. */
 const CHOWN_TO_ROOT = "find . ( ! -user 0 -o ! -group 0 ) -exec chown -h 0:0 {} +".split(" ");
@@ -40,8 +40,8 @@ type BackupCommand = NonNullable<ReturnType<typeof backupCommandOf>>;
 /** One read of a volume by restic. */
 interface Read {
   readonly snapshot: string;
-  readonly prepared: CopiesReports["make"];
-  readonly changes: CopiesReports["check"];
+  readonly prepared: ConsistencyReports["make"];
+  readonly changes: ConsistencyReports["check"];
 }
 
 /** One backup or download of a volume. With `--isolate`, only sandboxes read one in use. */
@@ -99,7 +99,7 @@ export class VolumeJobs {
       const code = await runTool(this.#host.processes, start, this.#signal, {});
       if (code !== 0) throw new Error(`chown exited with status ${code}`);
     }
-    if (files.info(`${directory}/copies`)) await this.#runCopies(directory, "merge");
+    if (files.info(`${directory}/copies`)) await this.#runConsistencyStep(directory, "merge");
     const data = `${directory}/data`;
     if (files.info(data)?.kind !== "directory") throw new Error("the backup has no files of it");
     return data;
@@ -146,7 +146,7 @@ export class VolumeJobs {
     const work = `${copies.path}/work`;
     await files.createDirectory(work, 0o700);
     await files.writeAt(`${work}/busy.json`, 0, utf8(JSON.stringify(busy)), false);
-    const prepared = await this.#runCopies(
+    const prepared = await this.#runConsistencyStep(
       home,
       "make",
       String(files.room(home) ?? Infinity),
@@ -157,10 +157,10 @@ export class VolumeJobs {
       [...job.tags, `bytes=${prepared.bytes}`],
       this.#progress,
     );
-    let changes = await this.#runCopies(home, "check", since);
+    let changes = await this.#runConsistencyStep(home, "check", since);
     if (changes.needsListing && (isLast || changes.busy.length === 0)) {
       await this.#writeListing(snapshot, `${work}/stored`);
-      changes = await this.#runCopies(home, "check", since);
+      changes = await this.#runConsistencyStep(home, "check", since);
     }
     return { snapshot, prepared, changes };
   }
@@ -193,7 +193,7 @@ export class VolumeJobs {
     const warning = await withRoom(this.#guard, output, needed, run);
     const baseTags = job.options.archive ? await this.#takeBaseTags(output) : [];
     const setting = this.#setting(scratch.path);
-    const prepared = await this.#runCopies(scratch.path, "measure");
+    const prepared = await this.#runConsistencyStep(scratch.path, "measure");
     if (prepared.isEmpty || files.info(output)?.kind !== "directory") {
       throw new Error("its backup command wrote nothing into $MUSTER_BACKUP_DIR");
     }
@@ -250,16 +250,16 @@ export class VolumeJobs {
     return warning;
   }
 
-  async #runCopies<Mode extends keyof CopiesReports>(
+  async #runConsistencyStep<Mode extends keyof ConsistencyReports>(
     cwd: string,
     mode: Mode,
     ...args: string[]
-  ): Promise<CopiesReports[Mode]> {
+  ): Promise<ConsistencyReports[Mode]> {
     const { clock, processes } = this.#host;
     const { isolates } = this.#member;
     const from = ownExecutable("the backup of a volume");
     const to = isolates ? "/run/muster" : from;
-    const how = Deno.build.standalone ? [COPIES_ARGUMENT] : ["run", ...DENO_FLAGS, "-"];
+    const how = Deno.build.standalone ? [CONSISTENCY_ARGUMENT] : ["run", ...DENO_FLAGS, "-"];
     const mounts = [{ from, to, isReadOnly: true }];
     // Deno caches the script's modules under new names each time, so a lasting cache would grow.
     await using cache = isolates ? undefined : await this.#disk.scratch();
@@ -273,12 +273,12 @@ export class VolumeJobs {
       },
       isolation: isolates ? { release: cwd, home: cwd, volumes: [], mounts } : undefined,
     };
-    const late = new Error(`its databases were not copied within ${formatAge(COPIES_MS)}`);
-    const limit = clock.setTimer(COPIES_MS, () => this.#failed.abort(late));
+    const late = new Error(`its databases were not copied within ${formatAge(CONSISTENCY_MS)}`);
+    const limit = clock.setTimer(CONSISTENCY_MS, () => this.#failed.abort(late));
     let printed = "";
     let said = "";
     const code = await runTool(processes, start, this.#signal, {
-      input: [utf8(COPIES_SOURCE)],
+      input: [utf8(CONSISTENCY_SOURCE)],
       output: lineReader((line) => printed = line),
       errors: lineReader((line) => said ||= line),
     }).finally(() => limit.cancel());

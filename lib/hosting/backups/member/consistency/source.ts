@@ -30,10 +30,10 @@ const MODULES = {
 };
 
 /** The script. It gives each module a blob URL, points the imports at those, and runs `main`. */
-export const COPIES_SOURCE: string = String.raw`
+export const CONSISTENCY_SOURCE: string = String.raw`
 const urls = {};
 for (const [name, source] of Object.entries(${JSON.stringify(MODULES)})) {
   const linked = source.replace(/"\.\/(\w+)\.ts"/g, (_, other) => JSON.stringify(urls[other]));
   urls[name] = URL.createObjectURL(new Blob([linked], { type: "application/typescript" }));
 }
-await (await import(urls.main)).runCopies(Deno.args);`;
+await (await import(urls.main)).runConsistencyStep(Deno.args);`;

@@ -24,5 +24,5 @@
  *
  * @module
  */
-export { type CopiesReports, runCopies } from "./main.ts";
-export { COPIES_SOURCE } from "./source.ts";
+export { type ConsistencyReports, runConsistencyStep } from "./main.ts";
+export { CONSISTENCY_SOURCE } from "./source.ts";

@@ -6,11 +6,13 @@ import { DatabaseSync } from "node:sqlite";
 import { NO_FULL_DISK, onSmallDisk } from "../../support/full_disk.ts";
 import { inFolder } from "../../support/in_folder.ts";
 
-const MODULE = new URL("../../../lib/hosting/backups/member/copies/mod.ts", import.meta.url);
+const MODULE = new URL("../../../lib/hosting/backups/member/consistency/mod.ts", import.meta.url);
 const HEAD = "ref: refs/heads/main";
 
 function argumentsOf(args: string[]) {
-  const code = `await (await import(${JSON.stringify(MODULE)})).runCopies(${JSON.stringify(args)})`;
+  const code = `await (await import(${JSON.stringify(MODULE)})).runConsistencyStep(${
+    JSON.stringify(args)
+  })`;
   // Like the compiled binary, the child runs without `--allow-all`, which some Deno APIs need.
   return ["run", "--no-config", "-RW", `data:text/javascript,${encodeURIComponent(code)}`];
 }

@@ -7,7 +7,7 @@ import { make, measure, type Prepared } from "./make.ts";
 import { merge } from "./merge.ts";
 
 /** What each mode prints. */
-export interface CopiesReports {
+export interface ConsistencyReports {
   /**
    * Before restic reads a volume: copies the files that may change. Its arguments are the free disk
    * space in bytes, and the start of the backup in Unix milliseconds.
@@ -22,11 +22,11 @@ export interface CopiesReports {
 }
 
 /** Runs one mode, prints its report as JSON or its error on one line, and exits. */
-export async function runCopies([mode, ...args]: readonly string[]): Promise<never> {
+export async function runConsistencyStep([mode, ...args]: readonly string[]): Promise<never> {
   const [first = 0, second = 0] = args.map(Number);
   const modes = { make: () => make(first, second), check: () => check(first), measure, merge };
   try {
-    const report = await modes[mode as keyof CopiesReports]();
+    const report = await modes[mode as keyof ConsistencyReports]();
     console.log(JSON.stringify(report ?? {}));
     Deno.exit(0);
   } catch (error) {
