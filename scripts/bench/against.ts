@@ -226,8 +226,7 @@ async function openWrites(root: URL, { seconds, memory }: ComparedWish): Promise
     async *measure() {
       for (const clients of WRITERS) {
         const request = { clients, durationMs: seconds * 1_000, warmUpMs: seconds * 500 };
-        await client.write(JSON.stringify(request));
-        const sample = JSON.parse(await client.lineLike(/^\{/)) as WriteSample;
+        const sample = await client.ask<WriteSample>(request);
         yield [`writes/s, ${clients} clients`, sample.writesPerSecond];
       }
     },

@@ -32,9 +32,8 @@ export class Contender implements AsyncDisposable {
   }
 
   /** Has the client measure, and waits for what came of it. */
-  async measure(request: Request): Promise<Sample> {
-    await this.#client.write(JSON.stringify(request));
-    return JSON.parse(await this.#client.lineLike(/^\{/));
+  measure(request: Request): Promise<Sample> {
+    return this.#client.ask(request);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

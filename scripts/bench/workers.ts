@@ -25,25 +25,17 @@ const WARM_UP_MS = 4_000;
 const LANGUAGES: Readonly<Record<string, string>> = { python: "python3", node: "node", go: "go" };
 
 /** One way to call a worker, in a process of its own. */
-class Caller {
-  readonly #process: Process;
-
+class Caller extends Process {
   constructor(way: "node" | "pipe", command: readonly string[]) {
-    this.#process = new Process(["--allow-run", "scripts/bench/worker_caller.ts", way, ...command]);
+    super(["--allow-run", "scripts/bench/worker_caller.ts", way, ...command]);
   }
 
-  /** Waits until the worker is ready. */
   async ready(): Promise<void> {
-    await this.#process.lineLike(/^ready$/);
+    await this.lineLike(/^ready$/);
   }
 
-  async measure(request: Request): Promise<Sample> {
-    await this.#process.write(JSON.stringify(request));
-    return JSON.parse(await this.#process.lineLike(/^\{/));
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.#process[Symbol.asyncDispose]();
+  measure(request: Request): Promise<Sample> {
+    return this.ask(request);
   }
 }
 

@@ -49,8 +49,7 @@ class Writing implements AsyncDisposable {
   }
 
   async measure(request: WriteRequest): Promise<void> {
-    await this.#client.write(JSON.stringify(request));
-    const sample = JSON.parse(await this.#client.lineLike(/^\{/)) as WriteSample;
+    const sample = await this.#client.ask<WriteSample>(request);
     this.#samples.set(request.clients, [...this.#samples.get(request.clients) ?? [], sample]);
   }
 

@@ -3,40 +3,10 @@ import { formatAddress } from "../../lib/base/core/mod.ts";
 import { openDataFolder } from "../../lib/base/io/disk/mod.ts";
 import { systemPorts } from "../../lib/base/io/mod.ts";
 import { startNode } from "../../lib/node/mod.ts";
-import { welcomeMessage } from "../../lib/base/transport/handshake.ts";
 import { eventually } from "../support/eventually.ts";
 import { found, joinThrough, NOBODY, run, startProgram } from "../support/cli_harness.ts";
 import { inFolder } from "../support/in_folder.ts";
-
-/** A node that welcomes whoever comes, and never answers. */
-class MuteNode implements Disposable {
-  readonly address: string;
-  /** Resolves when it was asked something. */
-  readonly isAsked: Promise<void>;
-  readonly #listener: { close(): void };
-
-  constructor() {
-    const asked = Promise.withResolvers<void>();
-    this.isAsked = asked.promise;
-    const listener = systemPorts().network.listen({ host: "127.0.0.1", port: 0 }, (link) => {
-      const self = { id: systemPorts().ids.next(), name: "mute", address: "127.0.0.1:1" };
-      link.attach({
-        closed: () => {},
-        message: ({ type }) => {
-          if (type === "hello") {
-            link.send(welcomeMessage(1, systemPorts().ids.next(), self, self.id));
-          } else asked.resolve();
-        },
-      });
-    });
-    this.address = formatAddress(listener.address);
-    this.#listener = listener;
-  }
-
-  [Symbol.dispose](): void {
-    this.#listener.close();
-  }
-}
+import { MuteNode } from "../support/mute_node.ts";
 
 Deno.test("a backup through any member, restored into a folder, is the state of a new cluster", async () => {
   await inFolder(async (folder) => {
@@ -137,14 +107,16 @@ Deno.test("a failed backup keeps the previous file and leaves no temporary one",
     assertEquals((await run(["backup", file, "--clusterip", "127.0.0.1:1"])).code, 3);
     assertEquals(Deno.readTextFileSync(file), good);
     // A signal in the middle ends it in order.
-    using mute = new MuteNode();
-    const begun = startProgram(["backup", file, "--clusterip", mute.address, "--timeout", "1m"]);
+    await using mute = new MuteNode();
+    mute.cluster = systemPorts().ids.next();
+    const address = formatAddress(mute.address);
+    const begun = startProgram(["backup", file, "--clusterip", address, "--timeout", "1m"]);
     await mute.isAsked;
     begun.signal();
     const { code, err } = await begun.done;
     assertEquals([code, err.includes("cancelled")], [1, true], err);
     // One whose member falls silent was not made, and "may have been done" would be a false hope.
-    const late = ["--clusterip", mute.address, "--timeout", "200ms"];
+    const late = ["--clusterip", address, "--timeout", "200ms"];
     const said = (await run(["backup", file, ...late])).err;
     assertEquals([said.includes("may have"), said.includes("no backup was written")], [
       false,

@@ -7,6 +7,7 @@ import { ClientProgram } from "../support/clients/client_program.ts";
 import { HungMember } from "./hung_member.ts";
 import type { Language } from "../support/clients/language.ts";
 import { WatchedMember } from "./watched_member.ts";
+import { SlowService } from "../support/slow_service.ts";
 
 /** What a client has to do with one member that stays. */
 export const CLIENT_CASES: Readonly<
@@ -59,14 +60,14 @@ export const CLIENT_CASES: Readonly<
     client,
     node,
   ) => {
-    using slow = new SlowService(node);
+    using slow = new SlowService(node, "slow");
     const error = await failureOf(client.call("slow", null, { timeoutMs: 1_000 }));
     assertEquals([error.code, error.details], ["TIMEOUT", { outcome: "unknown" }]);
     await slow.isTold;
   },
 
   "a call that its caller interrupts is given up": async (client, node) => {
-    using slow = new SlowService(node);
+    using slow = new SlowService(node, "slow");
     const error = failureOf(client.callInterrupted("slow"));
     await slow.isCalled;
     client.interrupt();
@@ -89,7 +90,7 @@ export const CLIENT_CASES: Readonly<
     const heard = await node.call("wait", null, { timeoutMs: 50 }).catch(({ code }) => code);
     // The handler answers at its own deadline, and a busy node may read that before its timer runs.
     assert(heard === true || heard === "TIMEOUT", String(heard));
-    using slow = new SlowService(node);
+    using slow = new SlowService(node, "slow");
     const asked = node.call("ask", { service: "slow" });
     await slow.isCalled;
     // A call of its own ends, too.
@@ -187,7 +188,7 @@ export const FAILOVER_CASES: Readonly<Record<string, (language: Language) => Pro
     const stays = await cluster.found({ name: "stays" });
     const goes = await cluster.joinKillable(stays, { name: "goes" });
     await cluster.settled();
-    using slow = new SlowService(stays);
+    using slow = new SlowService(stays, "slow");
     await using client = new ClientProgram(language, [goes.address, stays.address]);
     const lost = failureOf(client.call("slow", null, { timeoutMs: 20_000 }));
     await slow.isCalled;
@@ -241,7 +242,7 @@ export const FAILOVER_CASES: Readonly<Record<string, (language: Language) => Pro
     const offers = (name: string) =>
       stays.members.some((member) => member.name === name && member.services.includes("same"));
     await eventually("it is offered", () => offers("leaves"), [stays]);
-    using slow = new SlowService(stays);
+    using slow = new SlowService(stays, "slow");
     const asked = stays.call("ask", { service: "slow" }, { timeoutMs: 20_000 });
     await slow.isCalled;
     const left = leaves.leave();
@@ -265,7 +266,7 @@ export const FAILOVER_CASES: Readonly<Record<string, (language: Language) => Pro
     const leaves = await cluster.join(stays, { name: "leaves" });
     await cluster.settled();
     using _where = offer(stays, "where", () => "stays");
-    using slow = new SlowService(stays);
+    using slow = new SlowService(stays, "slow");
     await using client = new ClientProgram(language, [leaves.address, stays.address]);
     const answer = client.call("slow", null, { timeoutMs: 20_000 });
     await slow.isCalled;
@@ -278,41 +279,6 @@ export const FAILOVER_CASES: Readonly<Record<string, (language: Language) => Pro
     await left;
   },
 };
-
-/** A service that answers when the test says so. */
-class SlowService implements Disposable {
-  calls = 0;
-  readonly #withdraw: () => void;
-  readonly #called = Promise.withResolvers<void>();
-  readonly #told = Promise.withResolvers<void>();
-  readonly #answer = Promise.withResolvers<Json>();
-
-  constructor(node: Node) {
-    this.#withdraw = node.handle("slow", (_body, { signal }) => {
-      this.calls++;
-      this.#called.resolve();
-      signal.addEventListener("abort", () => this.#told.resolve());
-      return this.#answer.promise;
-    });
-  }
-
-  get isCalled(): Promise<void> {
-    return this.#called.promise;
-  }
-
-  /** Resolves when the handler hears that nobody waits for it. */
-  get isTold(): Promise<void> {
-    return this.#told.promise;
-  }
-
-  answer(body: Json): void {
-    this.#answer.resolve(body);
-  }
-
-  [Symbol.dispose](): void {
-    this.#withdraw();
-  }
-}
 
 function offer(node: Node, service: string, handler: Parameters<Node["handle"]>[1]): Disposable {
   const withdraw = node.handle(service, handler);

@@ -1,53 +1,22 @@
-import { assert, assertEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import type { JsonObject } from "../../lib/base/core/mod.ts";
-import { Child, PROGRAM } from "../support/child.ts";
-import { canMakeNamespace, FIRST, Namespace, SECOND, SIXTH } from "../support/namespace.ts";
+import { type Child, PROGRAM } from "../support/child.ts";
+import { canMakeNamespace, FIRST, SECOND, SIXTH } from "../support/namespace.ts";
+import { inFolder } from "../support/in_folder.ts";
+import { NamespacePrograms } from "../support/namespace_programs.ts";
 
 const ADDRESSES = [FIRST, SECOND, SIXTH];
 
 /** A machine with several addresses, and what runs on it. */
-class Machine implements AsyncDisposable {
-  readonly folder: string = Deno.makeTempDirSync();
-  readonly #namespace: Namespace;
-  readonly #children: Child[] = [];
-
-  constructor(namespace: Namespace) {
-    this.#namespace = namespace;
-  }
-
-  /** Its network. */
-  get network(): Namespace {
-    return this.#namespace;
-  }
-
+class Machine extends NamespacePrograms {
   /** Starts an open node, and waits until it is ready. */
   start(...flags: string[]): Promise<{ child: Child; address: string }> {
-    return this.run("--insecure", ...flags);
-  }
-
-  /** Starts any node, and waits until it is ready. */
-  async run(...flags: string[]): Promise<{ child: Child; address: string }> {
-    const [deno = "", run = "", ...rest] = PROGRAM;
-    const permissions = [`--allow-read=${this.folder}`, `--allow-write=${this.folder}`];
-    const child = new Child(
-      this.#namespace.command([
-        deno,
-        run,
-        "--quiet",
-        ...permissions,
-        ...rest,
-        ...flags,
-      ]),
-    );
-    this.#children.push(child);
-    const [, address = ""] = await child.printed(/^ready \S+ (\S+)/m);
-    return { child, address };
+    return this.node("--insecure", ...flags);
   }
 
   /** Runs a command of the program, and reads what it prints as JSON. */
   async ask(...args: string[]): Promise<JsonObject> {
-    const command = this.#namespace.command([...PROGRAM, ...args, "--json"]);
-    const { code, out, err } = await new Child(command).ended();
+    const { code, out, err } = await this.spawn(...PROGRAM, ...args, "--json").ended();
     assertEquals(code, 0, err);
     return JSON.parse(out);
   }
@@ -59,12 +28,6 @@ class Machine implements AsyncDisposable {
       `${name} ${address} ${role === "master" ? "master" : "other"} ${state}`
     );
   }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const child of this.#children) await child.kill();
-    this.#namespace[Symbol.dispose]();
-    Deno.removeSync(this.folder, { recursive: true });
-  }
 }
 
 const HAS_NAMESPACES = canMakeNamespace();
@@ -73,12 +36,11 @@ function test(name: string, play: (machine: Machine) => Promise<void>): void {
   Deno.test({
     name,
     ignore: !HAS_NAMESPACES,
-    async fn() {
-      const namespace = Namespace.make(ADDRESSES);
-      assert(namespace !== undefined, "cannot create a network namespace");
-      await using machine = new Machine(namespace);
-      await play(machine);
-    },
+    fn: () =>
+      inFolder(async (folder) => {
+        await using machine = new Machine(ADDRESSES, folder);
+        await play(machine);
+      }),
   });
 }
 
@@ -154,17 +116,17 @@ test("a node whose machine has another address at the restart is the same member
 test("the join command that a secured founder prints works as is, also for a restart", async (machine) => {
   const folder = (name: string) => ["--myport", name, "--data", `${machine.folder}/${name}`];
   const found = ["--secure", "--makeMasterOnError", "--host", FIRST];
-  const founder = await machine.run(...found, ...folder("8001"));
+  const founder = await machine.node(...found, ...folder("8001"));
   const [, command = ""] = await founder.child.printed(/within an hour with muster (.*)/);
   const token = `@${machine.folder}/8001/join.token`;
   const flags = command.replace("@join.token", token).split(" ");
-  const joined = await machine.run(...flags, ...folder("8002"));
+  const joined = await machine.node(...flags, ...folder("8002"));
   assertEquals(joined.address, `${FIRST}:8002`);
   joined.child.signal("SIGKILL");
   await joined.child.gone();
   // Everybody reaches it where it was, though nothing says so any more.
-  const back = await machine.run(...folder("8002"));
+  const back = await machine.node(...folder("8002"));
   assertEquals(back.address, `${FIRST}:8002`);
-  const asked = new Child(machine.network.command(["bash", "-c", `echo > /dev/tcp/${FIRST}/8002`]));
+  const asked = machine.spawn("bash", "-c", `echo > /dev/tcp/${FIRST}/8002`);
   assertEquals((await asked.ended()).code, 0);
 });

@@ -1,8 +1,9 @@
 import { Buffer } from "node:buffer";
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
-import { Child, PROGRAM } from "../support/child.ts";
+import type { Child } from "../support/child.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { canMakeNamespace, Namespace } from "../support/namespace.ts";
+import { canMakeNamespace } from "../support/namespace.ts";
+import { NamespacePrograms } from "../support/namespace_programs.ts";
 
 /** The machines of the network, by their addresses. */
 const [ADA, BOB, CAY, STRANGER, BETWEEN] = [1, 2, 3, 4, 5].map((at) => `10.77.1.${at}`) as [
@@ -20,35 +21,10 @@ const HAS_PYTHON = Deno.build.os === "linux" &&
     .then(({ success }) => success, () => false);
 
 /** Programs on machines of one network, over which all that is said is recorded. */
-class Lab implements AsyncDisposable {
-  readonly #namespace: Namespace;
-  readonly #folder: string;
-  readonly #children: Child[] = [];
-
-  constructor(namespace: Namespace, folder: string) {
-    this.#namespace = namespace;
-    this.#folder = folder;
-  }
-
-  /** Runs any command there until the end of the lab, or its own. */
-  start(...command: string[]): Child {
-    const child = new Child(this.#namespace.command(command));
-    this.#children.push(child);
-    return child;
-  }
-
-  /** Runs the program; it may read and write the lab's folder. */
-  muster(args: readonly string[], preload: readonly string[] = []): Child {
-    const [deno = "", run = "", ...rest] = PROGRAM;
-    const files = [`--allow-read=${this.#folder}`, `--allow-write=${this.#folder}`];
-    return this.start(deno, run, "--quiet", ...preload, ...files, ...rest, ...args);
-  }
-
+class Lab extends NamespacePrograms {
   /** Starts a member on port 8001 of a machine, and waits until it is ready. */
   async member(host: string, ...args: string[]): Promise<Child> {
-    const child = this.muster(["--host", host, "--myport", "8001", "--name", host, ...args]);
-    await child.printed(/^ready /m);
-    return child;
+    return (await this.node("--host", host, "--myport", "8001", "--name", host, ...args)).child;
   }
 
   /** Runs a command to its end, which is to be a good one. */
@@ -56,11 +32,6 @@ class Lab implements AsyncDisposable {
     const { code, out, err } = await this.muster(args).ended();
     assertEquals(code, 0, `muster ${args.join(" ")}: ${err}`);
     return out.trim();
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const child of this.#children) await child.kill();
-    this.#namespace[Symbol.dispose]();
   }
 }
 
@@ -73,11 +44,9 @@ Deno.test({
     "a secured cluster on a network lets in whom it should, tells others why, and says no secret",
   ignore: !HAS_PYTHON || !canMakeNamespace(),
   fn: async (t) => {
-    const namespace = Namespace.make(MACHINES);
-    assert(namespace !== undefined, "cannot create a network namespace");
     await inFolder(async (folder) => {
-      await using lab = new Lab(namespace, folder);
-      const recorder = lab.start("python3", `${SUPPORT}recorder.py`, `${folder}/record`);
+      await using lab = new Lab(MACHINES, folder);
+      const recorder = lab.spawn("python3", `${SUPPORT}recorder.py`, `${folder}/record`);
       await recorder.printed(/^ready/m);
       const read = (name: string) => Deno.readTextFileSync(`${folder}/${name}`).trim();
       const through = (host: string) => ["--clusterip", `${host}:8001`];
@@ -112,7 +81,7 @@ Deno.test({
       });
 
       const { cluster } = await status(BOB);
-      const between = lab.start(
+      const between = lab.spawn(
         ...[Deno.execPath(), "run", "--allow-all", "--quiet", IMPOSTOR, BETWEEN],
         `muster://${cluster}/voter/${cluster}`,
       );

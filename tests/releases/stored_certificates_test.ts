@@ -1,10 +1,10 @@
 // An ACME account and its certificates, passed between a release's own code and this version.
 import { assert, assertEquals } from "@std/assert";
 import type { Order } from "../../lib/hosting/certificates/types.ts";
-import type { SealRecord } from "../../lib/cluster/security/mod.ts";
 import type { SnapshotSection } from "../../lib/cluster/state/store/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { FAKE_KEYS } from "../hosting/certificates/fake_keys.ts";
 
 const DAY_MS = 86_400_000;
 const HOST = "shop.test";
@@ -33,16 +33,7 @@ class Masters {
       copy: table,
       read: () => table,
       propose: (write: object) => table.apply(write),
-    }, {
-      authority,
-      refresh() {},
-      store() {},
-      has: () => true,
-      create: () => ({ seal: crypto.randomUUID() }),
-      encrypt: ({ seal }: SealRecord, text: string, context: string) => btoa(seal + context + text),
-      decrypt: ({ seal }: SealRecord, sealed: string, context: string) =>
-        atob(sealed).split(seal + context)[1],
-    });
+    }, { ...FAKE_KEYS, authority });
     if (this.#snapshot === "{}") await store.setup(SETTINGS, false);
     await new Orders({
       clock,

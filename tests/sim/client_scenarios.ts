@@ -1,10 +1,4 @@
-import {
-  type Json,
-  type Millis,
-  randomBelow,
-  randomBetween,
-  sample,
-} from "../../lib/base/core/mod.ts";
+import { type Millis, randomBelow, randomBetween, sample } from "../../lib/base/core/mod.ts";
 import { FailoverClient } from "../../lib/messaging/client/mod.ts";
 import { restoreState } from "../../lib/node/mod.ts";
 import { promise } from "../support/violation.ts";
@@ -13,6 +7,7 @@ import { masterOf, othersOf, type Stage } from "./stage.ts";
 import { AgreementWatch } from "./agreement_watch.ts";
 import { SimCluster, type SimMember } from "./sim_cluster.ts";
 import { hostOf, portsOf, SimDisk } from "../support/simulation/mod.ts";
+import { backupOf } from "../support/backup_of.ts";
 
 /** The machine of the client, where no member stands. */
 const CLIENT = 200;
@@ -117,7 +112,7 @@ export const CLIENT_SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise
     const first = await AgreementCluster.of(nodes, seed, { isDurable: true, ...making });
     const { world, running } = first.members;
     const [asked] = sample(random, running, 1) as [SimMember];
-    const backup = await world.complete(backupOf(asked), ASK_MS, "a backup");
+    const backup = await world.complete(backupOf(asked.node), ASK_MS, "a backup");
     await first.run(randomBetween(random, 500, 5_000));
     const lock = await world.complete(asked.node.lock("job"), ASK_MS, "a lock");
     const { term } = asked.node.membersView();
@@ -139,16 +134,3 @@ export const CLIENT_SCENARIOS: Readonly<Record<string, (stage: Stage) => Promise
     return second;
   },
 };
-
-/** All that a member has, as a backup holds it. */
-async function backupOf({ node }: SimMember): Promise<{ term: Json; chunks: Json[] }> {
-  const ask = async (body: Record<string, Json>) =>
-    await node.call("muster.backup", body, { node: node.id }) as Record<string, Json>;
-  const { backup = null, node: from = null, term = null } = await ask({ op: "begin" });
-  const chunks: Json[] = [];
-  for (let part = 0;; part++) {
-    const { chunk = null, last } = await ask({ op: "chunk", backup, node: from, part });
-    if (last === true) return { term, chunks };
-    chunks.push(chunk);
-  }
-}

@@ -5,10 +5,10 @@ import {
   sample,
   SeededRandom,
 } from "../../lib/base/core/mod.ts";
-import type { MemberState } from "../../lib/cluster/membership/swim/mod.ts";
 import { Rehearsal } from "../../lib/cluster/rehearsal/mod.ts";
 import type { Conditions } from "../../lib/base/simulation/mod.ts";
 import { promise } from "../support/violation.ts";
+import { expectSeen } from "../cluster/rehearsal/stories.ts";
 
 /** Members that lose their power at once, at the most. */
 const VICTIMS = 5;
@@ -83,16 +83,6 @@ export function playMachines(name: string, seed: number, nodes: number): Rehears
  */
 function newsMs(nodes: number): Millis {
   return 1_000 + 1_000 * Math.ceil(Math.log10(nodes));
-}
-
-function expectSeen(
-  rehearsal: Rehearsal,
-  member: number,
-  state: MemberState,
-  withinMs: Millis,
-): void {
-  const tookMs = rehearsal.runUntil(() => rehearsal.isSeen(member, state), withinMs);
-  promise(tookMs !== undefined, `member ${member} is not ${state} to all after ${withinMs} ms`);
 }
 
 function expectNobodyDeadBut(rehearsal: Rehearsal, ...victims: number[]): void {

@@ -10,6 +10,12 @@ const DEADLINE_MS = 60_000;
 /** The command that runs the program with the network as its only permission. */
 export const PROGRAM: readonly string[] = [Deno.execPath(), "run", "--allow-net", MAIN];
 
+/** Like {@linkcode PROGRAM}, but it may also read and write one directory. */
+export function programWith(folder: string, denoFlags: readonly string[] = []): string[] {
+  const files = [`--allow-read=${folder}`, `--allow-write=${folder}`];
+  return [Deno.execPath(), "run", "--quiet", ...denoFlags, ...files, "--allow-net", MAIN];
+}
+
 /** A process whose output is read as it comes. */
 export class Child {
   readonly #process: Deno.ChildProcess;

@@ -1,6 +1,6 @@
 import { assert, assertEquals } from "@std/assert";
 import { parseAddress } from "../../lib/base/core/mod.ts";
-import { Child, PROGRAM, runProcess } from "./child.ts";
+import { Child, programWith, runProcess } from "./child.ts";
 import { freePort } from "./free_ports.ts";
 import { poll } from "./polling.ts";
 
@@ -27,10 +27,8 @@ export class FolderNode {
   /** Begins to start, where it was before unless another port is given. */
   begin(flags: readonly string[], port?: string): Child {
     const own = this.address === "" ? freePort() : parseAddress(this.address).port;
-    const [deno = "", run = "", ...rest] = PROGRAM;
-    const permissions = [`--allow-read=${this.folder}`, `--allow-write=${this.folder}`];
     const where = ["--myport", port ?? String(own), "--name", this.#name, "--data", this.folder];
-    const child = new Child([deno, run, "--quiet", ...permissions, ...rest, ...where, ...flags]);
+    const child = new Child([...programWith(this.folder), ...where, ...flags]);
     this.#child = child;
     return child;
   }

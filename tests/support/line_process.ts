@@ -1,4 +1,5 @@
 import { TextLineStream } from "@std/streams/text-line-stream";
+import { killProcess } from "./kill_process.ts";
 
 /** A program in a process of its own, whose lines are read one by one. */
 export class Process implements AsyncDisposable {
@@ -56,12 +57,14 @@ export class Process implements AsyncDisposable {
     await this.#stdin.write(new TextEncoder().encode(`${line}\n`));
   }
 
+  /** Writes a request as a line of JSON, and returns the next JSON object that it prints. */
+  async ask<Reply>(request: object): Promise<Reply> {
+    await this.write(JSON.stringify(request));
+    return JSON.parse(await this.lineLike(/^\{/));
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
-    try {
-      this.#child.kill("SIGKILL");
-    } catch {
-      // It ended by itself.
-    }
+    killProcess(this.#child);
     await this.#child.status;
     await this.#lines.cancel();
     await this.#stdin.abort().catch(() => {});

@@ -1,4 +1,4 @@
-import { assertEquals, AssertionError, assertMatch } from "@std/assert";
+import { assert, assertEquals, AssertionError, assertMatch } from "@std/assert";
 import { existsSync } from "node:fs";
 import { type Run, run } from "./cli_harness.ts";
 import { eventually } from "./eventually.ts";
@@ -65,6 +65,13 @@ export class SecuredCluster implements AsyncDisposable {
     const { code, out, err } = await this.run(typed, input);
     assertEquals(code, 0, `${typed}: ${out}\n${err}`);
     return out;
+  }
+
+  /** Asserts that a `muster` command fails with this output. */
+  async fails(command: string, expected: RegExp): Promise<void> {
+    const { code, out, err } = await this.run(command);
+    assertMatch(out + err, expected);
+    assert(code !== 0, command);
   }
 
   /** Repeats a command until its output matches. */

@@ -3,6 +3,11 @@ export class Violation extends Error {
   override readonly name = "Violation";
 }
 
+/** Fails the run. */
+export function fail(message: string): never {
+  throw new Violation(message);
+}
+
 /**
  * Fails the run unless the promise was kept.
  *

@@ -1,8 +1,8 @@
-import { TextLineStream } from "@std/streams/text-line-stream";
 import { type Millis, randomBetween, SeededRandom } from "../../../lib/base/core/mod.ts";
 import { PACKET_TYPE } from "./network.ts";
 import { type Body, CODE } from "./workloads.ts";
 import { killProcess } from "../../../tests/support/kill_process.ts";
+import { eachLine } from "../../../tests/support/each_line.ts";
 
 const MAIN = new URL("./main.ts", import.meta.url).pathname;
 /** Milliseconds for all nodes to begin: three programs start at once, and a machine may be busy. */
@@ -102,11 +102,6 @@ export class FalseMaelstrom implements AsyncDisposable {
     }
   }
 
-  /** Nothing of `from` reaches `to`, which still reaches it. */
-  cutOneWay(from: string, to: string): void {
-    this.#cuts.add(`${from}>${to}`);
-  }
-
   /** Ends all cuts. */
   heal(): void {
     this.#cuts.clear();
@@ -163,13 +158,4 @@ export class FalseMaelstrom implements AsyncDisposable {
     // A node that has ended hears nothing.
     this.#processes.get(node)?.input.write(new TextEncoder().encode(`${line}\n`)).catch(() => {});
   }
-}
-
-async function eachLine(
-  stream: ReadableStream<Uint8Array>,
-  told: (line: string) => void,
-): Promise<void> {
-  const lines = (stream as ReadableStream<Uint8Array<ArrayBuffer>>)
-    .pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
-  for await (const line of lines) told(line);
 }

@@ -1,4 +1,4 @@
-import { TextLineStream } from "@std/streams/text-line-stream";
+import { eachLine } from "../../../tests/support/each_line.ts";
 
 /** What a node logs, as far as a crowd's experiment looks at it. */
 interface LoggedEvent {
@@ -78,12 +78,4 @@ export class CrowdNode {
       this.deathAt.set(name, performance.now());
     }
   }
-}
-
-async function eachLine(
-  stream: ReadableStream<Uint8Array<ArrayBuffer>>,
-  told: (line: string) => void,
-): Promise<void> {
-  const lines = stream.pipeThrough(new TextDecoderStream()).pipeThrough(new TextLineStream());
-  for await (const line of lines) told(line);
 }

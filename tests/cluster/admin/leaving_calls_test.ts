@@ -1,36 +1,13 @@
 import { assert, assertEquals } from "@std/assert";
 import type { ClusterError, Node } from "../../../lib/mod.ts";
-import { type Json, parseAddress } from "../../../lib/base/core/mod.ts";
+import { parseAddress } from "../../../lib/base/core/mod.ts";
 import type { NodeEvent } from "../../../lib/base/wire/mod.ts";
 import { BEFORE_DRAIN_TIMEOUT_MS } from "../../support/deadlines.ts";
 import { eventually } from "../../support/eventually.ts";
 import { failureOf, LocalCluster, stateOf } from "../../support/local_cluster.ts";
 import { WireClient } from "../../base/wire/wire_client.ts";
 import { SteadyClock } from "../../support/steady_clock.ts";
-
-/** A service whose calls wait until they are let go. */
-class Gate {
-  calls = 0;
-  readonly signals: AbortSignal[] = [];
-  readonly #open = Promise.withResolvers<Json>();
-
-  constructor(node: Node, service: string) {
-    node.handle(service, (_, { signal }) => {
-      this.calls++;
-      this.signals.push(signal);
-      return this.#open.promise;
-    });
-  }
-
-  /** Waits until so many are under way. */
-  async has(calls: number): Promise<void> {
-    await eventually(`${calls} calls are under way`, () => this.calls === calls);
-  }
-
-  open(): void {
-    this.#open.resolve("served");
-  }
-}
+import { SlowService } from "../../support/slow_service.ts";
 
 async function offered(service: string, by: string, ...nodes: Node[]): Promise<void> {
   await eventually(
@@ -56,16 +33,16 @@ const portOf = (node: Node) => parseAddress(node.address).port;
 Deno.test("twenty calls that are under way when a member leaves are all answered, and then it is gone", async () => {
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
-  const gate = new Gate(b, "slow");
+  const slow = new SlowService(b, "slow");
   const calls = Array.from({ length: 20 }, () => a.call("slow", null, { node: "b" }));
-  await gate.has(20);
+  await slow.has(20);
   const told: NodeEvent[] = [];
   b.on((event) => event.event === "leaving" && told.push(event));
   const left = b.leave("done");
   await withdrawn(a, "b");
   assertEquals([stateOf(a, "b"), b.statusView()["phase"]], ["alive", "leaving"]);
   assertEquals(told, [{ event: "leaving", reason: "done", calls: 20, withinMs: 9_000 }]);
-  gate.open();
+  slow.answer("served");
   assertEquals(await Promise.all(calls), calls.map(() => "served"));
   await left;
   await eventually("it has left", () => stateOf(a, "b") === "left", [a]);
@@ -74,21 +51,21 @@ Deno.test("twenty calls that are under way when a member leaves are all answered
 Deno.test("a call that comes while its member leaves is refused unstarted, and any other member serves it", async () => {
   await using cluster = new LocalCluster();
   const [a, b, c] = await cluster.start("a", "b", "c") as [Node, Node, Node];
-  const gate = new Gate(b, "slow");
+  const slow = new SlowService(b, "slow");
   let served = 0;
   for (const node of [b, c]) node.handle("greet", () => ++served && node.name);
   await offered("greet", "b", a);
   await offered("greet", "c", a);
   const call = a.call("slow", null, { node: "b" });
-  await gate.has(1);
+  await slow.has(1);
   const left = b.leave();
   for (const service of ["greet", "echo", "slow"]) {
     const error = await failureOf(a.call(service, null, { node: "b" }));
     assertEquals([error.code, error.retryable, error.details], ["SHUTTING_DOWN", true, undefined]);
   }
   for (let i = 0; i < 20; i++) assertEquals(await a.call("greet"), "c");
-  assertEquals([served, gate.calls], [20, 1]);
-  gate.open();
+  assertEquals([served, slow.calls], [20, 1]);
+  slow.answer("served");
   assertEquals(await call, "served");
   await left;
 });
@@ -96,7 +73,7 @@ Deno.test("a call that comes while its member leaves is refused unstarted, and a
 Deno.test("after bye, a client's calls in flight are answered, and new ones go to another member or fail", async () => {
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
-  const [own, others] = [new Gate(a, "own"), new Gate(b, "others")];
+  const [own, others] = [new SlowService(a, "own"), new SlowService(b, "others")];
   await offered("others", "b", a);
   using client = await WireClient.greet(portOf(a));
   await client.send({ type: "call", id: 1, service: "own" });
@@ -120,9 +97,9 @@ Deno.test("after bye, a client's calls in flight are answered, and new ones go t
     retryable: true,
     started: false,
   });
-  own.open();
+  own.answer("served");
   assertEquals(await client.receive(), { type: "reply", id: 1, body: "served" });
-  others.open();
+  others.answer("served");
   const last = [await client.receive(), await client.receive()];
   assertEquals(last.map((answer) => [answer?.["id"], answer?.["body"]]).toSorted(), [
     [2, "served"],
@@ -136,17 +113,17 @@ Deno.test("after bye, a client's calls in flight are answered, and new ones go t
 Deno.test("a client of ours closes its link when its member leaves, and has its answers", async () => {
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
-  const gate = new Gate(a, "slow");
+  const slow = new SlowService(a, "slow");
   await offered("slow", "a", b);
   const client = await cluster.client(b);
   const call = client.call({ service: "slow", body: null });
-  await gate.has(1);
+  await slow.has(1);
   const left = b.leave();
   const late = () => failureOf(client.call({ service: "nothing", body: null }));
   let error = await late();
   for (let i = 0; i < 1_000 && error.code === "UNKNOWN_SERVICE"; i++) error = await late();
   assertEquals([error.code, error.details], ["SHUTTING_DOWN", undefined]);
-  gate.open();
+  slow.answer("served");
   assertEquals(await call, "served");
   await left;
 });
@@ -154,14 +131,14 @@ Deno.test("a client of ours closes its link when its member leaves, and has its 
 Deno.test("two members that serve each other leave at once, and no call fails", async () => {
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b", "c") as [Node, Node, Node];
-  const gates = [new Gate(a, "slow"), new Gate(b, "slow")];
+  const both = [new SlowService(a, "slow"), new SlowService(b, "slow")];
   const calls = [
     ...Array.from({ length: 10 }, () => a.call("slow", null, { node: "b" })),
     ...Array.from({ length: 10 }, () => b.call("slow", null, { node: "a" })),
   ];
-  for (const gate of gates) await gate.has(10);
+  for (const slow of both) await slow.has(10);
   const left = Promise.all([a.leave(), b.leave()]);
-  for (const gate of gates) gate.open();
+  for (const slow of both) slow.answer("served");
   assertEquals(await Promise.all(calls), calls.map(() => "served"));
   await left;
 });
@@ -169,7 +146,7 @@ Deno.test("two members that serve each other leave at once, and no call fails", 
 Deno.test("a handler that has begun may call others, and this node, to its end", async () => {
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
-  const gate = new Gate(b, "wait");
+  const slow = new SlowService(b, "wait");
   b.handle("sibling", () => "sibling");
   a.handle("other", () => "other");
   b.handle("slow", async () => {
@@ -178,10 +155,10 @@ Deno.test("a handler that has begun may call others, and this node, to its end",
     return [await b.call("sibling"), await b.call("other", null, { node: "a" })];
   });
   const call = a.call("slow", null, { node: "b" });
-  await gate.has(1);
+  await slow.has(1);
   const left = b.leave();
   await withdrawn(a, "b");
-  gate.open();
+  slow.answer("served");
   assertEquals(await call, ["sibling", "other"]);
   await left;
   assertEquals((await a.kv.get("k"))?.value, 1);
@@ -190,11 +167,11 @@ Deno.test("a handler that has begun may call others, and this node, to its end",
 Deno.test("a node's calls to itself are drained like any other", async () => {
   await using cluster = new LocalCluster();
   const [a] = await cluster.start("a") as [Node];
-  const gate = new Gate(a, "slow");
+  const slow = new SlowService(a, "slow");
   const call = a.call("slow");
-  await gate.has(1);
+  await slow.has(1);
   const left = a.leave();
-  gate.open();
+  slow.answer("served");
   assertEquals(await call, "served");
   await left;
 });
@@ -203,14 +180,14 @@ Deno.test("while the master still answers calls, the shared state goes on throug
   await using cluster = new LocalCluster();
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
   assertEquals(b.master, a.id);
-  const gate = new Gate(a, "slow");
+  const slow = new SlowService(a, "slow");
   const call = b.call("slow", null, { node: "a" });
-  await gate.has(1);
+  await slow.has(1);
   const left = a.leave();
   await withdrawn(b, "a");
   for (let i = 0; i < 5; i++) await b.kv.put("k", i);
   assertEquals([(await b.kv.get("k"))?.value, stateOf(b, "a")], [4, "alive"]);
-  gate.open();
+  slow.answer("served");
   assertEquals(await call, "served");
   await left;
   await b.kv.put("k", "after");
@@ -222,15 +199,15 @@ Deno.test("a voter keeps its vote until the calls under way are answered, forced
     const [a, b] = await cluster.start("a", "b", "c") as [Node, Node];
     const voters = () => [...a.statusView()["voters"] as string[]].sort().join();
     await eventually("all vote", () => voters() === "a,b,c", [a]);
-    const gate = new Gate(b, "slow");
+    const slow = new SlowService(b, "slow");
     await using lock = await b.lock("job");
     const call = a.call("slow", null, { node: "b", timeoutMs: 30_000 });
-    await gate.has(1);
+    await slow.has(1);
     const left = b.leave("done", { isForced });
     await withdrawn(a, "b");
     for (let i = 0; i < 20; i++) await a.kv.put("k", i);
     assertEquals([voters(), lock.isHeld, b.statusView()["phase"]], ["a,b,c", true, "leaving"]);
-    gate.open();
+    slow.answer("served");
     assertEquals(await call, "served");
     await left;
     assertEquals([voters().includes("b"), lock.isHeld], [false, false]);
@@ -241,9 +218,9 @@ Deno.test("after the drain timeout, handlers are aborted and their callers get a
   const clock = new SteadyClock();
   await using cluster = new LocalCluster(clock);
   const [a, b] = await cluster.start("a", "b") as [Node, Node];
-  const gate = new Gate(b, "never");
+  const slow = new SlowService(b, "never");
   const calls = [a, b].map((node) => failureOf(node.call("never", null, { node: "b" })));
-  await gate.has(2);
+  await slow.has(2);
   const begunAt = clock.now();
   await b.leave("done", { drainTimeoutMs: 300 });
   const tookMs = clock.now() - begunAt;
@@ -251,7 +228,7 @@ Deno.test("after the drain timeout, handlers are aborted and their callers get a
   const [fromA, fromB] = await Promise.all(calls) as [ClusterError, ClusterError];
   assertEquals([fromA.code, fromA.details], ["UNREACHABLE", { outcome: "unknown" }]);
   assertEquals([fromB.code, fromB.details], ["SHUTTING_DOWN", { outcome: "unknown" }]);
-  for (const { aborted, reason } of gate.signals) {
+  for (const { aborted, reason } of slow.signals) {
     assertEquals([aborted, (reason as ClusterError).code], [true, "SHUTTING_DOWN"]);
   }
 });
@@ -270,13 +247,13 @@ Deno.test("a caller that is stopped, or reads nothing, does not hold a leave up"
   using client = await WireClient.greet(portOf(a));
   for (let id = 1; id <= 100; id++) await client.send({ type: "call", id, service: "large" });
   await eventually("its answers fill the link", () => begun > 10);
-  const gate = new Gate(a, "slow");
+  const slow = new SlowService(a, "slow");
   using other = await WireClient.greet(portOf(a));
   await other.send({ type: "call", id: 1, service: "slow" });
-  await gate.has(1);
+  await slow.has(1);
   const begunAt = clock.now();
   const left = a.leave();
-  gate.open();
+  slow.answer("served");
   await left;
   // One second after the last answer, and half of one that a link may take to close.
   assert(

@@ -16,6 +16,7 @@ import { durableCluster, DurableNode } from "../../support/durable_node.ts";
 import { eventually } from "../../support/eventually.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
 import { failureOf } from "../../support/local_cluster.ts";
+import { backupOf } from "../../support/backup_of.ts";
 
 interface Consensus {
   term: number;
@@ -113,19 +114,6 @@ Deno.test("a member that outlives the master allows forcing, gets the state, and
   assert(await token(spare.node) > REGAINED_REVISIONS);
   for (const each of [...voters, spare]) await each.end();
 });
-
-/** Everything that a node has, as a backup would hold it. */
-async function backupOf(node: Node): Promise<{ term: unknown; chunks: Json[] }> {
-  const ask = async (body: Record<string, Json>) =>
-    await node.call("muster.backup", body, { node: node.id }) as Record<string, Json>;
-  const { backup, term } = await ask({ op: "begin" });
-  const chunks: Json[] = [];
-  for (let part = 0;; part++) {
-    const { chunk, last } = await ask({ op: "chunk", backup: backup ?? null, part });
-    if (last === true) return { term, chunks };
-    chunks.push(chunk ?? null);
-  }
-}
 
 async function restored(backup: { term: unknown; chunks: Json[] }): Promise<DurableNode> {
   const made = new DurableNode();

@@ -6,14 +6,10 @@ import type {
 } from "../../../lib/cluster/membership/swim/mod.ts";
 import { Rehearsal, schedule } from "../../../lib/cluster/rehearsal/mod.ts";
 import type { Conditions } from "../../../lib/base/simulation/mod.ts";
+import { promise } from "../../support/violation.ts";
 
 /** Makes a machine: the true one, or one with a bug. */
 export type Create = (options: MembershipOptions) => Membership;
-
-/** A promise that was not kept. */
-export class Broken extends Error {
-  override readonly name = "Broken";
-}
 
 type Story = (stage: Stage) => void;
 
@@ -52,24 +48,21 @@ class Stage {
   }
 }
 
-function expect(isKept: boolean, what: string): asserts isKept {
-  if (!isKept) throw new Broken(what);
-}
-
-function expectSeen(
+/** Waits until all see a member in a state, and returns how long that took. */
+export function expectSeen(
   rehearsal: Rehearsal,
   member: number,
   state: MemberState,
   withinMs: Millis,
 ): Millis {
   const tookMs = rehearsal.runUntil(() => rehearsal.isSeen(member, state), withinMs);
-  expect(tookMs !== undefined, `member ${member} is not ${state} to all after ${withinMs} ms`);
+  promise(tookMs !== undefined, `member ${member} is not ${state} to all after ${withinMs} ms`);
   return tookMs;
 }
 
 function expectWhole(rehearsal: Rehearsal, withinMs: Millis): void {
   const tookMs = rehearsal.runUntil(() => rehearsal.isWhole, withinMs);
-  expect(tookMs !== undefined, `not whole after ${withinMs} ms`);
+  promise(tookMs !== undefined, `not whole after ${withinMs} ms`);
 }
 
 /** Nobody but `suspects` was ever accused. */
@@ -77,12 +70,12 @@ function expectNobodyAccused(rehearsal: Rehearsal, ...suspects: number[]): void 
   const wrong = rehearsal.timeline.beliefs.find(({ state, subject }) =>
     (state === "suspect" || state === "dead") && !suspects.includes(subject)
   );
-  expect(wrong === undefined, `${wrong?.observer} held ${wrong?.subject} for ${wrong?.state}`);
+  promise(wrong === undefined, `${wrong?.observer} held ${wrong?.subject} for ${wrong?.state}`);
 }
 
 function expectNobodyDead(rehearsal: Rehearsal): void {
   const dead = rehearsal.timeline.beliefs.find(({ state }) => state === "dead");
-  expect(dead === undefined, `${dead?.observer} held ${dead?.subject} for dead: ${dead?.cause}`);
+  promise(dead === undefined, `${dead?.observer} held ${dead?.subject} for dead: ${dead?.cause}`);
 }
 
 /**
@@ -94,7 +87,7 @@ function expectTrueObservers(rehearsal: Rehearsal, member: number): void {
     if (belief.subject !== member || belief.state !== "dead") continue;
     for (const observer of belief.by) {
       const { probeFailures } = rehearsal.process(observer).machine.counters();
-      expect(probeFailures > 0, `${observer} is named as an observer, and no probe of it failed`);
+      promise(probeFailures > 0, `${observer} is named as an observer, and no probe of it failed`);
     }
   }
 }
@@ -114,7 +107,7 @@ export const STORIES: Readonly<Record<string, Story>> = {
     const victim = stage.pick();
     rehearsal.silence(victim);
     const tookMs = expectSeen(rehearsal, victim, "dead", 8_000);
-    expect(tookMs > 2_000, `silence killed after ${tookMs} ms`);
+    promise(tookMs > 2_000, `silence killed after ${tookMs} ms`);
     expectTrueObservers(rehearsal, victim);
     expectNobodyAccused(rehearsal, victim);
   },
@@ -131,7 +124,7 @@ export const STORIES: Readonly<Record<string, Story>> = {
     rehearsal.run(15_000);
     expectNobodyDead(rehearsal);
     expectNobodyAccused(rehearsal, victim);
-    expect(rehearsal.isWhole, "not whole 12 s after a pause");
+    promise(rehearsal.isWhole, "not whole 12 s after a pause");
   },
 
   "who is stopped until about its verdict is back, for good, 5 s after it goes on"(stage) {
@@ -143,11 +136,11 @@ export const STORIES: Readonly<Record<string, Story>> = {
     expectWhole(rehearsal, 5_000);
     const since = rehearsal.now + 1_000;
     rehearsal.run(15_000);
-    expect(rehearsal.isWhole, "it fell apart again");
+    promise(rehearsal.isWhole, "it fell apart again");
     const relapse = rehearsal.timeline.beliefs.find(({ at, state }) =>
       at > since && state !== "alive"
     );
-    expect(relapse === undefined, `${relapse?.subject} was held for ${relapse?.state} again`);
+    promise(relapse === undefined, `${relapse?.subject} was held for ${relapse?.state} again`);
     expectNobodyAccused(rehearsal, victim);
   },
 
@@ -162,7 +155,7 @@ export const STORIES: Readonly<Record<string, Story>> = {
     expectWhole(rehearsal, 5_000);
     rehearsal.run(5_000);
     const observers = deaths().map(({ observer }) => observer);
-    expect(new Set(observers).size === observers.length, "somebody held it for dead twice");
+    promise(new Set(observers).size === observers.length, "somebody held it for dead twice");
   },
 
   "a minority cut off for 10 s is back, for good, 5 s after the heal"(stage) {
@@ -174,7 +167,7 @@ export const STORIES: Readonly<Record<string, Story>> = {
     rehearsal.cuts.unite();
     expectWhole(rehearsal, 5_000);
     rehearsal.run(10_000);
-    expect(rehearsal.isWhole, "it fell apart again");
+    promise(rehearsal.isWhole, "it fell apart again");
   },
 
   "two that cannot reach each other are alive to each other, and hear each other's news"(stage) {
@@ -194,7 +187,7 @@ export const STORIES: Readonly<Record<string, Story>> = {
       const hasHeard = () => machine.member(id)?.tags["news"] === tags.news;
       if (rehearsal.runUntil(hasHeard, 2_000) !== undefined) heard++;
     }
-    expect(heard > 0, "no news came through the others");
+    promise(heard > 0, "no news came through the others");
     rehearsal.run(8_000);
     expectNobodyAccused(rehearsal);
   },
@@ -205,7 +198,7 @@ export const STORIES: Readonly<Record<string, Story>> = {
     rehearsal.input(rehearsal.process(leaver), { type: "leave" });
     expectSeen(rehearsal, leaver, "left", 500);
     rehearsal.run(10_000);
-    expect(rehearsal.isSeen(leaver, "left"), "it is not left any more");
+    promise(rehearsal.isSeen(leaver, "left"), "it is not left any more");
     expectNobodyAccused(rehearsal);
   },
 
@@ -251,7 +244,7 @@ export const STORIES: Readonly<Record<string, Story>> = {
 /**
  * Plays one story.
  *
- * @throws {Broken} when a promise is not kept.
+ * @throws {Violation} when a promise is not kept.
  */
 export function playStory(name: string, seed: number, create?: Create): void {
   (STORIES[name] as Story)(new Stage(seed, create));

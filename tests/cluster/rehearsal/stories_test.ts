@@ -1,6 +1,7 @@
 import { assert } from "@std/assert";
 import { INJECTED_BUGS } from "./injected_bugs.ts";
-import { Broken, type Create, playStory, STORIES } from "./stories.ts";
+import { type Create, playStory, STORIES } from "./stories.ts";
+import { Violation } from "../../support/violation.ts";
 
 const SEEDS = 40;
 const BUG_SEEDS = 200;
@@ -34,7 +35,7 @@ function isFound(create: Create, firstSeed: number): boolean {
       try {
         playStory(name, seed, create);
       } catch (error) {
-        if (!(error instanceof Broken)) throw error;
+        if (!(error instanceof Violation)) throw error;
         return true;
       }
     }

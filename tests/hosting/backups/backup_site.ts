@@ -1,4 +1,3 @@
-import { assert, assertMatch } from "@std/assert";
 import { execFileSync, spawnSync } from "node:child_process";
 import { parseSnapshots, type Snapshot } from "../../../lib/hosting/backups/repository/mod.ts";
 import { createCheapRepository } from "../../support/cheap_repository.ts";
@@ -44,13 +43,6 @@ export class BackupSite extends SecuredCluster {
       JSON.stringify({ name, programs, ...fields }),
     );
     await this.ok(`deploy ${project}`);
-  }
-
-  /** Asserts that a `muster` command fails with this output. */
-  async fails(command: string, expected: RegExp): Promise<void> {
-    const { code, out, err } = await this.run(command);
-    assertMatch(out + err, expected);
-    assert(code !== 0, command);
   }
 
   /** Runs these scripts instead of restic's commands of the same names. */

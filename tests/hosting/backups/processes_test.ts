@@ -30,12 +30,6 @@ class Site extends SecuredCluster {
     await this.ok(`deploy ${this.folder}/wiki${flags}`);
   }
 
-  async fails(typed: string, wanted: RegExp) {
-    const { code, out, err } = await this.run(typed);
-    assertMatch(out + err, wanted);
-    assert(code !== 0, typed);
-  }
-
   has(notes: string) {
     return this.until("call notes 0", new RegExp(`"sesame:${notes}"`));
   }

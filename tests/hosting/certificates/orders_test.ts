@@ -11,8 +11,9 @@ import type {
   Setback,
 } from "../../../lib/hosting/certificates/types.ts";
 import { ClusterError } from "../../../lib/base/core/mod.ts";
-import type { SealRecord, VoterKeys } from "../../../lib/cluster/security/mod.ts";
+import type { VoterKeys } from "../../../lib/cluster/security/mod.ts";
 import { ManualClock } from "../../support/manual_clock.ts";
+import { FAKE_KEYS } from "./fake_keys.ts";
 
 const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
 const HOST = "shop.example.com";
@@ -24,16 +25,7 @@ class World {
   readonly table = new CertificateTable();
   readonly wanted = new Map([[HOST, ["shop"]]]);
   readonly orders: (Order & { at: number })[] = [];
-  readonly keys = {
-    authority: { pin: "first", isBreak: false },
-    refresh() {},
-    store() {},
-    has: () => true,
-    create: () => ({ seal: crypto.randomUUID() }),
-    encrypt: ({ seal }: SealRecord, text: string, context: string) => btoa(seal + context + text),
-    decrypt: ({ seal }: SealRecord, sealed: string, context: string) =>
-      atob(sealed).split(seal + context)[1],
-  };
+  readonly keys = { ...FAKE_KEYS, authority: { pin: "first", isBreak: false } };
   readonly store = new CertificateStore(this.clock, {
     copy: this.table,
     read: () => Promise.resolve(this.table),

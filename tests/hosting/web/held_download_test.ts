@@ -8,17 +8,10 @@ import {
   HTTP2_PROBE_PATIENCE_MS,
 } from "../../../lib/hosting/web/http2/limits.ts";
 import { eventually } from "../../support/eventually.ts";
-import {
-  credit,
-  FRAME,
-  frame,
-  FrameSplitter,
-  GET,
-  headers,
-  setting,
-} from "../../support/web/http2/wire.ts";
+import { credit, FRAME, frame, GET, headers, setting } from "../../support/web/http2/wire.ts";
 import { PREFACE } from "../../support/web/http2_peers.ts";
 import { Proxy, test } from "../../support/web/local_proxy.ts";
+import { FrameSplitter } from "../../support/web/http2/frame_splitter.ts";
 
 const FIRST_BYTES = 3 * HTTP2_PRIORITY_BYTES;
 const WIDE_WINDOWS = Buffer.concat([setting(4, 2 ** 30), credit(0, 2 ** 30)]);

@@ -15,7 +15,6 @@ import {
   describeFrame,
   FRAME,
   frame,
-  FrameSplitter,
   GET,
   goAway,
   headers,
@@ -25,6 +24,7 @@ import {
 } from "../../support/web/http2/wire.ts";
 import { PREFACE } from "../../support/web/http2_peers.ts";
 import { Proxy, test } from "../../support/web/local_proxy.ts";
+import { FrameSplitter } from "../../support/web/http2/frame_splitter.ts";
 
 const POST = GET.with(1, "POST");
 const FULL_FRAME = data(1, "a".repeat(16_384));

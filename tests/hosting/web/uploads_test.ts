@@ -7,9 +7,10 @@ import { HTTP2_LOANS_BYTES } from "../../../lib/hosting/web/limits.ts";
 import { UploadWindow, WindowLoans } from "../../../lib/hosting/web/proxy/upload_window.ts";
 import { eventually } from "../../support/eventually.ts";
 import { Dice } from "../../support/web/http2/dice.ts";
-import { data, FRAME, FrameSplitter, GET, headers, reset } from "../../support/web/http2/wire.ts";
+import { data, FRAME, GET, headers, reset } from "../../support/web/http2/wire.ts";
 import { PREFACE } from "../../support/web/http2_peers.ts";
 import { Proxy, test } from "../../support/web/local_proxy.ts";
+import { FrameSplitter } from "../../support/web/http2/frame_splitter.ts";
 
 const POST = GET.with(1, "POST");
 const FULL = "a".repeat(16_384);

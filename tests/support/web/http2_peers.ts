@@ -5,6 +5,7 @@ import { connect } from "node:net";
 import * as tls from "node:tls";
 import { deferDestroy } from "../../../lib/base/io/etcd/connection.ts";
 import { eventually } from "../eventually.ts";
+import { endsStream, FrameSplitter } from "./http2/frame_splitter.ts";
 
 /** Frame types (RFC 9113, section 6). */
 export const FRAME = {
@@ -80,14 +81,9 @@ export class FrameClient implements Disposable {
   readonly ended: Set<number> = new Set();
 
   constructor(port: number, ...frames: Buffer[]) {
-    let rest = Buffer.alloc(0);
+    const splitter = new FrameSplitter();
     this.socket = connectTls(port).on("data", (chunk: Buffer) => {
-      rest = Buffer.concat([rest, chunk]);
-      while (rest.length >= 9 && rest.length >= 9 + rest.readUIntBE(0, 3)) {
-        const isEnd = rest.readUInt8(3) <= FRAME.headers && (rest.readUInt8(4) & 1) === 1;
-        if (isEnd || rest[3] === FRAME.reset) this.ended.add(rest.readUInt32BE(5));
-        rest = rest.subarray(9 + rest.readUIntBE(0, 3));
-      }
+      for (const { stream } of splitter.split(chunk).filter(endsStream)) this.ended.add(stream);
     });
     this.socket.write(Buffer.concat([PREFACE, ...frames]));
   }

@@ -44,13 +44,14 @@ export class RawClient implements Disposable {
   /** Whether the connection ended with an error, and not with a FIN. */
   hasFailed = false;
 
-  /** Connects to a loopback port, and sends `text`. */
-  constructor(port: number, text = "", host = "127.0.0.1") {
-    this.socket = net.connect(port, host)
+  /** Connects to a loopback port, or takes over a socket, and sends `text`. */
+  constructor(to: number | net.Socket, text = "", host = "127.0.0.1") {
+    this.socket = typeof to === "number" ? net.connect(to, host) : to;
+    this.socket
       .on("data", (chunk: Buffer) => this.received += chunk.toString("latin1"))
       .on("error", () => this.hasFailed = true)
       .on("close", () => this.isClosed = true);
-    this.write(text);
+    if (text !== "") this.write(text);
   }
 
   write(text: string): void {

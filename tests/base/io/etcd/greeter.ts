@@ -1,10 +1,10 @@
+import { Buffer } from "node:buffer";
+import { FrameSplitter } from "../../../support/web/http2/frame_splitter.ts";
+
 /** Types of frames of HTTP/2 (RFC 9113, 6). */
 const SETTINGS = 4;
 const PING = 6;
 const GOAWAY = 7;
-const HEADER_BYTES = 9;
-/** What a client says first of all. */
-const PREFACE_BYTES = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".length;
 
 /** One that speaks as much HTTP/2 as a test lets it: a greeting, signs of life, a good-bye. */
 export class Greeter implements Disposable {
@@ -58,23 +58,13 @@ export class Greeter implements Disposable {
 
   async #serve(): Promise<void> {
     this.#conn = await this.#listener.accept();
-    let bytes: number[] = [];
-    let skip = PREFACE_BYTES;
+    const splitter = new FrameSplitter();
     const buffer = new Uint8Array(65_536);
     for (let read = await this.#conn.read(buffer); read; read = await this.#conn.read(buffer)) {
-      bytes.push(...buffer.subarray(0, read));
-      const skipped = Math.min(skip, bytes.length);
-      skip -= skipped;
-      bytes = bytes.slice(skipped);
-      while (bytes.length >= HEADER_BYTES) {
-        const [high = 0, middle = 0, low = 0, type, flags = 0] = bytes;
-        const end = HEADER_BYTES + (high << 16 | middle << 8 | low);
-        if (bytes.length < end) break;
-        if (type === PING && flags === 0) {
-          this.pings++;
-          if (this.isAlive) this.#send(PING, 1, bytes.slice(HEADER_BYTES, end));
-        }
-        bytes = bytes.slice(end);
+      for (const { type, flags, payload } of splitter.split(Buffer.from(buffer.buffer, 0, read))) {
+        if (type !== PING || flags !== 0) continue;
+        this.pings++;
+        if (this.isAlive) this.#send(PING, 1, [...payload]);
       }
     }
   }

@@ -5,7 +5,7 @@ import type {
   Entry,
   SnapshotMeta,
 } from "../../../../lib/cluster/consensus/raft/mod.ts";
-import { Violation } from "../../../support/violation.ts";
+import { fail } from "../../../support/violation.ts";
 
 /** The hash of a state after one more entry. */
 export function hashAfter(hash: number, { index, term, data }: Entry): number {
@@ -150,9 +150,4 @@ export class Checker {
       fail(`${node} changed the configuration before it knew what is committed`);
     }
   }
-}
-
-/** Ends a run. */
-export function fail(message: string): never {
-  throw new Violation(message);
 }

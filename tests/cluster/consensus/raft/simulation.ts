@@ -1,7 +1,6 @@
 import type { Change } from "../../../../lib/cluster/consensus/raft/mod.ts";
 import { randomBelow, randomBetween, sample } from "../../../../lib/base/core/mod.ts";
-import { Violation } from "../../../support/violation.ts";
-import { fail } from "./checker.ts";
+import { fail, Violation } from "../../../support/violation.ts";
 import { type SimNode, type SimulationOptions, World } from "./world.ts";
 
 export type { InjectedBug, SimulationOptions } from "./world.ts";

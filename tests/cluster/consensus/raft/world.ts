@@ -18,8 +18,9 @@ import {
   SeededRandom,
 } from "../../../../lib/base/core/mod.ts";
 import { TIMING } from "../../../support/raft/single_machine.ts";
-import { Checker, fail, hashAfter } from "./checker.ts";
+import { Checker, hashAfter } from "./checker.ts";
 import { Alarm, Cuts, DriftingClock, SimWorld } from "../../../../lib/base/simulation/mod.ts";
+import { fail } from "../../../support/violation.ts";
 
 /** An injected bug: rules replaced, effects or inputs tampered with. */
 export interface InjectedBug {

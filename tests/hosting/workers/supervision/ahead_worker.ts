@@ -1,6 +1,6 @@
 import type { Millis } from "../../../../lib/base/core/mod.ts";
 import type { CallNumber } from "../../../../lib/hosting/workers/supervision/mod.ts";
-import { fail } from "./program_watch.ts";
+import { fail } from "../../../support/violation.ts";
 
 /**
  * When a worker acts on a recall. A `late` one blocks its event loop, and so reads the recall only

@@ -5,13 +5,8 @@ import type {
   WorkerNumber,
 } from "../../../../lib/hosting/workers/supervision/mod.ts";
 import { CALLS_AHEAD } from "../../../../lib/hosting/workers/supervision/limits.ts";
-import { Violation } from "../../../support/violation.ts";
+import { fail } from "../../../support/violation.ts";
 import type { Effect, Input } from "./reloading_program.ts";
-
-/** Says that a promise was not kept. */
-export function fail(message: string): never {
-  throw new Violation(message);
-}
 
 /** A call that somebody still waits for. */
 interface WatchedCall {

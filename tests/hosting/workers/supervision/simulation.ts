@@ -13,11 +13,11 @@ import type {
   SupervisionOptions,
   WorkerNumber,
 } from "../../../../lib/hosting/workers/supervision/mod.ts";
-import { Violation } from "../../../support/violation.ts";
+import { fail, Violation } from "../../../support/violation.ts";
 import { type Effect, type Input, ReloadingProgram } from "./reloading_program.ts";
 import { AheadWorker, RECALL_TIMES } from "./ahead_worker.ts";
 import { OPTIONS } from "./options.ts";
-import { fail, ProgramWatch } from "./program_watch.ts";
+import { ProgramWatch } from "./program_watch.ts";
 
 /** What came of one run. */
 export interface SimulationResult {

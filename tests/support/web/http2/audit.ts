@@ -1,6 +1,7 @@
 import { assert } from "@std/assert";
 import type { Http2Event } from "../../../../lib/hosting/web/http2/mod.ts";
-import { describeFrame, FRAME, type Frame } from "./wire.ts";
+import { describeFrame, FRAME } from "./wire.ts";
+import type { Frame } from "./frame_splitter.ts";
 
 /** Checks a machine's output against the windows and states that its peer sees. */
 export class WireAudit {

@@ -1,26 +1,8 @@
 import { Buffer } from "node:buffer";
-import { randomBelow, SeededRandom } from "../../../../lib/base/core/mod.ts";
+import { Choices } from "../wire/choices.ts";
 
-/** Seeded choices for generated traffic. */
-export class Dice {
-  readonly #random: SeededRandom;
-
-  constructor(seed: number) {
-    this.#random = new SeededRandom(seed);
-  }
-
-  below(bound: number): number {
-    return randomBelow(this.#random, bound);
-  }
-
-  oneIn(count: number): boolean {
-    return this.below(count) === 0;
-  }
-
-  pick<T>(items: readonly T[]): T {
-    return items[this.below(items.length)] as T;
-  }
-
+/** Adds the choices that generated HTTP/2 traffic needs. */
+export class Dice extends Choices {
   /** From 1 to `2 ** bits`. Each order of magnitude is about as likely. */
   size(bits: number): number {
     return 1 + this.below(2 ** this.below(bits + 1));

@@ -7,7 +7,8 @@ import {
 } from "../../../../lib/hosting/web/http2/mod.ts";
 import { PREFACE } from "../http2_peers.ts";
 import { WireAudit } from "./audit.ts";
-import { type Frame, FrameSplitter, setting } from "./wire.ts";
+import { setting } from "./wire.ts";
+import { type Frame, FrameSplitter } from "./frame_splitter.ts";
 
 /** Moves bytes in and out of a machine, and audits them. */
 export class Driver {

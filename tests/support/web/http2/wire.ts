@@ -1,6 +1,7 @@
-import { Buffer } from "node:buffer";
-import { FRAME, PREFACE } from "../../../../lib/hosting/web/http2/frames.ts";
+import type { Buffer } from "node:buffer";
+import { FRAME } from "../../../../lib/hosting/web/http2/frames.ts";
 import { frame } from "../http2_peers.ts";
+import type { Frame } from "./frame_splitter.ts";
 
 export { FRAME, frame };
 
@@ -62,35 +63,6 @@ export function setting(id: number, ...values: number[]): Buffer {
 /** GOAWAY. */
 export function goAway(lastStream: number, code: number): Buffer {
   return frame(FRAME.goAway, 0, 0, uint32(lastStream) + uint32(code));
-}
-
-/** A parsed frame. */
-export interface Frame {
-  type: number;
-  flags: number;
-  stream: number;
-  payload: Buffer;
-}
-
-/** A simple second parser, for one direction of a connection. */
-export class FrameSplitter {
-  #rest: Buffer = Buffer.alloc(0);
-
-  /** Returns the frames that these bytes complete. */
-  split(bytes: Buffer): Frame[] {
-    let rest: Buffer = Buffer.concat([this.#rest, bytes]);
-    if (rest.toString("latin1", 0, PREFACE.length) === PREFACE) {
-      rest = rest.subarray(PREFACE.length);
-    }
-    const frames: Frame[] = [];
-    while (rest.length >= 9 && rest.length >= 9 + rest.readUIntBE(0, 3)) {
-      const payload = rest.subarray(9, 9 + rest.readUIntBE(0, 3));
-      frames.push({ type: rest[3]!, flags: rest[4]!, stream: rest.readUInt32BE(5), payload });
-      rest = rest.subarray(9 + payload.length);
-    }
-    this.#rest = rest;
-    return frames;
-  }
 }
 
 /** Like `data 1 5 end` for five bytes on stream 1, or `goAway 3 0` for a last stream and a code. */

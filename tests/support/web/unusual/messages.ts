@@ -2,8 +2,8 @@
 import { Buffer } from "node:buffer";
 import { HpackDecoder } from "../../../../lib/hosting/web/http2/hpack_decoder.ts";
 import { FRAME, frame } from "../http2_peers.ts";
-import { FrameSplitter } from "../http2/wire.ts";
 import { type Message, valuesOf } from "../wire/canonical.ts";
+import { FrameSplitter } from "../http2/frame_splitter.ts";
 
 /** The fields that a proxy, or a version of HTTP, adds and removes as it likes. */
 const OWN_FIELD =

@@ -6,25 +6,19 @@ import { setImmediate } from "node:timers/promises";
 import type { HttpOptions } from "../../../../lib/hosting/web/mod.ts";
 import { eventually } from "../../eventually.ts";
 import { inFolder } from "../../in_folder.ts";
-import { writeCertificate } from "../http_peers.ts";
+import { RawClient, writeCertificate } from "../http_peers.ts";
 import { connectTls, FRAME, PREFACE } from "../http2_peers.ts";
 import type { Proxy } from "../local_proxy.ts";
 import { type Message, readRequests } from "./canonical.ts";
+import { endsStream, FrameSplitter } from "../http2/frame_splitter.ts";
 
 /** Rounds that run at once, so that they share connections to the worker. */
 const CONCURRENT_ROUNDS = 16;
 
 /** One end of a connection. */
-export class Wire implements Disposable {
-  readonly socket: net.Socket;
-  received = "";
-  isClosed = false;
-
+export class Wire extends RawClient {
   constructor(socket: net.Socket) {
-    this.socket = socket.setNoDelay(true)
-      .on("data", (chunk: Buffer) => this.received += chunk.toString("latin1"))
-      .on("error", () => {})
-      .on("close", () => this.isClosed = true);
+    super(socket.setNoDelay(true));
   }
 
   /** Connects to a loopback port, over TLS if a protocol is given. */
@@ -39,15 +33,9 @@ export class Wire implements Disposable {
   async send(pieces: readonly string[]): Promise<void> {
     for (const piece of pieces) {
       if (!this.socket.writable) return;
-      this.socket.write(Buffer.from(piece, "latin1"));
+      this.write(piece);
       await setImmediate();
     }
-  }
-
-  /** Waits for the connection to close, and returns all that has arrived. */
-  async closed(): Promise<string> {
-    await eventually("the connection closes", () => this.isClosed);
-    return this.received;
   }
 
   /** Waits until an HTTP/2 stream or its connection has ended, and returns the stream's data. */
@@ -56,23 +44,14 @@ export class Wire implements Disposable {
     await eventually(`stream ${stream} ends`, () => this.isClosed || read().hasEnded);
     return read().body;
   }
-
-  [Symbol.dispose](): void {
-    this.socket.destroy();
-  }
 }
 
 function readStream(bytes: string, stream: number): { body: string; hasEnded: boolean } {
   let body = "";
-  let rest = Buffer.from(bytes, "latin1");
-  while (rest.length >= 9 && rest.length >= 9 + rest.readUIntBE(0, 3)) {
-    const frame = rest.subarray(0, 9 + rest.readUIntBE(0, 3));
-    rest = rest.subarray(frame.length);
-    if (frame.readUInt32BE(5) !== stream) continue;
-    const type = frame.readUInt8(3);
-    if (type === FRAME.data) body += frame.toString("latin1", 9);
-    const isLast = type <= FRAME.headers && (frame.readUInt8(4) & 1) === 1;
-    if (isLast || type === FRAME.reset) return { body, hasEnded: true };
+  for (const frame of new FrameSplitter().split(Buffer.from(bytes, "latin1"))) {
+    if (frame.stream !== stream) continue;
+    if (frame.type === FRAME.data) body += frame.payload.toString("latin1");
+    if (endsStream(frame)) return { body, hasEnded: true };
   }
   return { body, hasEnded: false };
 }
