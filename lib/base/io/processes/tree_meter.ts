@@ -6,6 +6,8 @@
  * Only `smaps_rollup` has each process's share of a page, and reading it walks the page tables. So
  * it is read only for trees with forks, and seldom. In between, the growth of each process's
  * anonymous memory is added, which costs nothing to read. That errs towards too little.
+ *
+ * A *fork* here is a child that has not called `exec`, and so may share its parent's memory.
  */
 import { type Millis, type ProcessUsage, sum } from "../../core/mod.ts";
 import { bytesIn, type KernelFiles } from "./proc_files.ts";
@@ -13,7 +15,10 @@ import { type ProcessRow, TICK_MS } from "./process_table.ts";
 
 /** Milliseconds between two walks of a tree's page tables, at least. */
 const WALK_EVERY_MS = 5_000;
-/** Resident bytes for each millisecond between walks: a walk takes about 1% of that time. */
+/**
+ * A larger tree is walked less often: the interval is one millisecond for this many resident bytes.
+ * Walking then takes about 1% of the time.
+ */
 const WALKED_BYTES_PER_MS = 700_000;
 /** Milliseconds for which a fork may be a `vfork`, which reports its parent's memory as its own. */
 const VFORK_MS = 1_000;
@@ -66,7 +71,7 @@ export class TreeMeter {
    */
   remainsOf(rows: readonly ProcessRow[], leader: number): ProcessRow[] {
     const state = this.#states.get(leader);
-    // That new process may have been measured already.
+    // If the recorded leader is running, the state already describes such a new process's tree.
     if (rows.some(({ identity }) => identity === state?.leader)) return [];
     const roots = rows.filter(({ identity }) => state?.discounts.has(identity));
     return withDescendants(roots, Map.groupBy(rows, ({ parent }) => parent));
@@ -79,7 +84,7 @@ export class TreeMeter {
     read: ReadFiles,
     now: Millis = performance.now(),
   ): Promise<Map<number, ProcessUsage>> {
-    // The table includes the shell that has just read it.
+    // The shell that has just read the table is in it, so the latest start time is the present.
     const nowTicks = rows.reduce((latest, { startTicks = 0 }) => Math.max(latest, startTicks), 0);
     const isSettled = ({ isFork, startTicks = 0 }: ProcessRow): boolean =>
       !isFork || (nowTicks - startTicks) * TICK_MS >= VFORK_MS;

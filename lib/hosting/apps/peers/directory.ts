@@ -44,14 +44,15 @@ export function directoryOf(
 
 /** The programs that other members may reach, in the live release and the one being rolled out. */
 function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedProgram[] {
+  // `approved` lists the members that may run an application although they may not vote.
   const approvedIn = ({ approved }: AppRecord): NodeId[] => approved.map(({ id }) => id);
   const usersOf = (program: string): NodeId[] =>
     all.filter(({ approved }) => approved.length > 0).filter((other) =>
       other === record ||
       applicationsOf(other).some(({ application }) => reaches(application, program, record))
     ).flatMap(approvedIn);
-  const both = applicationsOf(record).flatMap(({ application }) => proxiedPrograms(application));
-  const distinct = new Map(both.map((each) => [`${each.kind} ${each.program}`, each]));
+  const proxied = applicationsOf(record).flatMap(({ application }) => proxiedPrograms(application));
+  const distinct = new Map(proxied.map((each) => [`${each.kind} ${each.program}`, each]));
   const [, volume] = copiedVolume(record) ?? [];
   const copies = volume?.copies.placed.map((copy) => [copy.member.id, copyId(volume, copy)]);
   return Array.from(distinct.values(), ({ kind, program, hasCopies }) => ({
@@ -65,7 +66,11 @@ function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedPro
   }));
 }
 
-/** Whether an application has a program of `owner` in `uses`, or a name with a port of it. */
+/**
+ * Whether an application may connect to `program`, which belongs to `owner`. It may if it lists the
+ * program in `uses`, or if both are in one project and a host name in its `names` leads to ports of
+ * the program.
+ */
 function reaches(application: Application, program: string, owner: AppRecord): boolean {
   const { uses = [], names = {}, project } = application;
   if (uses.includes(program)) return true;

@@ -1,6 +1,9 @@
 /**
- * Decides which history of a volume an operator's time refers to. A restore of the volume or of the
- * cluster ends one history and begins another, and so does a move or an adoption.
+ * Decides which history of a volume an operator means by the time in `--at`.
+ *
+ * A *history* is a series of a volume's backups, with the archived files (such as a write-ahead
+ * log) that can be replayed on them. A restore of the volume or of the cluster ends one history and
+ * begins another, and so do `muster volume move` and `muster volume adopt`.
  */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { RECENT_RESTORE_MS } from "../limits.ts";
@@ -75,6 +78,7 @@ export function chooseLatest<History extends Candidate>(
 
   const previous = histories.findLast(({ isCurrent }) => !isCurrent);
   const isRecent = restore !== undefined && now - restore.restoredAt <= RECENT_RESTORE_MS;
+  // If the previous history already dates from the last restore, something later has ended it.
   const hasMovedSince = previous?.restoredAt === restore?.restoredAt;
   if (isRecent && !hasMovedSince) {
     if (earlier && earlier.history === previous && earlier.at >= restore.backedUpAt) return earlier;
@@ -85,8 +89,9 @@ export function chooseLatest<History extends Candidate>(
 }
 
 /**
- * Warns if a replaced history was itself a recent restore, as when the first attempt chose the
- * wrong backup. The writes that the operator wants may then be only in a history before it.
+ * Warns if the chosen time is in an earlier history, and shortly after another restore. That
+ * happens when a first attempt has restored the wrong backup. The writes that the operator wants
+ * may then be only in the history that the first attempt replaced.
  */
 export function repeatedRestoreNotes(
   histories: readonly Candidate[],

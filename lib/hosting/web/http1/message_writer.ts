@@ -1,4 +1,7 @@
-/** Each function here throws a `TypeError` for a string that could change a message's structure. */
+/**
+ * Formats the parts of HTTP/1.1 messages, and throws a `TypeError` for a string that could change a
+ * message's structure. Fields are given as a flat array: name, value, name, value.
+ */
 
 const TOKEN = /^[\w!#$%&'*+.^`|~-]+$/;
 const TARGET = /^[\x21-\xff]+$/;

@@ -62,6 +62,7 @@ async function checkMasterKeepsCopies(
   const { app, volume } = volumeOf(args);
   await using session = await AppSession.open(args, context);
   const view = viewIn(await session.ask({ op: "volumes", app }), args);
+  // Only a master since 0.6.0 reports `previousCopies`.
   if (view?.previousCopies || !view?.copies.some(({ previous }) => previous)) return;
   throw new ClusterError(
     "NOT_SUPPORTED",

@@ -228,7 +228,8 @@ export class CopyKeeper {
   ): void {
     const { rpc, node: { ports: { clock } } } = this.#dependencies;
     // The member writes the epoch to the directory's marker file. After a restore of the cluster's
-    // state, a disk may have a later epoch than the record. The current time exceeds that one too.
+    // state, a disk may have a later epoch than the record. Using the current time as the epoch
+    // makes the new one later than both.
     const epoch = Math.max(volume.epoch + 1, Math.floor(clock.wallTime()));
     const marker = { id: volume.id, epoch };
     addition.retryAt = Infinity;

@@ -1,4 +1,7 @@
-/** Runs the two ends of rsync in sandboxes, and connects them through a round's channel. */
+/**
+ * Runs the two ends of rsync in sandboxes, and connects them through the channel of a round (one
+ * transfer of the volumes to their standby).
+ */
 import type { Channel } from "./channel.ts";
 import { ROUND_STALL_MS } from "./limits.ts";
 import {
@@ -12,7 +15,8 @@ import {
 
 /**
  * Replaces each file with a new one, whatever its size and time, and sends only the blocks that
- * differ. It never writes to an existing inode, which the complete round may share.
+ * differ. It never writes in place, because the file may be a hard link to one in the standby's
+ * last complete round.
  */
 export const REPLACE: readonly string[] = [
   "--ignore-times",
@@ -25,7 +29,7 @@ export const REPLACE: readonly string[] = [
 ];
 /**
  * Leaves the files with equal contents alone, and sets no attributes. A file that differs gets the
- * current time, by which the next listing shows it.
+ * current time as its mtime, so the next listing of the standby's files shows that it has changed.
  */
 export const COMPARE: readonly string[] = ["--checksum", "--sparse"];
 /** The exit status when files vanished before rsync could open them, and nothing else failed. */
