@@ -1,6 +1,6 @@
-/** The progress that a member streams to the master while it does a job. */
+/** The progress that a member streams to the master during a backup or restore job. */
 
-/** How far a job is. In the phase `replay`, it no longer reads the repository. */
+/** How far a job is. In `replay`, it applies fetched log files, and needs no repository. */
 export type JobProgress =
   | { readonly phase: "transfer"; readonly bytes: number; readonly totalBytes: number }
   | { readonly phase: "replay" };
@@ -8,7 +8,7 @@ export type JobProgress =
 /** The progress on the wire. It keeps the form that members of 0.7.0 send and read. */
 export type ProgressChunk = [bytes: number, totalBytes: number];
 
-/** In place of the bytes, that form has this value for the phase `replay`. */
+/** Sent in place of `bytes` to mean the phase `replay`. */
 const REPLAY_PHASE = -1;
 
 /** Encodes progress for the job's stream. */

@@ -23,8 +23,9 @@ export class DeletionGate {
   }
 
   /**
-   * Waits until no read or store is left, and keeps new ones waiting. A store that is already in
-   * flight may be a long upload, so other archives continue until it has ended.
+   * Waits until no read or store is left, and then blocks new ones until the result is disposed of.
+   * It waits in two stages. Stores that were already in flight may be long uploads, so new stores
+   * may start until those have ended. Only then does it block new ones, and wait for the rest.
    */
   async beginDeletion(signal: AbortSignal): Promise<Disposable> {
     const inFlight = new Set(this.#stores);

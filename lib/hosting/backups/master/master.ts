@@ -65,7 +65,7 @@ export class BackupMaster {
     return this.#recovery.pending;
   }
 
-  /** Starts what is due. It resolves once the term and all its processes have ended. */
+  /** Starts due tasks on every tick. Resolves once mastership and all tasks have ended. */
   async run(): Promise<void> {
     const { over, table, apps, archives, node: { ports: { clock, ids } } } = this.#dependencies;
     for (let isCurrent = false; !over.aborted; await sleep(clock, BACKUPS_TICK_MS, over)) {
@@ -85,7 +85,7 @@ export class BackupMaster {
     return this.#tasks.follow(request.task);
   }
 
-  /** Takes a restored node's order, and returns whether it has been stored. */
+  /** Takes the repository from which to restore the cluster. Returns whether that is recorded. */
   recover(order: RecoveryOrder): boolean {
     REPOSITORY_ACCESS(order.access, "access");
     this.#recovery.order = order;
@@ -122,8 +122,8 @@ export class BackupMaster {
     const { record, record: { running } } = dependencies.table.copy;
     if (running !== null) return () => reportFailure(dependencies, running, "the master changed");
     if (dependencies.hold.isHeld) return this.#recovery.next();
-    // A backup that an archive needs as its base does not wait for a drain, since the archive
-    // cannot be replayed without it.
+    // An archive (a volume's log files) may ask for a run because it has no backup to be replayed
+    // on. Unlike a scheduled run, that one is not postponed while a member is being drained.
     const isScheduled = isRunDue(record, dependencies.node.ports.clock.wallTime()) &&
       !this.#drainWait.shouldWait(record);
     switch (isScheduled ? "run" : dependencies.archives.takeTask()) {

@@ -1,6 +1,9 @@
 /**
- * Recovers a volume's data to a point in time, beside the volume. Planning is a task of its own, so
- * that an operator can confirm the exact time before the long work begins.
+ * Point-in-time recovery: has a member replay a volume's *archive* (log files, such as PostgreSQL's
+ * WAL) on a backup, in a separate directory. The volume's own data is not changed. Planning is a
+ * task of its own, so that an operator can confirm the exact time before the long work begins.
+ *
+ * A *history* is a series of backups with the archive that continues them: see `replay_choice.ts`.
  */
 import { replayCommandOf } from "../../apps/config/mod.ts";
 import { ClusterError, messageOf, sleep } from "../../../base/core/mod.ts";
@@ -63,7 +66,7 @@ export async function findReplay(
   }
 }
 
-/** Has the primary's member replay the archive. This stops if its caller has gone. */
+/** Has the primary's member replay the archive. Cancels that if no client follows the task. */
 export async function replay(
   dependencies: BackupsDependencies,
   task: FollowedTask,
@@ -172,7 +175,7 @@ function lastRestoreOf(
   return { restoredAt, backedUpAt: lastCopy(before, volumePart(app, name))?.startedAt ?? 0 };
 }
 
-/** Warns if a history went on after the last time that it can restore. */
+/** Warns if the history has later writes than the chosen time, which cannot be replayed. */
 function laterDataNotes({ history: { bases, archives }, at }: Choice<History>): string[] {
   const backedUpAt = bases.at(-1)?.time ?? 0;
   if (backedUpAt > at) return [`The backup of ${exactTime(backedUpAt)} is later than the archive`];

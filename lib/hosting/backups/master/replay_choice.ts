@@ -78,7 +78,8 @@ export function chooseLatest<History extends Candidate>(
 
   const previous = histories.findLast(({ isCurrent }) => !isCurrent);
   const isRecent = restore !== undefined && now - restore.restoredAt <= RECENT_RESTORE_MS;
-  // If the previous history already dates from the last restore, something later has ended it.
+  // A history carries the time of the restore before it. If the previous history already has the
+  // time of the last restore, then that restore did not end it: a later move or adoption did.
   const hasMovedSince = previous?.restoredAt === restore?.restoredAt;
   if (isRecent && !hasMovedSince) {
     if (earlier && earlier.history === previous && earlier.at >= restore.backedUpAt) return earlier;

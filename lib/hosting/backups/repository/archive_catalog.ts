@@ -10,20 +10,23 @@
 import { isJsonObject } from "../../../base/core/mod.ts";
 import { runsOf, type Snapshot, tagged, taggedNumber } from "./catalog.ts";
 
-/** Marks an archive's snapshots. With the tag of runs, version 0.6.0 would delete them. */
+/** Tags an archive's snapshots. If they had the tag of runs, version 0.6.0 would delete them. */
 export const ARCHIVE_TAG = "muster-archive-1";
 /** The only directory in such a snapshot, whatever its name in the volume. */
 export const ARCHIVE_DIRECTORY = "archive";
 
 const SPAN = /^([0-9A-Za-z]{1,64})-([0-9A-Za-z]{1,64})-(\d{1,14})$/;
 
-/** A stretch of an archive without a gap. Positions are opaque, and sort as strings. */
+/**
+ * A stretch of an archive without a gap. A *position* marks a place in the log: the application
+ * chooses it, and Muster only compares positions as strings.
+ */
 export interface Span {
-  /** The position before its first. */
+  /** The position just before the span begins. */
   readonly after: string;
   /** Its last position. */
   readonly last: string;
-  /** The latest time that it recovers to, or 0 if unknown. For a base, the earliest. */
+  /** The latest time that the span can recover to, or 0 if unknown. For a base, the earliest. */
   readonly time: number;
 }
 
@@ -49,7 +52,10 @@ export interface Listing {
   readonly archives: readonly ArchiveSnapshot[];
 }
 
-/** One generation of a volume in one cluster. Positions compare only within a history. */
+/**
+ * The archive and bases of one *generation* of a volume in one cluster. A restore or a move of the
+ * volume begins a new generation. Positions can be compared only within a history.
+ */
 export interface ArchiveHistory {
   /** The cluster's id. */
   readonly cluster: string;
@@ -98,7 +104,7 @@ export function parseArchives(listed: unknown): ArchiveSnapshot[] {
  * @param clusters their ids, oldest first.
  */
 export function archiveHistories(listing: Listing, clusters: readonly string[]): ArchiveHistory[] {
-  // A snapshot that no manifest names may be incomplete.
+  // Only the snapshots that a run's manifest lists can be bases: others may be incomplete.
   const parts = runsOf(listing.snapshots).flatMap(({ parts }) => [...parts.values()]);
   const bases = Map.groupBy(
     parts.flatMap((snapshot) => spansOf(snapshot).map((span) => ({ ...span, snapshot }))),

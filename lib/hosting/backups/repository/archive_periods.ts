@@ -64,7 +64,10 @@ export function periodsOf(history: ArchiveHistory): Period[] {
   });
 }
 
-/** The end of a period. Spans before its last base are ignored, in case their clock was ahead. */
+/**
+ * The last time that a chain can restore. Spans that end before its last base are ignored if
+ * possible, since a clock that was ahead may have given them too late a time.
+ */
 function endOf(chain: Chain, from: number): number {
   const base = chain.bases.at(-1) as Base;
   const end = spansFrom(chain, base).reduce((latest, { time }) => Math.max(latest, time), 0);
@@ -93,7 +96,8 @@ export function planReplay(history: ArchiveHistory, time: number): ReplayPlan | 
     const count = cover.findIndex(({ last }) => last >= end) + 1;
     const needed = cover.slice(0, count);
     const snapshots = [...new Set(needed.map(({ snapshot }) => snapshot))];
-    // `end` itself may be on a branch that a failover has abandoned, which these spans lack.
+    // `last` is not simply `end`. A failover can fork the log, and `end` may be on the abandoned
+    // branch, which the needed spans do not hold.
     return { base, snapshots, last: (needed.at(-1) as StoredSpan).last };
   }
   return undefined;

@@ -18,9 +18,9 @@ export interface ArchiveExpiry {
 }
 
 /**
- * The time from which archives are kept, which is normally `now - keepMs`. A long pause between two
- * snapshots counts only in small part, so neither an outage nor a clock that jumps ahead expires
- * them all.
+ * The time from which archives are kept, which is normally `now - keepMs`. A pause between two
+ * snapshots uses up at most `COUNTED_PAUSE_MS` of `keepMs`, so neither an outage nor a clock that
+ * jumps ahead expires all snapshots at once.
  */
 export function retentionStart(
   histories: readonly ArchiveHistory[],
@@ -58,7 +58,8 @@ export function planArchiveExpiry(
     for (const chain of chains) {
       const start = keptFrom(chain, since, chain === lastPeriod && !backedUp.has(part));
       if (start === undefined) continue;
-      // The span that reaches furthest may not know its time.
+      // `coverOf` picks spans by position, and those may have no time. So also keep the span that
+      // has the chain's latest time, or the restorable period would shrink.
       const latest = chain.spans.filter(({ time }) => time === chain.time).slice(-1);
       for (const { snapshot } of [...coverOf(chain, start), ...latest]) needed.add(snapshot.id);
       for (const { snapshot } of keptBases(chain, since)) bases.add(snapshot.id);
@@ -72,14 +73,17 @@ export function planArchiveExpiry(
 function keptFrom(chain: Chain, since: number, isPinned: boolean): string | undefined {
   const recent = chain.spans.find(({ snapshot }) => snapshot.storedAt >= since);
   const [first] = keptBases(chain, since);
-  // A chain without a base can still get one, or another copy can fill the gap before it.
+  // A chain without a base keeps its recent spans. A later backup may become its base, or another
+  // copy of the volume may supply the files that join it to the chain before.
   if (first === undefined) return recent?.after;
   return recent !== undefined || chain.time >= since || isPinned ? first.after : undefined;
 }
 
 /**
- * The last base before `since`, and the last of each day after it. Without those, a short retention
- * of runs would leave no base to succeed the first, and the archive would grow for ever.
+ * The bases to keep: the last one up to `since`, and the last of each later day. As `since`
+ * advances, a later base takes the first one's place, and the log files before it can be deleted.
+ * Without the daily ones, those later backups could expire first, and the archive would never
+ * shrink.
  */
 function keptBases({ bases }: Chain, since: number): Base[] {
   const base = baseFor(bases, since);

@@ -48,7 +48,7 @@ export class Archives implements Archiving {
   readonly #entries = new Map<string, Entry>();
   readonly #running = new Set<Promise<unknown>>();
   #nextCleanupAt: Millis = -Infinity;
-  /** Since when all deletions have found the repository locked. */
+  /** When deletions began to find the repository locked; `undefined` if the last one did not. */
   #lockedSince: Millis | undefined;
 
   constructor(dependencies: Omit<BackupsDependencies, "archives">) {
@@ -56,7 +56,7 @@ export class Archives implements Archiving {
     this.#clock = dependencies.node.ports.clock;
   }
 
-  /** What the status shows. */
+  /** The state of each volume's archive, for the backup status. */
   get states(): ArchiveState[] {
     return this.#updateEntries().map(({ recorded: { app, name }, tracker }) =>
       tracker.state(app, name, this.#clock.now(), wallTime(this.#dependencies))
@@ -102,7 +102,7 @@ export class Archives implements Archiving {
     for (const entry of this.#entries.values()) this.#observe(entry, listing);
   }
 
-  /** Returns the task that the archives need, if any. The caller must start it. */
+  /** The task for the caller to start: a `run` for a missing base, or a `cleanup` of snapshots. */
   takeTask(): "run" | "cleanup" | undefined {
     const now = this.#clock.now();
     const trackers = [...this.#entries.values()].map(({ tracker }) => tracker);
@@ -120,7 +120,7 @@ export class Archives implements Archiving {
     await Promise.all(this.#running);
   }
 
-  /** Brings the entries in line with the records, and returns them. */
+  /** Keeps one entry for each volume that has an `archive`, and returns the entries. */
   #updateEntries(): Entry[] {
     const { apps, table: { copy: { record: { settings } } } } = this.#dependencies;
     const volumes = settings === null ? [] : [...apps.records.values()].flatMap(volumesOf);
@@ -169,7 +169,7 @@ export class Archives implements Archiving {
     return attempt;
   }
 
-  /** Stores the archive if that is allowed, and lists the repository in any case. */
+  /** Stores the archive if that is allowed. Either way, lists the repository for the status. */
   async #attempt(entry: Entry): Promise<Outcome> {
     const dependencies = this.#dependencies;
     const signal = AbortSignal.any([dependencies.over, entry.removed.signal]);
@@ -177,10 +177,12 @@ export class Archives implements Archiving {
     const { recorded, tracker } = entry;
     const kept = tracker.begin(this.#sourceOf(entry), this.#clock.now());
     const { access, isExposed } = await storedRepository(dependencies);
-    // If `setup` has just replaced the repository, `kept` is wrong, and this aborts the attempt.
+    // `kept` is the log position up to which the primary may delete its files. It is wrong if
+    // `setup` has just replaced the repository, so update the entries, which then aborts `signal`.
     this.#updateEntries();
     signal.throwIfAborted();
     const session = await Session.open(dependencies, { signal, tell: () => {} }, access);
+    // A held cluster is paused after a restore. Exposed credentials may have been stolen.
     const mayStore = !dependencies.hold.isHeld && !isExposed;
     const { snapshot, ...outcome }: SavedArchive & Outcome = mayStore
       ? await saveArchive(session, recorded, kept).catch(failed)

@@ -1,6 +1,7 @@
 /**
- * Finds a volume's *histories* in the backup repository. A history is the backups and archived log
- * files that belong together. A restore, a move or an adoption of the volume starts a new one.
+ * Finds a volume's *histories* in the backup repository. A history is a series of the volume's
+ * backups, with the archived log files that can be replayed on them. A restore,
+ * `muster volume move` or `muster volume adopt` starts a new one.
  */
 import type { VolumeRecord } from "../../../apps/mod.ts";
 import {
@@ -29,7 +30,7 @@ export function isCurrentHistory(
     history.generation === epoch && history.restoredAt === restored;
 }
 
-/** A volume's histories in this cluster and those that it was restored from, oldest first. */
+/** A volume's histories, oldest first, including those of clusters that this was restored from. */
 export function historiesOf(
   { cluster, table }: Pick<BackupsDependencies, "cluster" | "table">,
   listing: Listing,

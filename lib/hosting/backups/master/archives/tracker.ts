@@ -39,9 +39,9 @@ export interface Outcome {
 
 /** Where an archive is taken from. Each field is only compared with its earlier values. */
 export interface Source {
-  /** Changes with the volume's generation. */
+  /** Changes when the volume starts a new *history*, as after a restore or a move. */
   readonly history: string;
-  /** Changes with its primary. */
+  /** Changes when another copy of the volume becomes the primary. */
   readonly copy: string;
 }
 
@@ -50,7 +50,7 @@ export interface Source {
  * a base backup, and what is wrong. It does no I/O, and `now` is monotonic.
  */
 export class ArchiveTracker {
-  /** The snapshots that others make unnecessary, as of the last listing. */
+  /** How many snapshots hold only files that other snapshots hold too, as of the last listing. */
   redundant = 0;
   #periods: Period[] = [];
   #storedAt: number | null = null;
@@ -83,9 +83,9 @@ export class ArchiveTracker {
   }
 
   /**
-   * Notes the start of an attempt. About once an hour, it returns the position up to which the copy
-   * may delete its files. That copy must have just stored them: another may have files that the
-   * repository lacks.
+   * Notes the start of an attempt. About once an hour, it returns the log position up to which the
+   * primary may delete its files. It does so only if the previous attempt stored that same
+   * primary's files, because a new primary may have files that the repository lacks.
    */
   begin(source: Source, now: Millis): string | undefined {
     if (source.history !== this.#source?.history) {
@@ -113,13 +113,14 @@ export class ArchiveTracker {
     this.#hasAdvanced = true;
   }
 
-  /** Takes the volume's histories from a new listing. */
+  /** Updates what can be restored, from a new listing of the repository. */
   observe(histories: readonly ArchiveHistory[], current: ArchiveHistory | undefined): void {
     this.#periods = histories.flatMap(periodsOf).slice(-LISTED_PERIODS);
     this.#storedAt = histories.at(-1)?.archives.at(-1)?.storedAt ?? null;
     this.#chains = current ? chainsOf(current) : [];
     const newest = this.#chains.at(-1);
-    // A base counts even if the archive has yet to reach its end.
+    // `after` is the log position at which a base or chain starts. A base that starts within the
+    // newest chain counts, even if the archive has not reached the base's end yet.
     this.#lacksBase = newest !== undefined &&
       !current?.bases.some(({ after }) => after >= newest.after);
     this.redundant = current ? planArchiveExpiry([current], 0).expired.length : 0;
