@@ -74,7 +74,7 @@ export function primaryOf(copies: readonly CopyView[]): CopyView | undefined {
   return primaries.length === 1 ? primaries[0] : undefined;
 }
 
-/** What needs attention about a copy, as a sentence. */
+/** Describes what is wrong with a copy, or returns `undefined` if nothing is. */
 export function copyText({ number, member, role, isReady, note }: CopyView): string | undefined {
   const title = `copy ${number} on ${member.name}`;
   if (role === "away") return `${title} is down or silent`;

@@ -1,4 +1,4 @@
-/** The bounds of measuring a database server, each with its unit and rationale. */
+/** The bounds on running `admin.py usage`, the script that measures a PostgreSQL server. */
 
 /** Milliseconds between two runs of the script, so that viewers cannot keep a core busy. */
 export const MEASURE_PAUSE_MS = 1_000;

@@ -31,7 +31,7 @@ export interface UsageSource {
   readonly processes: Pick<Processes, "startCommand">;
   /** The configuration of an application that runs here. */
   application(app: string): Application | undefined;
-  /** Prepares a one-off process in its release. */
+  /** Prepares a one-off process in the application's live release. */
   command(app: string, signal: AbortSignal): Promise<LiveCommand>;
 }
 
@@ -42,7 +42,7 @@ interface Outcome {
   readonly err: string;
 }
 
-/** Measures the database servers on this member. Concurrent callers share one run of the script. */
+/** Measures this member's PostgreSQL servers with their `admin.py`. Callers share one run. */
 export class UsageMeter {
   readonly #source: UsageSource;
   readonly #over = new AbortController();
@@ -59,7 +59,7 @@ export class UsageMeter {
   /** Serves a caller that is authorized. */
   async serve({ app, text }: UsageRequest): Promise<ServerUsage> {
     const application = this.#source.application(app);
-    // Viewers must not be able to run the `admin.py` of any other application.
+    // A read-only token may call this, and must not run the `admin.py` of an arbitrary application.
     if (application === undefined || !hasDatabaseLayout(application)) {
       throw new ClusterError("APP_NOT_FOUND", `That member runs no database server named ${app}`);
     }

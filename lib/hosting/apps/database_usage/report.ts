@@ -40,12 +40,13 @@ const KNOWN_FIELDS = [database, query, server].flatMap((shape) => Object.keys(fi
  * tell who may see them.
  */
 export function readUsage(output: string): ServerUsage {
+  // Given an array of keys, `JSON.stringify` omits all other keys, at every depth.
   const known = JSON.parse(JSON.stringify(JSON.parse(output), KNOWN_FIELDS));
   server(known, "usage");
   return known;
 }
 
-/** The report for a caller without `admin`. */
+/** Removes the text of the queries, which may hold users' data, for a caller without `admin`. */
 export function withoutQueryText(usage: ServerUsage): ServerUsage {
   return { ...usage, queries: usage.queries.map(({ text: _hidden, ...figures }) => figures) };
 }

@@ -71,8 +71,9 @@ export class FilesService {
   }
 
   /**
-   * Asks a member whether it has all of these files, and so would send their layers. The manifest
-   * alone proves nothing, because an unfinished upload can leave one that names any layer.
+   * Asks `source` whether it has all of these files, including their image layers. If so, it could
+   * send the layers, so this member may take them from another application's store instead. Having
+   * the manifest proves nothing, because an unfinished upload can leave one that names any layer.
    */
   async #confirmHeld(
     source: NodeId,
@@ -112,8 +113,9 @@ export class FilesService {
     } else if (!isReleaseFiles(files) || (op !== "upload" && op !== "list")) {
       throw new ClusterError("BAD_REQUEST", 'Expected the "op" upload or list, with "files"');
     } else if (op === "upload") {
-      // A client that may deploy an application can read its layers anyway. It still has to name
-      // the siblings, or an admin's deploy of a stranger's image could take any private layer.
+      // An upload may skip the image layers that another application (`owner`) has here. The client
+      // must be allowed to deploy `owner`, and so to read them anyway. It must also list `owner` in
+      // `siblings`, or an admin's deploy of a stranger's image could take any private layer.
       const mayReuse = (owner: string) =>
         Array.isArray(siblings) && siblings.includes(owner) &&
         this.#dependencies.mayDeploy(call, owner);

@@ -51,7 +51,7 @@ export async function openReleaseFiles(dependencies: FilesDependencies): Promise
 
 /** A member's release store, and the service through which files arrive and leave. */
 export class MemberFiles implements ReleaseStore {
-  /** The file operations for small records, which may use the node's disk reserve. */
+  /** File operations for small records. They may use the space that the node keeps in reserve. */
   readonly system: FileSystem;
   /** The absolute path of the data directory. */
   readonly data: string;
@@ -106,12 +106,12 @@ export class MemberFiles implements ReleaseStore {
     return files;
   }
 
-  /** The disk, once its directory for temporary files exists. */
+  /** Returns the handle for disk operations, once the directory for temporary files exists. */
   disk(): Promise<Disk> {
     return this.#storage.run("prepare its disk", () => Promise.resolve(this.#storage.disk));
   }
 
-  /** The layers among a release's files. */
+  /** The container image layers that belong to a release's files. */
   layersOf(app: string, files: ReleaseFiles): Promise<readonly Layer[]> {
     return this.#storage.use(app, async ({ store }) => (await store.indexOf(files.id)).layers);
   }
@@ -129,7 +129,7 @@ export class MemberFiles implements ReleaseStore {
     return `${this.#storage.root}/${app}/objects/${layer[0]}`;
   }
 
-  /** Stores those layers of an upcoming release that `siblings` have, without copying them. */
+  /** Hard-links the layers of an upcoming release that the applications `siblings` have. */
   reuseLayers(app: string, layers: readonly Layer[], siblings: readonly string[]): Promise<void> {
     const { files, objects } = withLayers(encodeManifest([]), layers);
     const index = objects.get(files.id) as Uint8Array;
@@ -148,7 +148,7 @@ export class MemberFiles implements ReleaseStore {
   }
 
   /**
-   * Reads all of these files against their hashes, and returns the directory with `objects`.
+   * Checks all of these files against their hashes, and returns the parent directory of `objects`.
    *
    * @param verifiedLayers the hashes of layers to skip. Each layer that passes is added to the set.
    */

@@ -84,7 +84,7 @@ export class MemberStorage {
     return this.use(app, (directory) => directory.holds(files));
   }
 
-  /** Receives what is missing of some files, and shares their layers with other applications. */
+  /** Receives what is missing of `files`, and hard-links layers that other applications have. */
   receive(
     app: string,
     files: ReleaseFiles,
@@ -102,7 +102,9 @@ export class MemberStorage {
     });
   }
 
-  /** Runs a transfer, and has what it stores deleted unless a release comes to need it. */
+  /**
+   * Runs a transfer. Garbage collection later deletes what it stored, unless a release needs it.
+   */
   async transfer(
     app: string,
     files: ReleaseFiles,
@@ -129,7 +131,7 @@ export class MemberStorage {
   }
 
   async #collect(): Promise<void> {
-    // Until the node knows the releases, everything may be needed.
+    // Until `keepOnly` has said which releases exist, any file may be needed.
     if (this.#kept === undefined) return;
     const failures: unknown[] = [];
     for (const app of (await this.disk.files.list(this.root)).filter(isAppName)) {
@@ -168,7 +170,7 @@ export class MemberStorage {
     return directory;
   }
 
-  /** Runs an operation that `stop` waits for. `what` explains an error of the disk. */
+  /** Runs an operation that `stop` waits for. A disk error becomes "MEMBER cannot `what`: …". */
   async run<T>(what: string, operation: () => Promise<T>): Promise<T> {
     const { member } = this.disk;
     if (this.#stopping.signal.aborted) {
@@ -201,7 +203,8 @@ export class MemberStorage {
     const temporaries = `${this.root}/.tmp`;
     await claimDirectory(files, this.root);
     if (files.info(temporaries) === undefined) await files.createDirectory(temporaries, 0o700);
-    // A spare copy takes seconds to delete, and the node's start waits for this method.
+    // These may be whole release directories, which take seconds to delete. The node's start waits
+    // for this method, so they are deleted in the background.
     for (const name of await files.list(temporaries)) {
       const removed = this.disk.discard(`${temporaries}/${name}`)
         .finally(() => this.#running.delete(removed));

@@ -20,7 +20,7 @@ export class SharedLayers {
   readonly #root: string;
   readonly #storeOf: (app: string) => ObjectStore;
   readonly #stopping: AbortSignal;
-  /** Two applications that deduplicated at the same time would merely swap their copies. */
+  /** Without this lock, two applications could each link to the other's file, and share nothing. */
   readonly #deduplicating = new Semaphore(1);
 
   /** `root` has a directory for each application. */
@@ -48,7 +48,7 @@ export class SharedLayers {
     }
   }
 
-  /** Replaces layers that `app` already has with links. That reveals nothing, so needs no right. */
+  /** Replaces layers that `app` has with links. It gains no content, so needs no `mayReuse`. */
   async deduplicate(app: string, layers: readonly Layer[]): Promise<void> {
     for (const layer of layers) {
       await this.#deduplicating.run(async () => {
@@ -58,7 +58,8 @@ export class SharedLayers {
         if (owners.some((owner) => inodeIn(owner) === inodeIn(app))) return;
         for (const owner of owners) {
           if (await this.#link(layer, owner, app)) return;
-          // Unless the owner's copy has just been collected, it may be corrupt, so repair it.
+          // Linking fails if the owner's file was just deleted, or is corrupt. If it still exists,
+          // replace it with a link to the file of `app`.
           if (this.#has(owner, layer)) await this.#link(layer, app, owner);
         }
       });

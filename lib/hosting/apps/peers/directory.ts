@@ -46,6 +46,7 @@ export function directoryOf(
 function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedProgram[] {
   // `approved` lists the members that may run an application although they may not vote.
   const approvedIn = ({ approved }: AppRecord): NodeId[] => approved.map(({ id }) => id);
+  // The approved members of the program's own application, and of those that may connect to it.
   const usersOf = (program: string): NodeId[] =>
     all.filter(({ approved }) => approved.length > 0).filter((other) =>
       other === record ||

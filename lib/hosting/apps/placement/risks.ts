@@ -5,7 +5,7 @@ import type { Availability, FailureEffect } from "./availability.ts";
 export interface AssessedApp {
   /** Its own programs. */
   readonly programs: readonly Availability[];
-  /** Its `uses`, and the servers in its `names`, as `APP/PROGRAM`. */
+  /** Other applications' programs that it connects to (`uses` and `names`), as `APP/PROGRAM`. */
   readonly uses: readonly string[];
 }
 
@@ -34,6 +34,7 @@ export function usedPrograms(
 ): { readonly app: string; readonly program: string }[] {
   const names = new Set(usesOf(app));
   const used = [];
+  // This is a breadth-first search: the loop also visits the names that it adds to the set.
   for (const name of names) {
     const [owner = "", program = ""] = name.split("/");
     if (owner === app) continue;

@@ -1,9 +1,10 @@
 /**
- * Advice as data. The master words it for the author of a `services.json`. A command that deploys
- * another kind of file, such as a Compose file, words it from the code and the fields instead.
+ * Advice for the operator, as a code with fields. The master also supplies a `text`, written for
+ * the author of a `services.json`. A command that deploys another kind of file, such as a Compose
+ * file, writes its own text from the code and the fields.
  */
 
-/** What a standby needs to take over. A `tagged-member` is a second member that matches `on`. */
+/** What a standby, the spare copy of the volumes, needs to take over: see `STANDBY_NEEDS`. */
 export type StandbyNeed =
   | "isolate"
   | "voting-holder"
@@ -44,7 +45,7 @@ export type Advice =
 /** A line for the operator. It is a plain string if it reads the same for any kind of file. */
 export type Remark = string | Advice;
 
-/** The lines of a plan, as data. */
+/** The lines of a deploy's plan, as data. */
 export interface PlanRemarks {
   /** The plan's `notes`. */
   readonly notes: readonly Remark[];

@@ -2,7 +2,7 @@
 import { ADMIN_NEEDS, type Need } from "../../../base/core/mod.ts";
 import { boolean, matching, object } from "../../../base/core/shapes/mod.ts";
 
-/** A service of the primary's member: it takes a {@linkcode UsageRequest}. */
+/** The member with the primary serves this. It takes a {@linkcode UsageRequest}. */
 export const DATABASE_USAGE_SERVICE = "muster.database-usage";
 
 /** The body of a call of {@linkcode DATABASE_USAGE_SERVICE}. */
@@ -13,13 +13,13 @@ export interface UsageRequest {
   readonly text?: boolean;
 }
 
-/** The reply of {@linkcode DATABASE_USAGE_SERVICE}. Applications can choose its strings. */
+/** The reply of {@linkcode DATABASE_USAGE_SERVICE}. Its names and queries are untrusted. */
 export interface ServerUsage {
   /** The primary's client connections, to all databases. */
   readonly connections: number;
-  /** How many it accepts from roles that have no reserved ones. */
+  /** How many connections the primary accepts, apart from the reserved ones. */
   readonly maxConnections: number;
-  /** By name, without `postgres` and the templates. */
+  /** The databases, sorted by name, without `postgres` and the templates. */
   readonly databases: readonly DatabaseUsage[];
   /** The queries with the highest total time, highest first. */
   readonly queries: readonly QueryUsage[];
@@ -31,7 +31,7 @@ export interface ServerUsage {
 export interface DatabaseUsage {
   /** Its name in PostgreSQL. */
   readonly name: string;
-  /** `linked`, `further`, `unlinked`, `beside`, `replaced`, `loading` or `other`. */
+  /** Its origin, such as `linked` or `replaced`: see `docs/reference/postgres-status.md`. */
   readonly kind: string;
   /** The role that owns it. */
   readonly owner: string;

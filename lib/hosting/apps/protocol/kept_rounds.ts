@@ -1,11 +1,12 @@
 /**
- * A standby receives a volume's files in *rounds*. Before a round that may destroy data, it sets
- * the files of the last one aside as a previous copy of the volume: a *kept round*. Its id ends in
- * the cause, as in `20260102T030405Z-emptied`.
+ * A *standby* is an asynchronous copy of a volume, which receives the files in transfers called
+ * *rounds*. Before a round that may destroy data, the standby sets its current files aside: a *kept
+ * round*. That is listed among the volume's previous copies, with an id that ends in the cause, as
+ * in `20260102T030405Z-emptied`.
  */
 import type { PreviousCopyView, VolumeView } from "./volume_views.ts";
 
-/** `emptied`: the volume has lost most of its files. `crash`: its holder did not stop cleanly. */
+/** `emptied`: the volume has lost most of its files. `crash`: its member did not stop cleanly. */
 export type KeptCause = "emptied" | "crash";
 
 /** Days after which a standby deletes a kept round: a mistake is noticed within a week. */

@@ -4,7 +4,7 @@ import type { VolumeList } from "./volume_views.ts";
 export interface Leftovers extends Pick<VolumeList, "volumes" | "silent"> {
   /** Whether it has yet to be undeployed. */
   readonly isDeployed: boolean;
-  /** The number of its latest rollout, or 0: pass it to `undeploy` and `purge`. */
+  /** Its latest rollout's number, or 0. Given this, `undeploy` and `purge` refuse after another. */
   readonly after: number;
   /** The latest version of each of its secrets. */
   readonly secrets: readonly { readonly name: string; readonly version: number }[];
@@ -12,16 +12,19 @@ export interface Leftovers extends Pick<VolumeList, "volumes" | "silent"> {
   readonly certificates: readonly { readonly host: string; readonly users: readonly string[] }[];
   /** What refers to its private ports or volumes, such as `the secret REDIS_URL of shop`. */
   readonly users: readonly string[];
-  /** Its environments that are deployed. They are separate applications. */
+  /** Its deployed environments, such as `shop-staging`. They are separate applications. */
   readonly environments: readonly string[];
   /** The servers of `muster postgres` that have data, also undeployed ones. */
   readonly servers: readonly string[];
 }
 
-/** Where other applications refer to an application's link, in the form of `Leftovers.users`. */
+/**
+ * The other applications' secrets and releases that refer to an application's *link*: the login and
+ * databases that `muster postgres link` gave it. They are worded like `Leftovers.users`.
+ */
 export interface LinkUsers {
-  /** What has its password, or a URL with its role. */
+  /** Those that contain its password, or a URL with its role. */
   readonly login: readonly string[];
-  /** What has a URL of one of its databases. */
+  /** Those that contain a URL of one of its databases. */
   readonly databases: readonly string[];
 }

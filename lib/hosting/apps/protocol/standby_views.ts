@@ -1,4 +1,8 @@
-/** Reads a `StandbyView` for commands and alerts, so that they all say the same. */
+/**
+ * Describes an application's *standby*, the asynchronous copy of its volumes, so that commands and
+ * alerts use the same words. The *holder* is the member that has the volumes in use. In a failover
+ * the standby takes its place, and the old holder later keeps its files as a *previous copy*.
+ */
 import { formatAge, isoTime } from "../../../base/core/mod.ts";
 import { keptCauseOf } from "./kept_rounds.ts";
 import type { PreviousCopyView, StandbyFailover, StandbyView, VolumeView } from "./volume_views.ts";
@@ -39,7 +43,7 @@ export function returnedCopyOf(volume: VolumeView): ReturnedCopy | undefined {
   const { app, name, standby, previousCopies = [] } = volume;
   if (standby?.failover === undefined) return undefined;
   const { from, lostSince } = standby.failover;
-  // Both times are by the old holder's clock.
+  // The time in the copy's id and `lostSince` are comparable: both are by the old holder's clock.
   const copy = previousCopies.findLast(({ member, id }) =>
     member.name === from && keptCauseOf(id) === undefined && timeOfCopyId(id) >= lostSince
   );

@@ -10,7 +10,7 @@ export interface ProgramVariables {
   readonly secrets: readonly string[];
 }
 
-/** The variables in the file of an application's live release. It has no secret's value. */
+/** The environment variables in the live release's `services.json`, without secrets' values. */
 export interface VariablesView {
   /** The live release; `null` if none. */
   readonly release: number | null;

@@ -1,15 +1,16 @@
 /**
- * Fails a rollout that would be unsafe because the application has a standby, and its holder (the
- * member that has the volumes) is down.
+ * Fails a rollout that would be unsafe because the application has a *standby* (an asynchronous
+ * copy of its volumes, which can take over), and its *holder* (the member that has the volumes) is
+ * down.
  */
 import { defaultVolumesOf } from "../config/mod.ts";
 import type { RolloutMember } from "../protocol/mod.ts";
 import { type AppRecord, holdersOf, releaseOf, type Rollout } from "../records.ts";
 
 /**
- * Why a rollout must not start to switch now, if it must not. A release without `standby`, or with
- * other volumes, makes the standby's files unusable. If the holder is not among the `ready`
- * members, that would prevent the failover.
+ * Why a rollout must not begin to switch members to its release; `undefined` if it may. A release
+ * without `standby`, or with other volumes, makes the standby's files unusable. If the holder is
+ * not among the `ready` members, that would prevent the failover.
  */
 export function obstacleToEndingStandby(
   record: AppRecord,
@@ -39,7 +40,7 @@ export function obstacleToGoingLive(
       "others with muster volume move, and try again";
   }
   const hasSwitched = members.some(({ id, state }) => id === holder?.id && state === "switched");
-  // Otherwise the standby would start a release that nobody has tried.
+  // The holder must have run a new release. Otherwise a failover would start an untested one.
   if (hasSwitched || kind !== "deploy") return undefined;
   return `${holder?.name} has the volumes, and was not up to switch to the release`;
 }

@@ -227,10 +227,11 @@ export class CopyKeeper {
     addition: Addition,
   ): void {
     const { rpc, node: { ports: { clock } } } = this.#dependencies;
-    // The member writes the epoch to the directory's marker file. After a restore of the cluster's
-    // state, a disk may have a later epoch than the record. Using the current time as the epoch
-    // makes the new one later than both.
+    // The member writes the epoch to the directory's marker file, where it must exceed any earlier
+    // one. The record's epoch plus one may not: after a restore of the cluster's state, the record
+    // can be older than the disk. The current time in milliseconds is later than either.
     const epoch = Math.max(volume.epoch + 1, Math.floor(clock.wallTime()));
+    // The request `renew` gives the member an empty directory with this marker.
     const marker = { id: volume.id, epoch };
     addition.retryAt = Infinity;
     askMember(rpc.client, member.id, { op: "renew", app, name, marker }).then(() => {

@@ -1,13 +1,13 @@
-/** Who makes a request. */
+/** The client that makes a request, such as a deploy. */
 export interface Operator {
-  /** Its token, in a secured cluster. */
+  /** The identity of its token, in a secured cluster. */
   readonly principal: string | null;
   /** Whether it may see the output of programs and hooks. */
   readonly seesOutput: boolean;
-  /** Whether it has `deploy` but not `admin`, and so is held to the application's grant. */
+  /** Whether it has `deploy` but not `admin`, and so may use only what an admin's deploy did. */
   readonly isRestricted?: boolean;
-  /** Whether a member that may vote has relayed it, and so is trusted to enforce its rights. */
+  /** Whether the member that relayed the request may vote, and so is trusted to check rights. */
   readonly isViaVoter?: boolean;
-  /** Aborted when it stops waiting. */
+  /** Aborts when the client stops waiting for the reply. */
   readonly signal: AbortSignal;
 }

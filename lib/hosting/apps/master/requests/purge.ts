@@ -1,4 +1,8 @@
-/** Lists and deletes what outlasts an undeploy. */
+/**
+ * The master's side of `muster undeploy --purge`: lists and deletes the volumes, secrets and
+ * certificates that stay after an undeploy. In a request, `alongside` names the applications that
+ * are purged together with this one, whose use of its data therefore does not count.
+ */
 import { ClusterError, sleep } from "../../../../base/core/mod.ts";
 import { copiedVolume } from "../../copies/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS } from "../../limits.ts";
@@ -55,7 +59,8 @@ export class PurgeRequests {
       environments: namesWhere((other) =>
         releaseOf(other, other.live)?.application.environmentOf === app
       ),
-      // An undeployed server has no release by which to recognize it, but it still has its secret.
+      // These are the servers of `muster postgres`. An undeployed one has no release by which to
+      // recognize it, but it still has this secret.
       servers: namesWhere((other) =>
         copiedVolume(other) !== undefined &&
         secrets?.latest(other.name)["POSTGRES_LINK_KEY"] !== undefined
@@ -84,8 +89,9 @@ export class PurgeRequests {
   }
 
   /**
-   * Waits until the standby has turned its files into a previous copy, which it does soon after an
-   * undeploy. Until then, the list of the members' volumes does not show them.
+   * Waits until the member with the application's standby (an asynchronous copy of its volumes) has
+   * set those files aside as a previous copy, which it does soon after an undeploy. Until then, the
+   * list of the members' volumes does not show them, so the purge would miss them.
    */
   async #awaitStandby(): Promise<void> {
     const { rpc, node: { ports: { clock } } } = this.#dependencies;
@@ -93,7 +99,8 @@ export class PurgeRequests {
     const giveUpAt = clock.now() + DEPLOY_CALL_MS;
     const present = this.#driver.roster.hosts().filter(({ isPresent }) => isPresent);
     await Promise.all(present.map(async ({ id, name }) => {
-      // The reply names the members that are silent. Older ones reject this request.
+      // A failed request ends the wait. An older member does not know the request, and one that
+      // does not answer is reported in the purge's reply, under `silent`.
       while (await askMember(rpc.client, id, request).catch(() => false)) {
         if (clock.now() >= giveUpAt) {
           const reason = `${name} has not released the standby's files yet`;
@@ -132,8 +139,9 @@ export class PurgeRequests {
   }
 
   /**
-   * Leaves the shared certificates to the other applications. The write also makes a deploy plan
-   * again if it has already looked up the deleted secrets.
+   * Removes the host names of shared certificates from the record, since those now belong only to
+   * the other applications. Changing the record also forces a concurrent deploy to plan again, in
+   * case it has already looked up the deleted secrets.
    */
   async #finishRecord(record: AppRecord | undefined, kept: Certificates): Promise<void> {
     if (record === undefined) return;
@@ -169,7 +177,7 @@ export class PurgeRequests {
   }
 }
 
-/** An application that has been deployed again counts as a user, whatever the request says. */
+/** The request's `alongside`, without the applications that have been deployed again since. */
 function undeployedAlongside({ alongside = [] }: AppRequest<"purge">, apps: Records): Names {
   return alongside.filter((name) => !isDeployed(apps.get(name) ?? newRecord(name)));
 }

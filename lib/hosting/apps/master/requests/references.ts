@@ -1,6 +1,7 @@
 /**
- * Finds what other applications use of one that is to be purged. `uses` is optional, and URLs get
- * copied by hand, so this also searches their secrets and their `services.json` files.
+ * Finds out whether other applications depend on one whose data is about to be deleted (purged).
+ * They may declare that in `uses`, but it is optional and URLs get copied by hand, so this also
+ * searches their secrets and their `services.json` files for its addresses.
  */
 import type { AppSecrets } from "../../../secrets/mod.ts";
 import { autoHosts } from "../../certificate_users.ts";
@@ -10,7 +11,7 @@ import type { AppRequest, LinkUsers } from "../../protocol/mod.ts";
 import { type Addresses, type AppRecord, type Release, rolloutOf } from "../../records.ts";
 import { declaredByOthers } from "../checks/mod.ts";
 
-/** The ways to write the host of a private port. */
+/** The ways to write the host of a *private port*, a loopback port that leads to a program. */
 const LOOPBACK = String.raw`(localhost|127\.[\d.]+|\[::1\]|MUSTER_TCP_HOST\}?)`;
 /** The URL schemes that imply a port. */
 const SCHEMES: Readonly<Record<number, string>> = {
@@ -68,7 +69,7 @@ export class References {
       .map(({ name }) => name);
   }
 
-  /** What reaches the application's data through a port of the hosts, or by a volume's path. */
+  /** The releases and secrets that refer to the application's ports, or to a volume's path. */
   async toData(): Promise<string[]> {
     const app = this.#record.name;
     const reassigned = declaredByOthers(app, this.#others).flatMap(portsOf);
@@ -138,8 +139,8 @@ function portsOf(application: Application): number[] {
 }
 
 /**
- * Whether an application's `names` lead to this port, and not to that of `purged`. Its
- * `DB_PORT=5432` then means its own project's database.
+ * Whether the host names in an application's `names` lead to a program with this port, and none of
+ * those programs belongs to `purged`. A `DB_PORT=5432` then means its own project's database.
  */
 function hasOwnServer(record: AppRecord, port: number, purged: string): boolean {
   const releases = usableReleases(record);

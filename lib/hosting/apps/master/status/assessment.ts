@@ -19,7 +19,11 @@ import { type ClusterTraits, type HostLoss, hostLossOf } from "./host_loss.ts";
 
 const NEW_STANDBY: StandbyView = { member: null, state: "filling", ageMs: null, pausedMs: null };
 
-/** The availability of all applications, for one request or scrape. Each is assessed once. */
+/**
+ * Works out where each application's programs run, and what the loss of each member would do to
+ * them. An instance serves one request or metrics scrape, and caches its result for each
+ * application.
+ */
 export class Assessment {
   readonly #apps: ReadonlyMap<string, AppRecord>;
   readonly #placer: Placer;
@@ -27,7 +31,7 @@ export class Assessment {
   readonly #standbyOf: (record: AppRecord) => StandbyView | undefined;
   readonly #assessed = new Map<string, Assessed>();
 
-  /** `critical` are the members that the quorum cannot lose. */
+  /** `critical` lists the members whose loss would leave the cluster without a master. */
   constructor(
     apps: ReadonlyMap<string, AppRecord>,
     placer: Placer,
@@ -56,7 +60,7 @@ export class Assessment {
     };
   }
 
-  /** What the loss of a host would do after a deploy. `record` has that deploy's volumes. */
+  /** What losing a host would do after `application` is deployed. `record` has its volumes. */
   forecast(
     record: AppRecord,
     application: Application,
@@ -97,8 +101,8 @@ export class Assessment {
   }
 
   /**
-   * The standby's state after a deploy. If the release has other volumes, the standby has to be
-   * filled again.
+   * The state of the standby (the asynchronous copy of the volumes) after a deploy. It starts empty
+   * again if the release has other volumes, or if the standby's member could no longer run it.
    */
   #standbyAfter(record: AppRecord, application: Application): StandbyView | undefined {
     if (!application.standby) return undefined;

@@ -1,9 +1,9 @@
-/** The host names, ports and `once` programs of an application with an image. */
+/** The parts of an application's status that concern container images. */
 import { portsPlanOf, type ProgramEntry } from "../../../workers/configuration/mod.ts";
 import type { Application } from "../../config/mod.ts";
 import type { AppView, PortView } from "../../protocol/mod.ts";
 
-/** Describes those for the application's view. A field that would be empty is left out. */
+/** The host names, the ports and the programs that run only `once`. Omits empty fields. */
 export function imageView(application: Application): Pick<AppView, "names" | "ports" | "once"> {
   const programs = Object.entries(application.programs);
   const names = Object.entries(application.names ?? {})

@@ -8,7 +8,8 @@ export function variablesView(record: AppRecord): VariablesView {
   const release = releaseOf(record, record.live);
   if (release === undefined) return { release: null, env: {}, programs: [] };
   const { number, application } = release;
-  // With `"secrets": "*"`, only the versions that the rollout has pinned tell the names.
+  // With `"secrets": "*"`, the file does not name the secrets. `record.live.secrets` does, since
+  // the rollout records there which version of each secret it used.
   const names = new Set([...namedSecrets(application), ...Object.keys(record.live?.secrets ?? {})]);
   const programs = programsOf(application).map((program): ProgramVariables => {
     const { name, envFile } = program.plan;
