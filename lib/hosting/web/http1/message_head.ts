@@ -29,7 +29,7 @@ export interface Http1Head extends Omit<StartLine, keyof BlockContext> {
   readonly type: "head";
   /** In their order and spelling. At most one of them states the body's length or framing. */
   readonly fields: string[];
-  /** A request is never `ambiguous`: that one is an error. */
+  /** How well it follows the grammar. An `ambiguous` request is an error, and yields no head. */
   readonly tidiness: Tidiness;
   /** The length of the body, which is infinite if it lasts until the connection closes. */
   readonly bodyBytes: number | "chunked";

@@ -60,8 +60,8 @@ export class Connection {
   }
 
   /**
-   * Whether the peer may not know yet that a stream is closed. Section 5.1 allows discarding frames
-   * on any closed stream, so one ID stands for all that we have reset, and none is ever forgotten.
+   * Whether we may have reset a stream, so that late frames on it are no error. RFC 9113, 5.1
+   * allows discarding frames on any closed stream, so remembering the highest such ID is enough.
    */
   mayHaveReset(id: number): boolean {
     return id <= this.#highestReset;

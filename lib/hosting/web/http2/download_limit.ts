@@ -16,11 +16,11 @@ interface Probe {
 }
 
 /**
- * Limits the bytes of downloads that are in flight on a congested connection.
+ * Limits the bytes of *downloads* (long responses) that are in flight on a congested connection.
  *
- * No response can overtake what the kernel has queued, and Deno cannot shorten that queue. So PINGs
- * between the DATA frames measure it. Once an answer is late, the limit is what the line delivers
- * in two round trips and `HTTP2_QUEUE_MS`. That leaves a download room to speed up.
+ * A short response cannot overtake what the kernel has queued, and Deno cannot shorten that queue.
+ * So PINGs (*probes*) between the DATA frames measure it. Once an answer is late, the limit is what
+ * the network delivers in two round trips and `HTTP2_QUEUE_MS`, which leaves room to speed up.
  */
 export class DownloadLimit {
   readonly #now: () => number;
@@ -34,7 +34,7 @@ export class DownloadLimit {
   #limitBytes = HTTP2_LEAST_FLIGHT_BYTES;
   /** Whether an answer has ever been late. Until then, the limit only spaces the probes. */
   #isEnforced = false;
-  /** The round trip without a queue of ours. */
+  /** The estimated round-trip time when none of our data is queued. */
   #roundTripMs = Infinity;
 
   /** `now` returns milliseconds. */
@@ -85,17 +85,18 @@ export class DownloadLimit {
     this.#adjust(probe, this.#now() - probe.writtenAt);
   }
 
-  /** Takes a measurement: the line has delivered what was in flight in `ms`. */
+  /** Adjusts the limit, given that the network has delivered `flightBytes` in `ms`. */
   #adjust({ flightBytes, wasEnforced }: Probe, ms: number): void {
     this.#roundTripMs = Math.min(this.#roundTripMs, ms);
     const targetMs = 2 * this.#roundTripMs + HTTP2_QUEUE_MS;
     const fittingBytes = flightBytes * targetMs / Math.max(ms, 1);
     if (ms <= targetMs) {
-      // The worker may have been slower than the line, so this never lowers the limit.
+      // On time. The worker may have been the bottleneck, so this never lowers the limit.
       this.#limitBytes = Math.max(this.#limitBytes, fittingBytes);
       return;
     }
-    // So few bytes cause no such delay. Yielding to the traffic that does would starve a download.
+    // Late even at the lowest limit means that other traffic causes the delay. Take it as the new
+    // round-trip time, since backing off further would starve the download.
     const wasLeast = wasEnforced && flightBytes < HTTP2_LEAST_FLIGHT_BYTES + PAYLOAD_BYTES;
     if (wasLeast) this.#roundTripMs = ms;
     this.#isEnforced = true;

@@ -3,7 +3,7 @@ import { ConnectionError, ERROR_CODES, FRAME, MAX_31_BITS } from "./frames.ts";
 import { HTTP2_CREDIT_BYTES } from "./limits.ts";
 import type { Stream } from "./stream.ts";
 
-/** Returns credit as DATA arrives, so that a stalled stream blocks no other. */
+/** Refills the connection's window as soon as DATA arrives, so a stalled stream blocks no other. */
 export function creditConnection(connection: Connection, bytes: number): void {
   connection.creditBytes += bytes;
   if (connection.creditBytes < HTTP2_CREDIT_BYTES) return;

@@ -6,7 +6,7 @@ import { HTTP2_BLOCK_LITERALS, HTTP2_FIELD_WORK } from "./limits.ts";
 
 /** Decodes the header blocks of one connection, in order (RFC 7541). */
 export class HpackDecoder {
-  /** The units of work for the last block's fields, which references make larger than the block. */
+  /** The CPU cost of the last block, for `Receiver`'s budget. It counts the decoded size. */
   work = 0;
   readonly #table = new HpackTable();
   readonly #maxFields: number;
@@ -17,7 +17,7 @@ export class HpackDecoder {
     this.#maxBytes = maxBytes;
   }
 
-  /** Returns names and values, or `undefined` beyond the limits. The table follows either way. */
+  /** Returns names and values, or `undefined` beyond the limits. Updates the table either way. */
   decode(input: Buffer, start: number, end: number): string[] | undefined {
     const reader = new BlockReader(input, start, end);
     while (reader.hasMore && reader.peek() >> 5 === 1) this.#resize(reader.integer(5));

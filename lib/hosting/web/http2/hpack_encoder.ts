@@ -2,7 +2,7 @@ import type { FrameWriter } from "./frame_writer.ts";
 import { entryBytes, HpackTable, TABLE_BYTES } from "./hpack_table.ts";
 import { huffmanLength, writeHuffman } from "./huffman.ts";
 
-/** In a table, these could be guessed from the size of later blocks (RFC 7541, 7.1). */
+/** Never indexed, or an attacker could guess them from the size of later blocks (RFC 7541, 7.1). */
 const SECRET_NAMES: ReadonlySet<string> = new Set([
   "authorization",
   "proxy-authorization",
@@ -95,7 +95,7 @@ export class HpackEncoder {
   }
 }
 
-/** A string that was cut from an HTTP/1 head keeps all of it in memory, and a copy does not. */
+/** Copies a string. In V8, a slice of an HTTP/1 head would keep the whole head in memory. */
 function copyOf(text: string): string {
   return ` ${text}`.slice(1);
 }

@@ -30,9 +30,9 @@ export const HTTP2_QUEUE_MS = 200;
 export const HTTP2_LEAST_FLIGHT_BYTES = 131_072;
 /** PINGs among the bytes that may be in flight: about 20 a second, at any speed. */
 export const HTTP2_PROBES_PER_FLIGHT = 4;
-/** PINGs that may be unanswered: twice as many, since the limit can fall. */
+/** PINGs that may be unanswered: twice the above, since the limit on bytes in flight can fall. */
 export const HTTP2_PROBES = 8;
-/** Milliseconds for which downloads wait for one. A slow reader must not look like a dead one. */
+/** Milliseconds that downloads wait for a PING's answer: a slow reader must not seem dead. */
 export const HTTP2_PROBE_PATIENCE_MS = 2_000;
 /** Bytes of a new output buffer: room for a small response. */
 export const HTTP2_FIRST_OUTPUT_BYTES = 256;

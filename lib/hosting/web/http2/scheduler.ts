@@ -14,7 +14,7 @@ const DOWNLOAD_URGENCY = 8;
 export class Scheduler {
   /** At most `HTTP2_STREAMS` long. */
   readonly #queue: Stream[] = [];
-  /** The turns so far, which are the clock of `dueFrame`. */
+  /** The DATA frames scheduled so far. A stream's `dueFrame` is a time on this clock. */
   #frames = 0;
 
   /** The streams in the order of their turns. */
@@ -41,7 +41,7 @@ export class Scheduler {
     if (turn.isScheduled) return;
     turn.isScheduled = true;
     if (stream.isDownload) this.prioritize(stream, DOWNLOAD_URGENCY, false);
-    // A sequential response keeps the place that its request got.
+    // A sequential response, which the client can use only whole, keeps the place of its request.
     else if (!turn.isSequential) turn.dueFrame = this.#dueFrame(turn.urgency);
     const queue = this.#queue;
     let at = queue.length;

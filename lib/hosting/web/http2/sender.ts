@@ -64,7 +64,7 @@ export class Sender {
     }
   }
 
-  /** The heads of DATA frames take no room, or a chunk of `limit` bytes would need two writes. */
+  /** Frame heads do not count against `room`, or a chunk of that size would need two writes. */
   #writeBodies(room: number): void {
     const { writer, scheduler, downloads } = this.#connection;
     const { queue } = scheduler;
@@ -94,7 +94,7 @@ export class Sender {
   #writeTurn(stream: Stream, room: number): void {
     const connection = this.#connection;
     const bytes = Math.min(stream.sendableBytes, connection.sendWindow, room, PAYLOAD_BYTES);
-    // Workers are near, and gRPC servers close a connection that sends many PINGs.
+    // Only clients get PINGs: workers are on loopback, and gRPC servers disconnect after many.
     if (connection.isServer && stream.isDownload) connection.downloads.countSent(bytes);
     this.#writeData(stream, bytes);
     if (stream.isAtEnd) this.#writeEnd(stream);

@@ -18,7 +18,7 @@ import {
 } from "./limits.ts";
 
 const SETTING_BYTES = 6;
-// A peer that has not seen these yet risks at most a refused stream, so none waits for its ACK.
+// We enforce these without waiting for the ACK: at worst, the peer gets a stream refused.
 const SERVER_SETTINGS = [
   { id: SETTING.maxConcurrentStreams, value: HTTP2_STREAMS },
   { id: SETTING.initialWindowSize, value: HTTP2_REQUEST_WINDOW_BYTES },

@@ -5,8 +5,8 @@ import type { PeerPlan } from "../peer_plan.ts";
 import { repairTls, requireCloseNotify } from "../transport/mod.ts";
 
 /**
- * Mutual TLS 1.3 without a CA. TLS proves that the peer has its certificate's key, and the caller
- * compares {@linkcode pinOf} with what that member's node has said.
+ * Mutual TLS 1.3 without a CA. TLS proves that the peer has its certificate's key. The caller then
+ * compares the *pin* (the certificate's SHA-256) with the one that the peer's node has announced.
  */
 export class PeerTls {
   /** The pin of this side's certificate. */
@@ -38,8 +38,8 @@ export class PeerTls {
 }
 
 /**
- * The pin of the peer's certificate: `null` without TLS, `undefined` if it showed none. It covers
- * the whole certificate, because Deno demands no proof of the key in one of X.509 version 1.
+ * The pin of the peer's certificate: `null` without TLS, `undefined` if it showed none. Pinning
+ * only the key is unsafe: for an X.509 version 1 certificate, Deno demands no proof of the key.
  */
 export function pinOf(socket: Socket): string | null | undefined {
   if (!(socket instanceof TLSSocket)) return null;

@@ -1,9 +1,9 @@
 /**
  * Decides whether a request may reach a protected site. The checks run in this order: the load
- * balancer of `proxyProtocol`, `allowFrom`, `basicAuth` and `forwardAuth`.
+ * balancer of `proxyProtocol`, `allowFrom`, `basicAuth` and `forwardAuth` (a login service).
  *
- * With `forward`, both members check a request, because during a deploy either may still run a
- * release that is public. Only the login service is not asked twice: see `APPROVAL_HEADER`.
+ * If one member forwards a request to another (a *hop*), both check it, because during a deploy
+ * either may still run a public release. Only the login service is asked just once.
  */
 import { removeCredentials, withPrivateCaching } from "./basic_auth.ts";
 import type { ClientConnection } from "./client_connection.ts";
@@ -24,9 +24,9 @@ import type { ProxyRoute } from "./proxy_route.ts";
 import { AMBIGUOUS_PATH } from "./request_path.ts";
 
 /**
- * Tells the next member which `LoginService.policy` has approved a forwarded request. A second
- * question would present a session that the first may have renewed. The header is hop-by-hop, so no
- * version of the proxy passes on a visitor's.
+ * Tells the next member which `LoginService.policy` has approved a forwarded request. Asking again
+ * could fail, since the first answer may have replaced the session cookie. Visitors cannot forge
+ * the header: it is hop-by-hop, so every version of the proxy strips theirs.
  */
 const APPROVAL_HEADER = "proxy-authorization";
 
@@ -89,9 +89,9 @@ export class Admission {
   }
 
   /**
-   * Returns the routes that admit the request, or the answer of the `current` version if that does
-   * not, or nothing while its login service is being asked. During a deploy, versions may differ in
-   * their protection, and each may serve only the visitors that it admits.
+   * Returns the routes that may serve the request, or the `current` route's denial, or `undefined`
+   * while the login service is being asked. During a deploy a program has a route for each version.
+   * They may differ in their protection, and each may serve only the visitors that it admits.
    */
   admit(
     routes: readonly ProxyRoute[],
@@ -181,8 +181,9 @@ export class Admission {
 }
 
 /**
- * Refuses a connection whose address a route cannot rely on. Without a header, every visitor would
- * have the balancer's address. And the port reads the headers of other programs' balancers too.
+ * Refuses a connection whose client address a route cannot rely on. If its load balancer sends no
+ * PROXY header, every visitor has the balancer's address. And a header may come from a balancer
+ * that only another program on this port trusts.
  */
 function balancerRefusal(route: ProxyRoute, client: ClientConnection): OwnAnswer | undefined {
   const { balancer, address } = client;

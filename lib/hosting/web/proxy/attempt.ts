@@ -22,11 +22,11 @@ export class Attempt {
   readonly upstream: Upstream;
   /** Whether its connection has served another request before. */
   isReused = false;
-  /** Whether a worker may have any of the request. */
+  /** Whether any of the request may have reached a worker, which makes a retry unsafe. */
   wasSent = false;
   /** The response's head. It is held back until its body begins, or the next sweep. */
   incoming: ResponseHead | undefined;
-  /** The worker, a static site's file, or the file that is sent instead of the worker's 404. */
+  /** Where the response's body comes from: the worker, or a file that is served in its place. */
   source: BodySource | undefined;
   /** Passes on the request's body, and then the client's direction of a tunnel. */
   upload: Upload | undefined;
@@ -111,7 +111,7 @@ export class Attempt {
     return true;
   }
 
-  /** Notes the progress since the last sweep, and returns whose turn it is. */
+  /** Called periodically. Notes the upload's progress, and returns which side is being awaited. */
   sweep(now: number): Wait {
     const { bytes = 0, isBlocked = false } = this.upload ?? {};
     const isClientsTurn = this.#head.hasBody && this.wasSent &&

@@ -37,6 +37,7 @@ export class BodyBuffer {
     this.length += bytes.length;
     if (hasMore) return;
     this.onReadable?.();
+    // A small view of a large read buffer would keep all of that buffer alive, so copy it.
     const pinsRead = this.#pieces[0] === bytes &&
       bytes.buffer.byteLength - bytes.length > BODY_PINNED_BYTES;
     if (pinsRead) this.#pieces[0] = copyOf(bytes, bytes.length);

@@ -85,7 +85,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
   #isDuplex = false;
   #isTruncated = false;
   #isFinished = false;
-  /** Set once the worker is asked for the headers of a file like this asset, in its place. */
+  /** Set while a HEAD for a similar file (`path`) fetches the CORS headers to send with `asset`. */
   #probe: { readonly asset: Asset; readonly path: string } | undefined;
   /** The last worker or member that got the request. */
   #servedBy: Upstream | undefined;
@@ -276,10 +276,10 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
 
   onInformation(incoming: ResponseHead): void {
     const attempt = this.#attempt as Attempt;
-    // Only another member's 102 can arrive before the upload has started.
+    // A member to which we forward asks for the body with a 102. No other 1xx precedes the upload.
     if (this.#head.hasBody && attempt.upload === undefined) this.#sendBody(attempt);
     else if (incoming.status === 100) this.#continue();
-    // Some HTTP/1 clients take any other for the final response. A forwarder decides for its own.
+    // Some HTTP/1 clients take any other 1xx for the final response. A forwarding member filters.
     else if (this.#client.http2 ?? this.#client.hop) this.#writer.inform(incoming);
   }
 
@@ -322,7 +322,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
   }
 
   onEnd(trailers: string[]): void {
-    // The connection is no longer ours to close.
+    // The worker's connection has returned to its pool or closed, so `#abandon` must not close it.
     (this.#attempt as Attempt).source = undefined;
     if (!this.#begin()) return;
     this.#abandon();
@@ -344,7 +344,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     if (isFinal || (wasSent && !isReused)) this.#logProblem(problem);
     if (isFinal) return this.#answer({ status: 502, reason: "The worker failed" });
     this.#abandon();
-    // The worker may be well, and have closed only its idle connections.
+    // A reused connection may just have been closed as idle, so the worker is not excluded.
     if (isReused) upstream.closeIdle();
     else this.#choice.exclude(upstream, wasSent);
     this.#dispatch(performance.now());
@@ -429,7 +429,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     });
   }
 
-  /** The member that makes a response applies its `headers`, and a forwarder passes it on. */
+  /** The site's `headers` rules. Only the member that makes a response applies them. */
   #headerRules(): HeaderRules | undefined {
     const { route } = this.#choice;
     if (this.#attempt?.upstream.peer !== undefined) return undefined;
@@ -444,7 +444,7 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     this.#respond(wholeAnswer(answer));
   }
 
-  /** Responds without a worker. If a response has begun, a cut shows it to be incomplete. */
+  /** Responds without a worker. If a response has begun, aborts it, so the client sees it fail. */
   #respond({ status, headers, body }: WholeAnswer): void {
     this.#abandon();
     if (this.#writer.status !== 0) return this.cut();

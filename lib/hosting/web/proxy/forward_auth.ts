@@ -7,16 +7,16 @@ import type { WholeAnswer } from "./own_answers.ts";
 import type { ProxyRoute } from "./proxy_route.ts";
 import { queryStart } from "./request_path.ts";
 
-/** Marks a question to a login service, so that a protected site does not ask about it in turn. */
+/** Marks a *question* (our request to a login service), to detect loops of protected sites. */
 export const QUESTION_HEADER = "x-muster-forward-auth";
 
-/** They describe the body, which is not sent, or would make the service answer 206 or 304. */
+/** Not passed on: they describe the unsent body, or would make the service answer 206 or 304. */
 const ABOUT_CONTENT = /^(?:content-length|transfer-encoding|expect|range|if-.*)$/;
-/** Login services take these for the proxy's word. Even a trusted balancer passes on forgeries. */
+/** Not passed on: the service trusts these as set by the proxy, but visitors can forge them. */
 const ABOUT_REQUEST = /^(?:host|forwarded|x-real-ip|x-(?:forwarded|original)-.*)$/;
 /** A worker may prefer these to `Host`, although the service has approved only that host. */
 const ABOUT_HOST = ["forwarded", "x-forwarded-host"];
-/** A service may replace these headers, and still needs the visitor's. */
+/** The visitor's own values of these reach the service, even if they are in `copyHeaders`. */
 const CREDENTIALS = ["authorization", "cookie"];
 /** A `#`, or a segment `.` or `..` in any spelling. Browsers send neither. */
 const AMBIGUOUS_SEGMENT = /#|(?:[/\\]|%2f|%5c)(?:\.|%2e){1,2}(?:$|[/\\;]|%2f|%5c)/i;
@@ -33,7 +33,7 @@ export interface Approval {
   readonly cookies: readonly string[];
 }
 
-/** Whether a service's rule for `/public` could admit a path that a worker takes for another. */
+/** Whether a path like `/public/../admin` could pass the service's rule for `/public`. */
 export function mayEscapeRules(target: string): boolean {
   return AMBIGUOUS_SEGMENT.test(target.slice(0, queryStart(target)));
 }
@@ -55,7 +55,7 @@ export function questionHeaders(
   const visitor = client.visitorOf(route, head);
   const scheme = client.isTrustedBy(route) ? request.headers["x-forwarded-proto"] : undefined;
   const isSecure = scheme === undefined ? client.isSecure : /^(?:https|wss)\b/i.test(scheme);
-  // The name that chose the route, since `App.test.` might miss the service's rule for `app.test`.
+  // Send the normalized host name, since `App.test.` might miss the service's rule for `app.test`.
   const authority = head.host + (/:\d+$/.exec(head.authority ?? "")?.[0] ?? "");
   return [
     ["Host", service.url.host],
@@ -99,7 +99,7 @@ export function withIdentity(
   return [...fieldsWhere(headers, (name) => !removed.includes(name)), ...copied];
 }
 
-/** CGI, WSGI and PHP read `Remote_User` and `remote.user` as `Remote-User`. */
+/** Normalizes a name: CGI, WSGI and PHP read `Remote_User` and `remote.user` as `Remote-User`. */
 function plainName(name: string): string {
   return name.toLowerCase().replace(/[^a-z\d]/g, "-");
 }

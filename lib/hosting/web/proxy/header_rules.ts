@@ -1,8 +1,8 @@
 import { variesByCoding } from "./accept_encoding.ts";
 
-/** They give an answer of the proxy, or of a login service, its meaning. */
+/** Rules never change these in the proxy's or a login service's answers, which depend on them. */
 const MEANING = /^(?:content-type|location|retry-after|set-cookie|www-authenticate)$/i;
-/** With these, a cache might store an outage. */
+/** Nor these, or a cache might store the proxy's error page. */
 const CACHING = /(?:cache|surrogate)-control$|expires$/i;
 
 /** The `headers` of a route, which replace or remove those of its responses. */
@@ -39,7 +39,7 @@ export interface SiteHeaders {
   readonly own: HeaderRules;
 }
 
-/** Prepares the field `headers`. */
+/** Builds the rules from a program's `http.headers`, where `null` removes a header. */
 export function siteHeaders(headers: Readonly<Record<string, string | null>>): SiteHeaders {
   const rules = Object.entries(headers);
   return {

@@ -28,14 +28,14 @@ export class Http1Connection implements ChannelListener {
   #current: Admitted | undefined;
   /** The request whose body is arriving. Its response may be over. */
   #incoming: Admitted | undefined;
-  /** The requests that had more input behind them. */
+  /** How many requests were followed by more input in the same read. */
   #pipelined = 0;
   /** When an incomplete head began. */
   #headSince: number | undefined;
   /** The status that answers unreadable input, after the request before it. */
   #refusal: number | undefined;
   readonly #resume = (): void => this.channel.resume();
-  /** The input behind the current request. Only a connection that reads sees its client leave. */
+  /** Input after the current request. Reading on is the only way to notice that the client left. */
   readonly #ahead = new BodyBuffer(this.#resume);
 
   constructor(client: ClientConnection, headBytes: number, exchangeFor: ExchangeFactory) {
@@ -82,7 +82,7 @@ export class Http1Connection implements ChannelListener {
     if (current === undefined) return;
     if (!current.response.isEnded) return current.exchange.onClientDrained();
     this.#current = undefined;
-    // The client knows that the requests behind its last response were not executed.
+    // Closing is safe: `Connection: close` tells the client that later requests were not executed.
     if (current.response.isLast) this.#client.close();
     current.exchange.finish();
     this.#serve();

@@ -161,7 +161,7 @@ export class Http1WorkerConnection implements WorkerConnection, ChannelListener 
     this.#listener = undefined;
     // Some servers send a body after a HEAD, which would be read as the next response.
     const maySendMore = this.#reader.skipsBody && this.#pool.peer === undefined;
-    // Some parsers stop at a request for an upgrade, even if their server declines it.
+    // Nor reuse it after a declined upgrade: some servers' parsers read nothing after that request.
     if (staysOpen && this.#isRequestEnded && !maySendMore && !this.#wantsUpgrade) {
       this.#channel.resume();
       this.#pool.keep(this);

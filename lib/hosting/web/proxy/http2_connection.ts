@@ -35,7 +35,7 @@ export class Http2Connection implements Multiplexer, Http2Listener {
   readonly #exchangeFor: ExchangeFactory;
   readonly #transport: Http2Transport;
   readonly #streams = new Map<number, Stream>();
-  /** Admitted requests that start when `#pacingTimer` fires. A reset of these costs no worker. */
+  /** Requests delayed because the client resets too many streams. `#pacingTimer` starts them. */
   readonly #paced = new Set<InFlight>();
   #pacingTimer: ReturnType<typeof setTimeout> | undefined;
   #resets: number;
@@ -48,7 +48,7 @@ export class Http2Connection implements Multiplexer, Http2Listener {
     this.#exchangeFor = exchangeFor;
     this.#transport = new Http2Transport(client.carrier, "server", this);
     this.channel = this.#transport.channel;
-    // Connecting again buys no unpaced resets.
+    // An address that is over its rate of resets stays throttled on a new connection.
     this.#resets = this.#addressWaitMs > 0 ? HTTP2_UNPACED_RESETS + 1 : 0;
     client.socket.on("close", () => {
       clearTimeout(this.#pacingTimer);
@@ -62,7 +62,7 @@ export class Http2Connection implements Multiplexer, Http2Listener {
   }
 
   sweep(now: number): void {
-    // Downloads stop waiting for a PING that is overdue.
+    // Sends the downloads that were held for the answer to a PING, once that is overdue.
     if (this.#transport.machine.hasOutput) this.#transport.schedule();
     if (now - this.#resetsSince > HTTP2_RESETS_MS) {
       this.#resets = 0;
@@ -123,7 +123,7 @@ export class Http2Connection implements Multiplexer, Http2Listener {
     const { loans } = this.#allStreams;
     const window = isEnd ? undefined : new UploadWindow(loans, this.#client.address);
     const body = new BodyBuffer((bytes) => {
-      // The body may outlast its stream, and must then borrow nothing.
+      // A body may be read after its stream has closed, and must then not enlarge the window.
       if (window === undefined || !this.#streams.has(id)) return;
       this.#transport.machine.consumed(id, window.renew(bytes));
       this.#transport.schedule();
@@ -154,7 +154,7 @@ export class Http2Connection implements Multiplexer, Http2Listener {
     this.#start(stream.exchange);
   }
 
-  /** Input is read meanwhile, so that the requests in flight go on, and resets take effect. */
+  /** Starts a request, or delays it after too many resets. Input is still read meanwhile. */
   #start(exchange: InFlight): void {
     if (this.#pacingTimer === undefined) {
       const waitMs = this.#resets > HTTP2_UNPACED_RESETS ? this.#addressWaitMs : 0;
@@ -179,7 +179,7 @@ export class Http2Connection implements Multiplexer, Http2Listener {
     return this.#allStreams.pace(this.#client.address, 0, now) - now;
   }
 
-  /** Refuses a request that is valid HTTP/2. After PROTOCOL_ERROR, curl would show no status. */
+  /** Answers with an error status. Resetting with PROTOCOL_ERROR would make curl show no status. */
   #reject(id: number, status: number): void {
     this.#transport.machine.sendHeaders(id, [":status", `${status}`], true);
     this.#transport.schedule();
@@ -201,7 +201,7 @@ export class Http2Connection implements Multiplexer, Http2Listener {
     stream.exchange.finish();
   }
 
-  /** A worker may go on with a reset request, beyond the limit on streams (CVE-2023-44487). */
+  /** Resets are rate-limited, as a worker may go on with a reset request (CVE-2023-44487). */
   #countReset(): void {
     this.#resets++;
     this.#allStreams.pace(this.#client.address, 1);

@@ -13,7 +13,7 @@ export class Http2Response implements ProxyResponse {
   readonly #isForHead: boolean;
   /** What remains of its `content-length`. */
   #missingBytes = Infinity;
-  /** Whether the last sweep found progress, and the machine's count when one last did. */
+  /** Whether the last periodic `sweep` saw progress, and `progressBytes` at the last progress. */
   #hasAdvanced = false;
   #progressBytes = 0;
 
@@ -33,8 +33,9 @@ export class Http2Response implements ProxyResponse {
     const progressBytes = this.#transport.machine.progressBytes(this.#stream);
     this.#hasAdvanced = progressBytes - this.#progressBytes >= HTTP2_PROGRESS_BYTES;
     if (this.#hasAdvanced) this.#progressBytes = progressBytes;
-    // An h2c worker may send its whole body long before it ends the stream. Ending ours with the
-    // last byte would close the connection of a worker that is about to.
+    // Ends a response whose whole body is written, since an h2c worker may end its stream much
+    // later. Doing so in `write` would needlessly close the connection of a worker that is about to
+    // end it.
     if (this.#missingBytes === 0) this.end();
   }
 

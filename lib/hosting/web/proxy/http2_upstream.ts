@@ -17,7 +17,7 @@ import { Upstream } from "./upstream.ts";
  * nginx, so neither a slow client nor the worker's limit on streams holds up another.
  */
 export class Http2Upstream extends Upstream {
-  /** Such a server announces with GOAWAY that it closes a connection. */
+  /** Any request may reuse a connection: an HTTP/2 server sends GOAWAY before it closes one. */
   override takeIdle(now: number): WorkerConnection | undefined {
     return this.popIdle(now);
   }
@@ -90,7 +90,7 @@ class Http2WorkerConnection implements WorkerConnection, Http2Listener {
     };
   }
 
-  /** `request` has sent it. */
+  /** Does nothing, because `request` has already sent the head. */
   flushHead(): void {}
 
   write(bytes: Uint8Array): boolean {
@@ -200,7 +200,8 @@ class Http2WorkerConnection implements WorkerConnection, Http2Listener {
 function responseHead(fields: readonly string[], isEmpty: boolean): ResponseHead {
   const rawHeaders = fields.slice(2);
   const headers = headerMap(rawHeaders);
-  // HTTP/1.1 has trailers only without a length. See `Http2Response` for an empty body.
+  // Drop the length if trailers may follow, since HTTP/1.1 sends those only with chunks. An empty
+  // response gets length 0, so that `Http2Response` ends the stream in its head, as gRPC needs.
   if (headers["trailer"] || headers["content-type"]?.startsWith("application/grpc")) {
     headers["content-length"] = isEmpty ? "0" : undefined;
   }

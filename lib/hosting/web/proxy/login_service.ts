@@ -25,7 +25,7 @@ export class LoginService extends Upstream {
   override readonly reuseMs: number = LOGIN_REUSE_MS;
   readonly url: URL;
   readonly copyHeaders: readonly string[];
-  /** Equal for the routes, on any member, that would get the same answer and use it alike. */
+  /** A hash of the settings. Routes with the same one, on any member, can share an approval. */
   readonly policy: string;
   readonly #relayRoute: string | undefined;
   readonly #relays: Pick<RelayServer, "addressOf">;
@@ -78,7 +78,7 @@ export class LoginService extends Upstream {
     if (route === undefined && !PRIVATE_HOSTS.includes(host)) return { host, port };
     const relay = this.#relays.addressOf(route ?? port);
     if (relay !== undefined) return relay;
-    // A name in `names` must not fall back to DNS, where it may be somebody else's.
+    // A project's host name (from `names`) must not fall back to DNS, where others may own it.
     if (route !== undefined) throw new Error(`${host} has no relay on this member`);
     return { host, port };
   }

@@ -16,13 +16,13 @@ export interface ProxyRequest {
   readonly headers: HeaderMap;
   readonly rawHeaders: readonly string[];
   readonly body: BodyBuffer;
-  /** Set if it asks for a tunnel: all that follows its body on the connection. */
+  /** Set for an upgrade, such as a WebSocket: the bytes that follow the body on the connection. */
   readonly tunnel: BodyBuffer | undefined;
 }
 
 /** Writes the response to a client's request. */
 export interface ProxyResponse {
-  /** Whether it waits in line with other streams. The connection's timeout then applies. */
+  /** Whether it waits behind other HTTP/2 streams, in which case only the connection times out. */
   readonly isQueued: boolean;
   /** Sends an informational response. */
   inform(status: number, headers: readonly string[]): void;
@@ -33,7 +33,7 @@ export interface ProxyResponse {
   end(trailers?: string[]): void;
   /** Breaks it off, so that the client sees it fail. */
   cut(): void;
-  /** In HTTP/2, ends it in the way that lets the client repeat any request. */
+  /** HTTP/2 only: resets the stream with REFUSED_STREAM, so that the client may safely retry. */
   refuse?(): void;
 }
 

@@ -16,7 +16,7 @@ const { _createServerHandle: bindSocket } = net as unknown as {
  * bound: a socket that listened for a moment would reset the clients that connect in that moment.
  */
 export function checkBindable(hostname: string, port: number): void {
-  // A failed bind has no usable error, so this repeats the failure.
+  // `canBind` yields no usable error, so call `Deno.listen` to make it throw one.
   if (!canBind(hostname, port)) Deno.listen({ hostname, port }).close();
 }
 

@@ -62,7 +62,7 @@ export class PublicClient extends LocalEnd {
     }
   }
 
-  /** Whether it ignores the program's close, so that the program's timeouts cannot evict it. */
+  /** Whether it has stayed open and silent for too long after the program closed its side. */
   isOverdue(now: number): boolean {
     return now >= (this.#lingersSince ?? Infinity) + PUBLIC_LINGER_MS;
   }

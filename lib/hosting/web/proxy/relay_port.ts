@@ -20,9 +20,12 @@ const PUBLISHED_REASONS: Readonly<Record<string, string>> = {
 };
 const SSH_PORT = 22;
 
-/** One private or published port: its listening socket, and its clients. */
+/**
+ * A TCP port whose clients are relayed to a program's workers, on any member. A *private* port
+ * listens on loopback for other programs. A *published* one also accepts outside clients.
+ */
 export class RelayPort {
-  /** Where it leads. There are two while a deploy renames the program. */
+  /** The routes to the program that it leads to. There are two while a deploy renames that. */
   #programs: readonly string[] = [];
   /** Those of them that outside clients may reach. */
   #published: readonly string[] = [];
@@ -58,7 +61,7 @@ export class RelayPort {
     return this.#programs.includes(route);
   }
 
-  /** Takes the relays that have its address. Private clients outlast a change of `bind`. */
+  /** Applies the configured relays for this address. Private clients survive a change of `bind`. */
   async follow(relays: readonly Relay[]): Promise<void> {
     const published = relays.filter(({ bind }) => bind !== undefined);
     this.#programs = [...new Set(relays.map(({ program }) => program))];
@@ -86,7 +89,7 @@ export class RelayPort {
     this.#reviewOutage(now, isReplacing || move !== undefined);
     for (const [client, since] of [...this.#waiting]) {
       this.#waiting.delete(client);
-      // The time limits of a replacement bound this wait, and the usual one begins after it.
+      // While a program is being replaced, its clients wait, and `waitMs` only starts afterwards.
       if (isReplacing) void this.#relay(client, now);
       else if (now >= since + waitMs) this.#drop(client);
       else void this.#relay(client, since);
@@ -175,7 +178,8 @@ export class RelayPort {
   }
 
   async #relay(client: LocalEnd, since: number): Promise<void> {
-    // A member that is catching up may still have the port's previous owner too. It must not guess.
+    // A member that is catching up may have two applications on one port. It then relays to
+    // neither.
     const owners = new Set(this.#programs.map((program) => program.split("/")[0]));
     const outsiders = client instanceof PublicClient ? this.#publicClients : undefined;
     const programs = outsiders ? this.#published : this.#programs;
@@ -186,7 +190,7 @@ export class RelayPort {
       this.#instances.primaries.release(server);
       return this.#drop(client);
     }
-    // A failover asks the other copies how far they are, and must not wait for a dead one.
+    // Clients of one specific copy do not wait: a failover queries each, and must skip dead ones.
     const isForOneCopy = this.#programs.some((each) =>
       each !== programOfRoute(each) && !isPortRoute(each)
     );

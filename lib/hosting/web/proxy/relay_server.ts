@@ -6,9 +6,9 @@ import { PublicClients } from "./public_clients.ts";
 import { RelayPort } from "./relay_port.ts";
 import { TcpInstances } from "./tcp_instances.ts";
 
-/** The proxy's private ports. They ignore its phase, since programs need them until they end. */
+/** Relays TCP ports to programs. It keeps serving while the proxy stops, as programs need it. */
 export class RelayServer {
-  /** The applications whose clients wait longer. */
+  /** The applications that are moving between members, whose clients wait longer for a worker. */
   moves: readonly Move[] = [];
   readonly #instances: TcpInstances;
   readonly #publicClients = new PublicClients();

@@ -10,12 +10,12 @@ import { RELAY_HEAD_BYTES, RELAY_PIPELINED_HEADS } from "../limits.ts";
 import { hasUnclearFraming } from "./headers.ts";
 
 const FINAL_HEAD = /^HTTP\/1\.[01] +[2-9].*(?:\r\n.+)*(?=\r\n\r\n)/;
-/** With the lines that continue them. */
+/** Matches `Connection` and `Keep-Alive` headers, with any folded continuation lines. */
 const CONNECTION_HEADERS = /\r\n(connection|keep-alive)[ \t]*:(.*(?:\r\n[ \t].*)*)/gi;
 
 /** The requests and responses of one connection. */
 export class RelayedHttpTracker {
-  /** They are dropped when it stops following. */
+  /** `undefined` once the tracker has given up on this connection. */
   #readers: { readonly requests: MessageReader; readonly responses: MessageReader } | undefined = {
     requests: new MessageReader("REQUEST", RELAY_HEAD_BYTES),
     responses: new MessageReader("RESPONSE", RELAY_HEAD_BYTES),
@@ -42,8 +42,8 @@ export class RelayedHttpTracker {
   }
 
   /**
-   * Returns the bytes to pass on. With `shouldClose`, a response that begins with these bytes tells
-   * its client not to use the connection again, unless that is still sending: it would stop.
+   * Returns the bytes to pass on. With `shouldClose`, a response that begins with these bytes gets
+   * `Connection: close`, unless the client is still sending, which that header would cut short.
    */
   fromServer(bytes: Uint8Array, shouldClose: boolean): Uint8Array {
     if (this.#requested === 0) this.#readers = undefined;

@@ -135,7 +135,7 @@ export class ResponseWriter {
   }
 
   end(trailers?: string[]): void {
-    // A worker's connection is back in its pool, and may be paused for another client.
+    // The worker's connection is back in its pool, so resuming it could affect another request.
     this.#pausedSource = undefined;
     this.#endedAt = performance.now();
     this.#output.end(trailers);
@@ -147,7 +147,7 @@ export class ResponseWriter {
     this.#output.cut();
   }
 
-  /** Whether the client's version of HTTP has a refusal after which any request may be repeated. */
+  /** Whether this is HTTP/2, whose REFUSED_STREAM lets the client safely retry any request. */
   get canRefuse(): boolean {
     return this.#response.refuse !== undefined;
   }

@@ -14,7 +14,7 @@ import type { PublicClients } from "./public_clients.ts";
 import { LocalEnd, type RelayEnd, splice } from "./splice.ts";
 import { WorkerConnections } from "./worker_connections.ts";
 
-/** Connects to the ready instances of programs, for this member's relays and its peers. */
+/** Connects TCP clients to a ready *instance* of a program: a worker here, or on another member. */
 export class TcpInstances implements StreamService {
   /** The ready workers on this member. */
   workers: readonly TcpWorker[] = [];
@@ -25,7 +25,7 @@ export class TcpInstances implements StreamService {
   confirmedAt = 0;
   readonly primaries: PrimaryRoutes = new PrimaryRoutes((program) => this.#claimsOf(program));
   readonly #peers: Peers;
-  /** The peers' streams, by program. */
+  /** How many connections other members have open through this one, by program. */
   readonly #incoming = new Map<string, number>();
 
   constructor(peers: Peers) {
@@ -131,7 +131,8 @@ export class TcpInstances implements StreamService {
     const end = await connectWorker(worker);
     const isRouted = this.workers.some(({ port }) => port === worker.port);
     if (isRouted) return this.connections.watch(worker, end);
-    // Its drain has begun meanwhile, and would not wait for this connection.
+    // The worker began to drain while we connected, and the drain would not wait for this
+    // connection.
     end.close();
     throw new Error("The worker is stopping");
   }

@@ -5,15 +5,16 @@ import {
   HTTP2_OWN_LOAN_WEIGHT,
 } from "../limits.ts";
 
-/** The bytes that all HTTP/2 uploads have borrowed for their windows. */
+/** The memory budget from which HTTP/2 uploads borrow to enlarge their flow-control windows. */
 export class WindowLoans {
   /** It has only the addresses with a loan. */
   readonly #byAddress = new Map<string, number>();
   #total = 0;
 
-  /** The largest loan for an upload that now has `ownBytes`. It is a part of what others left. */
+  /** The largest loan for an upload that has `ownBytes`: a share of what the others have left. */
   offer(address: string, ownBytes: number): number {
     const addressBytes = this.#byAddress.get(address) ?? 0;
+    // Other loans to the same address count extra, so that one client cannot take the whole budget.
     const counted = this.#total - addressBytes + HTTP2_OWN_LOAN_WEIGHT * (addressBytes - ownBytes);
     return Math.max(0, Math.floor((HTTP2_LOANS_BYTES - counted) / HTTP2_LOAN_PARTS));
   }

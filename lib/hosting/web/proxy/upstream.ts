@@ -28,7 +28,7 @@ export class Upstream implements ConnectionPool {
   inFlight = 0;
   readonly #idle: WorkerConnection[] = [];
   readonly #drained: (() => void)[] = [];
-  /** Responses since the last one with `Connection: close`, which may announce a recycling. */
+  /** Responses since the last `Connection: close`. Many suggest that it keeps connections open. */
   #keptAlive = 0;
   /** Whether its last response said how long it keeps the connection. */
   #hasPromised = false;
@@ -43,7 +43,7 @@ export class Upstream implements ConnectionPool {
     return this.inFlight + this.#idle.length;
   }
 
-  /** Adds a response to its record. */
+  /** Notes from a response's headers whether the worker keeps its connections open. */
   responded({ connection, "keep-alive": promise }: HeaderMap): void {
     const isClosing = connection !== undefined && /close/i.test(connection);
     this.#keptAlive = isClosing ? 0 : this.#keptAlive + 1;

@@ -17,9 +17,9 @@ interface Wait {
 /**
  * Bounds the memory of all request bodies that wait for workers, in HTTP/1 and HTTP/2.
  *
- * Back-pressure keeps each of them small, but neither protocol can stop a body's first bytes. When
- * thousands have stalled, the visitor with the most of them makes room for the others. Its bytes
- * would be a poor measure, since one fast upload holds as many as thirty stalled ones.
+ * Back-pressure keeps each of them small, but neither protocol can stop a body's first bytes. At
+ * the bound, the visitor with the most waiting uploads loses one. Uploads are counted rather than
+ * bytes, since one legitimate fast upload holds as many bytes as thirty stalled ones.
  */
 export class WaitingUploads {
   readonly #limitBytes: number;

@@ -1,10 +1,10 @@
-/** Tells when a worker behind a `portRoute` can be stopped without failing a request. */
+/** Tells when a worker whose TCP port is relayed can be stopped without failing a request. */
 import { RELAY_QUIET_MS, RELAY_SESSION_MS } from "../limits.ts";
 import type { TcpWorker } from "../relay_types.ts";
 import { RelayedHttpTracker } from "./relayed_http_tracker.ts";
 import type { RelayEnd } from "./splice.ts";
 
-/** A wait for the connections that a worker had when it was unrouted. */
+/** A wait for the connections that a worker had when it stopped getting new ones. */
 interface Drain {
   readonly ends: readonly WorkerEnd[];
   readonly since: number;
@@ -38,7 +38,7 @@ export class WorkerConnections {
   sweep(now: number, isServed: (route: string) => boolean): void {
     for (const drain of this.#drains) {
       const { ends, since } = drain;
-      // Closing can cross with a request, so busy clients first get the time to be told.
+      // Closing can race with a new request, so clients first get time to see `Connection: close`.
       if (now >= since + RELAY_QUIET_MS) ends.forEach((end) => end.closeIfIdle(now));
       const isLate = now >= since + RELAY_SESSION_MS;
       const isAwaited = (end: WorkerEnd) =>

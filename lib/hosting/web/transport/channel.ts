@@ -93,7 +93,7 @@ export class Channel {
     this.#output = [];
     this.#outputBytes = 0;
     if (!socket.writable) return;
-    // Most writes finish at once, and need no look at the clock.
+    // 0 is a placeholder: most writes finish synchronously, which saves reading the clock.
     this.writingSince = 0;
     writePieces(socket, pieces, bytes, this.#onWritten);
     if (this.writingSince !== undefined) this.writingSince = performance.now();
@@ -168,9 +168,10 @@ export class Channel {
     try {
       return this.#listener.onInput(bytes);
     } catch (error) {
-      // With some of these bytes lost, a body could be read as the next message.
+      // The listener has lost some input, so close: a body could otherwise be read as a new
+      // message.
       this.#socket.destroy();
-      // This reports it without unwinding through Deno's native TLS code.
+      // An unhandled rejection reports the error without unwinding through Deno's native TLS code.
       void Promise.reject(error);
       return bytes.length;
     }

@@ -49,7 +49,7 @@ export class Http2Transport {
   #receive(bytes: Buffer): number {
     const { machine, channel } = this;
     if (machine.isFinished) return bytes.length;
-    // A peer that does not read its answers may not ask for more.
+    // Stop reading from a peer that does not read our output, or its replies would pile up.
     if (machine.backlogBytes >= HTTP2_BACKLOG_BYTES) {
       channel.pause();
       return 0;

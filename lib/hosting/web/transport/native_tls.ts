@@ -7,7 +7,7 @@ import { setImmediate } from "node:timers";
 import type { TLSSocket } from "node:tls";
 import { UNDECRYPTED_BYTES } from "../../../base/core/mod.ts";
 
-/** Of each input, Deno may read only this much of a ClientHello, and then wait for more input. */
+/** Bytes of a ClientHello passed to Deno at a time. Given more, it may leave the rest unread. */
 const HELLO_STEP_BYTES = 2_048;
 
 /** What is used of Deno's native TCP handle. */
@@ -36,8 +36,8 @@ interface Internals {
 }
 
 /**
- * Prepares a TCP socket that has been read from for TLS. Otherwise Deno would pass on what arrives
- * before the next tick as if it had been decrypted.
+ * Stops reading a TCP socket before TLS takes it over. Otherwise Deno would pass on the bytes that
+ * arrive before the next tick as if they had been decrypted.
  */
 export function stopReading(socket: Socket): void {
   const { _handle: tcp } = socket as unknown as { _handle: TcpHandle };
@@ -57,7 +57,7 @@ export function repairTls(socket: TLSSocket): TLSSocket {
   let undecrypted = 0;
   socket.once("secure", () => isEstablished = true);
 
-  // A paused socket would go on reading without bound.
+  // Pausing must also stop the TCP handle, or the socket would go on reading without bound.
   tls.readStop = (): number => {
     isStopped = true;
     tcp.readStop();
@@ -106,7 +106,7 @@ export function closeOnReset(socket: TLSSocket): TLSSocket {
   const { _handle: tls } = socket as unknown as Internals;
   const { _parent: tcp, emitEof } = tls;
   tls.emitEof = (): void => {
-    // The kernel also forgets the peer once both sides have ended.
+    // `getpeername` fails after a reset, but also after both sides have ended normally.
     if (socket.writableFinished || tcp.getpeername({}) === 0) emitEof.call(tls);
     else socket.destroy();
   };

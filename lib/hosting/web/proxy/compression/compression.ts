@@ -21,7 +21,7 @@ export class Compression {
     this.#threads = new GzipThreads(warn);
   }
 
-  /** The request as a worker or a static site must see it. */
+  /** The request without the suffix that compression adds to ETags, as a worker must see it. */
   forWorker(request: ProxyRequest): ProxyRequest {
     return withWorkerTags(request);
   }
@@ -43,7 +43,7 @@ export class Compression {
       response.writeHead(status, reason, isForHead ? compressed ?? plain : plain, isLast);
       return undefined;
     }
-    // These throw now, while the client can still get a 502.
+    // The head is written later, so validate it now, while the client can still get a 502.
     statusLine(status, reason ?? "");
     fieldLines(headers);
     const head = { status, reason, plain, compressed, isLast };

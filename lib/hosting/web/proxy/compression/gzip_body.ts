@@ -25,8 +25,8 @@ export interface HeldHead extends Required<Variants> {
 /**
  * Writes a response's body as one gzip stream.
  *
- * Each piece is compressed by itself, so a response holds no compressor, however long it lasts or
- * its client stalls. One piece is with the threads at a time.
+ * The body is cut into *pieces*, which threads compress independently, one at a time. So a response
+ * holds no compressor state, however long it lasts or its client stalls.
  */
 export class GzipBody implements Pick<ProxyResponse, "write" | "end" | "cut"> {
   /** The bytes that have been written to the client. */
@@ -38,7 +38,7 @@ export class GzipBody implements Pick<ProxyResponse, "write" | "end" | "cut"> {
   /** The bytes that wait to become a piece. */
   #gathered: Uint8Array[] = [];
   #gatheredBytes = 0;
-  /** Runs from the first of them, or from the head, until they must leave. */
+  /** Limits how long gathered bytes, or the held head, wait for more of the body. */
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isScheduled = false;
   #isDue = false;
@@ -78,7 +78,7 @@ export class GzipBody implements Pick<ProxyResponse, "write" | "end" | "cut"> {
     this.#schedule();
   }
 
-  /** A client that got nothing at all might repeat the request, so it still gets the head. */
+  /** Aborts the response. The head is still sent, or the client might repeat the request. */
   cut(): void {
     if (!this.#isClosed) this.#sendHead();
     this.close();
@@ -105,7 +105,7 @@ export class GzipBody implements Pick<ProxyResponse, "write" | "end" | "cut"> {
     else this.#threads.backlog.delete(this);
   }
 
-  /** The rest of the worker's current read arrives first. */
+  /** Advances in a microtask, so that the rest of the worker's current read is gathered first. */
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -115,7 +115,7 @@ export class GzipBody implements Pick<ProxyResponse, "write" | "end" | "cut"> {
     });
   }
 
-  /** It waits for a blocked client: a file in memory is shared, but its blocks would not be. */
+  /** Takes the next step. Compressing ahead for a blocked client would only use up memory. */
   #advance(): void {
     this.#updateBacklog();
     if (this.#isClosed || this.#isClientBlocked || this.#deflatingBytes > 0) return;
@@ -180,7 +180,7 @@ export class GzipBody implements Pick<ProxyResponse, "write" | "end" | "cut"> {
     if (blocks !== undefined) parts.push(blocks);
     if (trailers !== undefined) parts.push(LAST_BLOCK, this.#footer());
     const bytes = parts.length === 1 ? parts[0] as Uint8Array : Buffer.concat(parts);
-    // HTTP/1.1 has trailers only without a length.
+    // If this is the whole body, declare its length, unless it has trailers, which need chunking.
     this.#sendHead(trailers?.length === 0 ? ["Content-Length", `${bytes.length}`] : []);
     this.#write(bytes);
     if (trailers !== undefined) this.#finish(withoutDigests(trailers));

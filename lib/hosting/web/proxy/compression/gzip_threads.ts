@@ -45,9 +45,9 @@ export class GzipThreads {
   /** The bodies that have bytes to compress, and a client that has room for them. */
   readonly backlog: Set<unknown> = new Set();
   readonly #warn: (message: string) => void;
-  /** A slot for each waiting piece. A new buffer for each would keep the garbage collector busy. */
+  /** Memory shared with the threads, with a slot for each piece. Reusing slots avoids garbage. */
   readonly #memory: Uint8Array;
-  /** The starts of the free slots. The last is used first, so most take no memory. */
+  /** The offsets of the free slots. It is a stack, so most slots are never touched or paged in. */
   readonly #free: number[];
   #threads: Thread[] = [];
   #hasFailed = false;
@@ -100,7 +100,7 @@ export class GzipThreads {
     this.#threads = this.#threads.filter(({ jobs }) => jobs.length > 0);
   }
 
-  /** No slot is used again, because a thread may still write to it while it ends. */
+  /** Turns compression off. No slot is reused, because an ending thread may still write to it. */
   #fail(reason: string): void {
     this.#warn(`a thread failed, so responses are no longer compressed: ${reason}`);
     this.#hasFailed = true;

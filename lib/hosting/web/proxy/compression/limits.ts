@@ -2,7 +2,7 @@
 export const COMPRESSED_LEAST_BYTES = 512;
 /** The level of zlib. The next takes a third more time, for 5 to 10 % fewer bytes. */
 export const GZIP_LEVEL = 2;
-/** Bytes of a body that are compressed together: the most that a stored block can hold. */
+/** Bytes of a *piece*, the part of a body compressed at once: the most a stored block holds. */
 export const GZIP_PIECE_BYTES = 65_535;
 /** Milliseconds that a smaller piece waits for more, since servers write a page in many chunks. */
 export const GZIP_GATHER_MS = 5;
@@ -14,7 +14,7 @@ export const GZIP_BUSY_PIECES = 8;
 export const GZIP_SLOTS = 64;
 /** Waiting responses beyond which one of long or unknown length stays plain. This bounds memory. */
 export const GZIP_LONG_SLOTS = 32;
-/** Bytes for a piece of one, and then for its blocks, which at worst take nine bits for a byte. */
+/** Bytes of a slot, which holds a piece and then its output: at worst nine bits for each byte. */
 export const GZIP_SLOT_BYTES = 77_824;
 /** Bytes of a body that are compressed without waiting for a turn: two pieces, so most pages. */
 export const GZIP_UNPACED_BYTES = 131_070;

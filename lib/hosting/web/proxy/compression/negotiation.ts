@@ -1,25 +1,25 @@
 /**
  * Which responses are compressed, and what that means for their headers.
  *
- * The compressed variant has its own entity tag: the worker's, with a suffix. Conditions lose that
- * suffix on their way to the worker. A weak tag, as nginx sends, would fail every `If-Match`.
+ * The compressed variant has its own ETag: the worker's, with a suffix. The proxy strips that from
+ * `If-Match` and `If-None-Match` for the worker. A weak tag, as nginx sends, would fail `If-Match`.
  */
 import { acceptsCoding, variesByCoding } from "../accept_encoding.ts";
 import { headerMap } from "../headers.ts";
 import type { HeaderMap, ProxyRequest } from "../message_types.ts";
 import { COMPRESSED_LEAST_BYTES } from "./limits.ts";
 
-/** Servers that compress add `-gzip` to their tags themselves, and need to get that back. */
+/** Not plain `-gzip`: some workers add that to their own tags, and must get it back. */
 const TAG_SUFFIX = "-muster-gzip";
 const SUFFIXED = new RegExp(`${TAG_SUFFIX}(?=["\\s,]|$)`, "g");
 const TEXT =
   /^text\/|[/+.-](?:json|xml|yaml)$|\/(?:x-)?(?:javascript|ndjson|jsonl|json-seq|wasm|ttf|otf)$/;
-/** Their clients read each message as it comes, and may decode nothing. */
+/** Event streams and gRPC, whose clients read each message at once and may not decompress. */
 const MESSAGE_STREAM = /^text\/event-stream$|^application\/grpc/;
 const NO_TRANSFORM = /(?:^|,)\s*no-transform\s*(?:,|$)/i;
 /** With one of these, a client can check that it has the worker's very bytes. */
 const DIGESTS = ["content-digest", "repr-digest", "digest", "content-md5", "signature"];
-/** They hold only for the uncompressed bytes. */
+/** Headers that are true only of the uncompressed bytes. */
 const PLAIN_ONLY = ["content-length", "accept-ranges", "etag"];
 
 /** The headers of a response, as alternating names and values. */
@@ -59,7 +59,8 @@ export function withWorkerTags(request: ProxyRequest): ProxyRequest {
   const { headers, rawHeaders } = request;
   const names = ["if-match", "if-none-match"].filter((name) => headers[name]?.includes(TAG_SUFFIX));
   if (names.length === 0) return request;
-  // A range of the worker's bytes must not continue a compressed body, so `If-Range` stays too.
+  // The suffix stays in `If-Range`, and in `If-Match` with a range, so that those fail: a range of
+  // the worker's plain bytes must not continue a compressed download.
   const applies = (name: string) =>
     name === "if-match" ? !("range" in headers) : acceptsGzip(request);
   const changed = names.filter(applies);
@@ -95,7 +96,7 @@ function isText(contentType = ""): boolean {
   return TEXT.test(type) && !MESSAGE_STREAM.test(type);
 }
 
-/** Some caches read only one `Vary` header. */
+/** Adds `Accept-Encoding` to `Vary`, in a single header, since some caches read only one. */
 function withVary(fields: string[], vary: string | undefined): string[] {
   if (variesByCoding(vary)) return fields;
   return [...without(fields, ["vary"]), "Vary", `${vary ? `${vary}, ` : ""}Accept-Encoding`];
@@ -105,7 +106,7 @@ function forCompressed(fields: readonly string[], etag: string | undefined): str
   return [...without(fields, PLAIN_ONLY), ...etag ? ["ETag", suffixed(etag)] : []];
 }
 
-/** Some servers leave out the quotes. */
+/** Adds the suffix inside the tag's quotes, which some servers leave out. */
 function suffixed(etag: string): string {
   return etag.endsWith('"') ? `${etag.slice(0, -1)}${TAG_SUFFIX}"` : etag + TAG_SUFFIX;
 }
