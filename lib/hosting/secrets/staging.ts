@@ -42,7 +42,8 @@ export function planStaging(stored: StoredSecrets, values: SecretValues): Stagin
     const live = versions.find(stored.isLive);
     const later = versions.filter(({ version }) => version > (live?.version ?? 0));
     if (hasValue(live) && later.every(isStaged)) {
-      // The operator has undone an edit whose deploy failed. A new version would restart programs.
+      // The file has the live value again, after a failed deploy. A new version would restart
+      // programs.
       plan.dropped.push(...later);
       continue;
     }
@@ -60,7 +61,7 @@ export function planStaging(stored: StoredSecrets, values: SecretValues): Stagin
   return plan;
 }
 
-/** Secrets cannot be read back, so the cluster may have the only copy of an operator's value. */
+/** Refuses to overwrite an operator's secrets, of which the cluster may have the only copy. */
 export function checkNoneOverwritten(app: string, names: readonly string[]): void {
   if (names.length === 0) return;
   throw new ClusterError(

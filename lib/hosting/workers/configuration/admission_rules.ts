@@ -5,11 +5,11 @@ import type { ProgramPlan } from "../program_options.ts";
 import type { PlaceOf } from "./field_reader.ts";
 import { isHost } from "./values.ts";
 
-/** They frame or route a request, or carry its visitor's address to another member. */
+/** Headers that a login service may not set: they frame or route a request, or name its client. */
 const RESERVED_HEADER =
   /^(?:host|connection|keep-alive|te|trailer|transfer-encoding|upgrade|expect|content-length|proxy-.*|x-forwarded-(?:for|host|port|proto))$/i;
 
-/** How other proxies and firewalls write addresses. */
+/** Hints for an invalid address range, often written as for another proxy or a firewall. */
 export const RANGE_MISTAKES: readonly Mistake[] = [
   { pattern: /\$/, advice: "variables are not expanded" },
   { pattern: /\w[\s,]+[\w:]/, advice: "give each range as its own string in an array" },
@@ -23,7 +23,7 @@ export const RANGE_MISTAKES: readonly Mistake[] = [
   { pattern: /^[^:]*[a-z][^:]*$/i, advice: "names are not resolved" },
 ];
 
-/** How Caddyfiles and `env` write the address of a login service. */
+/** Hints for an invalid login service URL, often written as in a Caddyfile or in `env`. */
 export const LOGIN_URL_MISTAKES: readonly Mistake[] = [
   { pattern: /^(?!https?:\/\/)/, advice: "start it with http:// or https://" },
   { pattern: /\$MUSTER_TCP|\$\{MUSTER_TCP/, advice: "write 127.0.0.1 for a private port" },

@@ -15,7 +15,7 @@ export function fileHeadersFault(names: readonly string[]): string | undefined {
   return name && `only the proxy sets ${name}`;
 }
 
-/** Why all responses of a site cannot have these headers, or with `null` lose them. */
+/** Why a site cannot set these headers, or remove those that are `null`; `undefined` if it can. */
 export function siteHeadersFault(
   headers: Readonly<Record<string, string | null>>,
 ): string | undefined {

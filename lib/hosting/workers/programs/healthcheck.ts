@@ -47,7 +47,7 @@ export class Healthcheck implements WorkerCheck {
   readonly #report: Report;
   #running: Promise<void> | undefined;
   #dueAt: Millis = -Infinity;
-  /** Failures in a row. A worker that has never passed has used up its retries. */
+  /** Failures in a row; `Infinity` until the first pass, so a new worker counts as unhealthy. */
   #failures = Infinity;
   #lastFailure: string | undefined;
 

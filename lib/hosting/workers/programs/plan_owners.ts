@@ -1,9 +1,9 @@
-/** Keeps the programs of a node's owners apart: each application's, and the node's own. */
+/** Keeps apart the programs of different *owners*: each application, and the node itself. */
 import { ClusterError, SERVICE_NAME_CHARACTERS } from "../../../base/core/mod.ts";
 import { PROGRAMS } from "../limits.ts";
 import type { ProgramPlan } from "../program_options.ts";
 
-/** Puts an application's name before the names in a plan. */
+/** Prefixes the program and group names in a plan with `APP/`, unless the node owns it. */
 export function ownedBy(app: string | undefined, plan: ProgramPlan): ProgramPlan {
   if (plan.app?.name !== app) throw new TypeError(`"${plan.name}" belongs to another owner`);
   if (app === undefined) return plan;

@@ -27,11 +27,11 @@ export function programHandle(
   const order: OperatedProgram["order"] = async (order) => {
     const { idle, stoppedBy, plan } = current();
     if (order === "stop") {
-      // All versions get it, so that it lasts however a switch ends.
+      // Stop every version, so that the program stays stopped whichever one a deploy keeps.
       const token = Symbol();
       await Promise.all(versionsOf(name).map((version) => version.stop(token)));
     } else if (order === "start" || (order === "restart" && idle === "stopped")) {
-      // A stopped program takes no part in a switch's trial, so it starts after the verdict.
+      // A deploy in progress does not test a stopped program, so start it only after that ends.
       if (idle === "stopped") await settled(plan);
       await owner.resume(stoppedBy);
     } else {

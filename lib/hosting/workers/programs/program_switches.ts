@@ -12,7 +12,11 @@ import type { ProgramHost, RunningProgram } from "./running_program.ts";
 import type { Sites } from "./sites.ts";
 import { errorOf, runSwitch } from "./switch_driver.ts";
 
-/** Replaces a node's programs with new versions: for a deploy, a reload or a restart. */
+/**
+ * Replaces a node's programs with new versions, for a deploy, a reload or a restart: a *switch*. In
+ * a *trial*, the old versions come back if the new ones fail. A *group* of programs runs only on
+ * the member that holds its lock.
+ */
 export class ProgramSwitches {
   readonly #host: ProgramHost;
   readonly #versions: ProgramVersions;
@@ -38,7 +42,8 @@ export class ProgramSwitches {
     const { plan, plan: { app, replace, http, group, supervision } } = program;
     const isReload = order === "reload";
     const isUp = ["running", "crash-looping"].includes(program.view().state);
-    // A trial could overlap with `becomeAtOnce`, which does not wait for its turn.
+    // `isWhole` means a new version with a trial. Development has none, since a trial could overlap
+    // with `becomeAtOnce`, which does not wait for earlier switches.
     const isServer = http !== undefined || isRelayedServer(program);
     const isWhole = (replace ?? (group === undefined && isServer)) && !supervision.isDevelopment;
     if (isWhole && !hasTurn) {
@@ -134,7 +139,7 @@ export class ProgramSwitches {
     if (leaving.aborted) {
       throw new ClusterError("SHUTTING_DOWN", `${self.name} is leaving the cluster`);
     }
-    // Otherwise a group would move to another member, and its new programs go untried.
+    // Pin the groups' locks, or a group could move to another member, untested, during the switch.
     const involved = [...old.map(({ plan }) => plan), ...renewed];
     const app = involved[0]?.app?.name;
     const unpins = involved.map((plan) => this.#versions.groupOf(plan)?.pin());
@@ -164,7 +169,10 @@ export class ProgramSwitches {
     }
   }
 
-  /** Without a quorum, the node's own file may still add programs, which wait for their group. */
+  /**
+   * Takes the locks of the groups that programs join. That fails without a quorum, but new programs
+   * in the node's own file are still added, and wait for their group.
+   */
   async #claimGroups(plans: readonly ProgramPlan[]): Promise<void> {
     const tried = plans.filter(({ name, group }) => {
       const old = this.#versions.current.get(name);

@@ -11,9 +11,9 @@ import { type ProgramHost, RunningProgram } from "./running_program.ts";
 export class ProgramVersions {
   /** The current version of each program by its name, in dependency order. */
   readonly current = new Map<string, RunningProgram>();
-  /** Versions that offer nothing: those that have not taken over yet, or have been replaced. */
+  /** Versions that offer no services: those that have not taken over yet, or have been replaced. */
   readonly aside = new Set<RunningProgram>();
-  /** What each application ran before its last trial. A rollout that fails goes back to that. */
+  /** What each application ran before its last deploy, which a failed rollout goes back to. */
   readonly earlier = new Map<string | undefined, readonly RunningProgram[]>();
   readonly #host: ProgramHost;
   readonly #groups = new Map<string, ProgramGroup>();

@@ -28,7 +28,7 @@ interface RelayedWorker {
   readonly open: Set<number>;
   /** Set while it is ready. Aborting it ends the search for its other ports. */
   routing?: AbortController | undefined;
-  /** Set while it keeps the program's clients waiting. */
+  /** Set while the proxy makes new connections wait, because this worker starts or stops. */
   expectation?: Disposable | undefined;
   isRetiring?: true;
 }
@@ -119,7 +119,7 @@ export class RelayedWorkers {
     this.#workers.delete(number);
   }
 
-  /** A singleton moves between members without a switch, so its stop and start hold the clients. */
+  /** A program in a group may move to another member, so clients wait while it stops or starts. */
   #expectIfGrouped(worker: RelayedWorker): void {
     if (this.#program.plan.group !== undefined && !worker.routing) {
       worker.expectation ??= this.hold();
@@ -127,8 +127,9 @@ export class RelayedWorkers {
   }
 
   /**
-   * Routes each port once the worker listens on it. pasta accepts connections even before that, and
-   * then closes them. Images also expose ports that never open, so the polls become rare.
+   * Routes each port once the worker listens on it. pasta, the sandbox's port forwarder, accepts
+   * and drops connections before that. Images also expose ports that never open, so polling backs
+   * off.
    */
   async #findOpenPorts(
     number: WorkerNumber,

@@ -1,4 +1,4 @@
-/** Finds the ports that a worker listens on, but that its project's names cannot lead to. */
+/** Finds the ports that a worker listens on, but that other programs cannot reach: see `ports`. */
 import { type Clock, sleep } from "../../../base/core/mod.ts";
 import { UNLISTED_PORTS } from "../limits.ts";
 import type { ProgramPlan } from "../program_options.ts";
