@@ -20,7 +20,7 @@ export const COMPOSE_FLAGS: readonly Flag[] = [
     name: "profile",
     value: "NAME",
     isRepeatable: true,
-    // `MUSTER_PROFILE` is meant for nodes.
+    // The variable `MUSTER_PROFILE` already sets a node's `--profile`, which is unrelated.
     ignoresVariable: true,
     summary: "enable this Compose profile",
   },

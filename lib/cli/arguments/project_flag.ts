@@ -11,8 +11,8 @@ export const PROJECT_FLAG: Flag = {
 };
 
 /**
- * The project on the command line. Its variable does not count, or `muster undeploy $APP` with an
- * empty `$APP` would undeploy a whole project.
+ * The project on the command line. `MUSTER_PROJECT` does not count, or `muster undeploy $APP` with
+ * an empty `$APP` would undeploy a whole project.
  */
 export function projectOf(args: ParsedArguments): string | undefined {
   if (!hasFlag(args, "project")) return undefined;

@@ -6,7 +6,7 @@ import type { Command } from "../command.ts";
 import { deployCommand as appCommand } from "./apps/mod.ts";
 import { UsageError } from "../exit_code.ts";
 
-/** A forgotten variable must not undeploy a service or override a refusal. */
+/** These ignore environment variables: a forgotten one must not undeploy or override a refusal. */
 const EXPLICIT_FLAGS: readonly Flag[] = [
   { name: "prune", summary: "undeploy services that have left the Compose file" },
   {
@@ -61,7 +61,7 @@ async function namesProject(args: ParsedArguments): Promise<boolean> {
   try {
     return (await import("../projects/read/mod.ts")).composeFileIn(path) !== undefined;
   } catch {
-    // The deploy of an application explains why the directory cannot be read.
+    // Treat it as an application, whose deploy then explains why the directory cannot be read.
     return false;
   }
 }

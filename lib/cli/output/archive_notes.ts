@@ -1,9 +1,9 @@
 import type { RestorePlan } from "../../hosting/backups/protocol/mod.ts";
 
 /**
- * Tells which of a restored cluster's applications need not lose their last writes.
+ * Tells how to recover the writes after the backup, for each restored application with an archive.
  *
- * @param flag selects that cluster, like ` --context drill`. The default may be production.
+ * @param flag selects the restored cluster, like ` --context drill`. The default may be production.
  */
 export function archiveNotes(
   { archived = [] }: Pick<RestorePlan, "archived">,

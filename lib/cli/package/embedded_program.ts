@@ -5,8 +5,8 @@ import { packProgram, programFiles, type ServerPackage } from "./server_package.
 import { packTar, unpackTar } from "./tar.ts";
 
 /**
- * An archive, because `deno compile` would take loose scripts for modules of the binary itself.
- * Deno 2.9 maps embedded files into memory, so other commands never load it.
+ * The servers' code is embedded as an archive, because `deno compile` would take loose scripts for
+ * modules of the binary. Deno 2.9 maps embedded files into memory, so other commands never load it.
  */
 const PROGRAM_FILE = "server.tar.gz";
 const REGISTRY_FILE = "registry.txt";

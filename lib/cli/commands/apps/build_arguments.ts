@@ -16,7 +16,7 @@ const BUILDER_SETTINGS: readonly RegExp[] = [
 /** What a builder's `build` command gets for the arguments. */
 export interface BuildArguments {
   readonly flags: readonly string[];
-  /** The values that `services.json` does not have. They may be secret, so no flag has them. */
+  /** Values for the builder's environment. They may be secret, so flags have only their names. */
   readonly secrets: Readonly<Record<string, string>>;
 }
 

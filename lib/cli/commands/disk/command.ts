@@ -60,7 +60,7 @@ export const diskCommand: Command = {
   },
 };
 
-/** The flags that have chosen the cluster. A token chooses a login too, but is never printed. */
+/** The flags that chose the cluster, for suggested commands. A literal token becomes `TOKEN`. */
 function clusterFlagsOf(args: ParsedArguments): string[] {
   const flags = ["context", "clusterip"].filter((name) => args.text(name) !== undefined)
     .flatMap((name) => [`--${name}`, args.rawTexts(name).join()]);

@@ -1,4 +1,4 @@
-/** Chooses the command that frees each use of a disk. */
+/** Suggests a command that frees the space of each row in the report of `muster disk`. */
 import { shellWord } from "../../../base/core/mod.ts";
 import {
   type DiskRow,
@@ -33,7 +33,8 @@ export interface Situation {
 export function remedyOf(row: DiskRow, situation: Situation): Remedy {
   const remedy = remedyByKind(row, situation);
   if (remedy.command === undefined) return remedy;
-  // Without the flags, a pasted command would delete from another cluster.
+  // Without the cluster's flags, a pasted command could delete from another cluster. They go before
+  // any ` -- `, since what follows it belongs to another program.
   const flags = situation.clusterFlags.map((word) => ` ${shellWord(word)}`).join("");
   return { ...remedy, command: remedy.command.replace(/(?= -- )|$/, () => flags) };
 }
@@ -87,7 +88,7 @@ function viewsOf({ apps: [app], name }: DiskRow, { volumes }: Situation): Volume
   return volumes.filter((each) => each.app === app && each.name === (name ?? each.name));
 }
 
-/** Replaces the remedy of a row that may be the last copy of a volume. */
+/** Suggests no deletion unless the copy in use is reachable: this row may be the last copy. */
 function lastCopyRemedy(row: DiskRow, situation: Situation): Remedy | undefined {
   const views = viewsOf(row, situation);
   if (views.length > 0 && views.every(hasCurrentCopy)) return undefined;
@@ -113,7 +114,8 @@ function volumeRemedy(row: DiskRow, situation: Situation): Remedy {
     return lastCopyRemedy(row, situation) ??
       { ...deleting(`${deletion} ${here}`), note: "an old copy" };
   }
-  // An unclaimed copy may be the only one, and wait for `muster volume adopt`.
+  // A copy that the master does not count as current may still be the only one, and be waiting for
+  // `muster volume adopt`. So suggest no deletion.
   if (view === undefined || state !== "current") return { command: `muster volume list ${app}` };
   if (view.path === null) {
     return { ...deleting(deletion), note: "not deployed; deletes its last copy, on every host" };

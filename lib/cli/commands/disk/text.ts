@@ -77,7 +77,7 @@ function ownerOf({ apps }: Row): string {
 
 function titleOf({ kind, name, count = 0 }: Row): string {
   if (count > 0) return count === 1 ? "1 release" : `${count} releases`;
-  // The command names the volume or program of the other kinds.
+  // Other rows need no name here, since their suggested command names the volume or program.
   return kind === "volume" ? `volume ${name}` : diskUseTitle(kind);
 }
 

@@ -7,7 +7,7 @@ import type { ProjectFiles } from "./project_files.ts";
 const OPTIONAL_FILES: ReadonlySet<string> = new Set([".gitignore"]);
 
 /**
- * Writes all files or none.
+ * Writes a new project's files, all or none. The directory `library` must not exist yet.
  *
  * @returns the optional files that existed, and were left alone.
  */

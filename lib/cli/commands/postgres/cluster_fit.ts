@@ -1,4 +1,7 @@
-/** Adapts a database's template to the members: to their memory, and to their version of Muster. */
+/**
+ * Adapts the options from which a PostgreSQL server's `services.json` is generated to the cluster's
+ * members: to their memory, and to their version of Muster.
+ */
 import { ClusterError, type JsonObject, type NodeId } from "../../../base/core/mod.ts";
 import { readMemberMetrics, readMembersView } from "../../../base/wire/mod.ts";
 import type { DeployPlan } from "../../../hosting/apps/protocol/mod.ts";
@@ -6,7 +9,11 @@ import { applicationOf, type TemplateOptions } from "../../../hosting/postgres/m
 import type { AppSession } from "../apps/mod.ts";
 import { HOST_MEMORY_MS, HOST_MEMORY_STEP_MEGABYTES } from "../../limits.ts";
 
-/** Adds `hasArchive` and `hostMegabytes`. Warns if a member is too old for the archive. */
+/**
+ * Adds `hostMegabytes`, the memory of the smallest eligible host, and `hasArchive`, which turns on
+ * WAL archiving. To learn whether all members support archiving, it has the master plan a deploy
+ * with it, and warns if they do not.
+ */
 export async function fitToCluster(
   session: AppSession,
   options: TemplateOptions,
@@ -64,7 +71,7 @@ async function smallestHost(
   return steps * HOST_MEMORY_STEP_MEGABYTES;
 }
 
-/** The array is empty if the member does not measure its host. */
+/** A member's memory, as an array of one number; empty if the member does not report it. */
 async function memoryBytesOf({ client }: AppSession, node: NodeId): Promise<number[]> {
   const body = { usage: "host" };
   const call = { service: "muster.metrics", node, body, timeoutMs: HOST_MEMORY_MS };

@@ -37,12 +37,13 @@ export const copyCommand: Command = {
     });
     const { database, kind, bytes }: Described = JSON.parse(output);
     const description = `a copy of ${database} in ${server}`;
-    // Copying a replaced database back undoes a load. Before the first load, it was empty.
+    // A load keeps the database that it replaces, and copying that one back undoes the load. It may
+    // well be empty, if that load was the first.
     const mayBeEmpty = args.isOn("allow-empty") || kind === "replaced";
     const request = { app, name, description, bytes, mayBeEmpty };
     const load = await prepareLoad(session, args, context, request);
-    // The source's temporary login is valid while this script runs. The target's member connects
-    // with it, so the data stays within the cluster.
+    // `loading share` prints a temporary login to the source, which is valid while the script runs.
+    // The target's member connects with it, so the data does not pass through this machine.
     await using sharing = new AdminScript(
       session,
       { ...reading, words: ["loading", "share", database] },

@@ -20,6 +20,7 @@ export { type Database, databaseIn };
 /** @internal Fetches the database named `app`. Throws if that application is not a database. */
 export async function findDatabase(session: AppSession, app: string): Promise<Database> {
   const show = async () => [await session.ask({ op: "show", app })];
+  // `onceReported` asks again for a while if members have yet to report their copies to the master.
   const [database] = await onceReported(session.clock, show);
   if (database !== undefined) return database;
   throw new ClusterError("BAD_REQUEST", `${app} has no live release from muster postgres create`);

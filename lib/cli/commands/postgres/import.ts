@@ -31,7 +31,8 @@ export const importCommand: Command = {
     try {
       await runLoad(load, { type: "file", bytes });
     } catch (cause) {
-      // The scripts of 0.7.0 have no code for this, and their advice can produce an empty dump.
+      // A server with the scripts of 0.7.0 refuses plain SQL with only this message, and no error
+      // code. Following the advice in that message can produce an empty dump, so replace it.
       if (load.loadsAllFormats || !messageOf(cause).includes("Plain SQL is refused")) throw cause;
       const message = `${app} loads only custom format: first run muster postgres update ${app}`;
       throw new ClusterError("FAILED", message);

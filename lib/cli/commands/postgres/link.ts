@@ -14,7 +14,7 @@ import { findDatabase, runAdmin } from "./database.ts";
 import { FLAGS } from "./flags.ts";
 import { LinkSecrets, type LinkUrls } from "./link_secrets.ts";
 
-/** The fields of `Link` in `links/linking.py`. */
+/** `--with`, `--also` and `--extension`, named like the fields of `Link` in `links/linking.py`. */
 interface LinkOptions {
   readonly partner: string | undefined;
   readonly suffixes: readonly string[];
@@ -74,14 +74,15 @@ async function link(args: ParsedArguments, context: CommandContext): Promise<num
   await findDatabase(session, server);
   const timeoutMs = timeoutOf(args) ?? POSTGRES_COMMAND_MS;
   const run = async (command: string): Promise<Linked> => {
-    // The scripts of 0.6.0 would ignore options after "link". They reject "links" instead, and ask
-    // for an update.
+    // The command is `link APP`, or with options `links link APP OPTIONS`. The scripts of 0.6.0
+    // would silently ignore options after `link`, whereas they reject `links` and ask for an
+    // update.
     const words = options ? ["links", command, app, JSON.stringify(options)] : [command, app];
     const purpose = `link ${app}`;
     return JSON.parse(await runAdmin(session, { app: server, words, purpose, timeoutMs }));
   };
 
-  // Both create a missing role and database. "relink" also resets an existing role's password.
+  // Both commands create a missing role and database. `relink` also resets a role's password.
   const linked = await run(shouldReplace ? "relink" : "link");
   const set = await storeUrls(server, secrets, linked, shouldReplace);
   // If the role rejects the password, `storeUrls` passes only if the secret already held this URL.

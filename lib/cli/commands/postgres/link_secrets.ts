@@ -11,9 +11,9 @@ import { askSecrets } from "../../programs/secret_rollout.ts";
 export interface LinkUrls {
   /** The URL of the main database. */
   readonly url: string;
-  /** The URLs of the further databases, by the suffixes of their names. */
+  /** The URLs of the extra databases from `link --also`, by the suffixes of their names. */
   readonly further?: Readonly<Record<string, string>>;
-  /** The role that owns them all, and whose name the main database has. */
+  /** The role that owns all these databases. The main database has the same name. */
   readonly owner?: string;
   /** The other applications that are linked to them. */
   readonly others?: readonly string[];
@@ -63,7 +63,7 @@ export class LinkSecrets {
   /** Deletes an existing secret if it has this value. Otherwise returns `undefined`. */
   async deleteIf(name: string, value: string): Promise<Partial<SecretsSet> | undefined> {
     try {
-      // No request returns a secret's value, but this one compares it.
+      // No request returns a secret's value, but `set` with `keep` fails if the value differs.
       await this.set({ [name]: value }, { keep: true });
     } catch (error) {
       if (ClusterError.from(error).code === "COMPARE_FAILED") return undefined;

@@ -1,6 +1,7 @@
 /**
- * The one way to load a database, which `import`, `copy` and `restore` share. `prepareLoad` checks
- * and confirms before any long work, and `runLoad` follows `lib/hosting/postgres/loading`.
+ * Loads data into a database, for the commands `import`, `copy` and `restore`. `prepareLoad` checks
+ * the request and asks for confirmation before any long work. `runLoad` then runs the server's
+ * script (`lib/hosting/postgres/loading`), feeds it the data and prints its progress.
  */
 import { ClusterError, type JsonObject, OUTCOME_UNKNOWN } from "../../../base/core/mod.ts";
 import { base64Pieces } from "../../../hosting/apps/protocol/mod.ts";
@@ -151,7 +152,7 @@ export async function runLoad(load: Load, source: LoadSource): Promise<Loaded> {
     member: directory?.member,
   }, { idleMs: 0, timeoutMs: timeoutOf(args) });
   const following = follow(load, script);
-  // The script may fail while the input is still blocked, and the input while the script waits.
+  // Watch the script and the input together: either may fail while the other is blocked on it.
   const loaded = await Promise.race([following, feed(script, source).then(() => following)]);
   report(load, loaded);
   if (args.isOn("json")) context.output.out(jsonLine({ app, ...loaded, ...session.facts }));

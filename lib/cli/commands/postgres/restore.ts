@@ -62,7 +62,7 @@ async function restore(args: ParsedArguments, context: CommandContext): Promise<
   if (status instanceof ClusterError) throw status;
   const { archive, notes } = archiveIn(status, app);
   if (archive === null) throw new ClusterError("BAD_REQUEST", notes.join(". "));
-  // Commits have the cluster's time, and this machine's clock may be wrong.
+  // Commit times are by the cluster's clock, so `--at 10m` counts back from that, not from ours.
   const wanted = wantedTime(args, context.output, status.now - (clock.now() - startedAt));
 
   const plan = await runTask(args, context, "plan-replay", { app, volume, at: wanted });

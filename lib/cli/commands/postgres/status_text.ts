@@ -54,11 +54,12 @@ function databaseLines(
     String(each.connections),
   ]);
   const header = ["DATABASE", "KIND", "APPLICATIONS", "SIZE", "CONNECTIONS"];
-  // A replaced database is spare only while the database that has replaced it still exists.
+  // A load keeps the database that it has replaced. Suggest dropping that one only if its owner has
+  // another database, since it might otherwise be the last copy of the data.
   const spare = databases.filter(({ kind, owner }) =>
     kind === "replaced" && databases.some((each) => each.owner === owner && each.kind !== kind)
   );
-  // An operator can rename a database to something that a shell would interpret.
+  // An operator can give a database a name that a shell would interpret. Print `NAME` for those.
   const drops = spare.map(({ name, bytes }) => {
     const command = `muster postgres drop ${server} ${/^\w[\w-]*$/.test(name) ? name : "NAME"}`;
     return `To free ${bytes === null ? "its space" : formatBytes(bytes)}: ${command}${contextFlag}`;

@@ -14,11 +14,11 @@ import { LinkSecrets, type LinkUrls } from "./link_secrets.ts";
 
 /** The JSON that the database's script prints for `unlink`. */
 interface Unlinked extends Required<LinkUrls> {
-  /** All databases of the owner, also those that loads have left. */
+  /** All databases of the owning role, including those left by an `import`, `copy` or `restore`. */
   readonly databases: readonly string[];
   /** How many prepared transactions the owner has. */
   readonly prepared: number;
-  /** Those of `others` whose roles reject the passwords that `link` gives them. */
+  /** The applications in `others` whose passwords are no longer the ones that `link` gave them. */
   readonly changedLogins: readonly string[];
 }
 

@@ -57,7 +57,7 @@ function stateOf(app: AppView, { problems, missing }: ProblemList): State {
   return missing.includes("apps") ? { text: "unchecked", tone: "doubtful" } : OK;
 }
 
-/** What an operator is doing to an application, or has done to it. */
+/** What an operator is doing, or has done, to an application. `held` is paused after a restore. */
 function activityOf({ isHeld, rollout, maintenance, placement = [] }: AppView): string | undefined {
   if (isHeld) return "held";
   if (rollout?.endedAt === null) return "in a rollout";

@@ -10,7 +10,7 @@ import { SHOWN_PROBLEMS } from "../../limits.ts";
 import { problemLines, problemText } from "../../output/problem_lines.ts";
 import { displayWidth, formatAge, type Paint, sanitize, wrapText } from "../../terminal/mod.ts";
 
-/** The advice that gets one line for all hosts, with what they need. Later rows are shown first. */
+/** Advice that is merged into one line for all hosts, by code. Later entries are shown first. */
 const PENDING_UPDATES: ReadonlyMap<string, string> = new Map([
   ["RESTART_REQUIRED", "a restart to use updated libraries"],
   ["REBOOT_REQUIRED", "a reboot"],
@@ -81,7 +81,7 @@ export function adviceLines(
   return section("Advice:", shown.flat()).flatMap((line) => fitted(line, paint));
 }
 
-/** On a terminal, `muster status` shows why a certificate was not renewed only with `--verbose`. */
+/** Adds `--verbose` to the suggested command, which only then says why a renewal has failed. */
 function forTerminal(problem: Problem): Problem {
   if (problem.code !== "MEMBER_CERTIFICATE_EXPIRING") return problem;
   return { ...problem, next: `${problem.next} --verbose` };

@@ -51,7 +51,7 @@ export function listingLines(listing: Listing, room: number, paint: Paint): stri
   const rank = ({ state }: Row): number => WORST_FIRST.indexOf(state.tone);
   const rows = listing.rows.toSorted((a, b) => rank(a) - rank(b));
   const abnormal = Math.min(rows.filter(isAbnormal).length, SHOWN_PROBLEMS);
-  // The count takes a line itself.
+  // The line that counts the hidden rows takes up one row of `room`.
   const shown = Math.max(abnormal, room - 1);
   if (rows.length <= shown + 1) return tableLines(listing, rows, paint);
   const rest = rows.slice(shown);

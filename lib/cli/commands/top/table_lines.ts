@@ -6,7 +6,7 @@ export interface TableLayout {
   readonly rightAligned: readonly number[];
   /** The order in which a narrow terminal drops columns; by default from the right. */
   readonly leaveOut?: readonly number[];
-  /** The key to press for the whole table. */
+  /** The keyboard key that shows the whole table. */
   readonly key: string;
 }
 

@@ -1,4 +1,4 @@
-/** What outlasts an application's undeploy, and which of that a purge may delete. */
+/** Lists the data that stays after an undeploy, and decides which of it `--purge` may delete. */
 import { ClusterError, formatAge, type Millis } from "../../../base/core/mod.ts";
 import type { Leftovers, VolumeView } from "../../../hosting/apps/protocol/mod.ts";
 import type { AppSession } from "../apps/mod.ts";
@@ -12,7 +12,7 @@ export interface Inventory extends Pick<Leftovers, "isDeployed" | "after"> {
   readonly items: readonly Item[];
   /** What could not be checked, as sentences. */
   readonly unknown: readonly string[];
-  /** Why it must not be purged at all: it stores the data of others. */
+  /** Why the application must not be purged at all, for example because others use its data. */
   readonly obstacle?: string | undefined;
 }
 

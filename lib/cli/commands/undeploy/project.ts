@@ -65,7 +65,7 @@ export class ProjectUndeploy {
     return code;
   }
 
-  /** Waits for the undeploy that an interrupted run has left, and puts the others in order. */
+  /** Waits for any undeploy that an interrupted run has started, and orders the remaining ones. */
   async #plan(view: ProjectView): Promise<void> {
     for (const { name, rollout } of view.apps) {
       if (rollout?.kind !== "undeploy") continue;
@@ -90,7 +90,7 @@ export class ProjectUndeploy {
     if (late) throw new ClusterError("ROLLOUT_CONFLICT", `${late.name} was deployed meanwhile`);
   }
 
-  /** `after` makes the master refuse after a newer deploy, which may have changed the project. */
+  /** `after` makes the master refuse if a newer deploy may have moved it to another project. */
   #stop({ name: app, rollout }: AppView): Promise<void> {
     return this.#session.branch(app).rollOut({ op: "undeploy", app, after: rollout?.number ?? 0 });
   }

@@ -1,4 +1,4 @@
-/** Purges all applications of a project, with one list and one confirmation. */
+/** `muster undeploy --project --purge`: one list and one confirmation for all applications. */
 import { ClusterError, Semaphore } from "../../../base/core/mod.ts";
 import type { AppView, ProjectView } from "../../../hosting/apps/protocol/mod.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
@@ -43,7 +43,7 @@ export class ProjectPurge {
     return new ProjectPurge(session, project, parts);
   }
 
-  /** Asks, and checks that the list still holds. Returns whether there is anything to do. */
+  /** Asks the operator, and checks that the list is unchanged. Returns whether there is work. */
   async confirm(args: ParsedArguments, context: CommandContext): Promise<boolean> {
     const hasWork = await confirmPurge(args, context, {
       name: this.#project,

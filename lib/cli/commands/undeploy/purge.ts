@@ -106,7 +106,7 @@ export class Deletion {
   readonly #session: AppSession;
   readonly #app: string;
   readonly #plan: Inventory;
-  /** The applications that are purged together. Absent for a single one, as older masters need. */
+  /** The applications purged with this one. Omitted if none, as older masters reject the field. */
   readonly #scope: { alongside?: string[] };
   /** The number that the latest rollout must have. Any other means that somebody has deployed. */
   #after: number;
@@ -154,7 +154,7 @@ export class Deletion {
     throw new ClusterError("FAILED", [reason, ...current.unknown].join("; "));
   }
 
-  /** Like `checkUnchanged`, but the project's applications that run again now count as users. */
+  /** Like `checkUnchanged`, but a redeployed application of the project now counts as a user. */
   async #checkAfterUndeploy(): Promise<void> {
     const { alongside } = this.#scope;
     if (alongside !== undefined) {
@@ -165,8 +165,9 @@ export class Deletion {
   }
 
   /**
-   * A database server knows nothing of deploys, so the login is disabled before the last check.
-   * A release that starts after that check cannot write anything that the drop would lose.
+   * Drops the databases. Their server cannot refuse because of a concurrent deploy, so the order
+   * matters: disable the login, check for a deploy once more, and only then drop. A release that
+   * starts after that check cannot log in, and so cannot write anything that the drop would lose.
    */
   async #deleteDatabases(): Promise<void> {
     const linkOf = ({ server = "" }: Item) => new Link(this.#session, server, this.#app);
