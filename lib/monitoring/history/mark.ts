@@ -8,7 +8,7 @@ export const MARK_KINDS: readonly MarkKind[] = ["deploy", "failover", "member", 
 
 const TONES: readonly unknown[] = ["good", "neutral", "doubtful", "bad"];
 
-/** An event that is marked on the charts. The `see` right reads it, so it quotes no program. */
+/** An event that is marked on the charts. Any viewer can read it, so it has no program output. */
 export interface Mark {
   /** When it happened, in Unix milliseconds. */
   readonly time: number;

@@ -1,4 +1,8 @@
-/** What the history stores, and how figures combine over time and across members. */
+/**
+ * What the console's history stores, and how it combines values over time and across members. A
+ * *subject* is what a chart is about, such as the cluster or one application. Its *figures* are one
+ * number for each of its fields, and a *step* is the interval that they cover.
+ */
 import { isInteger, type Millis } from "../../base/core/mod.ts";
 
 /** The time spans that can be read. Each has its own rows in the file, in this order. */
@@ -12,8 +16,9 @@ export const RANGES = {
 export type Range = keyof typeof RANGES;
 
 /**
- * A `count` is added up. The others keep their highest value over time, so that a short outage
- * shows at any step. Across members, a `share` is added up and a `peak` keeps the highest.
+ * How two values of a field combine. A `count` is always added up. The others keep their highest
+ * value over time, so that a short outage still shows in a long step. Across members, a `share` is
+ * added up and a `peak` keeps the highest.
  */
 type Rule = "count" | "share" | "peak";
 type Fields = Readonly<Record<string, Rule>>;
@@ -28,7 +33,7 @@ const USAGE: Fields = { cpu: "share", memoryBytes: "share" };
 
 /**
  * The fields of each kind of subject. Values are stored and sent by position, so a new field goes
- * last. A full row drops the last kinds first.
+ * last. If a step's subjects do not all fit its row in the file, the last kinds are dropped first.
  */
 const FIELDS: ReadonlyMap<string, Fields> = new Map(Object.entries<Fields>({
   cluster: {

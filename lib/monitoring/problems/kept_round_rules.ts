@@ -1,6 +1,6 @@
 /**
- * Reports *kept rounds*: the earlier files of a volume, which a standby has set aside because the
- * volume was emptied or its host crashed.
+ * Reports *kept rounds*: the earlier files of a volume, which its standby (an asynchronous copy on
+ * another member) has set aside because the volume was emptied or its host crashed.
  */
 import { type AppView, keptRoundsOf, timeOfCopyId } from "../../hosting/apps/protocol/mod.ts";
 import type { ProblemEvent } from "./problem.ts";
@@ -22,8 +22,8 @@ export function* keptRoundAdvice({ volumes = [] }: AppView): Iterable<Omit<Sympt
 }
 
 /**
- * Alerts only for the first emptying that is still kept, since some volumes, such as a mail queue,
- * are emptied all the time.
+ * Reports that a volume was emptied. Only the oldest such kept round makes an event, and so an
+ * alert, since some volumes, such as a mail queue, are emptied all the time.
  */
 export function* emptiedVolumes({ volumes = [] }: AppView): Iterable<ProblemEvent> {
   for (const volume of volumes) {

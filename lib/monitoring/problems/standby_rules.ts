@@ -1,5 +1,6 @@
 /**
- * Finds the problems and events of an application's standby: the asynchronous copy of its volumes.
+ * Finds the problems and events of an application's *standby*: the asynchronous copy of its
+ * volumes. The *holder*, the member that has the volumes in use, sends it the files in *rounds*.
  */
 import {
   type AppView,
@@ -27,8 +28,8 @@ export function* standbyFaults(app: AppView, subject: Subject): Iterable<Fault> 
   const { standby, standby: { member, state, problem, isPromotable } } = volume;
   if (isPromotable || state === "undecided") {
     const node = isPromotable && member ? member.name : "NODE";
-    // This symptom names no cause, so that it is a root cause: an alert shows the command only of
-    // those.
+    // This symptom lists no `possibleCauses`, on purpose. An alert shows the suggested command
+    // (`next`) only for a root cause, and the operator needs this one.
     yield {
       code: "STANDBY_NOT_PROMOTED",
       subject,
@@ -109,7 +110,7 @@ function keptFilesSentences(volume: VolumeView): string[] {
   return sentences;
 }
 
-/** The last failover, and the old holder's return. Lost writes get an alert of their own. */
+/** The last failover and, as a separate alert, the old holder's return with missed writes. */
 export function* standbyEvents(app: AppView, subject: Subject): Iterable<ProblemEvent> {
   const { name, volumes = [] } = app;
   const failover = volumes.find(({ standby }) => standby)?.standby?.failover;

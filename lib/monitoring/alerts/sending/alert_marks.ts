@@ -1,10 +1,10 @@
 import type { Mark } from "../../history/mod.ts";
 import type { AlertBatch } from "../ledger/mod.ts";
 
-/** The kinds of subject whose names begin with that of an application, if they have a slash. */
+/** The kinds of alert subject that are named `APP/NAME` if they belong to an application. */
 const WITHIN_APPS: readonly string[] = ["program", "volume"];
 
-/** The history's marks for the alerts that are sent at `time`. Reminders get none. */
+/** Annotations for the console's charts, for the alerts sent at `time`. Reminders get none. */
 export function* alertMarks({ items }: AlertBatch, time: number): Iterable<Mark> {
   for (const { state, severity, message, subject: { kind, name } } of items) {
     if (state === "reminder") continue;

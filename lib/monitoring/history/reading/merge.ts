@@ -1,4 +1,4 @@
-/** Merges what the members have recorded. */
+/** Merges the members' figures for each *step* of time, and their *marks* (events). */
 import { SAME_MARK_MS } from "../limits.ts";
 import type { Mark } from "../mark.ts";
 import {
@@ -34,7 +34,7 @@ export function mergeSteps(
   const points: Point[] = [];
   for (let time = startOf(range, now); time <= now; time += RANGES[range].stepMs) {
     const found = byTime.get(time) ?? [];
-    // The current step is no gap: the members have yet to record it.
+    // An empty step counts as a gap, except the current one, which members have yet to record.
     const isGap = points.length > 0 && time + RANGES[range].stepMs <= now;
     if (found.length > 0 || isGap) points.push(pointOf(subject, time, found));
   }
@@ -78,8 +78,8 @@ function pointOf(subject: string, time: number, steps: readonly Step[]): Point {
 }
 
 /**
- * How many programs were down. Each member counts only its own, so while a member is away, only the
- * master's count can show that none was.
+ * How many programs were down, or `null` if unknown. Each member counts only its own programs, so
+ * while a member is down, only the master's count (`programsUnserved`) can prove a zero.
  */
 function programsDownIn(point: Point): number | null {
   const { programsDown = null, programsUnserved = null, membersDown, withoutMaster } = point;

@@ -20,7 +20,7 @@ import {
 } from "../series.ts";
 import { SlotFile, type Slots, storedBytes } from "./slot_file.ts";
 
-/** The figures of all subjects in one step. */
+/** The figures of all subjects (such as members and programs) in one step, such as a minute. */
 interface Row {
   /** When the step begins. */
   readonly time: number;
@@ -131,7 +131,7 @@ export class HistoryFile {
     await this.#file.write(rowSlots(range), slot, row);
   }
 
-  /** The row so far of a step. It is read from the disk only after a restart or a clock change. */
+  /** A step's row so far. It is read from the disk only after a restart or a clock change. */
   async #rowAt(range: Range, slot: number, time: number): Promise<Row | undefined> {
     const latest = this.#latest.get(range);
     if (latest?.time === time) return latest;

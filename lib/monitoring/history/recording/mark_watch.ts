@@ -10,9 +10,9 @@ import type { Mark } from "../mark.ts";
 import { appOf } from "./sampler.ts";
 import type { HistorySources } from "./sources.ts";
 
-/** How many things are down, as fields of the subject `cluster`. */
+/** How many things are down. The history stores these among the figures of the whole cluster. */
 export type OutageCounts = Record<"membersDown" | "withoutMaster" | "programsDown", number> & {
-  /** Absent unless this member is the master, and knows. */
+  /** The programs that no member serves. Only the master knows this, so it is absent on others. */
   programsUnserved?: number;
 };
 
@@ -34,7 +34,7 @@ interface Unserved {
   readonly since: number;
   /** Set once it counts as down, and not as starting or unknown. */
   isDown?: true;
-  /** Set once its start has been marked. A member that runs it marks its failures itself. */
+  /** Set once its start is marked. The master marks it only if the program's members are lost. */
   isMarked?: true;
 }
 
@@ -71,7 +71,7 @@ export class MarkWatch {
   readonly #outages = new Map<string, Outage>();
   /** `undefined` unless this member is the master. */
   #unserved: Map<string, Unserved> | undefined;
-  /** A record is replaced when it changes, so each needs reading only once. */
+  /** The records already read. A change replaces the record object, so each is read only once. */
   readonly #read = new WeakSet<AppRecord>();
   /** The programs in which a worker has failed since the last check. */
   readonly #faulty = new Set<string>();

@@ -90,7 +90,7 @@ export class Recorder {
     return { steps: steps.filter(([time]) => time >= start) };
   }
 
-  /** Records a mark, and sends it to the `service` of other members that may vote. */
+  /** Records a mark, and sends it to `service` on other voting members, to outlive this one. */
   share(mark: Mark, service: string): void {
     const { consensus, membership, rpc } = this.#sources;
     this.#mark(mark);
@@ -101,12 +101,14 @@ export class Recorder {
     for (const { id } of others.slice(0, MARK_COPIES)) rpc.client.call(id, request).catch(() => {});
   }
 
-  /** Records a shared mark. A member that may not vote is not trusted to write here. */
+  /**
+   * Records a mark that another member has shared, unless that member may not vote (is untrusted).
+   */
   accept(mark: unknown, from: string): void {
     if (this.#sources.consensus.electorate.mayVote(from) && isMark(mark)) this.#mark(mark);
   }
 
-  /** Begins a planned stop. Records the programs' counters, which end with the programs. */
+  /** Begins a planned stop. Records now, since the programs' counters are lost when they stop. */
   drain(): void {
     this.#isStopPlanned = true;
     this.#record();

@@ -1,7 +1,7 @@
 import { LatencyHistogram, type Metric } from "../../../base/core/mod.ts";
 import { combine, fieldsOf, type Figures } from "../series.ts";
 
-/** Some fields of a subject, by name. Those that are not finite numbers are unknown. */
+/** Figures of one *subject*, such as a member or a program, by field. `NaN` means unknown. */
 type Named = Readonly<Record<string, number | undefined>>;
 
 /** The application of a deployed program, whose name is `APP/PROGRAM`. */
@@ -39,7 +39,7 @@ export class Sampler {
     const all = total(metrics, "muster_calls_total") || 0;
     const succeeded = total(metrics, "muster_calls_total", "outcome", "ok") || 0;
     const latency = this.#latency("call latency", metrics, "muster_call_seconds");
-    // These sums fall when a service is withdrawn.
+    // The call totals fall when a service is unregistered, so a negative change counts as 0.
     return {
       calls: Math.max(0, this.#change("calls", all) ?? all),
       failures: Math.max(0, this.#change("failures", all - succeeded) ?? all - succeeded),
@@ -94,7 +94,7 @@ export class Sampler {
   }
 }
 
-/** Adds those fields that the subject has. Fractions are rounded to keep rows short. */
+/** Adds the `fields` that a subject's kind stores. Rounding keeps the stored rows short. */
 function add(figures: Figures, subject: string, fields: Named): void {
   const values = fieldsOf(subject).map(([name]) => fields[name] ?? NaN)
     .map((value) => Number.isFinite(value) ? value : null);

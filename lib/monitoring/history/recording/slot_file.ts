@@ -1,13 +1,13 @@
 import { type FileSystem, tryParseJson, utf8Bytes } from "../../../base/core/mod.ts";
 import { HISTORY_BLOCK_BYTES } from "../limits.ts";
 
-/** Begins each record. A change of the layout needs another, so that old records read as empty. */
+/** The first byte of each record. Change it with the layout, so that old records read as empty. */
 const VERSION = "1";
 const LINE_FEED = 0x0a;
 
 /** Consecutive slots of one size. */
 export interface Slots {
-  /** The position of the first. Position 0 is not used: writing there creates the file. */
+  /** The byte offset of the first slot. It is never 0, since a write at 0 creates the file. */
   readonly at: number;
   readonly count: number;
   readonly slotBytes: number;
@@ -52,7 +52,8 @@ export class SlotFile {
     try {
       await this.#files.writeAt(this.#path, position, line, false);
     } catch {
-      // The file may be missing. Asking `info` first would block the node on a stalled disk.
+      // The file may be missing, so create it and retry. Checking first with `files.info`, which is
+      // synchronous, would block the node on a stalled disk.
       await this.#files.writeAt(this.#path, 0, new Uint8Array(), false);
       await this.#files.writeAt(this.#path, position, line, false);
     }
