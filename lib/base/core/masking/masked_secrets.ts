@@ -1,7 +1,7 @@
 /**
- * Decides which of a process's secrets are masked. A project's deploy stores every value of its
- * environment files as a secret, and masking a host's or user's name would make the logs useless.
- * In doubt, a value stays masked.
+ * Decides which of a process's secrets are masked in its output. A Compose project's deploy stores
+ * every value of its environment files as a *staged* secret, and masking a host's or user's name
+ * would make the logs useless. So staged values that look like settings stay readable.
  */
 import type { ProgramStart } from "../ports/processes.ts";
 
@@ -18,7 +18,7 @@ const OWNED_CREDENTIAL =
   /(PASS(WORD|WD|PHRASE)?|PS?WD?|KENNWORT|CRED\w*|PIN|SECRET|TOKEN|KEY|SALT)_(\w+_)?(USER|DB|DATABASE|HOST|DOMAIN)$/i;
 /** As in `USER:PASSWORD`, `USER/PASSWORD@HOST` or a URL with a login. A URL's path can be a key. */
 const HAS_CREDENTIAL = /:(?![\d/])|[:/].*@|:\/\/[^/]+\/.*[a-z]/i;
-/** A switch, or a URL that has only a host. */
+/** A boolean or null value, or a URL that has only a host. */
 const NEVER_SECRET = /^(true|false|null|none|[a-z]+:\/\/[a-z][a-z.-]*(:\d+)?\/?)$/i;
 /** What a person types between punctuation, like `shop`, `Berlin`, `INFO`, `db2` or `512mb`. */
 const ORDINARY_WORD =
@@ -36,7 +36,8 @@ export function maskedSecrets(
   const staged = Object.entries(secrets).filter(([name]) => names.includes(name));
   const settings = staged
     .filter(([name, value]) => !substitution?.hidden.includes(name) && isSetting(name, value));
-  // An argument has no name to judge by, but it may repeat a variable.
+  // A secret that replaces `${NAME}` in an argument has no telling name, so it stays readable only
+  // if a readable setting has the same value.
   const repeats = staged.filter(([name, value]) =>
     substitution?.names.includes(name) && settings.some(([, other]) => other === value)
   );

@@ -7,7 +7,7 @@ import type { Millis } from "../machine.ts";
 const LAST_ATTEMPT_MS: Millis = 500;
 /** Percent of a short timeout that is reserved instead, so that most of it is left for retries. */
 const LAST_ATTEMPT_PERCENT = 10;
-/** An attempt that had this many times the reserve was not cut short: its timeout is the error. */
+/** An attempt with this many times the reserve had a fair chance, so its timeout is reported. */
 const FAIR_CHANCE_FACTOR = 4;
 
 /**
@@ -36,9 +36,9 @@ export class RetryDeadline {
   }
 
   /**
-   * What to throw for the last attempt. If that began late and timed out, it gets the previous
-   * error's message. It stays a `TIMEOUT`, because it may have taken effect, and some callers see
-   * only the code: `tpenqueue` must fail with `TPETIME`.
+   * The error to throw for the last attempt. If that began late and timed out, the `previous`
+   * attempt's message says more, and is used. The code stays `TIMEOUT`, since the attempt may have
+   * taken effect, and some callers, such as XATMI's `tpenqueue`, see only the code.
    */
   explain(error: unknown, startedAt: Millis, previous: unknown): unknown {
     const isTimeout = error instanceof ClusterError && error.code === "TIMEOUT";

@@ -1,6 +1,7 @@
 /**
  * A *fence* groups the sandboxes that can write an application's volumes. They are killed when its
- * lease ends, so that a standby can take over, and can be paused while the volumes are copied.
+ * *lease* (the master's time-limited permission to write) ends, so that a standby on another member
+ * can take over. They can also be paused while the volumes are copied.
  */
 import type { Millis, ProcessFence, ProcessPause, ProgramLease } from "../../core/mod.ts";
 import { groupExit } from "./group_exit.ts";
@@ -10,7 +11,7 @@ import { groupSignals } from "./process_group.ts";
 
 /**
  * Milliseconds before the end of a lease at which workers get their stop signal. Redis saves some
- * 200 MB in that time. Any more would stop programs for an election that merely takes long.
+ * 200 MB in that time. With more, a slow election, which delays the renewal, would stop programs.
  */
 const LEASE_NOTICE_MS: Millis = 2_000;
 
@@ -50,8 +51,8 @@ export class Fences {
 }
 
 /**
- * See `ProcessFence`. Each sandbox's guard enforces the lease by killing its process group. That
- * includes process 1 of its PID namespace, whose death kills the processes that left the group.
+ * See `ProcessFence`. Each sandbox's *guard*, a shell, enforces the lease by killing its process
+ * group. That includes process 1 of its PID namespace, whose death kills all other processes in it.
  */
 export class Fence implements ProcessFence {
   readonly #name: string;
@@ -132,7 +133,7 @@ export class Fence implements ProcessFence {
     while (this.#pause !== undefined) await this.#pause.ended;
     const pause = new Pause(this.#admitted(), limitMs);
     this.#pause = pause;
-    // Registered first, so it runs before any waiter resumes.
+    // This callback is registered first, so it clears `#pause` before any waiter resumes.
     void pause.ended.then(() => {
       this.#earlierPausesMs = this.pausedMs;
       this.#pause = undefined;

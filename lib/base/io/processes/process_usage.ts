@@ -25,7 +25,7 @@ export async function processUsage(
   }
 }
 
-/** Measures each leader's tree, without the own processes of the `sandboxes` among them. */
+/** Measures each group leader's process tree. In `sandboxes`, Muster's wrappers do not count. */
 export async function usageOf(
   rows: readonly ProcessRow[],
   leaders: readonly number[],
@@ -41,7 +41,7 @@ export async function usageOf(
     programs.set(leader, program.pid);
     trees.set(leader, tree.filter((row) => !wrappers.includes(row)));
   }
-  // Only `/proc` gives the parents.
+  // Rows have a `parent` only if they came from `/proc`, so this shows whether it exists.
   const hasProc = rows.some(({ parent }) => parent !== undefined);
   const read = async (paths: readonly string[]): Promise<KernelFiles> =>
     parseKernelFiles(

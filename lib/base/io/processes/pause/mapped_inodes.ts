@@ -44,7 +44,8 @@ export async function readMaps(
   processes: readonly TreeProcess[],
 ): Promise<Set<string>> {
   const files = processes.flatMap(({ pid, threads }) => {
-    // Other threads may end at any moment. But if the main thread has ended, its file is empty.
+    // Prefer the main thread's file, as others may end at any moment. Once it has ended, it is
+    // empty.
     const thread = threads.find(({ id }) => id === pid) ?? threads[0];
     return thread === undefined ? [] : `/proc/${pid}/task/${thread.id}/maps`;
   });

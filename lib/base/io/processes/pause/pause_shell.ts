@@ -50,7 +50,7 @@ export class PauseShell {
   readonly #timeout: Error;
   #isOver = false;
 
-  /** `failure` is the message for requests that the end cuts short. */
+  /** The shells end after `limitMs`. Requests that are then unanswered throw `failure`. */
   constructor(limitMs: Millis, failure: string) {
     this.#timeout = new Error(failure);
     this.#child = new Deno.Command("/bin/sh", {
@@ -82,7 +82,7 @@ export class PauseShell {
     await this.run(`stop ${ids.join(" ")}`);
   }
 
-  /** Ends it before its time. It may be called again. */
+  /** Resumes the processes and ends the shells before the time limit. It is safe to repeat. */
   end(): Promise<void> {
     if (!this.#isOver) signal(-this.#child.pid, "SIGTERM");
     this.#isOver = true;

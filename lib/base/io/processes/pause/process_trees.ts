@@ -13,7 +13,7 @@ export interface Thread {
   readonly id: number;
   /** Its letter in proc_pid_stat(5), or `vfork` while it waits for a child's `exec`. */
   readonly state: string;
-  /** How often it has left a CPU. It cannot run and stop again without changing this. */
+  /** Its number of context switches. If that is unchanged, the thread has not run in between. */
   readonly switches: number;
 }
 
@@ -69,8 +69,8 @@ export async function readTrees(
   const trees = await walk(shell, leaders);
   const detached = leaders.filter((leader) => !leadsToInit(trees, leader));
   if (detached.length === 0) return trees;
-  // A stop signal ends the `bwrap` between the leader and process 1, which only a search of the
-  // whole host then finds. A sandbox that is being set up looks the same.
+  // The chain is leader, `bwrap`, process 1. A stop signal ends `bwrap`, and process 1 can then be
+  // found only by its process group, among all processes. A starting sandbox has no chain either.
   const pattern = `^NSpgid:.(${detached.join("|")})([^0-9]|$)`;
   const files = await shell.run(`grep -lsE '${pattern}' /proc/[0-9]*/status`);
   return await walk(shell, [...leaders, ...files.match(/\d+/g)?.map(Number) ?? []]);
