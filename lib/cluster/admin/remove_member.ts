@@ -15,7 +15,7 @@ import type { MembersReport } from "./members_report.ts";
 /** Stands in for the address of a member that is known only by its name or id. */
 const UNKNOWN_ADDRESS = "unknown.invalid:1";
 
-/** A component's knowledge of members, which may outlast the member list's. */
+/** A component that still knows members after the member list has dropped them. */
 export interface Remembering {
   /** The members that it can name. An id may be repeated. */
   readonly remembered: readonly { id: NodeId; name: string; address?: string }[];

@@ -31,7 +31,7 @@ export const TABLE_RELEASES: readonly Release[] = [
 ];
 
 /**
- * Refuses a node that would stop as soon as it got the Raft log.
+ * Refuses a joining node that does not know a table in use, and so would stop on reading the log.
  *
  * @param hasUsed whether the cluster has used a table.
  * @throws {ClusterError} `NEWER_CLUSTER`, with the oldest version that can join.

@@ -128,7 +128,7 @@ export class Transactions implements Part, TransactionAccess {
     return undefined;
   };
 
-  /** On the master: reaches the database of a one-phase queue. */
+  /** On the master: the database of a queue whose jobs commit there, without two-phase commit. */
   jobDatabase(resource: string): JobDatabase {
     if (this.#below.hold.isHeld) throw heldError("Transactions are unavailable");
     return this.#members.jobDatabase(resource);
