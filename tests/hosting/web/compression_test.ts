@@ -404,7 +404,9 @@ test("new responses stay plain while too many wait for the threads, and only the
 test("a file in memory is compressed no faster than its client reads", async () => {
   const compression = new Compression(() => {});
   const file = randomBytes(4 * GZIP_PIECE_BYTES);
-  const [stalled, reading] = [respond(compression, file), respond(compression, file)];
+  const stalled = respond(compression, file);
+  await eventually("the first piece is written", () => stalled.written.length > 0);
+  const reading = respond(compression, file);
   await eventually("one has read all", () => {
     reading.body?.onClientDrained();
     return reading.isEnded;
