@@ -9,7 +9,9 @@ import {
   within,
 } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
+import { type Tags, USER_POOL_TAG } from "../placement/mod.ts";
 import { withImageCommands } from "./image_programs.ts";
+import { hasImageUsers } from "./image_source.ts";
 import { IMAGE_DAEMON_START_MS } from "./limits.ts";
 import { isTcpServer } from "./private_ports.ts";
 import { releasePath } from "./release_paths.ts";
@@ -45,7 +47,8 @@ export interface CronOptions {
 }
 
 /** An application's programs, in dependency order. */
-export function programsOf({ programs, groups, env, volumes, image }: Application): AppProgram[] {
+export function programsOf(application: Application): AppProgram[] {
+  const { programs, groups, env, volumes, image } = application;
   const completed = image ? withImageCommands(programs) : programs;
   const entries = Object.entries(marked(completed, [])).map(([name, entry]) => {
     if (!isJsonObject(entry)) return [name, entry];
@@ -71,12 +74,18 @@ export function programsOf({ programs, groups, env, volumes, image }: Applicatio
     const twice = secrets.find((name) => Object.hasOwn(plan.env, name));
     if (twice !== undefined) throw fields.wrong("secrets", `"env" also sets ${twice}`);
     const { watch, cron, timeoutMs, replicas } = entry;
-    const program = { plan, on: fields.value("on"), secrets, watch, ...replicas && { replicas } };
+    const on = { ...fields.value("on"), ...impliedTags(application) };
+    const program = { plan, on, secrets, watch, ...replicas && { replicas } };
     if (entry.once) return { ...program, isOnce: true };
     if (cron === undefined) return program;
     const limit = timeoutMs === undefined ? {} : { timeoutMs };
     return { ...program, cron: { cron, timeZone: fields.value("timeZone"), ...limit } };
   });
+}
+
+/** The tags that a member needs for any process of an application, whatever its `on`. */
+export function impliedTags(application: Application): Tags {
+  return hasImageUsers(application) ? { [USER_POOL_TAG]: "true" } : {};
 }
 
 /** Whether a program may set up a new volume before it is ready, and sets no timeout itself. */

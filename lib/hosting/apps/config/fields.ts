@@ -440,6 +440,14 @@ export const APPLICATION_FIELDS: FieldTable<ApplicationFile> = {
     description: "A container image that replaces the host's system directories for your files; " +
       "it needs `--isolate`.",
   },
+  users: {
+    ...oneOf("image", "one"),
+    description: 'With `image`: `"image"` gives it the image\'s own users and file owners, on ' +
+      'members with `--user-pool`. With `"one"`, a single user owns every file.',
+    default: "one",
+    isApplicationOnly: true,
+    since: "0.8.0",
+  },
   ephemeral: {
     ...strings('absolute paths in the image, like ["/var/cache"]', {
       items: { type: "string", pattern: "^/" },

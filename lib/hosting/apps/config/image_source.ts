@@ -24,12 +24,14 @@ export interface LocalImageSource {
   readonly args?: Readonly<Record<string, string | null>>;
 }
 
-/** An application has at most one of these. */
+/** An application has at most one of `image` and `runtime`. */
 export interface ImageFields {
   /** An image that contains the whole application. */
   readonly image?: ImageSource;
   /** An image on which the uploaded files run. It replaces the host's system directories. */
   readonly runtime?: ImageSource;
+  /** With `image`: whether it has the image's users. A validated application omits `"one"`. */
+  readonly users?: "image" | "one";
 }
 
 const PATH = string("the path of a file", { maxLength: IMAGE_SOURCE_CHARACTERS });
@@ -130,6 +132,11 @@ export function referenceFault(given: string): string | undefined {
 /** An application's `image` or `runtime`, whichever it has. */
 export function imageSourceOf({ image, runtime }: ImageFields): ImageSource | undefined {
   return image ?? runtime;
+}
+
+/** Whether its processes and files have the image's real users, which needs the user pool. */
+export function hasImageUsers(application: ImageFields | undefined): boolean {
+  return application?.users === "image";
 }
 
 /** What a release records of a source: the full reference, or the path. */

@@ -30,7 +30,7 @@ import { checkCronFields, checkCronPrograms } from "./cron_rules.ts";
 import { withDomainsExpanded, withForwarding } from "./domain.ts";
 import { APPLICATION_FIELDS, type ApplicationFile } from "./fields.ts";
 import { checkImageFields, splitCommand, withImageCommands } from "./image_programs.ts";
-import { checkImageSource } from "./image_source.ts";
+import { checkImageSource, hasImageUsers } from "./image_source.ts";
 import { APPLICATION_BYTES } from "./limits.ts";
 import { checkMounts } from "./mount_rules.ts";
 import { checkNames } from "./names.ts";
@@ -56,10 +56,7 @@ export function readApplication(given: unknown): Application {
   checkFile(file);
   const top = new FieldReader(APPLICATION_FIELDS, file, inFile);
   const { name, hookTimeoutMs } = file;
-  const used = (Object.keys(MARKS) as (keyof typeof MARKS)[])
-    .filter((field) =>
-      field === "standby" ? file.standby : Object.keys(top.value(field) ?? {}).length > 0
-    );
+  const used = (Object.keys(MARKS) as (keyof typeof MARKS)[]).filter((field) => isUsed(top, field));
   const marks: string[] = used.map((field) => MARKS[field]);
   if (Object.values(file.volumes ?? {}).some(({ seed }) => seed)) marks.push(SEED_MARK);
   const hooks = HOOKS.flatMap((hook) => {
@@ -93,8 +90,9 @@ export function readApplication(given: unknown): Application {
     checkImageFields(fields, application);
     checkTlsPaths(fields);
   }
-  if (application.ephemeral && !application.image) {
-    throw top.wrong("ephemeral", 'it applies only with "image"');
+  for (const field of ["ephemeral", "users"] as const) {
+    if (application[field] === undefined || application.image !== undefined) continue;
+    throw top.wrong(field, 'it applies only with "image"');
   }
   checkCronPrograms(name, programsOf(application));
   checkOnceOrder(programsOf(application));
@@ -131,6 +129,13 @@ export function readApplication(given: unknown): Application {
   const bytes = utf8Bytes(JSON.stringify(application));
   if (bytes <= APPLICATION_BYTES) return application;
   throw new TypeError(`The file has ${bytes} bytes of JSON; the limit is ${APPLICATION_BYTES}`);
+}
+
+/** Whether a top-level field differs from its default, and so is stored. */
+function isUsed(top: FieldReader<ApplicationFile>, field: keyof typeof MARKS): boolean {
+  if (field === "standby") return Boolean(top.given.standby);
+  if (field === "users") return hasImageUsers(top.given);
+  return Object.keys(top.value(field) ?? {}).length > 0;
 }
 
 /** Keeps a pasted key out of the release, and out of the error about a file of that name. */

@@ -15,6 +15,7 @@ export const MARKS = {
   environmentOf: "needsEnvironments",
   image: "needsImage",
   runtime: "needsRuntime",
+  users: "needsImageUsers",
   standby: "needsStandby",
   project: "needsProject",
 } as const;

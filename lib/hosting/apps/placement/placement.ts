@@ -1,7 +1,13 @@
-import type { NodeId } from "../../../base/core/mod.ts";
+import { type NodeId, RESERVED_TAG_PREFIX } from "../../../base/core/mod.ts";
 
 /** A member's tags, or those that a program asks for. */
 export type Tags = Readonly<Record<string, string>>;
+
+/**
+ * The tag of a member with `--user-pool`. With `"users": "image"`, every program asks for it, so
+ * whatever follows `on` chooses only such members.
+ */
+export const USER_POOL_TAG: string = `${RESERVED_TAG_PREFIX}users`;
 
 /** What decides where a program runs. An `AppProgram` has all of it. */
 export interface Placeable {
@@ -67,6 +73,12 @@ export type Placement = Readonly<Record<string, ProgramPlacement>>;
 /** Whether a member with these tags matches a program's `on`. */
 export function isEligible({ on }: { readonly on?: Tags | null }, tags: Tags | undefined): boolean {
   return Object.entries(on ?? {}).every(([key, value]) => tags?.[key] === value);
+}
+
+/** The tags that `services.json` itself asks for. */
+export function writtenTags(on: Tags): Tags {
+  const { [USER_POOL_TAG]: _implied, ...written } = on;
+  return written;
 }
 
 /** Whether a release's programs run beside the copies of a volume. */

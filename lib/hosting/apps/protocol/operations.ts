@@ -215,7 +215,7 @@ export const APP_OPERATIONS = {
   project: operation({
     description: "Describes a project's applications, also undeployed ones that have left data.",
     request: object({ project: matching("the name of a project", NAME) }),
-    reply: reply<ProjectView>("`{apps, formerApps, canStoreSecrets, freeApps}`"),
+    reply: reply<ProjectView>("`{apps, formerApps, hosts, canStoreSecrets, freeApps}`"),
     rights: ["see"],
   }),
   resume: operation({

@@ -33,6 +33,18 @@ export interface ProjectApp {
   readonly rollout?: RolloutView;
 }
 
+/** A member that accepts deploys. */
+export interface ProjectHost {
+  /** Its name. */
+  readonly name: string;
+  /** The tags that a program's `on` can ask for. */
+  readonly tags: Readonly<Record<string, string>>;
+  /** Whether it may vote. If not, it runs only the applications that it is approved for. */
+  readonly isTrusted: boolean;
+  /** Whether it has `--user-pool`, and so can run an application with `"users": "image"`. */
+  readonly hasUserPool: boolean;
+}
+
 /** What the cluster has of a project. */
 export interface ProjectView {
   /** By name; empty for a new project. */
@@ -42,6 +54,8 @@ export interface ProjectView {
    * certificates. Any project may take their names. Absent if there are none.
    */
   readonly formerApps?: readonly string[];
+  /** The members that accept deploys, up or not. Absent if the master is older than 0.8.0. */
+  readonly hosts?: readonly ProjectHost[];
   /** Whether the cluster is secured. */
   readonly canStoreSecrets: boolean;
   /** How many more applications fit. One that is deployed or has volumes is already counted. */

@@ -3,12 +3,14 @@ import { ClusterError, type JsonObject } from "../../../../base/core/mod.ts";
 import type { AppSecrets, Staging } from "../../../secrets/mod.ts";
 import { APP_FIELDS_0_7_GATE } from "../../app_table.ts";
 import { APPS } from "../../limits.ts";
-import type { ProjectApp, ProjectView } from "../../protocol/mod.ts";
+import { USER_POOL_TAG, writtenTags } from "../../placement/mod.ts";
+import type { ProjectApp, ProjectHost, ProjectView } from "../../protocol/mod.ts";
 import { type AppRecord, hasVolumes, isDeployed, releaseOf, rolloutOf } from "../../records.ts";
 import { isSharedSecret, namedSecrets } from "../../secret_scope.ts";
 import { named, pathOf } from "../../volumes/mod.ts";
 import { checkProject, MemberVersions, ownerOf } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
+import type { Host } from "../members/mod.ts";
 import { checkIdle, newRecord } from "../starts.ts";
 import { rolloutView } from "../status/mod.ts";
 import { countsTowardLimit } from "./release_checks.ts";
@@ -22,6 +24,7 @@ export async function projectView(
   project: string,
   apps: Records,
   secrets: AppSecrets | undefined,
+  hosts: readonly Host[],
 ): Promise<ProjectView> {
   await secrets?.refresh();
   // A first deploy that was interrupted may have left secrets, but no record.
@@ -37,9 +40,14 @@ export async function projectView(
   return {
     apps: own.map(projectApp),
     ...formerApps.length > 0 && { formerApps },
+    hosts: hosts.map(projectHost),
     canStoreSecrets: secrets !== undefined,
     freeApps: Math.max(0, APPS - [...apps.values()].filter(countsTowardLimit).length),
   };
+}
+
+function projectHost({ name, tags, isTrusted }: Host): ProjectHost {
+  return { name, tags: writtenTags(tags), isTrusted, hasUserPool: USER_POOL_TAG in tags };
 }
 
 function projectApp(record: AppRecord): ProjectApp {

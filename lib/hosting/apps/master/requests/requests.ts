@@ -154,7 +154,8 @@ export class OperatorRequest {
         };
       }
       case "project": {
-        const found = await projectView(request.project, apps, this.#dependencies.secrets);
+        const { secrets } = this.#dependencies;
+        const found = await projectView(request.project, apps, secrets, roster.hosts());
         return withFilesOf(found, () => this.#operator.isViaVoter === true);
       }
       case "resume": {
