@@ -130,6 +130,8 @@ export interface VolumeRecord {
   readonly id: string;
   /** Grows with each move and adoption. */
   readonly epoch: number;
+  /** Set if its files have their own owners, for `"users": "image"`. Never for a `source`. */
+  readonly hasImageUsers?: true;
   /** The member that has a `single` volume. With `copies`, the member of the last known primary. */
   readonly holder?: NamedMember;
   /** Set for the kind `copies`. */
@@ -154,7 +156,9 @@ export interface VolumeRecord {
 }
 
 /** The ids and epochs of some volumes, by name. */
-export type Markers = Readonly<Record<string, Pick<VolumeRecord, "id" | "epoch">>>;
+export type Markers = Readonly<
+  Record<string, Pick<VolumeRecord, "id" | "epoch" | "hasImageUsers">>
+>;
 
 /** The state of an application's standby: see `standby/mod.ts`. */
 export interface StandbyRecord {

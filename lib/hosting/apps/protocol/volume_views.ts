@@ -122,6 +122,8 @@ export interface VolumeView {
   readonly name: string;
   /** Where it is kept. */
   readonly kind: VolumeKind;
+  /** Set if its files have their own owners, for `"users": "image"`. */
+  readonly hasImageUsers?: true;
   /** Where it appears in the live release; `null` if that does not declare it. */
   readonly path: string | null;
   /** Its directories, by member name. */

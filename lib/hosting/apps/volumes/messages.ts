@@ -9,7 +9,7 @@ import {
 } from "../../../base/core/shapes/mod.ts";
 import { VOLUMES_SERVICE } from "../sync.ts";
 import { LISTED_COPIES, VOLUME_CALL_MS } from "./limits.ts";
-import type { Marker } from "./rules.ts";
+import { type Marker, markerOf } from "./rules.ts";
 
 /** Names a volume. With `source`, it is in that directory, and not in the data directory. */
 export interface VolumePlace {
@@ -91,7 +91,7 @@ export type VolumeRequest =
 const name = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
 const path = matching("a path", /^[^\0]{1,4096}$/);
 const id = matching("an id", /^[\w-]{1,64}$/);
-const marker = object({ id, epoch: integer(0, 2 ** 48) });
+const marker = object({ id, epoch: integer(0, 2 ** 48) }, { hasImageUsers: boolean });
 const place = { app: name, name };
 
 const listing = object({
@@ -148,8 +148,13 @@ export function parseInventory(reply: unknown): Inventory {
 }
 
 /** The contents of a marker file. */
-export function markerText({ id, epoch }: Marker): string {
-  return `${JSON.stringify({ format: 1, id, epoch })}\n`;
+export function markerText(marker: Marker): string {
+  return `${JSON.stringify({ format: formatOf(marker), ...markerOf(marker) })}\n`;
+}
+
+/** Versions before 0.8.0 read only format 1, and would miss the files of other owners. */
+function formatOf({ hasImageUsers }: Marker): number {
+  return hasImageUsers ? 2 : 1;
 }
 
 /** Reads a marker file. One that is damaged or of another format identifies nothing. */
@@ -157,7 +162,7 @@ export function parseMarker(text: string): Marker | undefined {
   try {
     const { format, ...fields } = JSON.parse(text);
     marker(fields, "marker");
-    return format === 1 ? fields : undefined;
+    return format === formatOf(fields) ? fields : undefined;
   } catch {
     return undefined;
   }

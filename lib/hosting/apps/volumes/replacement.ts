@@ -15,18 +15,24 @@ export function isFromBackup(copy: string): boolean {
   return !copy.startsWith("previous") && copy !== "own";
 }
 
-/** Makes a durable directory the copy with that id, which nothing uses yet. */
+/**
+ * Makes a durable directory the copy with that id, which nothing uses yet.
+ *
+ * @param hasImageUsers whether its files have their own owners.
+ */
 export async function stageRestored(
   disk: VolumeDisk,
   place: VolumePlace,
   id: string,
   directory: string,
+  hasImageUsers = false,
 ): Promise<void> {
   // Version 0.5.0 renames a previous copy to `NAME.restored` while swapping it in. If that was
   // interrupted, the directory has an epoch above 0 and holds real data, which must be kept.
   const isMarked = (await disk.find(restoredOf(place)))?.marker?.epoch;
   await (isMarked ? disk.setAside(place, restoredOf(place)) : disk.delete(restoredOf(place)));
-  await disk.create(restoredOf(place), { id, epoch: 0 }, (to) => disk.files.rename(directory, to));
+  const marker = { id, epoch: 0, ...hasImageUsers && { hasImageUsers } };
+  await disk.create(restoredOf(place), marker, (to) => disk.files.rename(directory, to));
 }
 
 /** Deletes the copies of restores that have failed. */

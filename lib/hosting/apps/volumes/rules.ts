@@ -6,7 +6,12 @@ import type { VolumeKind } from "../protocol/mod.ts";
 import type { VolumeRecord, VolumeRecords } from "../records.ts";
 
 /** What a directory says about itself. */
-export type Marker = Pick<VolumeRecord, "id" | "epoch">;
+export type Marker = Pick<VolumeRecord, "id" | "epoch" | "hasImageUsers">;
+
+/** The marker of a volume's copies, without the other fields of its record. */
+export function markerOf({ id, epoch, hasImageUsers }: Marker): Marker {
+  return { id, epoch, ...hasImageUsers && { hasImageUsers } };
+}
 
 /** A volume's kind, by its options. */
 export function kindOf({ perMember, source, copies }: VolumeOptions): VolumeKind {

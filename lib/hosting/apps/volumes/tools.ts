@@ -21,6 +21,8 @@ export interface ToolSetting {
   readonly processes: Processes;
   /** Whether it runs in a sandbox, where it can write only the directory. */
   readonly isIsolated?: boolean;
+  /** Whether that sandbox is in the pool of user ids, where it can use and keep any owner. */
+  readonly hasImageUsers?: boolean | undefined;
   /** What it works on. */
   readonly directory: string;
   /** Stops it. */

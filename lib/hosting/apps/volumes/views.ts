@@ -53,6 +53,7 @@ export function volumeViews(
       app,
       name,
       kind,
+      ...volume?.hasImageUsers && { hasImageUsers: true },
       path: options ? pathOf(options) : null,
       copies,
       ...previousCopies.length > 0 && { previousCopies },

@@ -200,9 +200,19 @@ export class VolumeDisk {
     return this.files.info(`${posix.dirname(this.#root)}/apps/.tmp`)?.owner;
   }
 
-  /** Replaces the marker of an existing directory, atomically and durably. */
-  mark(place: VolumePlace, marker: Marker): Promise<void> {
-    return this.#writeMarker(this.filesIn(place.source), this.homeOf(place), marker);
+  /** Whether a copy's files have their own owners, so that tools need the pool of user ids. */
+  async hasImageUsers(place: VolumePlace): Promise<boolean> {
+    return place.source === undefined && (await this.#readMarker(place))?.hasImageUsers === true;
+  }
+
+  /**
+   * Replaces the marker of an existing directory, atomically and durably. `hasImageUsers` describes
+   * the files, so it is taken from `marker` only if the directory has no marker yet.
+   */
+  async mark(place: VolumePlace, marker: Marker): Promise<void> {
+    const earlier = place.source === undefined ? await this.#readMarker(place) : undefined;
+    const next = { ...earlier ?? marker, id: marker.id, epoch: marker.epoch };
+    await this.#writeMarker(this.filesIn(place.source), this.homeOf(place), next);
   }
 
   /** Removes a marker whose directory is gone, so that it cannot vouch for a new, empty one. */
@@ -341,7 +351,7 @@ export class VolumeDisk {
     rename: (to: string) => Promise<void>,
   ): Promise<void> {
     await this.#ensure(this.homeOf(place));
-    await this.mark(place, marker);
+    await this.#writeMarker(this.files, this.homeOf(place), marker);
     await rename(this.directoryOf(place));
   }
 
