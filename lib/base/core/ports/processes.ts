@@ -71,6 +71,12 @@ export interface Isolation {
   readonly isOffline?: boolean;
   /** Replaces the host's system directories: see {@linkcode Processes.enableImages}. */
   readonly image?: ImageRoot;
+  /**
+   * Whether it runs in the pool of user ids, after `enableImages("users")`. An `image` then has its
+   * real users. Without one, a tool of the node runs as the pool's root, who can read, change and
+   * give away the files of all those users; `hidesRoot` is then ignored.
+   */
+  readonly hasImageUsers?: boolean | undefined;
   /** The name of its {@linkcode ProcessFence}. It does not start unless that has a lease. */
   readonly fence?: string;
 }
@@ -107,8 +113,13 @@ export interface ProcessPause {
 export interface ImageRoot {
   /** The unpacked layers in a directory, lowest first. */
   readonly layers: { readonly directory: string; readonly names: readonly string[] };
-  /** The one user, who owns every file. */
+  /** Whom the program starts as. Without `hasImageUsers`, the one user, who owns every file. */
   readonly user: ImageUser;
+  /**
+   * Whether the program is process 1, which ignores a signal that it does not handle. Default:
+   * `hasImageUsers`. A command with a terminal or with `tools` never is.
+   */
+  readonly isProcessOne?: boolean | undefined;
   /** The image's environment variables, which all other variables override. */
   readonly env: Readonly<Record<string, string>>;
   /** A working directory in the image. If it is set, only `mounts` are mounted from the host. */
@@ -187,6 +198,8 @@ export interface ImageUser {
   readonly uid: number;
   /** The group id. */
   readonly gid: number;
+  /** With `hasImageUsers`: the supplementary groups. Default: only `gid`, as in Docker. */
+  readonly groups?: readonly number[] | undefined;
   /** A line to put first in `/etc/passwd`. */
   readonly passwd?: string;
   /** Likewise for `/etc/group`. */
@@ -215,6 +228,8 @@ export interface IsolationOptions {
   readonly visible: readonly string[];
   /** The node's own files, which they cannot read even inside a visible directory. */
   readonly hidden: readonly string[];
+  /** The file at which root has pinned a user namespace that maps 65,536 ids for this node. */
+  readonly userPool?: string | undefined;
 }
 
 /** How a program ended: an exit code, or the signal that ended it. */
@@ -342,6 +357,9 @@ export interface MachineUsage {
   readonly trees: UsageOfGroups;
 }
 
+/** A field of an application that not every host can support. */
+export type ImageFeature = "image" | "runtime" | "names" | "users";
+
 /** Starts and monitors local programs. */
 export interface Processes {
   /**
@@ -386,9 +404,10 @@ export interface Processes {
    * Tries a sandbox in an image, and enables `Isolation.image`. Only a success is remembered.
    *
    * @param field `image` also needs a network of its own, and `names` needs nftables in it.
+   *   `users` needs the pool of user ids, and enables `Isolation.hasImageUsers`.
    * @throws {ClusterError} `NOT_SUPPORTED`, with the cause and the fix.
    */
-  enableImages?(field: "image" | "runtime" | "names"): Promise<void>;
+  enableImages?(field: ImageFeature): Promise<void>;
   /** The `ImageRoot.owner` of each writable layer on disk, by its directory. */
   writableLayers?(): ReadonlyMap<string, string>;
   /** The owners of the layers that a full disk has put into memory, once it has room again. */

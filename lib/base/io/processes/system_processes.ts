@@ -1,6 +1,7 @@
 import {
   ClusterError,
   FRAME_BYTES,
+  type ImageFeature,
   type IsolationOptions,
   maskedSecrets,
   Masker,
@@ -85,7 +86,7 @@ export class SystemProcesses implements Processes {
   }
 
   /** See `Processes.enableImages`. */
-  async enableImages(field: "image" | "runtime" | "names"): Promise<void> {
+  async enableImages(field: ImageFeature): Promise<void> {
     const { sandbox } = this.#spawner;
     if (sandbox === undefined) throw new ClusterError("NOT_SUPPORTED", "Images need --isolate");
     await sandbox.images.enable(field);

@@ -5,6 +5,7 @@
 import {
   ClusterError,
   formatAddress,
+  type ImageFeature,
   type ImageRoot,
   type Isolation,
   type OwnNetwork,
@@ -92,7 +93,7 @@ export class ImageSandbox {
    * Checks with a trial run that this host supports one of these fields of an application.
    * Only a success is remembered, so a repaired host needs no restart.
    */
-  enable(field: "image" | "runtime" | "names"): Promise<void> {
+  enable(field: ImageFeature): Promise<void> {
     const trial = this.#trials.get(field) ?? this.#runTrial(field).catch((cause) => {
       this.#trials.delete(field);
       const message = `This host cannot run applications with "${field}": ${cause.message}`;
