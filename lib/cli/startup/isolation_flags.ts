@@ -1,5 +1,5 @@
 import type { IsolationOptions } from "../../base/core/mod.ts";
-import type { Flag, ParsedArguments } from "../arguments/flags.ts";
+import { type Flag, hasFlag, type ParsedArguments } from "../arguments/flags.ts";
 import type { CommandContext } from "../context.ts";
 import { UsageError } from "../exit_code.ts";
 
@@ -14,6 +14,11 @@ export const ISOLATION_FLAGS: readonly Flag[] = [
     value: "DIR",
     isRepeatable: true,
     summary: "a path that isolated programs can read, besides /usr and /etc",
+  },
+  {
+    name: "user-pool",
+    value: "FILE",
+    summary: "the pinned user namespace in which images get their own users",
   },
 ];
 
@@ -32,8 +37,10 @@ export async function isolationOf(
 ): Promise<IsolationOptions | undefined> {
   const visible = args.texts("isolate-path");
   if (!args.isOn("isolate")) {
-    if (visible.length === 0) return undefined;
-    throw new UsageError("--isolate-path needs --isolate", { missing: "isolate" });
+    // The systemd unit sets the pool's variable whether or not the node isolates.
+    if (visible.length === 0 && !hasFlag(args, "user-pool")) return undefined;
+    const flag = visible.length > 0 ? "--isolate-path" : "--user-pool";
+    throw new UsageError(`${flag} needs --isolate`, { missing: "isolate" });
   }
   if (!args.isOn("deploys")) {
     const reason = "--isolate needs --deploys: only deployed programs are isolated";
@@ -56,5 +63,6 @@ export async function isolationOf(
   return {
     visible: visible.map((path) => `/${path.split("/").filter(Boolean).join("/")}`),
     hidden: hidden.flatMap((path) => path || []),
+    userPool: args.text("user-pool") || undefined,
   };
 }

@@ -145,6 +145,7 @@ Deno.test("flags of isolation that would have no effect are refused", async () =
   const refused = {
     "--isolate": /needs --deploys/,
     "--deploys --isolate-path /opt": /needs --isolate/,
+    "--deploys --user-pool /run/pool": /--user-pool needs --isolate/,
     "--deploys --isolate --isolate-path ~/.nvm": /absolute path/,
   };
   for (const [flags, reason] of Object.entries(refused)) {

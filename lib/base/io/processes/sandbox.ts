@@ -11,8 +11,9 @@ import { ImageSandbox } from "./images/mod.ts";
 import { failureOf, type Launch } from "./launch.ts";
 import { type SandboxHost, surveyHost } from "./sandbox_host.ts";
 import { LinkedFiles } from "./sandbox_links.ts";
-import { checkWritable, HOME, NAMESPACES, OWN_PROCESSES, sharedMounts } from "./sandbox_mounts.ts";
+import { checkWritable, CONFINEMENT, HOME, OWN_PROCESSES, sharedMounts } from "./sandbox_mounts.ts";
 import { CREATE, innerScript, OUTER, startScript } from "./sandbox_scripts.ts";
+import { enterPool, TOOL_CAPABILITIES } from "./user_pool.ts";
 
 const DROP_IN = "as isolate.conf in docs/deployment.md does";
 /** What to do about an error of `bwrap`. */
@@ -66,7 +67,7 @@ export class Sandbox {
     this.#links = new LinkedFiles(host, directory);
     this.#command = [
       ...ambient && setpriv ? [setpriv, "--ambient-caps=-all", "--inh-caps=-all"] : [],
-      ...[bwrap, ...NAMESPACES, ...sharedMounts(host), ...accountMounts(host, directory)],
+      ...[bwrap, ...CONFINEMENT, ...sharedMounts(host), ...accountMounts(host, directory)],
     ];
     this.#env = { ...host.env, HOME, USER: user, LOGNAME: user };
     this.warnings = [
@@ -76,10 +77,10 @@ export class Sandbox {
   }
 
   /** See `Processes.isolate`. */
-  static async open(data: string, { visible, hidden }: IsolationOptions): Promise<Sandbox> {
+  static async open(data: string, options: IsolationOptions): Promise<Sandbox> {
     if (Deno.build.os !== "linux") throw refusal("that needs Linux");
     const directory = `${data}/muster.isolation`;
-    const host = await surveyHost({ visible, hidden: [data, ...hidden] });
+    const host = await surveyHost({ ...options, hidden: [data, ...options.hidden] });
     const sandbox = new Sandbox(host, directory);
     await sandbox.#try({ release: directory, home: directory, volumes: [] });
     await sandbox.images.layers.sweep();
@@ -95,11 +96,14 @@ export class Sandbox {
     const homeSource = home === release ? home : CREATE + home;
     const { cwd = release, env } = environmentOf(start, this.#env);
     const preamble = startScript(start.command, cwd, env);
+    const hiddenRoot = hidesRoot && this.#host.facts.uid === "0" ? ["--uid", "65534"] : [];
+    const bwrap = isolation.hasImageUsers
+      ? [...enterPool(this.#host), ...this.#command, ...TOOL_CAPABILITIES]
+      : [...this.#command, "--unshare-user", ...hiddenRoot];
     const command = [
-      ...["/bin/sh", "-c", OUTER, "muster-isolate", ...this.#command, "--bind", homeSource, HOME],
+      ...["/bin/sh", "-c", OUTER, "muster-isolate", ...bwrap, "--bind", homeSource, HOME],
       // A fence needs the PID namespace to find every process.
       ...keepsProcessIds && isolation.fence === undefined ? [] : OWN_PROCESSES,
-      ...hidesRoot && this.#host.facts.uid === "0" ? ["--uid", "65534"] : [],
       ...isolation.isOffline ? ["--unshare-net"] : [],
       ...this.#links.mounts(),
       ...[release, ...volumes].flatMap((path) => ["--bind", path, path]),

@@ -60,6 +60,8 @@ export interface SandboxHost {
   readonly missing: readonly string[];
   /** The node's own files. */
   readonly hidden: ResolvedPaths;
+  /** The file of the node's pool of user ids: see `user_pool.ts`. */
+  readonly userPool: string | undefined;
   /** The variables that programs inherit. */
   readonly env: Readonly<Record<string, string>>;
   /** The paths of tools, our ambient capabilities and our account, as far as they exist. */
@@ -71,7 +73,9 @@ export interface SandboxHost {
 }
 
 /** Looks at this machine, once for all sandboxes of a node. */
-export async function surveyHost({ visible, hidden }: IsolationOptions): Promise<SandboxHost> {
+export async function surveyHost(
+  { visible, hidden, userPool }: IsolationOptions,
+): Promise<SandboxHost> {
   const ask = (how: string, paths: readonly string[]) =>
     paths.map((path) => `${how} ${shellQuoted(pathFrom(Deno.cwd(), path))}`);
   const copiesLinks = Deno.permissions.querySync({ name: "read" }).state === "granted";
@@ -96,6 +100,7 @@ export async function surveyHost({ visible, hidden }: IsolationOptions): Promise
     visible: all("visible"),
     missing: [...all("visible").keys()].filter((path) => !all("found").has(path)),
     hidden: all("hidden"),
+    userPool: userPool && pathFrom(Deno.cwd(), userPool),
     env: Object.fromEntries(all("env")),
     facts: Object.fromEntries(all("fact")),
   };

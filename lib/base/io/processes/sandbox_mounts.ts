@@ -5,12 +5,7 @@ import type { SandboxHost } from "./sandbox_host.ts";
  * There is no `--new-session`: the outer shell leads a session without a terminal, and the sandbox
  * must stay in its process group. Nor `--die-with-parent`, which would cut a graceful stop short.
  */
-export const NAMESPACES: readonly string[] = [
-  "--unshare-user",
-  "--unshare-ipc",
-  "--cap-drop",
-  "ALL",
-];
+export const CONFINEMENT: readonly string[] = ["--unshare-ipc", "--cap-drop", "ALL"];
 /** The user root could write the kernel's settings even without capabilities. */
 export const OWN_PROCESSES: readonly string[] = [
   ...["--unshare-pid", "--proc", "/proc"],

@@ -15,8 +15,9 @@ import {
 } from "../../../core/mod.ts";
 import { failureOf, type Launch } from "../launch.ts";
 import type { SandboxHost } from "../sandbox_host.ts";
-import { HOME, NAMESPACES } from "../sandbox_mounts.ts";
+import { CONFINEMENT, HOME } from "../sandbox_mounts.ts";
 import { OUTER } from "../sandbox_scripts.ts";
+import { checkPool } from "../user_pool.ts";
 import { Bridges, LOOPBACK } from "./bridges.ts";
 import { clientCommand, CREATE_FIFOS } from "./checker.ts";
 import { entryOf } from "./entry.ts";
@@ -210,6 +211,7 @@ ${OUTER}`,
 
   /** Runs the host's shell in an empty image. */
   async #runTrial(field: string): Promise<void> {
+    if (field === "users") return await checkPool(this.#host);
     const hasNetwork = field !== "runtime";
     const named = { names: ["trial"], isOwn: false, ports: [{ port: 80, inside: 81, relay: 81 }] };
     const hosts = () => field === "names" ? [named] : [];
@@ -240,7 +242,14 @@ function bwrapOptions({ user, hostname }: ImageRoot, root: Root): string[] {
   const ownHostname = hostname === undefined ? [] : ["--unshare-uts", "--hostname", hostname];
   // The scripts open the keeper's FIFO as descriptor 6, and the seccomp filter as 7.
   const descriptors = ["--sync-fd", "6", "--seccomp", "7"];
-  return [...NAMESPACES, ...identity, ...ownHostname, ...descriptors, ...root.options];
+  return [
+    "--unshare-user",
+    ...CONFINEMENT,
+    ...identity,
+    ...ownHostname,
+    ...descriptors,
+    ...root.options,
+  ];
 }
 
 /** The command that enters the namespaces in which the overlay is mounted, before `bwrap` runs. */
