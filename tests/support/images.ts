@@ -57,7 +57,8 @@ export function layer(entries: readonly Entry[]): Uint8Array {
     const isScript = bytes.toString("latin1", 0, 2) === "#!";
     const mode = kind !== "file" || isScript ? 0o755 : 0o644;
     const size = bytes.length;
-    const header = encodeHeader({ kind, mode, size, link: "", uid: 0, modifiedAt: 1e9, ...entry });
+    const defaults = { kind, mode, size, link: "", uid: 0, gid: 0, modifiedAt: 1e9 };
+    const header = encodeHeader({ ...defaults, ...entry });
     return [header, bytes, padding(size)];
   });
   return Buffer.concat([...blocks, endMarker()]);

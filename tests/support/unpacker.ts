@@ -15,9 +15,9 @@ export type Unpack = (
 ) => Promise<UnpackedLayer>;
 
 /** Sets up a sandbox and a directory `layers` in `folder`. */
-export async function unpackerIn(folder: string): Promise<Unpack> {
+export async function unpackerIn(folder: string, userPool?: string): Promise<Unpack> {
   const processes = new SystemProcesses();
-  await processes.isolate(folder, { visible: [], hidden: [] });
+  await processes.isolate(folder, { visible: [], hidden: [], userPool });
   Deno.mkdirSync(`${folder}/layers`);
   return (name, blob, more) =>
     unpackLayer({

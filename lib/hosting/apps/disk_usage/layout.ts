@@ -4,6 +4,7 @@
  */
 import { posix } from "node:path";
 import { isAppName } from "../config/mod.ts";
+import { LAYER_DIRECTORIES } from "../images/mod.ts";
 import type { DiskUse, DiskUseKind } from "../protocol/mod.ts";
 import type { DiskDependencies } from "./dependencies.ts";
 
@@ -128,7 +129,10 @@ class Layout {
       const layers = await files.layersOf(release.app, release.files).catch(() => []);
       claims.push(...layers.map((layer) => ({ ...release, layer })));
     }
-    const unclaimed = new Set(await this.#list("apps/.layers"));
+    const unclaimed = new Set<string>();
+    for (const directory of Object.values(LAYER_DIRECTORIES)) {
+      for (const name of await this.#list(directory)) unclaimed.add(`${directory}/${name}`);
+    }
     for (const [hash, users] of Map.groupBy(claims, ({ layer }) => layer[0])) {
       const apps = [...new Set(users.map(({ app }) => app))].sort();
       const use: DiskUse = {
@@ -139,14 +143,14 @@ class Layout {
         yield { path: `${inside}/${hash}`, inside, use };
       }
       for (const name of images.layersOf({ layers: users.map(({ layer }) => layer) }).names) {
-        unclaimed.delete(name);
-        unclaimed.delete(`${name}.json`);
-        yield { path: `apps/.layers/${name}`, use };
+        for (const directory of Object.values(LAYER_DIRECTORIES)) {
+          const path = `${directory}/${name}`;
+          unclaimed.delete(`${path}.json`);
+          if (unclaimed.delete(path)) yield { path, use };
+        }
       }
     }
-    for (const name of unclaimed) {
-      yield { path: `apps/.layers/${name}`, use: { kind: "temporary", apps: [] } };
-    }
+    for (const path of unclaimed) yield { path, use: { kind: "temporary", apps: [] } };
   }
 
   async #list(path: string): Promise<string[]> {

@@ -24,3 +24,5 @@ export const ARCHIVE_HEADER_BYTES = 65_536;
 export const ARCHIVE_READ_BYTES = 1_048_576;
 /** Bytes of an unpacked image: three times `IMAGE_BYTES`, as layers compress to about a third. */
 export const UNPACKED_IMAGE_BYTES = 25_769_803_776;
+/** The highest user or group id in an image with real users: a pool has 65,536, as in Podman. */
+export const HIGHEST_IMAGE_ID = 65_535;

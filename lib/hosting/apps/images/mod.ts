@@ -17,12 +17,15 @@
  * | `docker save` and OCI archives             | `archive.ts`         |
  * | finding a file in such an archive          | `tar_index.ts`       |
  * | the unpacked layers, and their deletion    | `unpacked_layers.ts` |
+ * | where each kind of layer is stored         | `directories.ts`     |
  * | unpacking one layer                        | `unpack`             |
  * | bounds                                     | `limits.ts`          |
  *
  * @module
  */
 export { type ArchivedImage, openArchive } from "./archive.ts";
+export { LAYER_DIRECTORIES } from "./directories.ts";
+export { HIGHEST_IMAGE_ID } from "./limits.ts";
 export { type ImageDependencies, PullService } from "./pull_service.ts";
 export { relayImageRequest } from "./relay.ts";
 export { type ImageLayers, UnpackedLayers } from "./unpacked_layers.ts";

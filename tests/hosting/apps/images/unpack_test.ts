@@ -13,9 +13,10 @@ import { NO_FULL_DISK, onSmallDisk } from "../../../support/full_disk.ts";
 import { compress, digestOf, type Entry, hasCommands, layer } from "../../../support/images.ts";
 import { inFolder, namesIn } from "../../../support/in_folder.ts";
 import { inPieces, linesOf, type Unpack, unpackerIn } from "../../../support/unpacker.ts";
+import { NEEDS_USER_POOL, UserPool } from "../../../support/user_pool.ts";
 
 const MIB = 2 ** 20;
-const HEADER = { kind: "file", link: "", size: 0, mode: 0, uid: 0, modifiedAt: 0 } as const;
+const HEADER = { kind: "file", link: "", size: 0, mode: 0, uid: 0, gid: 0, modifiedAt: 0 } as const;
 const ignore = NEEDS_BUBBLEWRAP.ignore || !hasCommands("getfattr");
 
 /** Registers a test that gets an unpacker and its temporary directory. */
@@ -55,6 +56,51 @@ test(
     assertEquals(ownerOf([owners, []], "/closed/data"), 3_000_000);
     assertEquals(ownerOf([owners], "/fresh"), 0);
   },
+);
+
+Deno.test(
+  "in the pool, a layer keeps its owners, groups and modes",
+  NEEDS_USER_POOL,
+  () =>
+    inFolder(async (top) => {
+      await using pool = await UserPool.create();
+      const unpack = await unpackerIn(top, pool.path);
+      const tar = layer([
+        { path: "closed/", mode: 0o500, uid: 999, gid: 998 },
+        { path: "closed/.wh..wh..opq" },
+        { path: "closed/su", mode: 0o6110, uid: 33, gid: 65_535, contents: "su" },
+        { path: "closed/twin", kind: "hardlink", link: "closed/su" },
+        { path: "link", link: "closed/su", uid: 7, gid: 8 },
+        { path: "shared/", mode: 0o3770, uid: 1, gid: 50 },
+        { path: "shared/.wh.gone", uid: 3_000_000 },
+        { path: "shared/implied/pipe", kind: "fifo", mode: 0o620, uid: 2, gid: 3 },
+      ]);
+      await unpack("one", tar, { hasImageUsers: true });
+      const inPool = ["nsenter", `--user=${pool.path}`, "--preserve-credentials"];
+      const list = "find . -printf '%p %y %m %U:%G\\n' | sort; stat -c %h closed/su; " +
+        "getfattr -Rhd . | xargs";
+      assertEquals(await linesOf(`${top}/layers/one`, list, inPool), [
+        ". d 755 0:0",
+        "./closed d 500 999:998",
+        "./closed/su f 6110 33:65535",
+        "./closed/twin f 6110 33:65535",
+        "./link l 777 7:8",
+        "./shared d 3770 1:50",
+        "./shared/gone c 600 0:0",
+        "./shared/implied d 755 0:0",
+        "./shared/implied/pipe p 620 2:3",
+        "2",
+        "# file: closed user.overlay.opaque=y",
+      ]);
+      assertEquals(Deno.statSync(`${top}/layers/one/closed`).uid, pool.hostId(999));
+
+      for (const owner of [{ uid: 65_536 }, { gid: 3_000_000 }]) {
+        const blob = layer([{ path: "srv/app", ...owner }]);
+        const unpacking = () => unpack("two", blob, { hasImageUsers: true });
+        await assertRejects(unpacking, Error, '"/srv/app" belongs to');
+      }
+      assertEquals(namesIn(`${top}/layers`), ["one"]);
+    }),
 );
 
 test("each format of GNU tar is read", async (unpack, top) => {

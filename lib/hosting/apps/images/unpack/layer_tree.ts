@@ -23,7 +23,10 @@ import type { WrittenHeader } from "./tar_writer.ts";
 
 const WHITEOUT = ".wh.";
 const OPAQUE = ".wh..wh..opq";
-/** The header of an implicit directory: one that appears in paths, but has no tar entry. */
+/**
+ * The header of an implicit directory: one that appears in paths, but has no tar entry. As in Docker,
+ * it is root's, whoever owns it in a lower layer.
+ */
 const IMPLICIT: TarHeader = {
   path: ".",
   kind: "directory",
@@ -31,6 +34,7 @@ const IMPLICIT: TarHeader = {
   size: 0,
   mode: 0o755,
   uid: 0,
+  gid: 0,
   modifiedAt: 0,
 };
 
@@ -118,11 +122,10 @@ export class LayerTree {
       else (parent.whiteouts ??= new Set()).add(hidden);
       return undefined;
     }
-    const { kind, size, uid, modifiedAt } = entry;
+    const { kind, size, mode, uid, gid, modifiedAt } = entry;
     if (kind === "character" || kind === "block") return undefined;
 
-    const mode = unpackedModeOf(entry);
-    const header = { path: pathIn(parent, name), kind, link: "", size, mode, uid, modifiedAt };
+    const header = { path: pathIn(parent, name), kind, link: "", size, mode, uid, gid, modifiedAt };
     const existing = parent.children.get(name);
     if (isDirectory(existing)) {
       if (kind !== "directory") throw refusal(entry.path, "is both a directory and a file");
@@ -196,15 +199,6 @@ export class LayerTree {
   }
 }
 
-/**
- * Drops the set-id bits, and gives the owner full access. The sandbox's only user owns every file
- * and stands in for root, which could read and write them whatever their mode.
- */
-function unpackedModeOf({ kind, mode }: TarHeader): number {
-  const isExecutable = kind === "directory" || (mode & 0o111) !== 0;
-  return (mode & 0o1777) | (isExecutable ? 0o700 : 0o600);
-}
-
 function isDirectory(child: Directory | string | null | undefined): child is Directory {
   return typeof child === "object" && child !== null;
 }
@@ -220,6 +214,7 @@ function decoded(path: string): string {
   return Buffer.from(path, "latin1").toString();
 }
 
-function refusal(path: string, why: string): Error {
+/** The error for an entry that cannot be unpacked. `why` continues its path. */
+export function refusal(path: string, why: string): Error {
   return new Error(`${JSON.stringify(decoded(path).slice(0, LAYER_ERROR_CHARACTERS))} ${why}`);
 }

@@ -8,8 +8,8 @@
  * disk. `unpack_layer.ts` joins the stages, and `owners.ts` looks up a directory's owner in the
  * image.
  *
- * Unlike with Podman, a single user owns every unpacked file and can read and write it. The layer's
- * devices, set-id bits and extended attributes are dropped.
+ * The files either keep their owners and modes, or a single user owns them all: see `ownership.ts`.
+ * The layer's devices and extended attributes are dropped.
  *
  * @module
  */

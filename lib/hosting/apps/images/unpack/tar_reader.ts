@@ -22,7 +22,7 @@ export const KINDS: readonly TarKind[] = [
 const EXTENSION = { pax: "x", paxGlobal: "g", gnuLongPath: "L", gnuLongLink: "K" };
 const EXTENSION_FLAGS: readonly string[] = Object.values(EXTENSION);
 /** The keys that we read from a pax extended header. Each overrides a field of the next entry. */
-const USED_PAX_KEYS: readonly string[] = ["path", "linkpath", "size", "uid", "mtime"];
+const USED_PAX_KEYS: readonly string[] = ["path", "linkpath", "size", "uid", "gid", "mtime"];
 
 /** What an entry is. `character` and `block` are devices. */
 export type TarKind =
@@ -50,6 +50,8 @@ export interface TarHeader {
   readonly mode: number;
   /** Its owner. */
   readonly uid: number;
+  /** Its group. */
+  readonly gid: number;
   /** In Unix seconds. */
   readonly modifiedAt: number;
 }
@@ -141,6 +143,7 @@ function parseHeader(block: Buffer, flag: string, records: Map<string, string>):
     size,
     mode: numberAt(block, 100, 8) & 0o7777,
     uid: Number(records.get("uid") ?? numberAt(block, 108, 8)) >>> 0,
+    gid: Number(records.get("gid") ?? numberAt(block, 116, 8)) >>> 0,
     modifiedAt: Number(records.get("mtime") ?? numberAt(block, 136, 12)) >>> 0,
   };
 }

@@ -56,6 +56,7 @@ function encodeBlock(header: TarHeader, flag: string): Uint8Array {
   block.write(header.path, 0, NAME_FIELD, "latin1");
   writeNumber(header.mode, 100, 8);
   writeNumber(header.uid, 108, 8);
+  writeNumber(header.gid, 116, 8);
   writeNumber(header.size, 124, 12);
   writeNumber(header.modifiedAt, 136, 12);
   block.write(flag, 156);

@@ -15,6 +15,7 @@ import {
   LAYER_ROOM_BYTES,
 } from "./limits.ts";
 import type { LayerOwners } from "./owners.ts";
+import { forImageUsers, forOneUser } from "./ownership.ts";
 import { readTar } from "./tar_reader.ts";
 import { encodeHeader, endMarker, padding } from "./tar_writer.ts";
 
@@ -26,7 +27,7 @@ const EXTRACT_COMMAND: readonly string[] = [
   "tar",
   "-xpf",
   "-",
-  "--no-same-owner",
+  "--numeric-owner",
   "--delay-directory-restore",
   "--absolute-names",
   "--xattrs",
@@ -48,6 +49,8 @@ export interface LayerUnpacking {
   readonly directory: string;
   /** The limit on both the decompressed archive and the layer's size on disk. */
   readonly maxBytes: number;
+  /** Whether the files keep their owners and modes, in the pool of user ids. */
+  readonly hasImageUsers?: boolean;
   /** Aborts the unpacking. */
   readonly signal: AbortSignal;
 }
@@ -73,7 +76,7 @@ export async function unpackLayer(layer: LayerUnpacking): Promise<UnpackedLayer>
   await files.remove(partial);
   await files.createDirectory(partial, 0o700);
   try {
-    await extract(layer, partial, batched(rewritten(decompressedWithinLimit(layer), tree, budget)));
+    await extract(layer, partial, batched(rewritten(layer, tree, budget)));
     await syncFiles({ processes, isIsolated: true, directory: partial, signal });
     await files.rename(partial, directory);
     await files.syncDirectory(posix.dirname(directory));
@@ -122,14 +125,15 @@ async function* decompressedWithinLimit(layer: LayerUnpacking): AsyncGenerator<U
 
 /** Yields a new tar archive with the entries as `tree` has sanitized them. */
 async function* rewritten(
-  archive: AsyncIterable<Uint8Array>,
+  layer: LayerUnpacking,
   tree: LayerTree,
   budget: DiskBudget,
 ): AsyncGenerator<Uint8Array> {
-  for await (const entry of readTar(archive)) {
+  const owned = layer.hasImageUsers ? forImageUsers : forOneUser;
+  for await (const entry of readTar(decompressedWithinLimit(layer))) {
     for (const header of tree.add(entry)) {
       budget.spend(DISK_BLOCK_BYTES - header.size % DISK_BLOCK_BYTES);
-      yield encodeHeader({ ...header, uid: 0 });
+      yield encodeHeader(owned(header));
       if (header.size === 0) continue;
       for await (const piece of entry.body) {
         budget.spend(piece.length);
@@ -140,7 +144,7 @@ async function* rewritten(
   }
   for (const header of tree.finish()) {
     budget.spend(DISK_BLOCK_BYTES);
-    yield encodeHeader({ ...header, uid: 0 });
+    yield encodeHeader(owned(header));
   }
   yield endMarker();
 }
@@ -160,15 +164,16 @@ async function* batched(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8
 }
 
 async function extract(
-  { processes, signal }: LayerUnpacking,
+  { processes, hasImageUsers, signal }: LayerUnpacking,
   cwd: string,
   input: AsyncIterable<Uint8Array>,
 ): Promise<void> {
   // In another locale, `tar` would convert the names.
   const env = { PATH: "/usr/bin:/bin", LC_ALL: "C" };
-  const isolation = { release: cwd, home: cwd, volumes: [], hidesRoot: true };
+  const isolation = { release: cwd, home: cwd, volumes: [], hidesRoot: true, hasImageUsers };
+  const command = [...EXTRACT_COMMAND, hasImageUsers ? "--same-owner" : "--no-same-owner"];
   let stderr = "";
-  const code = await runTool(processes, { command: EXTRACT_COMMAND, cwd, env, isolation }, signal, {
+  const code = await runTool(processes, { command, cwd, env, isolation }, signal, {
     input,
     errors(bytes) {
       stderr = (stderr + new TextDecoder().decode(bytes)).slice(0, LAYER_ERROR_CHARACTERS);

@@ -1,0 +1,25 @@
+/** Decides the owners and modes with which a layer's entries reach the disk. */
+import { HIGHEST_IMAGE_ID } from "../limits.ts";
+import { refusal } from "./layer_tree.ts";
+import type { WrittenHeader } from "./tar_writer.ts";
+
+/**
+ * Drops the set-id bits, and gives the owner full access. The sandbox's only user owns every file
+ * and stands in for root, which could read and write them whatever their mode.
+ */
+export function forOneUser(header: WrittenHeader): WrittenHeader {
+  const isExecutable = header.kind === "directory" || (header.mode & 0o111) !== 0;
+  const mode = (header.mode & 0o1777) | (isExecutable ? 0o700 : 0o600);
+  return { ...header, mode, uid: 0, gid: 0 };
+}
+
+/** Keeps the owner, group and mode. Throws if the pool of user ids lacks one of the ids. */
+export function forImageUsers(header: WrittenHeader): WrittenHeader {
+  const { path, uid, gid } = header;
+  if (Math.max(uid, gid) <= HIGHEST_IMAGE_ID) return header;
+  throw refusal(
+    path.slice(1),
+    `belongs to ${uid}:${gid}, but ids end at ${HIGHEST_IMAGE_ID}: change its owner in the ` +
+      'image, or set "users": "one"',
+  );
+}
