@@ -12,7 +12,7 @@ import {
   type VolumeRecord,
 } from "../records.ts";
 import { movingVolume } from "../volumes/mod.ts";
-import { isEligible, unitOf } from "../placement/mod.ts";
+import { isEligible, unitOf, writtenTags } from "../placement/mod.ts";
 import type { Host } from "./members/mod.ts";
 import { mayMigrate } from "../rollout/mod.ts";
 
@@ -123,7 +123,7 @@ export function checkHosts(
     const unit = unitOf(program, programs);
     const matching = hosts.filter(({ tags }) => unit.every((each) => isEligible(each, tags)));
     if (matching.some((host) => isAdmitted(record, host))) continue;
-    const tags = unit.flatMap(({ on }) => Object.entries(on)).map(([key, value]) =>
+    const tags = unit.flatMap(({ on }) => Object.entries(writtenTags(on))).map(([key, value]) =>
       `--tag ${key}=${value}`
     );
     const advice = matching[0] === undefined

@@ -2,6 +2,7 @@ import type { NodeId } from "../../../base/core/mod.ts";
 import type { CopyStatus } from "../../../base/wire/mod.ts";
 import {
   isEligible,
+  lacksUserPool,
   type Override,
   type Placeable,
   type Placement,
@@ -79,7 +80,7 @@ export interface PlacementInput {
 }
 
 /** What rules a member out for a program, whether or not it is up or drained. */
-export type Exclusion = "unapproved" | "tags" | "volume" | "not-voter";
+export type Exclusion = "unapproved" | "no-pool" | "tags" | "volume" | "not-voter";
 
 /** Why a member is no candidate for a program; `undefined` if it is one. */
 export function exclusionOf(
@@ -89,6 +90,7 @@ export function exclusionOf(
 ): Exclusion | undefined {
   const unit = unitOf(program, programs);
   const matches = ({ tags }: Candidate) => unit.every((each) => isEligible(each, tags));
+  if (lacksUserPool(program, member.tags)) return "no-pool";
   if (!matches(member)) return "tags";
   if (!member.isAdmitted) return "unapproved";
   if (holders.length > 0) return holders.includes(member.id) ? undefined : "volume";

@@ -75,6 +75,11 @@ export function isEligible({ on }: { readonly on?: Tags | null }, tags: Tags | u
   return Object.entries(on ?? {}).every(([key, value]) => tags?.[key] === value);
 }
 
+/** Whether a program needs the pool of user ids, and a member with these tags has none. */
+export function lacksUserPool({ on }: { readonly on: Tags }, tags: Tags): boolean {
+  return USER_POOL_TAG in on && !(USER_POOL_TAG in tags);
+}
+
 /** The tags that `services.json` itself asks for. */
 export function writtenTags(on: Tags): Tags {
   const { [USER_POOL_TAG]: _implied, ...written } = on;

@@ -51,6 +51,7 @@ const TEXTS: Readonly<Record<Reason, string>> = {
   "moving": "runs it until it is ready on another member",
   "stuck": "is drained, but no other member can take it",
   "unapproved": "may not vote, and is not approved for the application",
+  "no-pool": 'lacks --user-pool, which "users": "image" needs',
   "tags": 'does not match "on"',
   "volume": "does not hold its volume",
   "not-voter": 'may not vote, and a member that may vote matches "on"',

@@ -27,3 +27,9 @@ export function checkVotersIsolate(what: string, members: readonly KnownMember[]
     .filter(({ isTrusted, isPresent, isolates }) => isTrusted && isPresent && isolates === false);
   if (missing.length > 0) throw notIsolated(what, missing.map(({ name }) => name));
 }
+
+/** Says that members lack the pool of user ids, and how they get it. */
+export function userPoolAdvice(members: readonly string[]): string {
+  return `there is no pool of user ids on ${members.join(", ")}. Run muster machine upgrade, or ` +
+    "for a host that you set up by hand, see docs/reference/deployment.md#the-user-pool";
+}

@@ -1,6 +1,6 @@
 /** The limits of the step `migrate`, which runs that hook and then the programs with `once`. */
 import type { Millis } from "../../../base/core/mod.ts";
-import { type Application, type AppProgram, programsOf } from "../config/mod.ts";
+import { type Application, type AppProgram, impliedTags, programsOf } from "../config/mod.ts";
 import { HOOK_GRACE_MS, HOOK_MS } from "../limits.ts";
 import { isEligible, type Tags } from "../placement/mod.ts";
 
@@ -33,5 +33,6 @@ export function migrationMs(application: Application): Millis {
 
 /** Whether a member with these tags may run the whole step. */
 export function mayMigrate(application: Application, tags: Tags | undefined): boolean {
-  return onceRuns(application).every(({ program }) => isEligible(program, tags));
+  return isEligible({ on: impliedTags(application) }, tags) &&
+    onceRuns(application).every(({ program }) => isEligible(program, tags));
 }

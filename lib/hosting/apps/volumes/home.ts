@@ -1,7 +1,7 @@
 /** Decides which member has an application's default volumes, and so runs all its programs. */
 import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
-import { type Application, defaultVolumesOf, programsOf } from "../config/mod.ts";
-import { hasCopies, isEligible, usedPrograms } from "../placement/mod.ts";
+import { type Application, defaultVolumesOf, impliedTags, programsOf } from "../config/mod.ts";
+import { hasCopies, isEligible, lacksUserPool, usedPrograms } from "../placement/mod.ts";
 import { type AppRecord, holdersOf, isAdmitted, releaseOf, rolloutOf } from "../records.ts";
 import { kindOf, named } from "./rules.ts";
 import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
@@ -43,8 +43,8 @@ export function homeOf(rollout: HomeInput): VolumeHost | undefined {
   const names = Object.entries(application.volumes ?? {})
     .filter(([, options]) => ["single", "copies"].includes(kindOf(options))).map(([name]) => name);
   const obstacleOn = (host: VolumeHost) => {
-    const program = strandedProgram(application, host);
-    if (program !== undefined) return `it does not match the "on" of ${program}`;
+    const mismatch = mismatchOn(application, host);
+    if (mismatch !== undefined) return mismatch;
     if (hasCopies(programsOf(application)) && !host.isTrusted) return "it may not vote";
     return isAdmitted(record, host) ? undefined : `it needs --approve ${host.name}`;
   };
@@ -116,4 +116,11 @@ function projectVolumeOf(record: AppRecord): UsedVolume[] {
 /** A program that could not follow its volumes to a member, because of its `on`. */
 export function strandedProgram(application: Application, host: VolumeHost): string | undefined {
   return programsOf(application).find((each) => !isEligible(each, host.tags))?.plan.name;
+}
+
+/** Why a member cannot run every program of an application, if it cannot. */
+export function mismatchOn(application: Application, host: VolumeHost): string | undefined {
+  if (lacksUserPool({ on: impliedTags(application) }, host.tags)) return "it lacks --user-pool";
+  const program = strandedProgram(application, host);
+  return program && `it does not match the "on" of ${program}`;
 }

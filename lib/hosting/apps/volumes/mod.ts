@@ -45,7 +45,7 @@ export type {
   VolumeRequest,
 } from "./messages.ts";
 export * from "./moves.ts";
-export { type HomeInput, strandedProgram, type UsedVolume, usedVolumes } from "./home.ts";
+export { type HomeInput, mismatchOn, type UsedVolume, usedVolumes } from "./home.ts";
 export * from "./placement.ts";
 export { previousOf } from "./previous.ts";
 export { discardRestored, stageRestored } from "./replacement.ts";

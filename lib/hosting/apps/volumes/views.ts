@@ -1,5 +1,12 @@
+import { type Application, hasImageUsers } from "../config/mod.ts";
 import { copyText, copyViews, primaryOf } from "../copies/mod.ts";
-import type { StandbyView, VolumeCopyView, VolumeView } from "../protocol/mod.ts";
+import { USER_POOL_TAG } from "../placement/mod.ts";
+import {
+  type StandbyView,
+  userPoolAdvice,
+  type VolumeCopyView,
+  type VolumeView,
+} from "../protocol/mod.ts";
 import {
   type AppRecord,
   type CopySet,
@@ -39,6 +46,7 @@ export function volumeViews(
     const stranded = host === undefined ? "no program is" : program && `${program} is not`;
     const problem = options && !volume?.copies &&
       (problemOf(place, copies, hosts, kind === "single" ? standby : undefined) ??
+        poolProblem(live, hosts.find(({ id }) => id === home?.id)) ??
         (home && stranded && strandedText(stranded, home.name)));
     const previousCopies = hosts.flatMap((host) => {
       const member = { id: host.id, name: host.name };
@@ -74,6 +82,12 @@ function promotionOf({ standby }: AppRecord): Pick<VolumeView, "movingTo" | "mov
   const { member, handover, takeover, failure } = standby ?? {};
   if (member !== undefined && (handover || takeover)) return { movingTo: member.name };
   return failure === undefined ? {} : { moveFailure: failure };
+}
+
+/** A member that has restarted without its pool of user ids cannot use such a volume. */
+function poolProblem(live?: Application, host?: VolumeHost): string | undefined {
+  if (host === undefined || !hasImageUsers(live) || USER_POOL_TAG in host.tags) return undefined;
+  return userPoolAdvice([host.name]);
 }
 
 function strandedText(subject: string, member: string): string {

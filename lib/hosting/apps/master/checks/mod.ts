@@ -18,6 +18,7 @@
  * | what a file claims beyond its sandbox          | `claims.ts`          |
  * | what a token without `admin` may deploy        | `grant.ts`           |
  * | whether a file fits its image                  | `image_use.ts`       |
+ * | the members that have a pool of user ids       | `user_pool.ts`       |
  * | the size of the release table                  | `space.ts`           |
  *
  * @module
@@ -42,3 +43,4 @@ export {
 } from "./siblings.ts";
 export { checkSiteRaces } from "./site_races.ts";
 export { makeRoom, type Room, withFittingOutput, withoutOldReleases } from "./space.ts";
+export { checkUserPool } from "./user_pool.ts";

@@ -5,6 +5,7 @@ import { jsonEquals } from "../../../../cluster/state/store/mod.ts";
 import type { HttpOptions } from "../../../workers/mod.ts";
 import { type Application, programsOf } from "../../config/mod.ts";
 import { NAMED_CLAIMS } from "../../limits.ts";
+import { writtenTags } from "../../placement/mod.ts";
 import type { AppRecord } from "../../records.ts";
 import { kindOf } from "../../volumes/mod.ts";
 import { sharedSite, type WebProgram, webPrograms } from "./forwarders.ts";
@@ -113,7 +114,8 @@ function sitesOf(application: Application): Site[] {
       : group
       ? [app, group]
       : [];
-    const reach = JSON.stringify(http.forward ? [] : [...chosen, ...Object.entries(on).sort()]);
+    const tags = Object.entries(writtenTags(on)).sort();
+    const reach = JSON.stringify(http.forward ? [] : [...chosen, ...tags]);
     return { app, name: `${app}/${name}`, http, reach };
   });
 }

@@ -40,6 +40,7 @@ import {
   checkSharedProxyProtocol,
   checkSiblings,
   checkSiteRaces,
+  checkUserPool,
   makeRoom,
   type MemberVersions,
   ownerOf,
@@ -146,6 +147,7 @@ export class ReleaseChecks {
       : { trimmed: new Map(), deleted: [] };
     const record = { ...room.trimmed.get(before.name) ?? before, approved: approved.approved };
     const hosts = this.#driver.roster.hosts();
+    const poolNotes = checkUserPool(record, application, hosts);
     checkHosts(record, application, hosts, isDeploy ? majorityOf(record, hosts) : 1);
     const live = releaseOf(record, record.live)?.application;
     if (isDeploy) checkMigrator(application, hosts);
@@ -154,6 +156,7 @@ export class ReleaseChecks {
     checkSiteRaces(application, live, apps.values(), hosts);
     checkPrefixes(application, live, apps.values());
     const notes = [
+      ...poolNotes,
       ...proposal.image ? checkImageUse(application, proposal.image.config) : [],
       ...checkNeighbors(application, live, apps.values()),
       ...protectionNotes(live, application),

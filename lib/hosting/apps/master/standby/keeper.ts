@@ -38,7 +38,7 @@ import {
   stepStandby,
   type StoredRound,
 } from "../../standby/mod.ts";
-import { strandedProgram } from "../../volumes/mod.ts";
+import { mismatchOn } from "../../volumes/mod.ts";
 import type { Host, KeeperDependencies, Placer, Roster } from "../members/mod.ts";
 
 /** What standbys use of the master's `Driver`. */
@@ -260,6 +260,5 @@ function whyUnfit(record: AppRecord, host: Host): string | undefined {
   if (!host.isTrusted) return "it may not vote";
   if (!host.isolates) return "it lacks --isolate";
   const live = releaseOf(record, record.live)?.application;
-  const program = live && strandedProgram(live, host);
-  return program && `it does not match the "on" of ${program}`;
+  return live && mismatchOn(live, host);
 }

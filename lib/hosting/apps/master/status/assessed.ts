@@ -14,6 +14,7 @@ import {
   type PlacementInput,
   type ProgramReport,
   usedPrograms,
+  writtenTags,
 } from "../../placement/mod.ts";
 import type { PlacementView, StandbyView } from "../../protocol/mod.ts";
 
@@ -49,7 +50,8 @@ export function assessRelease(
   const successor = standby && { canTakeOver: canTakeOver(release) };
   const programs = input.programs.map((program) => {
     const availability = availabilityOf(input, program, critical, successor);
-    const { on, plan: { minHealthyMs = 0 } } = program;
+    const { minHealthyMs = 0 } = program.plan;
+    const on = writtenTags(program.on);
     return { ...availability, on, minHealthyMs, summary: summaryOf(availability) };
   });
   return {

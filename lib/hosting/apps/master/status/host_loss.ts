@@ -9,6 +9,7 @@ import {
   neededPrograms,
   type Placeable,
   risksOf,
+  writtenTags,
 } from "../../placement/mod.ts";
 import {
   type HostLossView,
@@ -228,5 +229,5 @@ function secondMember(programs: readonly Placeable[]): StandbyNeed {
 }
 
 function hasTags({ on }: Placeable): boolean {
-  return Object.keys(on).length > 0;
+  return Object.keys(writtenTags(on)).length > 0;
 }
