@@ -5,6 +5,8 @@ import { hostsScript } from "../../../../lib/base/io/processes/images/host_names
 import { OWN_ADDRESS } from "../../../../lib/base/io/processes/images/network.ts";
 import { SystemProcesses } from "../../../../lib/base/io/processes/mod.ts";
 import { runTool } from "../../../../lib/hosting/apps/volumes/mod.ts";
+import { eventually } from "../../../support/eventually.ts";
+import { freePort } from "../../../support/free_ports.ts";
 import { hasCommands } from "../../../support/images.ts";
 import { inFolder } from "../../../support/in_folder.ts";
 import { NEEDS_IMAGES, succeeds } from "./needs.ts";
@@ -60,6 +62,49 @@ Deno.test(
       const output = (bytes: Uint8Array) => void (out += new TextDecoder().decode(bytes));
       await runTool(processes, { command, isolation }, new AbortController().signal, { output });
       assertMatch(out, /^api\napi\nblog\nown\nown\nown\n(.*Connection refused\n){3}$/);
+    }),
+);
+
+Deno.test(
+  "only a program's own connections come from its loopback address",
+  NEEDS,
+  () =>
+    inFolder(async (folder) => {
+      succeeds(`cd ${folder}; mkdir -p data top/bin top/cgi-bin; cp /bin/busybox top/bin`);
+      const page = "#!/bin/busybox sh\necho; echo $REMOTE_ADDR";
+      Deno.writeTextFileSync(`${folder}/top/cgi-bin/index.cgi`, page, { mode: 0o755 });
+      const processes = new SystemProcesses();
+      await processes.isolate(`${folder}/data`, { visible: [], hidden: [] });
+      await processes.enableImages("names");
+      const published = [freePort(), freePort()] as const;
+      const network = {
+        reachable: () => [],
+        hosts: () => [{ names: ["web"], isOwn: true, ports: [] }],
+        listen: 80,
+        published: published[0],
+        inbound: [{ listen: 81, published: published[1] }],
+      };
+      const layers = { directory: folder, names: ["top"] };
+      const image = { layers, user: { uid: 1000, gid: 1000 }, env: {}, cwd: "/", network };
+      const script = `httpd -p 0.0.0.0:80; httpd -p 0.0.0.0:81
+      for to in 127.0.0.1 127.0.0.1:81 web; do wget -qO- http://$to; done; cat`;
+      const home = `${folder}/top`;
+      const isolation = { release: home, home, volumes: [], image };
+      const peers: string[] = [];
+      const command = await processes.startCommand(
+        { command: ["/bin/busybox", "sh", "-c", script], isolation },
+        { line: (text) => void peers.push(text) },
+      );
+      try {
+        await eventually("it has asked itself", () => peers.length === 3, [], 60_000);
+        for (const port of published) {
+          peers.push((await (await fetch(`http://127.0.0.1:${port}`)).text()).trim());
+        }
+      } finally {
+        command.end();
+        await command.ended;
+      }
+      assertEquals(peers, ["127.0.0.1", "127.0.0.1", OWN_ADDRESS, OWN_ADDRESS, OWN_ADDRESS]);
     }),
 );
 

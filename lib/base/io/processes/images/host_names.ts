@@ -5,11 +5,16 @@
  * address, and nftables translates that address and a port to a port that pasta forwards:
  *
  *     db:5432 ── /etc/hosts ── 10.254.252.1:5432 ── nftables ── 127.0.0.1:62001 ── pasta ── relay
+ *
+ * nftables also translates incoming connections. Older versions of pasta make them from 127.0.0.1,
+ * which images trust, and only the program's own connections may come from there:
+ *
+ *     relay ── pasta ── 127.0.0.1:61100 ── nftables ── port 5432, from 10.254.253.2
  */
-import { type NamedHost, shellQuoted } from "../../../core/mod.ts";
+import { type NamedHost, type OwnNetwork, shellQuoted } from "../../../core/mod.ts";
 import { shellLine } from "../shell_words.ts";
 import { LOOPBACK } from "./bridges.ts";
-import { OWN_ADDRESS } from "./network.ts";
+import { entryPorts, OWN_ADDRESS } from "./network.ts";
 
 /** The first three bytes of the names' addresses. Programs would treat 127.0.0.0/8 as local. */
 const PREFIX = "10.254.252";
@@ -26,8 +31,10 @@ function addressOf({ isOwn }: NamedHost, index: number): string {
 }
 
 /** Sets up the addresses and their translation in a new network namespace. */
-export function translationScript(hosts: readonly NamedHost[]): string {
-  if (hosts.every(({ isOwn }) => isOwn)) return "";
+export function translationScript(network: OwnNetwork): string {
+  const hosts = network.hosts?.() ?? [];
+  const entries = entryPorts(network);
+  if (entries.size === 0 && hosts.every(({ isOwn }) => isOwn)) return "";
   // With a local route, no packet for a name can leave the sandbox untranslated.
   const routes = [
     "link set lo up",
@@ -39,7 +46,7 @@ export function translationScript(hosts: readonly NamedHost[]): string {
     `echo ${seconds} 2>/dev/null >/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_${state} || :`
   );
   return `printf '%s\\n' ${shellLine(routes)} | ip -batch -
-printf '%s\\n' ${shellQuoted(rulesOf(hosts))} >rules.nft
+printf '%s\\n' ${shellQuoted(rulesOf(hosts, entries))} >rules.nft
 nft -f ./rules.nft
 ${timeouts.join("\n")}`;
 }
@@ -48,16 +55,20 @@ ${timeouts.join("\n")}`;
  * The source is translated too, because pasta forwards only connections from the loopback address.
  * Other ports are refused, or they would reach the sandbox's own listeners on 0.0.0.0.
  */
-function rulesOf(hosts: readonly NamedHost[]): string {
+function rulesOf(hosts: readonly NamedHost[], entries: ReadonlyMap<number, number>): string {
   const targets = hosts.flatMap((host, index) =>
     host.ports.map(({ port, inside }) =>
       `${addressOf(host, index)} . ${port} : ${LOOPBACK} . ${inside}`
     )
   );
+  const incoming = [...entries].map(([port, entry]) =>
+    `ip daddr { ${LOOPBACK}, ${OWN_ADDRESS} } tcp dport ${entry} dnat to :${port}`
+  );
   return `table ip muster {
   chain destination {
     type nat hook output priority -100
     ${targets.length > 0 ? `dnat ip to ip daddr . tcp dport map { ${targets.join(", ")} }` : ""}
+    ${incoming.join("\n")}
   }
   chain unlisted {
     type filter hook output priority 0
@@ -66,7 +77,8 @@ function rulesOf(hosts: readonly NamedHost[]): string {
   }
   chain source {
     type nat hook postrouting priority 100
-    ct status dnat snat to ${LOOPBACK}
+    ct original ip daddr ${PREFIX}.0/24 snat to ${LOOPBACK}
+    ct status dnat snat to ${OWN_ADDRESS}
   }
 }`;
 }

@@ -194,7 +194,7 @@ kill -TERM 0
 ${REMOVE} "$MUSTER_SCRATCH" || { sleep 1; ${REMOVE} "$MUSTER_SCRATCH"; }
 kill -KILL 0`,
       MUSTER_ENTER: `set -e
-${created ? `${configureScript(created)}\n${translationScript(hosts)}\necho >&6` : ""}
+${created ? `${configureScript(created)}\n${translationScript(created)}\necho >&6` : ""}
 ${root.prepare}
 printf ${shellQuoted(filter)} >seccomp
 ${network ? RESOLVER_FILES : ""}

@@ -17,6 +17,8 @@ const GATEWAY = "10.254.253.1";
 const RESOLVER = "10.254.253.3";
 /** The most polls, 10 ms apart, for pasta's start. An idle machine needs about ten. */
 const START_POLLS = 2_000;
+/** The first of `entryPorts`: above the ephemeral range, where programs rarely listen. */
+const FIRST_ENTRY_PORT = 61_100;
 
 /**
  * Copies the host's `hosts` and `resolv.conf` into the writable layer. Loopback and IPv6 addresses
@@ -36,6 +38,22 @@ function ownPorts({ listen, inbound = [] }: OwnNetwork): number[] {
   return [...new Set([listen ?? [], inbound.map((each) => each.listen)].flat())];
 }
 
+/**
+ * For each of the program's own ports, a spare port to which pasta connects instead. nftables can
+ * then tell pasta's connections from the program's own: see `host_names.ts`. Only a sandbox with
+ * host names has nftables, so the map is empty for any other.
+ */
+export function entryPorts(network: OwnNetwork): ReadonlyMap<number, number> {
+  if ((network.hosts?.() ?? []).length === 0) return new Map();
+  const own = ownPorts(network);
+  const taken = [...own, ...forwardedPorts(network).map(({ port, inside = port }) => inside)];
+  let next = FIRST_ENTRY_PORT;
+  return new Map(own.map((port) => {
+    while (taken.includes(next)) next++;
+    return [port, next++];
+  }));
+}
+
 /** The host's addresses that the sandbox reaches. The program's own ports hide equal numbers. */
 export function forwardedPorts(network: OwnNetwork): ForwardedPort[] {
   const own = ownPorts(network);
@@ -50,18 +68,17 @@ export function forwardedPorts(network: OwnNetwork): ForwardedPort[] {
  * A script that runs pasta for the network of process `$1`, and kills that process's group if pasta
  * ends. The host's port `published` is forwarded to the program's port `listen`.
  */
-export function pastaScript(
-  { listen, published, inbound = [] }: OwnNetwork,
-  forwards: Forwards,
-  isRoot: boolean,
-): string {
+export function pastaScript(network: OwnNetwork, forwards: Forwards, isRoot: boolean): string {
+  const { listen = 0, published, inbound = [] } = network;
+  const entries = entryPorts(network);
   const outbound = [...forwards].flatMap(([inside, outside]) => ["-T", `${inside}:${outside}`]);
   const mode = ["--foreground", "--quiet", "--config-net", "--ipv4-only", "--no-map-gw"];
   // With explicit interfaces and addresses, pasta works on a host that has no default route.
   const interfaces = ["-i", "lo", "-I", "eth0", "-M", "02:00:00:00:00:01"];
   const addresses = ["-a", OWN_ADDRESS, "-n", "29", "-g", GATEWAY, "--dns-forward", RESOLVER];
   const incoming = [...published === undefined ? [] : [{ listen, published }], ...inbound]
-    .flatMap((each) => ["-t", `127.0.0.1/${each.published}:${each.listen}`]);
+    .map((each) => `127.0.0.1/${each.published}:${entries.get(each.listen) ?? each.listen}`)
+    .flatMap((mapping) => ["-t", mapping]);
   const tcpIn = incoming.length > 0 ? incoming : ["-t", "none"];
   const tcpOut = outbound.length > 0 ? outbound : ["-T", "none"];
   const noUdp = ["-u", "none", "-U", "none"];
@@ -79,9 +96,10 @@ kill -KILL "-$1"`;
 export function configureScript(network: OwnNetwork): string {
   const lowPorts = "echo 0 >/proc/sys/net/ipv4/ip_unprivileged_port_start";
   const ports = ownPorts(network);
-  if (ports.length === 0) return lowPorts;
+  if (ports.length === 0 || entryPorts(network).size > 0) return lowPorts;
   // Older versions of pasta connect from 127.0.0.1, which images trust: the PostgreSQL image then
-  // asks for no password. This route gives those connections another source address.
+  // asks for no password. Without `entryPorts`, this route gives another source address to all
+  // connections to the program's ports, including its own.
   const commands = [
     "link set lo up",
     `address add ${OWN_ADDRESS}/32 dev lo`,
