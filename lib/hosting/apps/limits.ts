@@ -101,8 +101,8 @@ export const UNKNOWN_MEMBER_MS = 3_600_000;
 export const REMOVAL_CHECK_MS = 6_000;
 /** Bytes that are read of an image's `/etc/passwd` or `/etc/group`: a thousand accounts. */
 export const ACCOUNT_FILE_BYTES = 65_536;
-/** Images of an application whose accounts stay in memory: more than are ever in use at once. */
-export const INSPECTED_IMAGES = 8;
+/** Images of an application whose accounts stay in memory: all those of four releases. */
+export const INSPECTED_IMAGES = 32;
 /** Milliseconds between checks of free space while a volume is seeded: 50 MB on a fast disk. */
 export const SEED_ROOM_MS = 50;
 /** The node's port in an image that wants its usual one: unassigned, and not an ephemeral port. */

@@ -7,14 +7,14 @@ import type {
   Author,
   Failover,
   MaintenanceView,
-  ReleaseImage,
+  ReleaseImages,
   RolloutView,
   StandbyFailover,
   VolumeKind,
 } from "./protocol/mod.ts";
 
 /** What a member needs to run a release. */
-export interface ReleaseContents {
+export interface ReleaseContents extends ReleaseImages {
   /** Counts the application's releases, from 1. */
   readonly number: number;
   /** Tells releases apart whose numbers repeat, as they do after a restore. */
@@ -23,8 +23,6 @@ export interface ReleaseContents {
   readonly application: Application;
   /** The hash of the manifest. The manifest itself stays out of the log. */
   readonly files: ReleaseFiles;
-  /** Set if the application has `image` or `runtime`. */
-  readonly image?: ReleaseImage;
   /** Set once a build's outputs are among the files. */
   readonly built?: {
     /** The id of the files without them. */
@@ -286,6 +284,8 @@ export interface AppRecord {
   readonly standby?: StandbyRecord | null;
   /** The digest of the image that was live at the last undeploy, and so has written `volumes`. */
   readonly undeployedDigest?: string | null;
+  /** The same for the programs that had their own image. */
+  readonly undeployedDigests?: Readonly<Record<string, string>> | null;
   /** The addresses that it had at its last undeploy, for a later purge. */
   readonly formerAddresses?: Addresses;
   /** By number, for the live release and that of a rollout, unless tags alone decide. */

@@ -172,7 +172,7 @@ const FREE_FEATURES = "schema cache cache.ttlMs cache.key cache.shared";
 const FREE: Record<string, string> = {
   "": `name $schema env secrets groups groups.*.singleton volumes volumes.*.path volumes.*.perMember
     install build build.command build.outputs migrate hookTimeoutMs environments environmentOf
-    ephemeral project formerProject volumes.*.seed`,
+    ephemeral project formerProject users volumes.*.seed volumes.*.backupProgram`,
   "image.": "args context target",
   "runtime.": "args context target",
   "programs.*.healthcheck.": "command intervalMs retries timeoutMs",
@@ -181,7 +181,7 @@ const FREE: Record<string, string> = {
     drainTimeoutMs stopTimeoutMs hungAfterMs minHealthyMs replace after group fenced perService
     stopSignal check checkRestartMs singleton replicas etcd tcp.primary listen user
     static static.directory static.fallback static.notFound static.headers
-    entrypoint healthcheck mounts once setPort stopGroup substitute
+    entrypoint healthcheck mounts once setPort stopGroup substitute volumes
     secrets watch cron timeZone timeoutMs sendAhead ${FREE_FEATURES}`,
   "programs.*.perService.*.": FREE_FEATURES,
   "programs.*.http.": `health tls.certSecret tls.keySecret assets accessLog
@@ -208,6 +208,7 @@ const COPIED: JsonObject = {
 /** Like `CLAIMS`, but applied to `IN_IMAGE`. */
 const IMAGE_CLAIMS: Record<string, Excess> = {
   "names": ["names.kv", { program: "kv/kv", ports: [1] }, 'port 1 of "kv/kv"'],
+  "programs.*.image": ["programs.main.image", "nginx", 'images from "docker.io/library/nginx"'],
   "names.*.program": ["names.db.program", "db/other", 'port 5432 of "db/other"'],
   "names.*.ports": ["names.db.ports", [1], 'port 1 of "db/db"'],
   "programs.*.ports": ["programs.main.ports", [81], 'port 81 of "main"'],

@@ -8,6 +8,7 @@ import {
   keptRoundsOf,
   type MemberProgress,
   type PreviousCopyView,
+  type ReleaseView,
   returnedCopyOf,
   type RolloutKind,
   type RolloutView,
@@ -192,17 +193,25 @@ function imageText({ source, digest }: { source: string; digest: string }): stri
   return `${name} (${digest.replace("sha256:", "").slice(0, 12)})`;
 }
 
+function imagesText(
+  { image, programImages = {} }: Pick<ReleaseView, "image" | "programImages">,
+): string {
+  return [...image ? [image] : [], ...Object.values(programImages)].map(imageText).join(", ");
+}
+
 /** An application's releases, its members, its hooks' output, and an unsuccessful rollout. */
 export function releasesText(view: AppView, now: number, paint: Paint): string {
   const hasImages = view.releases.some(({ image }) => image !== undefined);
-  const releases = view.releases.map(({ number, state, deployedAt, by, files, image, message }) => [
+  const releases = view.releases.map((
+    { number, state, deployedAt, by, files, message, ...images },
+  ) => [
     String(number),
     state,
     ago(deployedAt, now),
     authorOf(by),
     String(files.count),
     formatBytes(files.bytes),
-    ...hasImages ? [image === undefined ? NOTHING : imageText(image)] : [],
+    ...hasImages ? [imagesText(images) || NOTHING] : [],
     message,
   ]);
   const members = view.members.map(({ name, release, state, programs, problem }) => [

@@ -1,6 +1,6 @@
 import {
   type Application,
-  imageSourceOf,
+  imagesOf,
   needsProxyPort,
   outputsOf,
   overlaps,
@@ -17,6 +17,7 @@ import {
 import {
   type Changes,
   type DeployPlan,
+  haveSameDigests,
   MESSAGE_CHARACTERS,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { ClusterError, type Json, type JsonObject, messageOf } from "../../../base/core/mod.ts";
@@ -40,7 +41,7 @@ import { LocalFiles } from "./local_files.ts";
 import { checkProxyPorts } from "./proxy_check.ts";
 import { ByteProgress } from "./byte_progress.ts";
 import { type ImageOptions, imageOptions } from "./image_flags.ts";
-import type { PreparedImage } from "./deploy_image.ts";
+import type { PreparedImages } from "./deploy_image.ts";
 
 type Member = DeployPlan["members"][number];
 
@@ -64,8 +65,8 @@ export interface PlannedRelease {
   readonly plan: DeployPlan;
   /** The files, including the image's layers. */
   readonly packed: Packed;
-  /** The image, if the application has one. */
-  readonly prepared: PreparedImage | undefined;
+  /** The images, if the application has any. */
+  readonly prepared: PreparedImages | undefined;
 }
 
 /** Runs `muster deploy`, and returns its exit code. */
@@ -110,16 +111,16 @@ export async function deployRelease(
   const { after } = plan;
   let packed = await local.pack(session.signal);
   await using cleanup = new AsyncDisposableStack();
-  let prepared: PreparedImage | undefined;
-  const imageSource = imageSourceOf(wanted);
-  if (images !== undefined && imageSource !== undefined) {
-    const { prepareImage } = await import("./deploy_image.ts");
+  let prepared: PreparedImages | undefined;
+  const named = imagesOf(wanted);
+  if (images !== undefined && named.length > 0) {
+    const { prepareImages } = await import("./deploy_image.ts");
     const holders = holdersOf(session, plan);
     const planned = { ...images, session, context, request, plan, holders, isDryRun };
-    prepared = await prepareImage(imageSource, planned, cleanup);
+    prepared = await prepareImages(named, planned, cleanup);
     packed = prepared.addTo(packed);
     // Plan again, now that `services.json` can be checked against the image's settings.
-    plan = await session.ask({ op: "plan", ...request, image: prepared.image });
+    plan = await session.ask({ op: "plan", ...request, ...prepared.fields });
   }
   const release = { request, plan: { ...plan, after }, packed, prepared };
   const notes = reportPlan(session, local, plan, packed);
@@ -149,7 +150,7 @@ function isUpToDate(
 ): boolean {
   const uploaded = live?.built?.uploaded ?? live?.files.id;
   return isCurrent && uploaded === packed.files.id &&
-    live?.image?.digest === prepared?.image.digest;
+    haveSameDigests(live ?? {}, prepared?.fields ?? {});
 }
 
 /** Uploads a release and rolls it out. It throws unless the release goes live. */
@@ -172,9 +173,8 @@ export async function sendRelease(
   );
   const { volumeOn, after } = plan;
   const { files } = packed;
-  const image = prepared?.image;
   // The master must not pick another member than the one that the notes have named.
-  const chosen = { ...request, ...volumeOn && { volumeOn }, ...image && { image } };
+  const chosen = { ...request, ...volumeOn && { volumeOn }, ...prepared?.fields };
   await session.rollOut({ op: "deploy", files, source, after, message, ...chosen })
     // A firewall may also be why a hook or program did not reach its database.
     .finally(() => Promise.all([saved, checkPorts(session, local, plan)]));

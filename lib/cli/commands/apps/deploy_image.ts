@@ -1,8 +1,8 @@
 /**
- * Gets the container image for `muster deploy`. A member pulls an image from a registry, while an
+ * Gets the container images for `muster deploy`. A member pulls an image from a registry, while an
  * archive or a Dockerfile is opened or built on this machine.
  */
-import type { ImageSource } from "../../../hosting/apps/config/mod.ts";
+import type { ImageSource, NamedImage } from "../../../hosting/apps/config/mod.ts";
 import { layerBytes, type Packed, withLayers } from "../../../hosting/apps/files/mod.ts";
 import type { ArchivedImage } from "../../../hosting/apps/images/mod.ts";
 import {
@@ -11,6 +11,8 @@ import {
   IMAGES_SERVICE,
   type PullProgress,
   type PullResult,
+  type ReleaseImages,
+  releaseLayersOf,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { ClusterError, type Json, messageOf } from "../../../base/core/mod.ts";
 import { openStream } from "../../../base/streams/mod.ts";
@@ -41,16 +43,40 @@ export interface PlannedDeploy extends ImageOptions {
   readonly login?: string | undefined;
   /** See `ImageRequest.sameAs`. */
   readonly sameAs?: readonly string[];
+  /** See `NamedImage.key`. */
+  readonly program?: string | undefined;
 }
 
 /** An image that is ready to be deployed. */
-export interface PreparedImage extends Pick<ArchivedImage, "image"> {
+export interface PreparedImage extends ArchivedImage {
   /** The members to which the release can be uploaded. After a pull, only the one that pulled. */
   readonly holders: readonly Member[];
   /** Whether it is the live release's image, and the tag was not looked up. */
   readonly isKept: boolean;
-  /** Adds its layers to the release's files. */
+}
+
+/** All images of a release. */
+export interface PreparedImages extends Pick<PreparedImage, "holders"> {
+  /** What the `plan` and `deploy` requests say of them. */
+  readonly fields: ReleaseImages;
+  /** Adds their layers to the release's files. */
   addTo(packed: Packed): Packed;
+}
+
+/** Gets an application's images. One member pulls them all, since it gets the whole release. */
+export async function prepareImages(
+  named: readonly NamedImage[],
+  deploy: PlannedDeploy,
+  cleanup: AsyncDisposableStack,
+): Promise<PreparedImages> {
+  const prepared = new Map<NamedImage["key"], PreparedImage>();
+  let { holders } = deploy;
+  for (const { source, key } of named) {
+    const image = await prepareImage(source, { ...deploy, holders, program: key }, cleanup);
+    prepared.set(key, image);
+    holders = image.holders;
+  }
+  return combineImages(prepared);
 }
 
 /** Pulls, builds or opens an image. Temporary files are deleted when `cleanup` is disposed of. */
@@ -59,23 +85,46 @@ export async function prepareImage(
   deploy: PlannedDeploy,
   cleanup: AsyncDisposableStack,
 ): Promise<PreparedImage> {
-  const { session, plan } = deploy;
-  const { image, read, holders, isKept } = typeof source === "string"
+  const { session, plan, program } = deploy;
+  const prepared = typeof source === "string"
     ? await pull(deploy)
     : await open(source, deploy, cleanup);
-  const { digest, layers } = image;
+  const { image, image: { digest, layers } } = prepared;
   const bytes = layerBytes(layers);
-  const version = digest === plan.live?.image?.digest ? "unchanged" : digest;
-  session.facts["image"] = { source: image.source, digest, bytes };
+  const live = program === undefined ? plan.live?.image : plan.live?.programImages?.[program];
+  const version = digest === live?.digest ? "unchanged" : digest;
+  const fact = { source: image.source, digest, bytes };
+  if (program === undefined) session.facts["image"] = fact;
+  else {session.facts["programImages"] = {
+      ...session.facts["programImages"] as object,
+      [program]: fact,
+    };}
   session.sayDetail(
     `Image ${image.source}: ${counted(layers.length, "layer")}, ${formatBytes(bytes)}, ${version}`,
   );
+  return prepared;
+}
+
+/** Puts together an application's images, which are given by `NamedImage.key`. */
+export function combineImages(
+  byKey: ReadonlyMap<NamedImage["key"], PreparedImage>,
+): PreparedImages {
+  const all = [...byKey.values()];
+  const own = byKey.get(undefined) as PreparedImage;
+  const others = [...byKey].flatMap(([key, { image }]) => key === undefined ? [] : [[key, image]]);
+  const fields = {
+    image: own.image,
+    ...others.length > 0 && { programImages: Object.fromEntries(others) },
+  };
+  const readLayer = (hash: string) =>
+    all.find(({ image }) => new Map(image.layers).has(hash))?.read(hash);
   return {
-    image,
-    holders,
-    isKept,
+    fields,
+    holders: own.holders.filter(({ id }) =>
+      all.every(({ holders }) => holders.some((each) => each.id === id))
+    ),
     addTo(packed) {
-      const manifest = withLayers(packed, layers);
+      const manifest = withLayers(packed, releaseLayersOf(fields));
       // Adding layers rewrites the manifest's index, whose hash is `files.id`. The upload reads
       // each object by its hash (`wanted[0]`): that index, a layer, or one of the original objects.
       const index = manifest.objects.get(manifest.files.id) as Uint8Array;
@@ -83,19 +132,18 @@ export async function prepareImage(
         ...packed,
         ...manifest,
         read: (wanted) =>
-          wanted[0] === manifest.files.id ? [index] : read(wanted[0]) ?? packed.read(wanted),
+          wanted[0] === manifest.files.id ? [index] : readLayer(wanted[0]) ?? packed.read(wanted),
       };
     },
   };
 }
 
-type LocatedImage = ArchivedImage & Pick<PreparedImage, "holders" | "isKept">;
-
-async function pull(deploy: PlannedDeploy): Promise<LocatedImage> {
+async function pull(deploy: PlannedDeploy): Promise<PreparedImage> {
   const { session, isDryRun } = deploy;
   const { member, reply } = await askHolders<PullResult>(isDryRun ? "resolve" : "pull", deploy);
   const { image, pulledBytes, isKept = false } = reply;
-  session.facts["pull"] = { member: member.name, bytes: pulledBytes };
+  const { bytes: earlierBytes = 0 } = (session.facts["pull"] ?? {}) as { bytes?: number };
+  session.facts["pull"] = { member: member.name, bytes: earlierBytes + pulledBytes };
   if (pulledBytes > 0) session.say(`Pulled ${formatBytes(pulledBytes)} on ${member.name}`);
   // `isKept` means that the live release's image was reused without looking up its tag. A source
   // with "@" names a digest, so it has no newer image.
@@ -103,8 +151,7 @@ async function pull(deploy: PlannedDeploy): Promise<LocatedImage> {
     session.sayDetail("With volumes, a tag keeps its image; --pull looks for a newer one");
   }
   // Pulled layers are not on this machine. The upload asks for one only if the member has lost it.
-  const read = (hash: string) => {
-    if (!new Map(image.layers).has(hash)) return undefined;
+  const read = () => {
     throw new ClusterError(
       "STORE_FAILED",
       `${member.name} has lost a layer since the pull: deploy again`,
@@ -117,7 +164,7 @@ async function open(
   source: Exclude<ImageSource, string>,
   deploy: PlannedDeploy,
   cleanup: AsyncDisposableStack,
-): Promise<LocatedImage> {
+): Promise<PreparedImage> {
   const { reply: architecture } = await askHolders<string>("architecture", deploy);
   const options = { ...deploy, app: deploy.plan.app, architecture, cleanup };
   const archive = await openLocalImage(source, options);
@@ -170,7 +217,7 @@ async function askHolders<Reply>(
 async function ask(
   op: ImageRequest["op"],
   member: Member,
-  { session, context, request, refresh, login, sameAs = [] }: PlannedDeploy,
+  { session, context, request, refresh, login, program, sameAs = [] }: PlannedDeploy,
 ): Promise<unknown> {
   const body: ImageRequest = {
     op,
@@ -178,6 +225,7 @@ async function ask(
     plan: request,
     refresh,
     ...login && { login },
+    ...program !== undefined && { program },
     ...sameAs.length > 0 && { sameAs },
   };
   const call = { service: IMAGES_SERVICE, body: body as unknown as Json };

@@ -1,10 +1,12 @@
 /** Opens a container image on the machine that deploys, from an archive or a Dockerfile. */
+import { Buffer } from "node:buffer";
 import { createReadStream, createWriteStream, statSync } from "node:fs";
 import { appendFile, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGunzip } from "node:zlib";
 import { imageSourceName, type LocalImageSource } from "../../../hosting/apps/config/mod.ts";
+import { hashOf } from "../../../hosting/apps/files/mod.ts";
 import { type ArchivedImage, openArchive } from "../../../hosting/apps/images/mod.ts";
 import type { Advice } from "../../../hosting/apps/protocol/mod.ts";
 import { runTool, type ToolStreams } from "../../../hosting/apps/volumes/mod.ts";
@@ -29,6 +31,8 @@ export interface LocalImageOptions extends ImageOptions {
   readonly session: AppSession;
   readonly context: CommandContext;
   readonly app: string;
+  /** Set for a program's own image. */
+  readonly program?: string | undefined;
   /** The CPU architecture of the members, which may differ from this machine's. */
   readonly architecture: string;
   /** Deletes temporary files after the deploy. */
@@ -152,7 +156,8 @@ async function build(
   const archive = await temporaryArchive(options);
   // `cacheTag` stays, to keep the build cache. `uniqueTag` ensures that the image saved below is
   // from this build, and not from an earlier or concurrent one.
-  const cacheTag = `localhost/muster:${app}`;
+  const suffix = options.program ? `.${hashOf(Buffer.from(options.program)).slice(0, 8)}` : "";
+  const cacheTag = `localhost/muster:${app}${suffix}`;
   const uniqueTag = `${cacheTag}-${context.ports().ids.next()}`;
   const flags = [
     "--platform",

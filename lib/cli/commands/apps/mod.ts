@@ -40,7 +40,7 @@ export { copiesText, counted, isOver } from "./app_text.ts";
 export { awaitCopies } from "./copies.ts";
 export { adviseOnArchives } from "./database_notes.ts";
 export type { PlannedRelease, ReleaseSource } from "./deploy.ts";
-export type { PreparedImage } from "./deploy_image.ts";
+export type { PreparedImage, PreparedImages } from "./deploy_image.ts";
 export { drainCommand, drainMember, type DrainOptions } from "./drain.ts";
 export { execCommand } from "./exec_command.ts";
 export { maintenanceCommand } from "./maintenance.ts";

@@ -1,14 +1,24 @@
 /** Compares what an application's programs are started with, before and after a deploy. */
 import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
+import {
+  type Application,
+  usedImageFor,
+  type VolumeMount,
+  volumeMountsOf,
+} from "../../../hosting/apps/config/mod.ts";
 import type { ImageConfig, ProjectApp, ReleaseImage } from "../../../hosting/apps/protocol/mod.ts";
 import type { ConvertedApplication } from "../convert/mod.ts";
 import { objectOf, stringsOf } from "../model/mod.ts";
+
+type KnownImage = Pick<ReleaseImage, "source" | "config">;
 
 /** An application that is about to be deployed. */
 export interface WantedApp
   extends Pick<ConvertedApplication, "name" | "services" | "file" | "secrets"> {
   /** Its image, once that is known. */
-  readonly image?: Pick<ReleaseImage, "source" | "config">;
+  readonly image?: KnownImage;
+  /** See `ReleaseImages.programImages`. */
+  readonly programImages?: Readonly<Record<string, KnownImage>>;
   /** The secrets whose values differ from the live ones, once that is known. */
   readonly changedSecrets?: readonly string[];
 }
@@ -18,8 +28,47 @@ export interface ProgramSettings {
   readonly variables: ReadonlyMap<string, string>;
   readonly command: string;
   readonly workingDir: string;
+  /** The ports that the new image exposes. */
+  readonly ports: readonly number[];
   /** The contents of mounted secrets, by path. */
   readonly secretFiles: ReadonlyMap<string, string>;
+}
+
+/** One program of one release. */
+export interface ProgramVersion {
+  readonly file: JsonObject;
+  readonly name: string;
+  /** Its image's settings, if they are known. */
+  readonly config: ImageConfig | undefined;
+  readonly volumes: readonly VolumeMount[];
+}
+
+/** Pairs each program that the live release has too with its version there. */
+export function continuedPrograms(
+  app: WantedApp,
+  { live }: ProjectApp,
+): { old: ProgramVersion; now: ProgramVersion }[] {
+  if (live?.application === undefined) return [];
+  const before = { ...live, file: live.application };
+  const oldPrograms = Object.keys(objectOf(before.file["programs"]));
+  const programs = Object.keys(objectOf(app.file["programs"]));
+  // A lone program may have been renamed.
+  const isLone = programs.length === 1 && oldPrograms.length === 1;
+  return programs.flatMap((name) => {
+    const oldName = oldPrograms.find((each) => each === name || isLone);
+    if (oldName === undefined) return [];
+    return { old: versionOf(before, oldName), now: versionOf(app, name) };
+  });
+}
+
+function versionOf(
+  release: Pick<WantedApp, "file" | "image" | "programImages">,
+  name: string,
+): ProgramVersion {
+  const { file } = release;
+  const application = file as unknown as Application;
+  const config = usedImageFor({ ...release, application }, name)?.image.config;
+  return { file, name, config, volumes: volumeMountsOf(application, name) };
 }
 
 /**
@@ -28,27 +77,20 @@ export interface ProgramSettings {
  */
 export function changedSettings(
   app: WantedApp,
-  { live }: ProjectApp,
+  before: ProjectApp,
   select: (settings: ProgramSettings) => ReadonlyMap<string, string>,
 ): string[] {
-  const { application: oldFile, image: oldImage } = live ?? {};
-  if (!app.image || !oldFile || !oldImage) return [];
-  if (Object.keys(objectOf(oldFile["volumes"])).length === 0) return [];
-  const oldPrograms = Object.keys(objectOf(oldFile["programs"]));
-  const programs = Object.keys(objectOf(app.file["programs"]));
+  if (Object.keys(objectOf(before.live?.application?.["volumes"])).length === 0) return [];
   // The old value of a secret cannot be read. It is known only if it equals the new one.
   const unchanged = Object.fromEntries(
     Object.entries(app.secrets).filter(([name]) => !app.changedSecrets?.includes(name)),
   );
   const changed = new Set<string>();
-  for (const program of programs) {
-    // A lone program may have been renamed.
-    const oldProgram = programs.length === 1 && oldPrograms.length === 1
-      ? oldPrograms[0] as string
-      : program;
-    if (!oldPrograms.includes(oldProgram)) continue;
-    const old = select(settingsOf(oldFile, oldProgram, oldImage.config, unchanged));
-    const now = select(settingsOf(app.file, program, app.image.config, app.secrets));
+  for (const pair of continuedPrograms(app, before)) {
+    if (pair.old.config === undefined || pair.now.config === undefined) continue;
+    const { ports } = pair.now.config;
+    const old = select(settingsOf(pair.old, { ...pair.old.config, ports }, unchanged));
+    const now = select(settingsOf(pair.now, pair.now.config, app.secrets));
     for (const name of [...old.keys(), ...now.keys()]) {
       if (old.get(name) !== now.get(name)) changed.add(name);
     }
@@ -57,8 +99,7 @@ export function changedSettings(
 }
 
 function settingsOf(
-  file: JsonObject,
-  programName: string,
+  { file, name: programName }: ProgramVersion,
   image: ImageConfig,
   secrets: Readonly<Record<string, string>>,
 ): ProgramSettings {
@@ -81,6 +122,7 @@ function settingsOf(
     variables: new Map(variables.map(([name, value]) => [name, expand(value)])),
     command: expand(words.join(" ")),
     workingDir: String(program["cwd"] ?? image.workingDir),
+    ports: image.ports,
     secretFiles: new Map(secretFiles),
   };
 }

@@ -6,6 +6,7 @@
  * volume leaves the data behind, as does telling the program to look in another directory.
  */
 import { isWithin, type JsonObject } from "../../../base/core/mod.ts";
+import { type Application, volumeMountsOf } from "../../../hosting/apps/config/mod.ts";
 import {
   APPEND_ONLY_STEPS,
   type ProjectApp,
@@ -14,7 +15,12 @@ import {
 } from "../../../hosting/apps/protocol/mod.ts";
 import { nestedVolumesOf } from "../convert/mod.ts";
 import { objectOf } from "../model/mod.ts";
-import { changedSettings, type ProgramSettings, type WantedApp } from "./changed_settings.ts";
+import {
+  changedSettings,
+  continuedPrograms,
+  type ProgramSettings,
+  type WantedApp,
+} from "./changed_settings.ts";
 
 /** The variables with which common images are told where their data is. */
 const DATA_VARIABLE =
@@ -72,6 +78,7 @@ export function findHazards(
         reassigned(app, volume, inUse, "as an earlier deploy left it")
       ),
       before ? movedPaths(app, before) : [],
+      before ? movedOwnVolumes(app, before) : [],
       before ? movedNestedVolumes(app, before) : [],
       before ? movedDataSettings(app, before) : [],
       before?.live ? [] : existing.flatMap((former) => departed(app, former)),
@@ -142,11 +149,27 @@ function departed({ file }: WantedApp, { name, live }: ProjectApp): Reason[] {
 }
 
 function movedPaths(app: WantedApp, before: ProjectApp): Reason[] {
+  const application = app.file as unknown as Application;
+  const mounts = app.services.flatMap((service) => volumeMountsOf(application, service));
   return volumesOf(app.file).flatMap(({ name, path }) => {
     // A volume that was restored before its first deploy has an empty path.
     const oldPath = before.volumes.find((volume) => volume.name === name)?.path;
     if (!oldPath || oldPath === path) return [];
+    if (mounts.some((mount) => mount.name === name && mount.path === oldPath)) return [];
     return allowable(`the volume ${name} would move from ${oldPath} to ${path}`, "Keep its path");
+  });
+}
+
+/** A volume that stays in the application, but moves or disappears for one of its services. */
+function movedOwnVolumes(app: WantedApp, before: ProjectApp): Reason[] {
+  return continuedPrograms(app, before).flatMap(({ old, now }) => {
+    // Without its own `volumes`, a program also had those that only other services mount.
+    const hadOwn = "volumes" in objectOf(objectOf(old.file["programs"])[old.name]);
+    return old.volumes.filter(({ isReadOnly }) => !isReadOnly).flatMap(({ name, path }) => {
+      const paths = now.volumes.filter((each) => each.name === name).map((each) => each.path);
+      if (paths.includes(path) || (paths.length === 0 && !hadOwn)) return [];
+      return allowable(`${now.name} would no longer have ${name} at ${path}`, "Mount it there");
+    });
   });
 }
 
@@ -167,18 +190,18 @@ function movedNestedVolumes({ file }: WantedApp, { live }: ProjectApp): Reason[]
   });
 }
 
-function movedImageVolumes({ image }: WantedApp, { live }: ProjectApp): Reason[] {
-  const oldPaths = live?.image?.config.volumes ?? [];
-  const newPaths = image?.config.volumes ?? [];
-  const hasData = (path: string) =>
-    volumesOf(live?.application).some((volume) => isWithin(path, volume.path));
-  const from = oldPaths.find((path) => !newPaths.includes(path) && hasData(path));
-  const to = newPaths.find((path) => !oldPaths.includes(path));
-  if (from === undefined || to === undefined) return [];
-  return allowable(
-    `the new image keeps its data in ${to}, not in ${from}`,
-    "Keep the earlier image",
-  );
+function movedImageVolumes(app: WantedApp, before: ProjectApp): Reason[] {
+  const reasons = continuedPrograms(app, before).flatMap(({ old, now }) => {
+    const oldPaths = old.config?.volumes ?? [];
+    const newPaths = now.config?.volumes ?? [];
+    const hasData = (path: string) => old.volumes.some((volume) => isWithin(path, volume.path));
+    const from = oldPaths.find((path) => !newPaths.includes(path) && hasData(path));
+    const to = newPaths.find((path) => !oldPaths.includes(path));
+    if (from === undefined || to === undefined) return [];
+    const effect = `the new image keeps its data in ${to}, not in ${from}`;
+    return allowable(effect, "Keep the earlier image");
+  });
+  return reasons.slice(0, 1);
 }
 
 function movedDataSettings(app: WantedApp, before: ProjectApp): Reason[] {

@@ -5,13 +5,14 @@
 import { ClusterError, REGISTRY_LOGIN } from "../../../base/core/mod.ts";
 import {
   type Application,
-  type ImageSource,
+  imagesOf,
+  type NamedImage,
   parseReference,
   registryLoginFault,
   registryNamed,
 } from "../../../hosting/apps/config/mod.ts";
 import type { ImageConfig } from "../../../hosting/apps/protocol/mod.ts";
-import type { PreparedImage } from "../../commands/apps/mod.ts";
+import type { PreparedImage, PreparedImages } from "../../commands/apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
 import type { ConvertedApplication } from "../convert/mod.ts";
@@ -26,6 +27,17 @@ import {
 
 /** Each registry's `USER:PASSWORD@REGISTRY`. */
 export type Logins = ReadonlyMap<string | undefined, string>;
+
+/** One image of an application. Its `services` are those that run in that image. */
+type ImageUse = ConvertedApplication & NamedImage;
+
+/** How a member is to download an image. */
+interface Download {
+  /** See `ImageRequest.sameAs`. */
+  readonly sameAs: readonly string[];
+  /** The members that may do it; by default any that may hold the application. */
+  readonly holders?: PreparedImage["holders"];
+}
 
 /** Reads the logins, one a line, and keeps them from the parser and the builder. */
 export function takeLogins(context: CommandContext): Logins {
@@ -52,23 +64,34 @@ export class ProjectImages implements AsyncDisposable {
 
   /** Looks up or builds every image, and returns their settings by service. */
   async resolve(apps: readonly ConvertedApplication[]): Promise<Record<string, ImageConfig>> {
-    const pulled = apps.filter(({ file }) => typeof file["image"] === "string");
-    await forEachApp(pulled, (app) => this.#choose(app));
-    await this.#alignTags(pulled);
-    const built = apps.filter((app) => !pulled.includes(app));
+    await forEachApp(apps, async (app) => {
+      for (const use of pulledBy(app)) await this.#choose(use);
+    });
+    await this.#alignTags(apps.flatMap(pulledBy));
+    const built = apps.flatMap(usesOf).filter(({ source }) => typeof source !== "string");
     // Builds run one at a time, because the builder prints to the terminal.
     for (const alike of Map.groupBy(built, buildKeyOf).values()) {
-      const services = alike.flatMap((app) => app.services);
-      await forEachApp(alike.slice(0, 1), (app) => this.#choose({ ...app, services }));
+      const services = alike.flatMap((use) => use.services);
+      await forEachApp(alike.slice(0, 1), (use) => this.#choose({ ...use, services }));
     }
     return Object.fromEntries(
       Array.from(this.#byService, ([service, { image }]) => [service, image.config]),
     );
   }
 
-  /** The image that `resolve` has chosen. */
-  imageOf({ services: [service = ""] }: ConvertedApplication): PreparedImage {
+  /** The image that `resolve` has chosen for a service. */
+  imageOf(service: string): PreparedImage {
     return this.#byService.get(service) as PreparedImage;
+  }
+
+  /** All images of an application. */
+  imagesOf(app: ConvertedApplication): PreparedImages {
+    const byKey = new Map(usesOf(app).map((use) => [use.key, this.#chosenFor(use)]));
+    return this.#deployment.steps.combineImages(byKey);
+  }
+
+  #chosenFor({ services: [service = ""] }: ImageUse): PreparedImage {
+    return this.imageOf(service);
   }
 
   /** The application to deploy, which names that image. */
@@ -78,22 +101,32 @@ export class ProjectImages implements AsyncDisposable {
 
   /** Has members download the chosen images, each once, except those that were built here. */
   async pull(apps: readonly ConvertedApplication[]): Promise<void> {
-    const pulled = apps.filter(({ file }) => typeof file["image"] === "string");
-    const digests = new Map(pulled.map((app) => [app.name, this.imageOf(app).image.digest]));
+    const digests = new Map(apps.map((app) => [
+      app.name,
+      new Set(pulledBy(app).map((use) => this.#chosenFor(use).image.digest)),
+    ]));
     const earlierWithImage = (app: ConvertedApplication) =>
-      pulled.slice(0, pulled.indexOf(app)).map(({ name }) => name)
-        .filter((name) => digests.get(name) === digests.get(app.name));
-    await forEachApp(pulled, (app) => this.#pull(app, earlierWithImage(app)), earlierWithImage);
+      apps.slice(0, apps.indexOf(app)).map(({ name }) => name)
+        .filter((name) => !digests.get(name)?.isDisjointFrom(digests.get(app.name) ?? new Set()));
+    await forEachApp(apps, async (app) => {
+      // One member pulls all images of an application, since it gets the whole release.
+      let holders: PreparedImage["holders"] | undefined;
+      for (const use of pulledBy(app)) {
+        await this.#pull(use, { sameAs: earlierWithImage(app), ...holders && { holders } });
+        holders = this.#chosenFor(use).holders;
+      }
+    }, earlierWithImage);
   }
 
-  async #pull(app: ConvertedApplication, sameAs: readonly string[]): Promise<void> {
-    const { digest, source } = this.imageOf(app).image;
-    await this.#choose(app, { sameAs }).catch((error) => {
+  async #pull(use: ImageUse, download: Download): Promise<void> {
+    const { digest, source } = this.#chosenFor(use).image;
+    await this.#choose(use, download).catch((error) => {
       // A member before 0.8.0 refuses `sameAs`.
-      if (sameAs.length === 0 || ClusterError.from(error).code !== "BAD_REQUEST") throw error;
-      return this.#choose(app, { sameAs: [] });
+      const { code } = ClusterError.from(error);
+      if (download.sameAs.length === 0 || code !== "BAD_REQUEST") throw error;
+      return this.#choose(use, { ...download, sameAs: [] });
     });
-    if (this.imageOf(app).image.digest === digest) return;
+    if (this.#chosenFor(use).image.digest === digest) return;
     throw new ClusterError(
       "ROLLOUT_CONFLICT",
       `${source} has changed since the plan: deploy again`,
@@ -104,34 +137,32 @@ export class ProjectImages implements AsyncDisposable {
    * Gives services with the same tag the same image. A service with volumes keeps its image when
    * the tag moves, and its workers and migrations must not run ahead of it.
    */
-  async #alignTags(apps: readonly ConvertedApplication[]): Promise<void> {
-    for (const [source, alike] of Map.groupBy(apps, (app) => this.imageOf(app).image.source)) {
-      const images = alike.map((app) => this.imageOf(app));
+  async #alignTags(uses: readonly ImageUse[]): Promise<void> {
+    for (const [source, alike] of Map.groupBy(uses, (use) => this.#chosenFor(use).image.source)) {
+      const images = alike.map((use) => this.#chosenFor(use));
       const { digest } = (images.find(({ isKept }) => isKept) ?? images[0] as PreparedImage).image;
-      const ahead = alike.filter((app) =>
-        this.imageOf(app).image.digest !== digest && app.file["volumes"] === undefined
+      // Without volumes, an application has only one service.
+      const ahead = alike.filter((use) =>
+        this.#chosenFor(use).image.digest !== digest && use.file["volumes"] === undefined
       );
       for (const service of ahead.flatMap(({ services }) => services)) {
         this.#pinned.set(service, `${source}@${digest}`);
       }
-      await forEachApp(ahead, (app) => this.#choose(app));
+      await forEachApp(ahead, (use) => this.#choose(use));
     }
   }
 
   /** Without `download`, it only looks the image up, or builds it. */
-  async #choose(
-    app: ConvertedApplication,
-    download?: { sameAs: readonly string[] },
-  ): Promise<void> {
+  async #choose(use: ImageUse, download?: Download): Promise<void> {
     const isDryRun = download === undefined;
     const { args, context, project, steps } = this.#deployment;
-    const session = this.#deployment.session.branch(labelOf(app));
-    const application = this.applicationOf(app);
-    const source = application.image as ImageSource;
-    const request = { ...requestFor(this.#deployment, application), ...assumptionsOf(app) };
+    const session = this.#deployment.session.branch(labelOf(use));
+    const application = this.applicationOf(use);
+    const { source } = use;
+    const request = { ...requestFor(this.#deployment, application), ...assumptionsOf(use) };
     const plan = await session.ask({ op: "plan", ...request });
     // If the tag's new image brings the first volume, a member would otherwise keep the live one.
-    const followsTag = !isDryRun && plan.live !== null && !this.imageOf(app).isKept;
+    const followsTag = !isDryRun && plan.live !== null && !this.#chosenFor(use).isKept;
     const prepared = await steps.prepareImage(source, {
       session,
       context,
@@ -144,12 +175,13 @@ export class ProjectImages implements AsyncDisposable {
       refresh: args.isOn("pull") || followsTag,
       builder: args.text("builder"),
       override: {},
-      buildVariables: app.buildVariables,
+      program: use.key,
+      buildVariables: use.buildVariables,
       login: typeof source === "string"
         ? this.#logins.get(parseReference(source).registry)
         : undefined,
     }, this.#cleanup);
-    for (const service of app.services) this.#byService.set(service, prepared);
+    for (const service of use.services) this.#byService.set(service, prepared);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -157,8 +189,21 @@ export class ProjectImages implements AsyncDisposable {
   }
 }
 
-/** Equal for applications that can share a build. `on` may select another CPU architecture. */
-function buildKeyOf(app: ConvertedApplication): string {
-  const { image, programs } = applicationOf(app);
-  return JSON.stringify([image, app.buildVariables, Object.values(programs)[0]?.["on"]]);
+function usesOf(app: ConvertedApplication): ImageUse[] {
+  return imagesOf(applicationOf(app)).map((named) => {
+    const services = app.services.filter((name) => named.programs.includes(name));
+    return { ...app, ...named, services };
+  });
+}
+
+function pulledBy(app: ConvertedApplication): ImageUse[] {
+  return usesOf(app).filter(({ source }) => typeof source === "string");
+}
+
+/** Equal for images that can share a build. `on` may select another CPU architecture. */
+function buildKeyOf(use: ImageUse): string {
+  const { source, buildVariables, services: [service = ""] } = use;
+  const names = typeof source === "string" ? [] : Object.keys(source.args ?? {});
+  const { on } = applicationOf(use).programs[service] ?? {};
+  return JSON.stringify([source, names.map((name) => buildVariables[name]), on]);
 }

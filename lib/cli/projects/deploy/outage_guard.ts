@@ -58,8 +58,7 @@ function optionsOf(file: JsonObject): Set<string> {
 }
 
 function changedLogins(app: WantedApp, before: ProjectApp): Outage[] {
-  const patterns = (app.image?.config.ports ?? []).flatMap((port) => SETUP_VARIABLES[port] ?? []);
-  const changed = changedSettings(app, before, (settings) => loginOf(settings, patterns));
+  const changed = changedSettings(app, before, loginOf);
   if (changed.length === 0) return [];
   return [{
     effect: `${changed.join(", ")} would change, which an existing database ignores`,
@@ -69,10 +68,8 @@ function changedLogins(app: WantedApp, before: ProjectApp): Outage[] {
 }
 
 /** These images also read each variable from the file that `NAME_FILE` names. */
-function loginOf(
-  { variables, secretFiles }: ProgramSettings,
-  patterns: readonly RegExp[],
-): Map<string, string> {
+function loginOf({ variables, secretFiles, ports }: ProgramSettings): Map<string, string> {
+  const patterns = ports.flatMap((port) => SETUP_VARIABLES[port] ?? []);
   const login = new Map<string, string>();
   for (const [name, value] of variables) {
     if (!patterns.some((pattern) => pattern.test(name.replace(/_FILE$/, "")))) continue;

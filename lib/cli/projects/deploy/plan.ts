@@ -5,18 +5,24 @@ import { jsonEquals } from "../../../cluster/state/store/mod.ts";
 import {
   type Application,
   defaultVolumesOf,
-  type ImageSource,
+  imagesOf,
   imageSourceName,
   programsOf,
   withIsolationMark,
 } from "../../../hosting/apps/config/mod.ts";
-import type {
-  AdviceDetails,
-  ImageConfig,
-  ProjectApp,
-  ProjectView,
+import {
+  type AdviceDetails,
+  haveSameDigests,
+  type ImageConfig,
+  type ProjectApp,
+  type ProjectView,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { counted, type PlannedRelease, type ReleaseSource } from "../../commands/apps/mod.ts";
+import {
+  counted,
+  type PlannedRelease,
+  type PreparedImage,
+  type ReleaseSource,
+} from "../../commands/apps/mod.ts";
 import { UsageError } from "../../exit_code.ts";
 import {
   type Conversion,
@@ -28,6 +34,7 @@ import { objectOf } from "../model/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
 import { findHazards, type Hazard } from "./data_guard.ts";
 import {
+  applicationOf,
   assumptionsOf,
   type Deployment,
   errorAbout,
@@ -55,6 +62,8 @@ export interface PlannedApp extends ConvertedApplication {
   readonly before: ProjectApp | undefined;
   readonly local: ReleaseSource;
   readonly release: PlannedRelease;
+  /** The image of each service. */
+  readonly images: ReadonlyMap<string, PreparedImage>;
   /** Why it is deployed; empty if it is left alone. */
   readonly changes: readonly Change[];
 }
@@ -120,7 +129,7 @@ export async function planProject(
   });
   const conversion = convertOrRefuse(project, view, configs);
   const compared = await compareSecrets(deployment, conversion);
-  const wanted = compared.map((app) => ({ ...app, image: images.imageOf(app).image }));
+  const wanted = compared.map((app) => ({ ...app, ...images.imagesOf(app).fields }));
   const hazards = findHazards(wanted, view.apps);
   const outages = findOutages(wanted, view.apps);
   // A forgotten flag may cause both kinds, and only the first message suggests that cause.
@@ -149,11 +158,14 @@ export async function planProject(
  */
 function liveImages(project: ComposeProject, view: ProjectView): Record<string, ImageConfig> {
   return Object.fromEntries(
-    convertOrRefuse(project, view).applications.flatMap(({ name, file, services }) => {
-      const live = view.apps.find((app) => app.name === name)?.live;
-      const config = live?.image?.config;
-      const isSameTag = live?.image?.source === imageSourceName(file["image"] as ImageSource);
-      return config && isSameTag ? services.map((service) => [service, config]) : [];
+    convertOrRefuse(project, view).applications.flatMap((app) => {
+      const { image, programImages = {} } = view.apps.find(({ name }) => name === app.name)?.live ??
+        {};
+      return imagesOf(applicationOf(app)).flatMap(({ source, programs }) => {
+        const live = [image, ...Object.values(programImages)]
+          .find((each) => each?.source === imageSourceName(source));
+        return live ? programs.map((service) => [service, live.config]) : [];
+      });
     }),
   );
 }
@@ -232,7 +244,7 @@ async function planApp(
   const { args, context, project, session, steps } = deployment;
   const before = view.apps.find(({ name }) => name === app.name);
   const application = images.applicationOf(app);
-  const prepared = images.imageOf(app);
+  const prepared = images.imagesOf(app);
   const needsHome = defaultVolumesOf(application).length > 0 && !before?.volumes.length;
   const volumeOn = needsHome ? args.text("volume-on") : undefined;
   const request = { ...requestFor(deployment, application), ...volumeOn && { volumeOn } };
@@ -240,7 +252,7 @@ async function planApp(
     op: "plan",
     ...request,
     ...assumptionsOf(app),
-    image: prepared.image,
+    ...prepared.fields,
   });
   // The data guard has judged `before`. From here on, the master detects a rival by `plan.after`.
   if (plan.live?.number !== before?.live?.release) {
@@ -255,7 +267,8 @@ async function planApp(
   };
   const changes = differences(release, before, app.changedSecrets);
   if (changes.length === 0) changes.push(...reasonToRepeat(deployment, local, release));
-  return { ...app, before, local, release, changes };
+  const byService = new Map(app.services.map((service) => [service, images.imageOf(service)]));
+  return { ...app, before, local, release, images: byService, changes };
 }
 
 /** What differs from the live release. */
@@ -266,8 +279,8 @@ function differences(
 ): Change[] {
   if (live === null) return ["new"];
   const changes: Change[] = [];
-  // The files include the image's layers, so they can be compared only under the same image.
-  if (live.image?.digest !== prepared?.image.digest) changes.push("image");
+  // The files include the image's layers, so they can be compared only under the same images.
+  if (!haveSameDigests(live, prepared?.fields ?? {})) changes.push("image");
   else if (live.files.id !== packed.files.id) changes.push("files");
   const liveFile = before?.live?.application ?? request.application;
   if (!isCurrent && !jsonEquals(settingsOf(liveFile), settingsOf(request.application))) {
@@ -277,9 +290,12 @@ function differences(
   return changes;
 }
 
-/** A file without what differs for other reasons: its image, and whether an admin deployed it. */
+/** A file without what differs for other reasons: its images, and whether an admin deployed it. */
 function settingsOf(file: JsonObject): Json {
-  return { ...withIsolationMark(file as unknown as Application), image: null } as unknown as Json;
+  const marked = withIsolationMark(file as unknown as Application);
+  const programs = Object.entries(marked.programs)
+    .map(([name, program]) => [name, { ...program, image: null }]);
+  return { ...marked, image: null, programs: Object.fromEntries(programs) } as unknown as Json;
 }
 
 /** Why an application is deployed without such a difference, if it is. */

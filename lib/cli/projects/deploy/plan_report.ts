@@ -1,5 +1,5 @@
 /** A project's plan, as data for `--json` and as text. */
-import { programsOf } from "../../../hosting/apps/config/mod.ts";
+import { imageFor, programsOf } from "../../../hosting/apps/config/mod.ts";
 import {
   type PlanRemarks,
   type ProjectApp,
@@ -77,7 +77,7 @@ export function planReport(
       conversion.services.filter(({ application }) => application === app.name).map((service) => ({
         ...service,
         changes: app.changes,
-        digest: app.release.prepared?.image.digest,
+        digest: app.images.get(service.name)?.image.digest,
         ifHostFails: hostLossOf(service, plan),
       }))
     ),
@@ -191,10 +191,12 @@ function pauseNotes(app: PlannedApp): string[] {
     : [];
 }
 
-function keptImageNotes({ file, release: { prepared } }: PlannedApp): string[] {
-  const isHeldBack = prepared?.isKept || prepared?.image.source.includes("@");
-  if (!isHeldBack || String(file["image"]).includes("@")) return [];
-  return ["The tag keeps its image; --pull looks for a newer one"];
+function keptImageNotes(app: PlannedApp): string[] {
+  const isHeldBack = [...app.images].some(([service, { isKept, image }]) => {
+    const written = String(imageFor(applicationOf(app), service)?.source);
+    return (isKept || image.source.includes("@")) && !written.includes("@");
+  });
+  return isHeldBack ? ["The tag keeps its image; --pull looks for a newer one"] : [];
 }
 
 function projectNotes({ services, leftOut }: Conversion): string[] {

@@ -77,7 +77,7 @@ export class ProjectRollouts {
       await sendSecrets(this.#deployment, app, { op: "stage" });
       return await session.sayOverrides(app.name);
     }
-    const release = { ...app.release, prepared: images.imageOf(app) };
+    const release = { ...app.release, prepared: images.imagesOf(app) };
     steps.sayLeftOut(session, release.packed);
     try {
       await sendSecrets(this.#deployment, app, { op: "stage" });

@@ -4,7 +4,8 @@
  *
  * `services.json` can name an image in two ways. With `image`, the image is the whole application.
  * With `runtime`, it only replaces the host's system directories. `release.image` describes the
- * image in both cases, while `application.image` is set only in the first.
+ * image in both cases, while `application.image` is set only in the first. In that case, a program
+ * may also name an image of its own.
  */
 import { posix } from "node:path";
 import {
@@ -20,11 +21,20 @@ import {
 } from "../../../base/core/mod.ts";
 import { portsPlanOf, type ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
-import { isAlwaysMounted, type VolumeOptions } from "../config/mod.ts";
+import {
+  imageFor,
+  keptPathsOf,
+  programsOf,
+  type UsedImage,
+  usedImageFor,
+  usedImagesOf,
+  volumeMountsOf,
+  type VolumeOptions,
+} from "../config/mod.ts";
 import { INSPECTED_IMAGES, SEED_ROOM_MS, SPARE_NODE_PORT } from "../limits.ts";
 import { onlyPortOf, type ReleaseImage, stopSignalOf, throughEntrypoint } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
-import { pathOf, removeMountPoints, syncFiles } from "../volumes/mod.ts";
+import { removeMountPoints, syncFiles } from "../volumes/mod.ts";
 import type { AppRelays } from "./app_relays.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import {
@@ -44,8 +54,21 @@ interface InspectedImage extends ImageAccounts {
   readonly realPaths: RealPaths;
 }
 
-/** Copies the first files of a volume into a directory. */
-type SeedCopier = (image: ImageFiles, directory: string) => Promise<void>;
+/** How to copy the first files of a volume into a directory, and in which image. */
+interface SeedCopier {
+  readonly image: ReleaseImage;
+  copy(files: ImageFiles, directory: string): Promise<void>;
+}
+
+/** The paths in an image that its inspection examines. */
+interface InspectedPaths {
+  /** Where its programs have volumes. */
+  readonly mounted: readonly string[];
+  /** Its `VOLUME` paths, except those that are `ephemeral` or covered by a mount. */
+  readonly persistent: readonly string[];
+  /** Where its programs have mounts. */
+  readonly targets: readonly string[];
+}
 
 /** Puts one application's processes into the images of their releases. */
 export class AppImages {
@@ -62,34 +85,34 @@ export class AppImages {
   }
 
   /**
-   * Inspects a release's unpacked image, and caches the result for `sandbox`, which is synchronous.
-   * Throws if the image cannot run on this member.
+   * Inspects a release's unpacked images, and caches the results for `sandbox`, which is synchronous.
+   * Throws if an image cannot run on this member.
    */
   async prepare(release: ReleaseContents, signal: AbortSignal): Promise<void> {
     const { image, application } = release;
     if (image === undefined) return;
     await this.#dependencies.processes.enableImages?.(application.image ? "image" : "runtime");
     if (application.names) await this.#dependencies.processes.enableImages?.("names");
-    const key = cacheKeyOf(release);
-    const inspected = this.#inspected.get(key) ?? await this.#inspect(release, image, signal);
-    setNewest(this.#inspected, key, inspected, INSPECTED_IMAGES);
-    // `chooseUser` throws for an unknown user, which fails the deploy before its `migrate` command
-    // changes data.
-    for (const name of Object.keys(application.programs)) {
-      chooseUser(inspected, entryOf(release, name).user);
+    for (const used of usedImagesOf(release)) {
+      const key = cacheKeyOf(release, used);
+      const inspected = this.#inspected.get(key) ?? await this.#inspect(release, used, signal);
+      setNewest(this.#inspected, key, inspected, INSPECTED_IMAGES);
+      // `chooseUser` throws for an unknown user, which fails the deploy before its `migrate`
+      // command changes data.
+      for (const name of used.programs) chooseUser(inspected, entryOf(release, name).user);
     }
   }
 
   async #inspect(
     release: ReleaseContents,
-    image: ReleaseImage,
+    used: UsedImage<ReleaseImage>,
     signal: AbortSignal,
   ): Promise<InspectedImage> {
+    const { image } = used;
     const { processes, images } = this.#dependencies;
     const { user, volumes, workingDir } = image.config;
     const layers = images.layersOf(image);
-    const mounted = mountPathsOf(release);
-    const persistent = persistentPathsOf(release);
+    const { mounted, persistent, targets } = inspectedPathsOf(release, used);
     const found = await inspectImage({ processes, layers, signal }, [...mounted, ...persistent]);
     const resolved = found.resolved.slice(0, mounted.length);
     // Each `VOLUME` must lie inside a mounted volume, or its data would be lost. The master has
@@ -101,14 +124,13 @@ export class AppImages {
     const owner = [...volumes, workingDir || "/"]
       .map((path) => images.ownerOf(image, path))
       .find((uid) => uid !== 0);
-    const targets = mountTargetsOf(release.application);
     const realPaths = await resolveInImage({ processes, layers, signal }, targets);
     for (const [at, path] of mounted.entries()) realPaths.set(path, resolved[at] ?? path);
     return { ...found, resolved, realPaths, user, owner };
   }
 
   /**
-   * Adds the release's image, if it has one, to the `base` sandbox. Call `prepare` first.
+   * Adds the program's image, if it has one, to the `base` sandbox. Call `prepare` first.
    *
    * @param program absent for a command or a hook, like `migrate`, that belongs to no program.
    * @param isWorker whether the process is the one that listens on the program's port.
@@ -119,11 +141,12 @@ export class AppImages {
     program?: string,
     isWorker = false,
   ): Isolation {
-    const { image, application } = release;
+    const { application } = release;
     if ((application.image ?? application.runtime) === undefined) return base;
-    const inspected = this.#inspected.get(cacheKeyOf(release));
-    if (image === undefined || inspected === undefined) throw new Error("its image is not here");
-    const { config } = image;
+    const used = usedImageFor(release, program);
+    const inspected = used && this.#inspected.get(cacheKeyOf(release, used));
+    if (used === undefined || inspected === undefined) throw new Error("its image is not here");
+    const { image, image: { config } } = used;
     const entry = entryOf(release, program);
     const { user, home } = chooseUser(inspected, entry.user);
     const layers = this.#dependencies.images.layersOf(image);
@@ -138,13 +161,18 @@ export class AppImages {
       ...this.#network(release, ownPorts, isWorker ? owner : undefined),
       ...listen !== undefined && { listen },
     };
-    const { volumePaths, files } = layoutOf(
+    const { volumes, files } = layoutOf(
       application,
       program,
       inspected.realPaths,
       base.release,
     );
-    const mounts = base.volumes.map((from, at) => ({ from, to: String(volumePaths[at]) }));
+    // `base.volumes` has the directories in the order of the application's volumes.
+    const names = Object.keys(application.volumes ?? {});
+    const mounts = volumes.flatMap(({ name, path: to, isReadOnly }) => {
+      const from = base.volumes[names.indexOf(name)];
+      return from === undefined ? [] : { from, to, ...isReadOnly && { isReadOnly } };
+    });
     // The host name is the same on every member, since some programs name their data after it.
     const hostname = application.name.replaceAll("_", "-");
     const options = processOptionsOf(application, { program, isWorker, listen });
@@ -182,7 +210,7 @@ export class AppImages {
   }
 
   /**
-   * Fills each new volume with its `seed`, or else with what the `image` has at its path.
+   * Fills each new volume with its `seed`, or else with what an image has at its path.
    *
    * @param running a release that keeps running meanwhile. Seeding replaces a volume's directory,
    * so it throws instead if that release uses the volume.
@@ -211,7 +239,7 @@ export class AppImages {
     const place = { app: application.name, name };
     const { processes, volumes } = this.#dependencies;
     if (volumes.disk.isSeeded(place)) return;
-    const copier = await this.#copierOf(release, options);
+    const copier = await this.#copierOf(release, image, name, options);
     const fill = copier && (async (directory: string) => {
       if (Object.hasOwn(running?.application.volumes ?? {}, name)) {
         throw new Error(
@@ -220,7 +248,7 @@ export class AppImages {
             "muster undeploy first",
         );
       }
-      await this.#copy(image, copier, directory, signal);
+      await this.#copy(copier, directory, signal);
       // The copy can replace only a directory that has no entries at all.
       const volume = volumes.disk.directoryOf(place);
       if ((await volumes.disk.files.list(volume)).length === 0) return;
@@ -232,18 +260,33 @@ export class AppImages {
   /** How to copy a volume's first files; `undefined` if there are none. */
   async #copierOf(
     release: ReleaseContents,
+    image: ReleaseImage,
+    name: string,
     volume: VolumeOptions,
   ): Promise<SeedCopier | undefined> {
-    if (volume.seed === undefined) {
-      const path = pathOf(volume);
-      const isEmpty = this.#inspected.get(cacheKeyOf(release))?.empty.includes(path);
-      return isEmpty ? undefined : (image, directory) => copyFromImage(image, path, directory);
-    }
+    if (volume.seed === undefined) return this.#imageCopierOf(release, name);
     const { store, volumes: { disk } } = this.#dependencies;
     const stored = { app: release.application.name, release: release.number, files: release.files };
     const source = posix.join(await store.materialize(stored), volume.seed);
     const isEmpty = (await disk.files.list(source)).length === 0;
-    return isEmpty ? undefined : (image, directory) => copyFromRelease(image, source, directory);
+    if (isEmpty) return undefined;
+    return { image, copy: (files, directory) => copyFromRelease(files, source, directory) };
+  }
+
+  /** As in Docker, the first program to start whose image has files at the volume's path wins. */
+  #imageCopierOf(release: ReleaseContents, name: string): SeedCopier | undefined {
+    for (const program of startOrderOf(release)) {
+      const used = usedImageFor(release, program);
+      const { path } = volumeMountsOf(release.application, program)
+        .find((each) => each.name === name) ?? {};
+      if (used === undefined || path === undefined) continue;
+      if (this.#inspected.get(cacheKeyOf(release, used))?.empty.includes(path)) continue;
+      return {
+        image: used.image,
+        copy: (files, directory) => copyFromImage(files, path, directory),
+      };
+    }
+    return undefined;
   }
 
   /**
@@ -251,8 +294,7 @@ export class AppImages {
    * that are reserved for the node.
    */
   async #copy(
-    image: ReleaseImage,
-    copier: SeedCopier,
+    { image, copy }: SeedCopier,
     directory: string,
     callerSignal: AbortSignal,
   ): Promise<void> {
@@ -270,7 +312,7 @@ export class AppImages {
     const layers = images.layersOf(image);
     await Promise.all([
       abortWhenDiskIsFull(),
-      copier({ processes, layers, signal }, directory).finally(() => stopCopy.abort()),
+      copy({ processes, layers, signal }, directory).finally(() => stopCopy.abort()),
     ]);
     if ((await files.list(directory)).length === 0) return;
     await syncFiles({ processes, isIsolated: true, directory, signal: callerSignal });
@@ -285,44 +327,52 @@ export function commandIn(
   return image && application.image ? throughEntrypoint(image.config, command) : command;
 }
 
-/** Applies the `image`'s entrypoint, default command and stop signal to a program's plan. */
+/** Applies the entrypoint, default command and stop signal of a program's image to its plan. */
 export function withImageConfig(release: ReleaseContents, plan: ProgramPlan): ProgramPlan {
-  if (!release.image || !release.application.image || plan.static) return plan;
-  const stopSignal = plan.stopSignal ?? stopSignalOf(release.image.config);
-  const command = throughEntrypoint(release.image.config, plan.command, plan.entrypoint);
+  const config = usedImageFor(release, plan.name)?.image.config;
+  if (!config || !release.application.image || plan.static) return plan;
+  const stopSignal = plan.stopSignal ?? stopSignalOf(config);
+  const command = throughEntrypoint(config, plan.command, plan.entrypoint);
   return { ...plan, command, ...stopSignal && { stopSignal } };
 }
 
 /**
  * A program's entry in `services.json`. A hook or command without a program gets an entry with only
- * `user`, provided that all programs agree on the user.
+ * `user`, provided that all programs in the application's image agree on the user.
  */
 function entryOf({ application }: ReleaseContents, program: string | undefined): ProgramEntry {
   if (program !== undefined) return application.programs[program] as ProgramEntry;
-  const entries = Object.values(application.programs) as ProgramEntry[];
-  const [user, ...others] = new Set(entries.filter((each) => !each.static).map(({ user }) => user));
+  const entries = imageFor(application)?.programs.map((name) => application.programs[name]);
+  const [user, ...others] = new Set((entries as ProgramEntry[]).map(({ user }) => user));
   return user === undefined || others.length > 0 ? {} : { user };
 }
 
-/** The `VOLUME` paths of an `image`, except those that are `ephemeral` or covered by a mount. */
-function persistentPathsOf({ image, application }: ReleaseContents): string[] {
-  if (image === undefined || application.image === undefined) return [];
-  const ephemeral = application.ephemeral?.map((path) => posix.join(path, ".")) ?? [];
-  return image.config.volumes.filter((path) => !ephemeral.some((top) => isWithin(path, top)))
-    .filter((path) => !isAlwaysMounted(application, path));
+/** The processes in the order of their first start. `undefined` stands for hooks and commands. */
+function startOrderOf({ application }: ReleaseContents): (string | undefined)[] {
+  const programs = programsOf(application).filter(({ plan }) => !plan.static);
+  const names = [
+    ...programs.filter(({ isOnce }) => isOnce),
+    ...programs.filter(({ isOnce }) => !isOnce),
+  ].map(({ plan }) => plan.name);
+  return application.migrate ? [undefined, ...names] : [...names, undefined];
 }
 
-/** The paths of an `image` at which volumes are mounted, in the order of `volumes`. */
-function mountPathsOf({ application: { image, volumes = {} } }: ReleaseContents): string[] {
-  return image === undefined ? [] : Object.values(volumes).map(pathOf);
+function inspectedPathsOf(
+  { application }: ReleaseContents,
+  { image, programs }: UsedImage<ReleaseImage>,
+): InspectedPaths {
+  if (application.image === undefined) return { mounted: [], persistent: [], targets: [] };
+  // Only hooks and commands run in an image that has no programs.
+  const processes = programs.length > 0 ? programs : [undefined];
+  const mounted = processes.flatMap((name) => volumeMountsOf(application, name));
+  const kept = processes.flatMap((name) => keptPathsOf(application, name, image.config.volumes));
+  return {
+    mounted: [...new Set(mounted.map(({ path }) => path))],
+    persistent: [...new Set(kept)],
+    targets: mountTargetsOf(application, programs),
+  };
 }
 
-function cacheKeyOf(release: ReleaseContents): string {
-  const targets = mountTargetsOf(release.application);
-  return JSON.stringify([
-    release.image,
-    mountPathsOf(release),
-    persistentPathsOf(release),
-    targets,
-  ]);
+function cacheKeyOf(release: ReleaseContents, used: UsedImage<ReleaseImage>): string {
+  return JSON.stringify([used.image, inspectedPathsOf(release, used)]);
 }

@@ -1,20 +1,19 @@
 /** Decides where a process's volumes and `mounts` appear, given the symbolic links of its image. */
 import { posix } from "node:path";
 import { type ImageFile, isWithin } from "../../../base/core/mod.ts";
-import { type Application, imagePrograms, mountsOf } from "../config/mod.ts";
-import { pathOf } from "../volumes/mod.ts";
+import { type Application, mountsOf, type VolumeMount, volumeMountsOf } from "../config/mod.ts";
 
 /** For the path of each volume and mount, where the image's links lead. */
 export type RealPaths = ReadonlyMap<string, string>;
 
-/** The paths at which any program of an application has a mount. */
-export function mountTargetsOf(application: Application): string[] {
-  const mounts = imagePrograms(application).flatMap((name) => mountsOf(application, name));
+/** The paths at which any of these programs has a mount. */
+export function mountTargetsOf(application: Application, programs: readonly string[]): string[] {
+  const mounts = programs.flatMap((name) => mountsOf(application, name));
   return [...new Set(mounts.map(({ target }) => target))];
 }
 
 /**
- * The paths of a process's volumes, in the order of `volumes`, and its mounted files.
+ * A process's volumes and mounted files, at their real paths.
  *
  * @param directory the release's directory on the host. Its manifest has no link that leaves it,
  * and no process of an `image` can write there.
@@ -24,13 +23,13 @@ export function layoutOf(
   program: string | undefined,
   realPaths: RealPaths,
   directory: string,
-): { volumePaths: string[]; files: ImageFile[] } {
+): { volumes: VolumeMount[]; files: ImageFile[] } {
   const mounts = mountsOf(application, program);
-  const volumes = Object.values(application.volumes ?? {});
+  const volumes = volumeMountsOf(application, program);
   // These paths hide the image's files, so the image's links below them do not count.
   const replaced = [
     ...mounts.map(({ target }) => target),
-    ...volumes.filter(({ seed }) => seed !== undefined).map(pathOf),
+    ...volumes.filter(({ name }) => application.volumes?.[name]?.seed).map(({ path }) => path),
   ].sort((one, other) => one.length - other.length);
   const realPathOf = (path: string): string => {
     const top = replaced.find((each) => isWithin(path, each)) ?? path;
@@ -42,5 +41,5 @@ export function layoutOf(
       ? { to, from: posix.join(directory, source) }
       : { to, ...source };
   });
-  return { volumePaths: volumes.map(pathOf).map(realPathOf), files };
+  return { volumes: volumes.map((each) => ({ ...each, path: realPathOf(each.path) })), files };
 }

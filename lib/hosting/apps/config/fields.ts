@@ -61,6 +61,8 @@ export interface VolumeOptions {
   readonly backup?: boolean | string | readonly string[];
   /** Milliseconds for that command. */
   readonly backupTimeoutMs?: number;
+  /** The program whose image, variables and volumes that command gets. */
+  readonly backupProgram?: string;
   /** Files that are stored every minute, to recover to a time between two backups. */
   readonly archive?: ArchiveOptions;
 }
@@ -347,6 +349,12 @@ const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
     description: "The time limit of that command.",
     default: BACKUP_COMMAND_MS,
     since: "0.5.0",
+  },
+  backupProgram: {
+    ...string("the name of a program"),
+    description: "The program whose image, variables and volumes that command gets.",
+    whenAbsent: "those of a hook",
+    since: "0.8.0",
   },
   archive: {
     schema: { type: "object" },

@@ -24,6 +24,8 @@ export const BACKUP_COMMAND_MS = 3_600_000;
 export const BACKUP_COMMAND_MAX_MS = 43_200_000;
 /** Characters of an image's reference or path: a name of 255, a tag of 128 and a digest fit. */
 export const IMAGE_SOURCE_CHARACTERS = 512;
+/** Different images of an application: twice what services that share volumes usually have. */
+export const APP_IMAGES = 8;
 /**
  * Milliseconds for an image's program with `tcp` or `check` to start, by default: a database may
  * recover or upgrade its data.

@@ -26,7 +26,8 @@
  * | `image` and `runtime`                        | `image_source.ts`      |
  * | references to registries                     | `image_reference.ts`   |
  * | the programs of an `image`                   | `image_programs.ts`    |
- * | reading and validating `mounts`              | `mount_rules.ts`       |
+ * | a program's own `image`                      | `program_images.ts`    |
+ * | a program's `mounts` and `volumes`           | `mount_rules.ts`       |
  * | validating a registry's login                | `registry_login.ts`    |
  * | warning of the syntax of other tools         | `foreign_syntax.ts`    |
  * | the mark of a `muster postgres` database     | `postgres_mark.ts`     |
@@ -50,19 +51,21 @@ export {
   type VolumeOptions,
 } from "./fields.ts";
 export { foreignSyntaxFaults, foreignSyntaxWarnings } from "./foreign_syntax.ts";
-export { registryLoginFault } from "./registry_login.ts";
+export { loginsIn, registryLoginFault } from "./registry_login.ts";
 export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";
 export * from "./names.ts";
 export * from "./postgres_mark.ts";
 export { NAMED_PORTS, NAMES } from "./limits.ts";
 export { canForward } from "./domain.ts";
 export {
-  imagePrograms,
-  isAlwaysMounted,
+  keptPathsOf,
   type Mount,
   type MountFields,
   mountsOf,
+  type VolumeMount,
+  volumeMountsOf,
 } from "./mount_rules.ts";
+export * from "./program_images.ts";
 export { overlaps } from "./release_paths.ts";
 export * from "./schedulers.ts";
 export { sharedNames } from "./shared_names.ts";

@@ -1,16 +1,19 @@
-/** Reads and validates `mounts`: files of the release, and secrets, at paths in an `image`. */
+/**
+ * Reads and validates what a program has at paths in an `image`: its `volumes`, and its `mounts`,
+ * which are files of the release and secrets.
+ */
 import { posix } from "node:path";
-import { isWithin, type JsonObject } from "../../../base/core/mod.ts";
+import { isWithin } from "../../../base/core/mod.ts";
 import type { MountSource, ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { VolumeOptions } from "./fields.ts";
-import type { ImageFields } from "./image_source.ts";
-import { releasePathOrRoot } from "./release_paths.ts";
+import { imageFor, imagePrograms, type ProgramImageFields } from "./program_images.ts";
+import { overlaps, releasePathOrRoot } from "./release_paths.ts";
 import { pathInImage } from "./volume_rules.ts";
 
 /** The fields of an application that concern its mounts. */
-export interface MountFields extends ImageFields {
-  /** The programs as they were written. */
-  readonly programs: Readonly<Record<string, JsonObject>>;
+export interface MountFields extends ProgramImageFields {
+  /** The paths of `VOLUME` that need no volume. */
+  readonly ephemeral?: readonly string[];
   /** The volumes by name. */
   readonly volumes?: Readonly<Record<string, VolumeOptions>>;
 }
@@ -23,7 +26,37 @@ export interface Mount {
   readonly source: MountSource;
 }
 
-/** A program's mounts. A hook or command without a program gets those that all programs share. */
+/** A volume as one program has it. */
+export interface VolumeMount {
+  /** Its name in the application's `volumes`. */
+  readonly name: string;
+  /** The normalized path in the image. */
+  readonly path: string;
+  /** Whether the program cannot write to it. */
+  readonly isReadOnly: boolean;
+}
+
+/**
+ * A program's own `volumes`, or else all of the application's at their `path`. A hook or command
+ * without a program gets those of the first program, by name, in the application's image.
+ */
+export function volumeMountsOf(application: MountFields, program?: string): VolumeMount[] {
+  const name = program ?? imageFor(application)?.programs[0] ?? "";
+  const { volumes: own } = (application.programs[name] ?? {}) as ProgramEntry;
+  if (own !== undefined) return own.map(parseVolumeMount);
+  return Object.entries(application.volumes ?? {})
+    .map(([name, { path }]) => ({ name, path: posix.join(path, "."), isReadOnly: false }));
+}
+
+function parseVolumeMount(entry: string): VolumeMount {
+  const [name = "", path = "", mode] = entry.split(":");
+  return { name, path: posix.join(path, "."), isReadOnly: mode === "ro" };
+}
+
+/**
+ * A program's mounts. A hook or command without a program gets those that all programs in the
+ * application's image share.
+ */
 export function mountsOf(application: MountFields, program?: string): Mount[] {
   if (program === undefined) return sharedMounts(application);
   const { mounts = {} } = (application.programs[program] ?? {}) as ProgramEntry;
@@ -33,22 +66,19 @@ export function mountsOf(application: MountFields, program?: string): Mount[] {
   }));
 }
 
-/** Whether a mount covers a path of the image for every program, so that none can write there. */
-export function isAlwaysMounted(application: MountFields, path: string): boolean {
-  const programs = imagePrograms(application);
-  return programs.length > 0 &&
-    programs.every((name) =>
-      mountsOf(application, name).some(({ target }) => isWithin(path, target))
-    );
-}
-
-/** The names of the programs that run in the image, unlike a static site. */
-export function imagePrograms({ programs }: MountFields): string[] {
-  return Object.keys(programs).filter((name) => programs[name]?.["static"] === undefined);
+/** Those `VOLUME` paths of a program's image that need a volume: not `ephemeral`, and no mount. */
+export function keptPathsOf(
+  application: MountFields,
+  program: string | undefined,
+  declared: readonly string[],
+): string[] {
+  const ephemeral = application.ephemeral?.map((path) => posix.join(path, ".")) ?? [];
+  const covered = [...ephemeral, ...mountsOf(application, program).map(({ target }) => target)];
+  return declared.filter((path) => !covered.some((top) => isWithin(path, top)));
 }
 
 function sharedMounts(application: MountFields): Mount[] {
-  const [first = [], ...others] = imagePrograms(application)
+  const [first = [], ...others] = (imageFor(application)?.programs ?? [])
     .map((name) => mountsOf(application, name));
   const keys = others.map((mounts) => new Set(mounts.map((each) => JSON.stringify(each))));
   return first.filter((mount) => keys.every((own) => own.has(JSON.stringify(mount))));
@@ -57,22 +87,51 @@ function sharedMounts(application: MountFields): Mount[] {
 /** Rejects mounts without an `image`, invalid paths, and two things at one path. */
 export function checkMounts(application: MountFields): void {
   for (const [name, entry] of Object.entries(application.programs)) {
-    const { mounts, static: site } = entry as ProgramEntry;
-    if (mounts === undefined) continue;
-    const place = `programs.${name}.mounts`;
+    const { mounts, volumes, static: site } = entry as ProgramEntry;
+    if (mounts === undefined && volumes === undefined) continue;
+    const place = `programs.${name}`;
     if (application.image === undefined || site !== undefined) {
-      throw new TypeError(`${place} applies only to a program that runs in an "image"`);
+      const field = mounts ? "mounts" : "volumes";
+      const hint = mounts ? "" : '; a volume is declared at the top level, beside "name"';
+      throw new TypeError(
+        `${place}.${field} applies only to a program that runs in an "image"${hint}`,
+      );
     }
-    checkProgramMounts(mounts, application.volumes ?? {}, place);
+    checkProgramVolumes(volumes ?? [], application, `${place}.volumes`);
+    const volumePaths = volumeMountsOf(application, name).map(({ path }) => path);
+    checkProgramMounts(mounts ?? {}, volumePaths, `${place}.mounts`);
+  }
+}
+
+/** Whether any process gets all volumes at their `path`, so that those must not overlap. */
+export function usesVolumePaths(application: MountFields): boolean {
+  const hasOwnImageProgram = imageFor(application)?.programs[0] !== undefined;
+  return !hasOwnImageProgram ||
+    imagePrograms(application).some((name) => !application.programs[name]?.["volumes"]);
+}
+
+function checkProgramVolumes(
+  entries: readonly string[],
+  { volumes = {} }: MountFields,
+  place: string,
+): void {
+  const earlier: string[] = [];
+  for (const entry of entries) {
+    const wrong = (why: string) => new TypeError(`${place} has ${JSON.stringify(entry)}: ${why}`);
+    const { name, path } = parseVolumeMount(entry);
+    if (!Object.hasOwn(volumes, name)) throw wrong(`the top-level "volumes" lacks ${name}`);
+    pathInImage(path, wrong);
+    const taken = earlier.find((other) => overlaps(path, other));
+    if (taken !== undefined) throw wrong(`it overlaps the volume at ${taken}`);
+    earlier.push(path);
   }
 }
 
 function checkProgramMounts(
   mounts: Readonly<Record<string, MountSource>>,
-  volumes: Readonly<Record<string, VolumeOptions>>,
+  volumePaths: readonly string[],
   place: string,
 ): void {
-  const volumePaths = Object.values(volumes).map(({ path }) => posix.join(path, "."));
   const targets = Object.keys(mounts).map((target) => posix.join(target, "."));
   for (const [at, [given, source]] of Object.entries(mounts).entries()) {
     const wrong = (why: string) => new TypeError(`${place} has ${JSON.stringify(given)}: ${why}`);

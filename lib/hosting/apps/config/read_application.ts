@@ -32,10 +32,11 @@ import { APPLICATION_FIELDS, type ApplicationFile } from "./fields.ts";
 import { checkImageFields, splitCommand, withImageCommands } from "./image_programs.ts";
 import { checkImageSource, hasImageUsers } from "./image_source.ts";
 import { APPLICATION_BYTES } from "./limits.ts";
-import { checkMounts } from "./mount_rules.ts";
+import { checkMounts, usesVolumePaths } from "./mount_rules.ts";
 import { checkNames } from "./names.ts";
 import { checkPrivatePorts } from "./private_ports.ts";
 import { checkOnceFields, checkOnceOrder } from "./once_programs.ts";
+import { checkProgramImages } from "./program_images.ts";
 import { checkReplicas } from "./replica_rules.ts";
 import { checkStandby, checkStandbyPlace } from "./standby_rules.ts";
 import { checkVolumes } from "./volume_rules.ts";
@@ -96,7 +97,8 @@ export function readApplication(given: unknown): Application {
   }
   checkCronPrograms(name, programsOf(application));
   checkOnceOrder(programsOf(application));
-  checkVolumes(application.volumes ?? {}, application.image !== undefined);
+  checkProgramImages(application);
+  checkVolumes(application, usesVolumePaths(application));
   checkMounts(application);
   if (usesEtcd(application) && application.volumes === undefined) {
     throw new TypeError('"etcd" needs "volumes": its keys are kept for as long as those are');

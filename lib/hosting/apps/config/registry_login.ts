@@ -18,6 +18,15 @@ const MISTAKES: readonly Mistake[] = [
   { pattern: /@[\w.:-]+\/[^@]*$/, advice: "leave out the path after the registry's host" },
 ];
 
+/**
+ * The logins in the secret's value, one a line. A password may have several lines itself, as the
+ * JSON key of a service account does, so the value is split only if every line is a login.
+ */
+export function loginsIn(value: string): string[] {
+  const lines = value.trim().split(/\s*\n\s*/);
+  return lines.every((line) => registryLoginFault(line) === undefined) ? lines : [value];
+}
+
 /** Says what is wrong with a login, without quoting it; `undefined` if it is well-formed. */
 export function registryLoginFault(value: string): string | undefined {
   const login = value.trim();

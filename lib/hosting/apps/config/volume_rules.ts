@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import { commandWords } from "../../workers/configuration/mod.ts";
+import type { Application } from "./application.ts";
 import type { ArchiveOptions, VolumeOptions } from "./fields.ts";
 import { BACKUP_COMMAND_MS } from "./limits.ts";
 import { overlaps, releasePath, releasePathOrRoot } from "./release_paths.ts";
@@ -18,15 +19,20 @@ export function volumePathWarnings(
   );
 }
 
-/** Rejects a path that leaves the release or overlaps another, and contradictory options. */
+/**
+ * Rejects a path that leaves the release, and contradictory options.
+ *
+ * @param areTogether whether a process gets all volumes at their `path`, so that none may overlap.
+ */
 export function checkVolumes(
-  volumes: Readonly<Record<string, VolumeOptions>>,
-  isInImage: boolean,
+  { volumes = {}, image, programs }: Application,
+  areTogether: boolean,
 ): void {
+  const isInImage = image !== undefined;
   const earlier = new Map<string, string>();
   for (const [name, options] of Object.entries(volumes)) {
     const { path: given, perMember, source } = options;
-    checkBackup(name, options);
+    checkBackup(name, options, Object.keys(programs).filter((each) => !programs[each]?.["static"]));
     checkSeed(name, options, isInImage);
     const hint = /..:\//.test(given) ? "; of Docker's SOURCE:TARGET, give only the target" : "";
     const wrong = (why: string) =>
@@ -35,7 +41,7 @@ export function checkVolumes(
     for (const [other, taken] of earlier) {
       if (overlaps(path, taken)) throw wrong(`it overlaps the volume ${other}`);
     }
-    earlier.set(name, path);
+    if (areTogether) earlier.set(name, path);
     if (source === undefined) continue;
     if (perMember) throw new TypeError(`volumes.${name}: use "perMember" or "source", not both`);
     if (/^\P{Cc}{2,1024}$/u.test(source)) continue;
@@ -64,11 +70,12 @@ export function pathInImage(given: string, wrong: (why: string) => TypeError): s
   return path;
 }
 
-/** A volume's `backup` command with its time limit, if it has one. */
+/** A volume's `backup` command with its time limit and program, if it has one. */
 export function backupCommandOf(
-  { backup = true, backupTimeoutMs: timeoutMs = BACKUP_COMMAND_MS }: VolumeOptions,
-): { words: readonly string[]; timeoutMs: number } | undefined {
-  return typeof backup === "boolean" ? undefined : { words: commandWords(backup), timeoutMs };
+  { backup = true, backupTimeoutMs: timeoutMs = BACKUP_COMMAND_MS, backupProgram }: VolumeOptions,
+): { words: readonly string[]; timeoutMs: number; program?: string } | undefined {
+  if (typeof backup === "boolean") return undefined;
+  return { words: commandWords(backup), timeoutMs, ...backupProgram && { program: backupProgram } };
 }
 
 /** The executable and arguments of an archive's `flush`. */
@@ -92,8 +99,8 @@ function checkSeed(name: string, { seed, source }: VolumeOptions, isInImage: boo
   }
 }
 
-function checkBackup(name: string, options: VolumeOptions): void {
-  const { archive, backup, backupTimeoutMs, copies, perMember, source } = options;
+function checkBackup(name: string, options: VolumeOptions, programs: readonly string[]): void {
+  const { archive, backup, backupProgram, copies, perMember, source } = options;
   const wrong = (why: string) => new TypeError(`volumes.${name}.${why}`);
   if (backup && (perMember || source !== undefined)) {
     throw wrong('backup: backups leave out a volume with "perMember" or "source"');
@@ -103,8 +110,12 @@ function checkBackup(name: string, options: VolumeOptions): void {
   }
   const command = backupCommandOf(options);
   if (command?.words[0] === "") throw wrong("backup: the name of the program is empty");
-  if (backupTimeoutMs !== undefined && command === undefined) {
-    throw wrong('backupTimeoutMs needs a command in "backup"');
+  for (const field of ["backupTimeoutMs", "backupProgram"] as const) {
+    if (options[field] === undefined || command !== undefined) continue;
+    throw wrong(`${field} needs a command in "backup"`);
+  }
+  if (backupProgram !== undefined && !programs.includes(backupProgram)) {
+    throw wrong(`backupProgram: expected one of ${programs.join(", ")}`);
   }
   if (archive === undefined) return;
   if (command === undefined || copies === undefined) {

@@ -48,8 +48,8 @@ export const UPLOADS = 4;
 export const UNCLAIMED_MS = 3_600_000;
 /** Milliseconds between two checks for such files, while there are any. */
 export const COLLECT_MS = 60_000;
-/** Such sets of files per application: repeated failures must not fill the disk. */
-export const UNCLAIMED_UPLOADS = 4;
+/** Such sets per application: one for each image that it pulls, but too few to fill the disk. */
+export const UNCLAIMED_UPLOADS = 8;
 /** Bytes of the file that marks such a set: it holds one release number. */
 export const UNCLAIMED_MARK_BYTES = 32;
 /** Bytes, with overhead, from which a release gets a spare copy: less is copied in about 0.1 s. */

@@ -1,7 +1,13 @@
 /** The files of a project that `mounts` and a volume's `seed` bring into an `image`. */
 import { posix } from "node:path";
 import { ClusterError, type FileSystem, isWithin } from "../../../base/core/mod.ts";
-import { type Application, imagePrograms, mountsOf, overlaps } from "../config/mod.ts";
+import {
+  type Application,
+  imagePrograms,
+  mountsOf,
+  overlaps,
+  volumeMountsOf,
+} from "../config/mod.ts";
 import { SOURCE_LINKS } from "./limits.ts";
 import type { Entry } from "./manifest.ts";
 
@@ -71,11 +77,11 @@ function sourceFault(
 
 function sourcesOf(application: Application): Source[] {
   const volumes = Object.entries(application.volumes ?? {});
-  const volumePaths = volumes.map(([, { path }]) => posix.join(path, "."));
   const sources: Source[] = [];
   const secretPaths: string[] = [];
   for (const program of imagePrograms(application)) {
     const mounts = mountsOf(application, program);
+    const volumePaths = volumeMountsOf(application, program).map(({ path }) => path);
     const place = `programs.${program}.mounts`;
     for (const { target, source: path } of mounts) {
       const covered = inside(target, [...volumePaths, ...mounts.map((each) => each.target)]);

@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import {
   type Application,
   assetDirectories,
-  imageSourceOf,
+  imagesOf,
   overlaps,
   programsOf,
 } from "../config/mod.ts";
@@ -18,18 +18,18 @@ import { maintenancePages, staticDirectories } from "./site_files.ts";
  */
 export function uploadFilter(project: LocalProject): (path: string) => boolean {
   const { application } = project;
-  const archive = archivePathOf(project);
-  if (application.image === undefined) return (path) => path !== archive;
+  const archives = archivePathsOf(project);
+  if (application.image === undefined) return (path) => !archives.includes(path);
   const named = namedPaths(application).map((path) => posix.join(path, "."));
   const isNamed = (path: string) => named.some((each) => each === "." || overlaps(each, path));
   const isMounted = mountedFilter(project);
-  return (path) => path !== archive && (isNamed(path) || isMounted(path));
+  return (path) => !archives.includes(path) && (isNamed(path) || isMounted(path));
 }
 
-function archivePathOf({ application, directory }: LocalProject): string | undefined {
-  const source = imageSourceOf(application);
-  if (typeof source !== "object" || source.archive === undefined) return undefined;
-  return posix.relative(directory, posix.resolve(directory, source.archive));
+function archivePathsOf({ application, directory }: LocalProject): string[] {
+  return imagesOf(application)
+    .flatMap(({ source }) => typeof source === "string" ? [] : source.archive ?? [])
+    .map((archive) => posix.relative(directory, posix.resolve(directory, archive)));
 }
 
 /** The env files, TLS files, static sites, maintenance pages and assets in `services.json`. */

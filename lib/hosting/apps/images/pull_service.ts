@@ -15,7 +15,7 @@ import {
 import type { ServedCall } from "../../../base/rpc/mod.ts";
 import type { AppSecrets } from "../../secrets/mod.ts";
 import { ChunkWriter } from "../../../base/streams/mod.ts";
-import { parseReference } from "../config/mod.ts";
+import { loginsIn, parseReference } from "../config/mod.ts";
 import type { MemberFiles, ReleaseFiles } from "../files/mod.ts";
 import {
   notIsolated,
@@ -153,7 +153,7 @@ export class PullService {
   }
 
   async #login(
-    { app, login, loginVersion }: PullOrder,
+    { app, login, loginVersion, reference }: PullOrder,
     signal: AbortSignal,
   ): Promise<PullSetting["login"]> {
     if (login !== undefined) return (await import("./skopeo.ts")).parseLogin(login);
@@ -165,7 +165,10 @@ export class PullService {
       true,
     );
     const value = values?.[REGISTRY_LOGIN];
-    return value === undefined ? undefined : (await import("./skopeo.ts")).parseLogin(value);
+    if (value === undefined) return undefined;
+    const logins = loginsIn(value).map((await import("./skopeo.ts")).parseLogin);
+    return logins.find(({ registry }) => registry === parseReference(reference).registry) ??
+      logins[0];
   }
 }
 

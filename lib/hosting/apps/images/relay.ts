@@ -12,7 +12,7 @@ import {
 } from "../../../base/core/mod.ts";
 import type { MemberCalls, ServedCall } from "../../../base/rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
-import { imageSourceName, imageSourceOf, parseReference, readApplication } from "../config/mod.ts";
+import { imageFor, imageSourceName, parseReference, readApplication } from "../config/mod.ts";
 import { type DeployPlan, IMAGES_SERVICE, parseImageRequest } from "../protocol/mod.ts";
 import { PULL_SERVICE } from "../sync.ts";
 import type { PullOrder } from "./pull_service.ts";
@@ -31,7 +31,7 @@ export async function relayImageRequest(
   { pipe, rights, signal }: ServedCall,
 ): Promise<Json> {
   const { op, member, plan: planRequest, refresh = false, ...request } = parseImageRequest(body);
-  const { login, sameAs = [] } = request;
+  const { login, program, sameAs = [] } = request;
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${IMAGES_SERVICE} is a stream`);
   const plan = await askMaster(
     { ...planRequest, op: "plan" } as unknown as Json,
@@ -53,11 +53,12 @@ export async function relayImageRequest(
     });
   if (op === "architecture") return await send(null);
   const application = readApplication(planRequest.application);
-  const source = imageSourceOf(application);
+  const source = imageFor(application, program)?.source;
   if (typeof source !== "string") {
     throw new ClusterError("BAD_REQUEST", `${plan.app} has no image from a registry`);
   }
-  const { live: image, loginVersion, undeployedDigest, siblings = [] } = plan.image ?? {};
+  const { live, liveOthers = [], loginVersion, siblings = [], ...former } = plan.image ?? {};
+  const undeployedDigest = former.undeployedDigests?.[program ?? ""] ?? former.undeployedDigest;
   // A tag may name a newer image by now, which could migrate a volume's data on its first start. An
   // application with volumes therefore keeps its image until `--pull` sets `refresh`.
   const hasDigest = parseReference(source).digest !== undefined;
@@ -68,7 +69,9 @@ export async function relayImageRequest(
     throw new ClusterError("BAD_REQUEST", reason);
   }
   const isPinned = application.volumes !== undefined || hasDigest;
-  const keepsLiveImage = isPinned && !refresh && image?.source === imageSourceName(source);
+  // The tag decides, so a program keeps its image even if it is renamed.
+  const image = [live, ...liveOthers].find((each) => each?.source === imageSourceName(source));
+  const keepsLiveImage = isPinned && !refresh && image !== undefined;
   // `needsIsolation` means that a non-admin deployed the live release, and could have recorded any
   // layers under its digest. An admin's deploy asks the registry again instead of trusting them.
   const isDoubtful = plan.live?.needsIsolation === true && !lacksAdmin(rights);

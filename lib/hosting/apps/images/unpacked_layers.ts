@@ -9,7 +9,7 @@ import {
   replaceFile,
   type StoredRelease,
 } from "../files/mod.ts";
-import { notIsolated, type ReleaseImage } from "../protocol/mod.ts";
+import { notIsolated, type ReleaseImage, releaseLayersOf } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import { ARCHITECTURE } from "./documents.ts";
 import { DOCUMENT_BYTES, UNPACKED_IMAGE_BYTES } from "./limits.ts";
@@ -57,23 +57,25 @@ export class UnpackedLayers {
   }
 
   /**
-   * Unpacks what is missing of a release's image, and keeps it for as long as the release.
+   * Unpacks what is missing of a release's images, and keeps it for as long as the release.
    *
    * @throws {ClusterError} that is `retryable` if the release's files must be fetched first.
    */
   async unpack(release: ReleaseContents, signal: AbortSignal): Promise<void> {
-    const { image, application: { name: app } } = release;
+    const { image, programImages = {}, application: { name: app } } = release;
     if (image === undefined) return;
     const { member } = await this.#dependencies.files.disk();
     if (!this.#dependencies.isolates) throw notIsolated("An image", [member]);
-    if (image.architecture !== ARCHITECTURE) {
-      const reason = `its image is for ${image.architecture}, and this member is ${ARCHITECTURE}`;
+    for (const { architecture } of [image, ...Object.values(programImages)]) {
+      if (architecture === ARCHITECTURE) continue;
+      const reason = `its image is for ${architecture}, and this member is ${ARCHITECTURE}`;
       throw new ClusterError("NOT_SUPPORTED", reason);
     }
-    await this.#changes.run(() => this.#claim(release, image));
+    const layers = releaseLayersOf(release);
+    await this.#changes.run(() => this.#claim(release, layers));
     this.#ownerOf ??= (await import("./unpack/mod.ts")).ownerOf;
     let remainingBytes = UNPACKED_IMAGE_BYTES;
-    for (const layer of new Map(image.layers)) {
+    for (const layer of new Map(layers)) {
       const unpacked = await this.#find(layer) ??
         await this.#unpacking.run(async () =>
           await this.#find(layer) ?? await this.#add(app, layer, remainingBytes, signal)
@@ -135,7 +137,7 @@ export class UnpackedLayers {
   /** Records durably which layers a release uses, after checking that they are among its files. */
   async #claim(
     { application: { name: app }, number, files }: ReleaseContents,
-    { layers }: ReleaseImage,
+    layers: readonly Layer[],
   ): Promise<void> {
     const store = this.#dependencies.files;
     const disk = await store.disk();

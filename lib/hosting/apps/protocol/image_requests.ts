@@ -36,6 +36,8 @@ export interface ImageRequest {
    * deploy them too. Members before 0.8.0 refuse the field.
    */
   readonly sameAs?: readonly string[];
+  /** The program whose own image is meant. Members before 0.8.0 refuse the field. */
+  readonly program?: string;
 }
 
 /** How far a pull is. */
@@ -60,7 +62,7 @@ const imageRequest = object({
   op: oneOf("pull", "resolve", "architecture"),
   member: string,
   plan: APP_OPERATIONS.plan.request,
-}, { refresh: boolean, login: string, sameAs: array(string, APPS) });
+}, { refresh: boolean, login: string, sameAs: array(string, APPS), program: string });
 
 /** Validates a request, or throws `BAD_REQUEST`. */
 export function parseImageRequest(body: unknown): ImageRequest {

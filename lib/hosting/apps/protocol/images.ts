@@ -1,4 +1,4 @@
-/** What a release records of its container image. */
+/** What a release records of its container images. */
 
 /** An image's settings, by their Dockerfile instructions. A setting that it lacks is empty. */
 export interface ImageConfig {
@@ -37,4 +37,43 @@ export interface ReleaseImage {
   readonly config: ImageConfig;
   /** Each layer's SHA-256 in hex and its size, as stored. The base layer is first. */
   readonly layers: readonly (readonly [hash: string, bytes: number])[];
+}
+
+/** What a release, or a request for one, records of its images. */
+export interface ReleaseImages {
+  /** Set if the application has `image` or `runtime`. */
+  readonly image?: ReleaseImage;
+  /** The other images, if programs name any, each under the first by name of its programs. */
+  readonly programImages?: Readonly<Record<string, ReleaseImage>>;
+}
+
+/** The digests of a release's images, as its record or its view has them. */
+export interface ImageDigests {
+  /** See `ReleaseImages.image`. */
+  readonly image?: Pick<ReleaseImage, "digest">;
+  /** See `ReleaseImages.programImages`. */
+  readonly programImages?: Readonly<Record<string, Pick<ReleaseImage, "digest">>>;
+}
+
+/** Whether two releases have the same images for the same programs. */
+export function haveSameDigests(one: ImageDigests, other: ImageDigests): boolean {
+  const keys = Object.keys({ ...one.programImages, ...other.programImages });
+  return one.image?.digest === other.image?.digest &&
+    keys.every((key) => one.programImages?.[key]?.digest === other.programImages?.[key]?.digest);
+}
+
+/** Only the fields with the images, for copying them to another record. */
+export function imageFieldsOf({ image, programImages }: ReleaseImages): ReleaseImages {
+  return { ...image && { image }, ...programImages && { programImages } };
+}
+
+/** The layers among a release's files: those of its `image`, then what the other images add. */
+export function releaseLayersOf(
+  { image, programImages = {} }: ReleaseImages,
+): ReleaseImage["layers"] {
+  const own = image?.layers ?? [];
+  const keys = Object.keys(programImages).sort();
+  const others = new Map(keys.flatMap((key) => programImages[key]?.layers ?? []));
+  for (const [hash] of own) others.delete(hash);
+  return [...own, ...others];
 }

@@ -10,7 +10,7 @@ export const FOLLOW_WAIT_MS = 30_000;
 export const EXEC_WORDS = 4_096;
 /** Bytes of a command's input or output in one chunk: as base64, they fit a stream's chunk. */
 export const EXEC_CHUNK_BYTES = 48_000;
-/** Bytes of a release's record of its image, as JSON: usually 2 kB, and 10 kB for 127 layers. */
+/** Bytes of a release's records of its images, as JSON: usually 2 kB, and 10 kB for 127 layers. */
 export const IMAGE_RECORD_BYTES = 32_768;
 /** Names of one kind in a deletion: at least as many as a cluster can have secrets. */
 export const PURGED_NAMES = 4_096;

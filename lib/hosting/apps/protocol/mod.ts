@@ -23,7 +23,7 @@ export * from "./disk_usage.ts";
 export type * from "./drain_views.ts";
 export * from "./exec.ts";
 export * from "./image_requests.ts";
-export type * from "./images.ts";
+export * from "./images.ts";
 export * from "./image_start.ts";
 export * from "./isolation.ts";
 export * from "./kept_rounds.ts";

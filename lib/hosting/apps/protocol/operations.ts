@@ -58,6 +58,11 @@ const files = object({
   bytes: integer(0),
 });
 const image = expect<ReleaseImage>("the record of an image", isJsonObject, { type: "object" });
+const programImages = expect<Record<string, ReleaseImage>>(
+  "the record of an image for some programs",
+  isJsonObject,
+  { type: "object" },
+);
 const node = line(256);
 const copy = line(64);
 const nodes = array(node, APP_MEMBERS);
@@ -87,6 +92,7 @@ export const APP_OPERATIONS = {
       approve: nodes,
       volumeOn: node,
       image,
+      programImages,
       assumedSecrets: array(line(256), PURGED_NAMES),
     }),
     reply: reply<DeployPlan>("the plan"),
@@ -100,6 +106,7 @@ export const APP_OPERATIONS = {
       approve: nodes,
       volumeOn: node,
       image,
+      programImages,
       ...author,
     }),
     reply: theRollout,

@@ -28,6 +28,8 @@ export interface ProjectApp {
     readonly application?: JsonObject;
     /** Its image, if it has one. Absent unless the caller may deploy the application. */
     readonly image?: ReleaseImage;
+    /** See `ReleaseImages.programImages`. It is absent in the same case. */
+    readonly programImages?: Readonly<Record<string, ReleaseImage>>;
   };
   /** The rollout in progress, without output. */
   readonly rollout?: RolloutView;

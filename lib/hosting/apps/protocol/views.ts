@@ -144,7 +144,19 @@ export interface ReleaseView {
   /** If those include a build's outputs: the id of the others, and where it ran. */
   readonly built?: { readonly uploaded: string; readonly platform: string };
   /** With `image` or `runtime`: where that came from, its digest and the size of its layers. */
-  readonly image?: { readonly source: string; readonly digest: string; readonly bytes: number };
+  readonly image?: ImageView;
+  /** The same for the images that programs name, each under the first of its programs. */
+  readonly programImages?: Readonly<Record<string, ImageView>>;
+}
+
+/** An image of a release. */
+export interface ImageView {
+  /** Its full name in a registry, or the path of an archive or Dockerfile. */
+  readonly source: string;
+  /** `sha256:…`. */
+  readonly digest: string;
+  /** The size of its layers. */
+  readonly bytes: number;
 }
 
 /** What a member that accepts deploys runs of an application. */
@@ -327,9 +339,13 @@ export interface DeployPlan {
   /** With `image` or `runtime`: the live release's image, and the version of the login. */
   readonly image?: {
     readonly live?: ReleaseImage;
+    /** The images that the live release's programs name. */
+    readonly liveOthers?: readonly ReleaseImage[];
     readonly loginVersion?: number;
     /** If its volumes have outlasted an undeploy, the digest of the image that wrote them. */
     readonly undeployedDigest?: string;
+    /** The same for the programs that had their own image. */
+    readonly undeployedDigests?: Readonly<Record<string, string>>;
     /** The application's siblings, such as `shop` for `shop-staging`, which may have its layers. */
     readonly siblings?: readonly string[];
   };

@@ -3,7 +3,7 @@ import type { SecretVersions } from "../../secrets/mod.ts";
 import type { HttpOptions } from "../../workers/mod.ts";
 import type { PrivatePort } from "../config/mod.ts";
 import type { ReleaseFiles } from "../files/mod.ts";
-import type { MemberProgress } from "../protocol/mod.ts";
+import { imageFieldsOf, type MemberProgress } from "../protocol/mod.ts";
 import {
   type AppRecord,
   type ReleaseContents,
@@ -202,11 +202,11 @@ export function stampOf(assignments: readonly Assignment[]): string {
 function deploymentOf(record: AppRecord, target: Target | null): Deployment | null {
   const release = releaseOf(record, target);
   if (target === null || release === undefined) return null;
-  const { number, id, application, files, built, image } = release;
+  const { number, id, application, files, built } = release;
   // A member follows the volumes by their records, as every version does.
   const placement = record.placements?.[number];
   return {
-    release: { number, id, application, files, ...built && { built }, ...image && { image } },
+    release: { number, id, application, files, ...built && { built }, ...imageFieldsOf(release) },
     secrets: target.secrets,
     ...placement && { placement },
   };

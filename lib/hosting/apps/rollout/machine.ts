@@ -1,5 +1,11 @@
 import { firstWords, invariant, type Millis, type NodeId } from "../../../base/core/mod.ts";
-import { hasMigration, needsIsolation, outputsOf, programsOf } from "../config/mod.ts";
+import {
+  hasMigration,
+  needsIsolation,
+  outputsOf,
+  programsOf,
+  usedImagesOf,
+} from "../config/mod.ts";
 import {
   FAILURE_CHARACTERS,
   HOOK_MS,
@@ -426,14 +432,25 @@ function fail(
   return { ...rollout, step: "revert", failure, members, pending: undefined };
 }
 
+/** What an undeploy remembers of the live release. A write cannot remove a field, only null it. */
+function lastImagesOf(record: AppRecord): Partial<AppRecord> {
+  const release = releaseOf(record, record.live);
+  if (release === undefined) return {};
+  const digest = release.image?.digest;
+  const others = usedImagesOf(release).slice(1)
+    .flatMap(({ programs, image }) => programs.map((name) => [name, image.digest]));
+  const digests = others.length > 0 ? Object.fromEntries(others) : null;
+  return {
+    ...(digest ?? record.undeployedDigest) && { undeployedDigest: digest ?? null },
+    ...(digests ?? record.undeployedDigests) && { undeployedDigests: digests },
+  };
+}
+
 function end(record: AppRecord, rollout: Rollout, { wallTime }: Observed): AppRecord {
   const { kind, to, failure } = rollout;
   if (failure !== null) return afterFailure(record, rollout, wallTime);
   const done = { ...rollout, step: "done", endedAt: wallTime } as const;
   if (to === null) {
-    const digest = record.live
-      ? releaseOf(record, record.live)?.image?.digest
-      : record.undeployedDigest;
     return replace({
       ...record,
       live: null,
@@ -441,7 +458,7 @@ function end(record: AppRecord, rollout: Rollout, { wallTime }: Observed): AppRe
       approved: [],
       failedSecrets: {},
       ...record.maintenance && { maintenance: null },
-      ...(digest ?? record.undeployedDigest) && { undeployedDigest: digest ?? null },
+      ...lastImagesOf(record),
     }, done);
   }
   if (kind !== "deploy") return replace({ ...record, live: to }, done);

@@ -218,10 +218,10 @@ export class VolumeJobs {
   /** Runs a volume's `backup` command. Returns a warning if its pipelines were not checked. */
   async #runCommand(
     app: string,
-    { words, timeoutMs }: BackupCommand,
+    { words, timeoutMs, program }: BackupCommand,
     output: string,
   ): Promise<string | undefined> {
-    using live = await this.#member.command(app, this.#signal);
+    using live = await this.#member.command(app, this.#signal, { program });
     const { release, isolation } = live;
     const { words: command, note } = withPipefail(words);
     // The path on the host could be inside a volume of the image.

@@ -109,6 +109,10 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
    * With `image`: the ports of its own network that other programs reach, or that are published.
    */
   ports?: readonly (number | PublishedPort)[];
+  /** Its own image, in the form of the application's `image`. */
+  image?: string | object;
+  /** With `image`: the volumes that it gets, each as `NAME:PATH` or `NAME:PATH:ro`. */
+  volumes?: readonly string[];
   /** With `image` or `runtime`: its user, as in a Dockerfile's `USER`. */
   user?: string | number;
   /** With `image`: replaces `ENTRYPOINT`, and drops `CMD`. */
@@ -877,6 +881,28 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
         isRequired: true,
       },
     },
+  },
+  image: {
+    schema: { type: ["string", "object"] },
+    expected: 'a reference like "node:24", or an object with either "archive" or "dockerfile"',
+    description: "With `image`: another image to run in, written like the application's.",
+    whenAbsent: "the application's",
+    isApplicationOnly: true,
+    since: "0.8.0",
+  },
+  volumes: {
+    ...strings(
+      `at most ${MOUNTS} of the application's volumes, like ["site:/srv", "conf:/conf:ro"]`,
+      {
+        items: { type: "string", pattern: "^[^:]+:/[^:]*(:r[ow])?$" },
+        maxItems: MOUNTS,
+      },
+    ),
+    description: "With `image`: the only volumes that it gets, each as `NAME:PATH`, or read-only " +
+      "as `NAME:PATH:ro`.",
+    whenAbsent: "all, at their `path`",
+    isApplicationOnly: true,
+    since: "0.8.0",
   },
   user: {
     schema: {

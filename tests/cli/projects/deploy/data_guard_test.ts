@@ -36,6 +36,7 @@ function wanted(edit: Edit = {}): WantedApp {
     name: edit.name ?? `shop-${services[0]}`,
     services,
     file: {
+      image: source,
       volumes: Object.fromEntries(Object.entries(volumes).map(([name, path]) => [name, { path }])),
       programs: Object.fromEntries(services.map((name) => [name, edit.program ?? {}])),
       ...edit.fields,

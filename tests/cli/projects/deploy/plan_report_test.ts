@@ -33,7 +33,7 @@ function planOf(example: Example, forecasts: Record<string, Forecast>) {
     const remarks = { notes: [], warnings: [], clusterAdvice: [], appAdvice: { [name]: advice } };
     const plan = { hostLoss: { risks }, members: [{ programs }], remarks };
     const changes = isUnchanged ? [] : ["settings"];
-    return { ...app, changes, release: { plan, packed: { notes: [] } } };
+    return { ...app, changes, images: new Map(), release: { plan, packed: { notes: [] } } };
   });
   const plan = { conversion, apps, orphans: [], allowed: [], similarProjects: [] };
   const report = planReport({} as never, plan as never, { isDryRun: false, prunes: false });

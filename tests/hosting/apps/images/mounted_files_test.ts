@@ -5,7 +5,7 @@ import { SYSTEM_FILES } from "../../../../lib/base/io/disk/file_system.ts";
 import { buildArgumentsOf } from "../../../../lib/cli/commands/apps/build_arguments.ts";
 import {
   type Application,
-  isAlwaysMounted,
+  keptPathsOf,
   readApplication,
 } from "../../../../lib/hosting/apps/config/mod.ts";
 import { pack } from "../../../../lib/hosting/apps/files/mod.ts";
@@ -75,10 +75,11 @@ Deno.test("a deploy uploads only what mounts and seeds show, or says why it cann
     for (const each of CASES) assertMatch(await uploaded(each).catch(String), each.expected);
   }));
 
-Deno.test("a mount covers a VOLUME only if no program can write there", () => {
+Deno.test("a mount covers a VOLUME only for the program that has it", () => {
   const programs = { web: { mounts: { "/a": "a" } }, jobs: { mounts: { "/a/b": "b" } } };
-  const covered = ["/a", "/a/b", "/a/b/c"].filter((path) => isAlwaysMounted({ programs }, path));
-  assertEquals(covered, ["/a/b", "/a/b/c"]);
+  const kept = ["web", "jobs"]
+    .map((name) => keptPathsOf({ programs }, name, ["/a", "/a/b", "/a/b/c"]));
+  assertEquals(kept, [[], ["/a"]]);
 });
 
 Deno.test("build arguments from variables are in no flag, and do not configure the builder", () => {

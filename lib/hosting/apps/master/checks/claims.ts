@@ -7,7 +7,7 @@ import type { ProgramEntry } from "../../../workers/configuration/mod.ts";
 import type { HttpOptions, ProgramPlan } from "../../../workers/mod.ts";
 import {
   type Application,
-  imageSourceOf,
+  imagesOf,
   namedPrograms,
   parseReference,
   programsOf,
@@ -58,11 +58,10 @@ export function* claimsOf(
       yield { text: `"forward" with ${text}`, wasFree };
     }
   }
-  const image = imageSourceOf(application);
-  if (typeof image === "string") {
-    yield { text: `images from ${quoted(parseReference(image).repository)}` };
+  for (const { source } of imagesOf(application)) {
+    if (typeof source === "object") yield { text: "an uploaded image" };
+    else yield { text: `images from ${quoted(parseReference(source).repository)}` };
   }
-  if (typeof image === "object") yield { text: "an uploaded image" };
   // Without `uses`, an approved machine would leave a login service's private port to any program.
   const isBinding = webPrograms(application).some(({ http }) =>
     http.forwardAuth && isLoopback(new URL(http.forwardAuth.url).hostname)

@@ -2,16 +2,18 @@
  * Checks a deploy's `services.json` against the configuration of its container image, such as
  * `VOLUME`, `EXPOSE` and `ENTRYPOINT`.
  */
-import { posix } from "node:path";
 import { ClusterError, isLoopback, isWithin } from "../../../../base/core/mod.ts";
 import type { ProgramPlan } from "../../../workers/mod.ts";
 import {
   type Application,
-  isAlwaysMounted,
+  type AppProgram,
+  imageFor,
   isSupervised,
+  keptPathsOf,
   privatePortsOf,
   programsOf,
   publishedPortsOf,
+  volumeMountsOf,
 } from "../../config/mod.ts";
 import {
   type Advice,
@@ -28,12 +30,21 @@ const INIT_SYSTEM = /^(?:\/init|(?:\/usr)?\/sbin\/init|.*\/systemd)$/;
 /**
  * Returns notes on what may not work as it does in Docker.
  *
+ * @param key says which of the application's images has that `config`: see `NamedImage.key`.
  * @throws {ClusterError} `BAD_REQUEST` if the application cannot work, or would lose data.
  */
-export function checkImageUse(application: Application, config: ImageConfig): Remark[] {
+export function checkImageUse(
+  application: Application,
+  config: ImageConfig,
+  key?: string,
+): Remark[] {
   if (application.image === undefined) return [];
-  checkImageVolumes(application, config);
-  const plans = programsOf(application).map(({ plan }) => plan).filter((plan) => !plan.static);
+  const names = imageFor(application, key)?.programs ?? [];
+  for (const name of names.length > 0 ? names : [undefined]) {
+    checkImageVolumes(application, name, config);
+  }
+  const programs = programsOf(application).filter(({ plan }) => names.includes(plan.name));
+  const plans = programs.map(({ plan }) => plan);
   for (const plan of plans) {
     if (throughEntrypoint(config, plan.command, plan.entrypoint).length === 0) {
       const why = plan.entrypoint
@@ -45,11 +56,13 @@ export function checkImageUse(application: Application, config: ImageConfig): Re
     if (plan.http || plan.tcp) checkPort(application, plan.name, config);
     for (const port of plan.ports?.numbers ?? []) checkUnshadowed(application, plan.name, port);
   }
-  const published = publishedPortsOf(application).filter(({ bind }) => !isLoopback(bind))
+  const published = publishedPortsOf(application).filter(({ bind }) =>
+    key === undefined && !isLoopback(bind)
+  )
     .map(({ program, port }) =>
       `${program} is published on port ${port} of every host, for anyone who can reach it`
     );
-  const unchecked = config.hasHealthcheck ? healthcheckNotes(application) : [];
+  const unchecked = config.hasHealthcheck ? healthcheckNotes(application, programs) : [];
   return [...plans.flatMap((plan) => notesOn(plan, config)), ...unchecked, ...published];
 }
 
@@ -58,18 +71,21 @@ export function checkImageUse(application: Application, config: ImageConfig): Re
  */
 function checkImageVolumes(
   application: Application,
+  program: string | undefined,
   config: ImageConfig,
 ): void {
-  const { volumes = {}, ephemeral = [] } = application;
-  const covered = [...Object.values(volumes).map(({ path }) => path), ...ephemeral]
-    .map((path) => posix.join(path, "."));
-  const lost = config.volumes.filter((path) => !covered.some((top) => isWithin(path, top)))
-    .filter((path) => !isAlwaysMounted(application, path));
+  const mounted = volumeMountsOf(application, program);
+  const lost = keptPathsOf(application, program, config.volumes)
+    .filter((path) => !mounted.some((volume) => isWithin(path, volume.path)));
   if (lost.length === 0) return;
   const first = JSON.stringify(lost[0]);
+  const { image, volumes } = application.programs[program ?? ""] ?? {};
+  const remedy = volumes
+    ? `a volume at ${first} to programs.${program}.volumes`
+    : `"volumes": {"data": {"path": ${first}}}`;
   throw refusal(
-    `The image keeps data in ${lost.join(" and ")}, which every restart would discard: add ` +
-      `"volumes": {"data": {"path": ${first}}}, or if that data may be lost, "ephemeral": [${first}]`,
+    `The image ${image ? `of ${program} ` : ""}keeps data in ${lost.join(" and ")}, which every ` +
+      `restart would discard: add ${remedy}, or if that data may be lost, "ephemeral": [${first}]`,
   );
 }
 
@@ -115,8 +131,8 @@ function notesOn(plan: ProgramPlan, config: ImageConfig): string[] {
 }
 
 /** Names the servers and daemons that have no check in place of the image's `HEALTHCHECK`. */
-function healthcheckNotes(application: Application): Advice[] {
-  return programsOf(application).filter(isSupervised).flatMap(({ plan }) => {
+function healthcheckNotes(application: Application, programs: readonly AppProgram[]): Advice[] {
+  return programs.filter(isSupervised).flatMap(({ plan }) => {
     const { name, http, tcp, check, healthcheck, supervision: { protocol } } = plan;
     if (protocol !== "none" || plan.static || http?.health || check || healthcheck) return [];
     const listens = http ?? tcp ?? application.programs[name]?.["listen"];

@@ -2,6 +2,7 @@
 import { ClusterError, utf8Bytes } from "../../../../base/core/mod.ts";
 import { type Application, needsIsolation } from "../../config/mod.ts";
 import { APP_TABLE_BYTES, LIVE_RELEASES_BYTES, ROLLOUT_BYTES } from "../../limits.ts";
+import type { ReleaseImages } from "../../protocol/mod.ts";
 import { type AppRecord, type Release, releaseOf, rolloutOf } from "../../records.ts";
 import { grantingRelease } from "../../rollout/mod.ts";
 import { withoutHooks } from "../starts.ts";
@@ -24,13 +25,17 @@ export interface Room {
  *
  * @throws {ClusterError} `NO_SPACE` if the releases in use leave none.
  */
-export function makeRoom(apps: Records, application: Application, image?: Release["image"]): Room {
+export function makeRoom(
+  apps: Records,
+  application: Application,
+  images: ReleaseImages = {},
+): Room {
   const trimmed = new Map<string, AppRecord>();
   const deleted: string[] = [];
   const records = () => [...apps.values()].map((record) => trimmed.get(record.name) ?? record);
   const isFull = () =>
-    bytesOf([...records(), application]) + imageBytes(image) > APP_TABLE_BYTES - ROLLOUT_BYTES;
-  checkFits(apps, application, image);
+    bytesOf([...records(), application]) + imageBytes(images) > APP_TABLE_BYTES - ROLLOUT_BYTES;
+  checkFits(apps, application, images);
   if (!isFull()) return { trimmed, deleted };
   for (const record of records().filter((each) => !rolloutOf(each) && each.rollouts[0]?.hooks)) {
     trimmed.set(record.name, { ...record, rollouts: record.rollouts.map(withoutHooks) });
@@ -75,7 +80,7 @@ export function withFittingOutput(before: AppRecord, after: AppRecord, apps: Rec
 }
 
 /** Only growth is held to `LIVE_RELEASES_BYTES`, so that what is deployed can be deployed again. */
-function checkFits(apps: Records, application: Application, image: Release["image"]): void {
+function checkFits(apps: Records, application: Application, images: ReleaseImages): void {
   const needed = [...apps.values()].map((record) => ({
     ...record,
     releases: record.releases.filter((release) => !spareOf(record).includes(release)),
@@ -83,12 +88,12 @@ function checkFits(apps: Records, application: Application, image: Release["imag
   }));
   const own = apps.get(application.name);
   const live = own && releaseOf(own, own.live);
-  const replacedBytes = live === undefined ? 0 : bytesOf(live.application) + imageBytes(live.image);
-  const bytes = bytesOf([...needed, application]) + imageBytes(image);
+  const replacedBytes = live === undefined ? 0 : bytesOf(live.application) + imageBytes(live);
+  const bytes = bytesOf([...needed, application]) + imageBytes(images);
   const mayGrow = bytes - replacedBytes <= LIVE_RELEASES_BYTES;
   if (
     bytes <= APP_TABLE_BYTES &&
-    (mayGrow || bytesOf(application) + imageBytes(image) <= replacedBytes)
+    (mayGrow || bytesOf(application) + imageBytes(images) <= replacedBytes)
   ) return;
   const advice = needed.some(rolloutOf) ? "wait for the other rollouts, " : "";
   throw new ClusterError(
@@ -108,8 +113,8 @@ function spareOf(record: AppRecord): Release[] {
   return releases.filter((each) => each !== granting && each.number !== live?.release);
 }
 
-function imageBytes(image: Release["image"]): number {
-  return image === undefined ? 0 : bytesOf(image);
+function imageBytes({ image, programImages }: ReleaseImages): number {
+  return (image ? bytesOf(image) : 0) + (programImages ? bytesOf(programImages) : 0);
 }
 
 function bytesOf(value: unknown): number {

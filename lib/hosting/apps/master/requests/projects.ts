@@ -4,7 +4,12 @@ import type { AppSecrets, Staging } from "../../../secrets/mod.ts";
 import { APP_FIELDS_0_7_GATE } from "../../app_table.ts";
 import { APPS } from "../../limits.ts";
 import { USER_POOL_TAG, writtenTags } from "../../placement/mod.ts";
-import type { ProjectApp, ProjectHost, ProjectView } from "../../protocol/mod.ts";
+import {
+  imageFieldsOf,
+  type ProjectApp,
+  type ProjectHost,
+  type ProjectView,
+} from "../../protocol/mod.ts";
 import { type AppRecord, hasVolumes, isDeployed, releaseOf, rolloutOf } from "../../records.ts";
 import { isSharedSecret, namedSecrets } from "../../secret_scope.ts";
 import { named, pathOf } from "../../volumes/mod.ts";
@@ -61,7 +66,7 @@ function projectApp(record: AppRecord): ProjectApp {
   const live = release && {
     release: release.number,
     application: release.application as unknown as JsonObject,
-    ...release.image && { image: release.image },
+    ...imageFieldsOf(release),
   };
   return {
     name: record.name,

@@ -1,9 +1,9 @@
 import { ClusterError, type JsonObject, messageOf } from "../../../../base/core/mod.ts";
 import { type Application, checkSchedules, readApplication } from "../../config/mod.ts";
-import type { AppRequest } from "../../protocol/mod.ts";
+import { type AppRequest, imageFieldsOf } from "../../protocol/mod.ts";
 import type { Proposal } from "./release_checks.ts";
 import { newRecord } from "../starts.ts";
-import { checkRequestedImage } from "./release_image.ts";
+import { checkRequestedImages } from "./release_image.ts";
 import type { Records } from "./find_app.ts";
 
 /** The release that a request proposes. Throws `BAD_REQUEST` if its file is invalid. */
@@ -11,16 +11,16 @@ export async function proposalOf(
   request: AppRequest<"plan" | "deploy">,
   apps: Records,
 ): Promise<Proposal> {
-  const { approve, volumeOn, image } = request;
+  const { approve, volumeOn } = request;
   const application = await parse(request.application);
-  checkRequestedImage(request, application);
+  checkRequestedImages(request, application);
   const before = apps.get(application.name) ?? newRecord(application.name);
   return {
     kind: "deploy",
     before,
     number: before.lastRelease + 1,
     application,
-    image,
+    ...imageFieldsOf(request),
     approve,
     volumeOn,
     ...request.op === "plan" && { assumedSecrets: request.assumedSecrets },

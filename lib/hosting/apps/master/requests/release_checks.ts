@@ -12,11 +12,12 @@ import {
   foreignSyntaxFaults,
   hasMigration,
   needsIsolation,
+  usedImagesOf,
   usesEtcd,
   withIsolationMark,
 } from "../../config/mod.ts";
 import { APPS } from "../../limits.ts";
-import { checkVotersIsolate, type ReleaseImage, type Remark } from "../../protocol/mod.ts";
+import { checkVotersIsolate, type ReleaseImages, type Remark } from "../../protocol/mod.ts";
 import {
   type AppRecord,
   hasVolumes,
@@ -62,18 +63,14 @@ import { VolumeRequests } from "../volumes/mod.ts";
 
 type Records = ReadonlyMap<string, AppRecord>;
 
-/** A deploy or rollback that an operator asks for. */
-export interface Proposal {
+/** A deploy or rollback that an operator asks for. A first plan comes before its images. */
+export interface Proposal extends ReleaseImages {
   readonly kind: "deploy" | "rollback";
   /** The application's record before the rollout. */
   readonly before: AppRecord;
   /** The number of the release. */
   readonly number: number;
   readonly application: Application;
-  /**
-   * The container image. It is absent while a deploy is planned before the image has been pulled.
-   */
-  readonly image?: ReleaseImage | undefined;
   /** The members that the deploy approves to run the application. */
   readonly approve?: readonly string[] | undefined;
   /** The member that a deploy wants its new volumes on. */
@@ -157,7 +154,9 @@ export class ReleaseChecks {
     checkPrefixes(application, live, apps.values());
     const notes = [
       ...poolNotes,
-      ...proposal.image ? checkImageUse(application, proposal.image.config) : [],
+      ...usedImagesOf(proposal).flatMap(({ image, key }) =>
+        checkImageUse(application, image.config, key)
+      ),
       ...checkNeighbors(application, live, apps.values()),
       ...protectionNotes(live, application),
       ...checkSharedProxyProtocol(application, live, apps.values(), hosts),
@@ -254,9 +253,10 @@ export class ReleaseChecks {
   }
 
   /** Chooses the old releases to delete, so that the new one fits in the release table. */
-  #roomFor(apps: Records, { application, image }: Proposal): Room {
+  #roomFor(apps: Records, proposal: Proposal): Room {
+    const { application } = proposal;
     checkCount(apps, application);
-    const room = makeRoom(apps, this.stored(application), image);
+    const room = makeRoom(apps, this.stored(application), proposal);
     const trimsOtherApp = ({ name, releases }: AppRecord) =>
       name !== application.name && releases.length !== apps.get(name)?.releases.length;
     if (!this.#isRestricted || !room.trimmed.values().some(trimsOtherApp)) return room;

@@ -20,12 +20,21 @@ import type { AppSecrets } from "../../../secrets/mod.ts";
 import {
   type Application,
   DIGEST,
+  imagesOf,
   imageSourceName,
   imageSourceOf,
   parseReference,
+  type UsedImage,
+  usedImagesOf,
 } from "../../config/mod.ts";
-import { areLayers } from "../../files/mod.ts";
-import { type AppRequest, type DeployPlan, IMAGE_RECORD_BYTES } from "../../protocol/mod.ts";
+import { areLayers, IMAGE_BYTES, IMAGE_LAYERS } from "../../files/mod.ts";
+import {
+  type AppRequest,
+  type DeployPlan,
+  IMAGE_RECORD_BYTES,
+  type ReleaseImage,
+  releaseLayersOf,
+} from "../../protocol/mod.ts";
 import { type AppRecord, hasVolumes, releaseOf } from "../../records.ts";
 import { siblingsOf } from "../checks/mod.ts";
 
@@ -56,29 +65,40 @@ const releaseImage = object({
 });
 
 /**
- * Throws `BAD_REQUEST` unless a request's `image` is well-formed, and is the image that the
- * application file names. A `plan` request, the dry run before a deploy, may omit it, because the
- * first one is sent before the image is pulled.
+ * Throws `BAD_REQUEST` unless a request's images are well-formed, and are those that the
+ * application file names. A `plan` request, the dry run before a deploy, may omit them, because the
+ * first one is sent before they are pulled.
  */
-export function checkRequestedImage(
-  { op, image }: AppRequest<"plan" | "deploy">,
+export function checkRequestedImages(
+  request: AppRequest<"plan" | "deploy">,
   application: Application,
 ): void {
-  if (image === undefined && op === "plan") return;
-  const source = imageSourceOf(application);
-  const pinnedDigest = typeof source === "string" ? parseReference(source).digest : undefined;
-  const hasSameSource = image?.source === (source && imageSourceName(source));
-  const hasSameDigest = !pinnedDigest || pinnedDigest === image?.digest;
-  if (!hasSameSource || !hasSameDigest) {
+  const { op, image, programImages } = request;
+  if (image === undefined && programImages === undefined && op === "plan") return;
+  const used = usedImagesOf({ ...request, application });
+  const given = [...image ? [image] : [], ...Object.values(programImages ?? {})];
+  const isComplete = used.length === imagesOf(application).length && used.length === given.length;
+  if (!isComplete || !used.every(isNamedImage)) {
     throw new ClusterError(
       "BAD_REQUEST",
       '"image" must describe the image that the application names',
     );
   }
-  if (image === undefined) return;
-  releaseImage(image, "image");
-  if (utf8Bytes(JSON.stringify(image)) <= IMAGE_RECORD_BYTES) return;
-  throw new ClusterError("BAD_REQUEST", `"image" has over ${IMAGE_RECORD_BYTES} bytes`);
+  for (const { image, key } of used) releaseImage(image, key ? `programImages.${key}` : "image");
+  const bytes = given.reduce((sum, each) => sum + utf8Bytes(JSON.stringify(each)), 0);
+  if (bytes > IMAGE_RECORD_BYTES) {
+    const subject = programImages ? "The settings of its images have" : '"image" has';
+    throw new ClusterError("BAD_REQUEST", `${subject} over ${IMAGE_RECORD_BYTES} bytes`);
+  }
+  if (areLayers(releaseLayersOf(request))) return;
+  const limits = `${IMAGE_LAYERS} layers or ${IMAGE_BYTES} bytes`;
+  throw new ClusterError("TOO_LARGE", `The images of ${application.name} have over ${limits}`);
+}
+
+function isNamedImage({ source, image }: UsedImage<ReleaseImage>): boolean {
+  const pinnedDigest = typeof source === "string" ? parseReference(source).digest : undefined;
+  return image.source === imageSourceName(source) &&
+    (pinnedDigest ?? image.digest) === image.digest;
 }
 
 /**
@@ -94,18 +114,20 @@ export async function imagePlan(
 ): Promise<Pick<DeployPlan, "image">> {
   if (imageSourceOf(application) === undefined) return {};
   await secrets?.refresh();
-  const live = releaseOf(record, record.live)?.image;
+  const { image: live, programImages } = releaseOf(record, record.live) ?? {};
   const loginVersion = secrets?.latest(record.name)[REGISTRY_LOGIN];
   // Volumes outlast an undeploy, and a newer image may not suit the data that the old one wrote.
   const hasEarlierData = record.live === null &&
     hasVolumes(record) && application.volumes !== undefined;
-  const { undeployedDigest } = record;
+  const { undeployedDigest, undeployedDigests } = record;
   const siblings = siblingsOf(application, all);
   return {
     image: {
       ...live && { live },
+      ...programImages && { liveOthers: Object.values(programImages) },
       ...loginVersion !== undefined && { loginVersion },
       ...hasEarlierData && undeployedDigest && { undeployedDigest },
+      ...hasEarlierData && undeployedDigests && { undeployedDigests },
       ...siblings.length > 0 && { siblings },
     },
   };

@@ -1,6 +1,6 @@
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { APPS, CANCEL_WAIT_MS } from "../../limits.ts";
-import type { AppRequest, RolloutView } from "../../protocol/mod.ts";
+import { type AppRequest, imageFieldsOf, type RolloutView } from "../../protocol/mod.ts";
 import { type AppRecord, inProjectOf, type Rollout, rolloutOf } from "../../records.ts";
 import { checkPorts, checkStaysProtected, type Room } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
@@ -41,7 +41,7 @@ export class RolloutRequests {
     const repeated = this.#repeated(before, request);
     if (repeated !== undefined) return repeated;
     checkIdle(before, request.after);
-    const { files, image, source, message = "" } = request;
+    const { files, source, message = "" } = request;
     const origin = this.#origin(request);
     const { id, by, startedAt: deployedAt } = origin;
     const pending = {
@@ -49,7 +49,7 @@ export class RolloutRequests {
       id,
       application: this.#checks.stored(application),
       files,
-      ...image && { image },
+      ...imageFieldsOf(request),
       by,
       message,
       deployedAt,
@@ -66,8 +66,14 @@ export class RolloutRequests {
     this.#checks.checkReady(before);
     const target = rollbackTarget(before, request.release);
     if (request.release === undefined) checkStaysProtected(before, target);
-    const { number, application, image } = target;
-    const proposal: Proposal = { kind: "rollback", before, number, application, image };
+    const { number, application } = target;
+    const proposal: Proposal = {
+      kind: "rollback",
+      before,
+      number,
+      application,
+      ...imageFieldsOf(target),
+    };
     return await this.#switch(apps, proposal, this.#origin(request));
   }
 

@@ -15,7 +15,9 @@ import {
   type Changes,
   type CronView,
   type DeployPlan,
+  type ImageView,
   type PlanRemarks,
+  type ReleaseImage,
   type ReleaseView,
   type Remark,
   remarkText,
@@ -330,7 +332,7 @@ function sitesOf(application: Application, forwarders: readonly NamedMember[]): 
 }
 
 function releaseView(record: AppRecord, release: Release): ReleaseView {
-  const { number, by, message, deployedAt, files, built, image, wasLive } = release;
+  const { number, by, message, deployedAt, files, built, image, programImages, wasLive } = release;
   const isDeploying = rolloutOf(record)?.to?.release === number;
   const unproven = isDeploying ? "deploying" : "failed";
   const state = record.live?.release === number ? "live" : wasLive ? "previous" : unproven;
@@ -343,10 +345,18 @@ function releaseView(record: AppRecord, release: Release): ReleaseView {
     deployedAt,
     files,
     ...built && { built },
-    ...image &&
-      { image: { source: image.source, digest: image.digest, bytes: layerBytes(image.layers) } },
+    ...image && { image: imageSummary(image) },
+    ...programImages && {
+      programImages: Object.fromEntries(
+        Object.entries(programImages).map(([key, each]) => [key, imageSummary(each)]),
+      ),
+    },
     ...needsIsolation(release.application) && { needsIsolation: true },
   };
+}
+
+function imageSummary({ source, digest, layers }: ReleaseImage): ImageView {
+  return { source, digest, bytes: layerBytes(layers) };
 }
 
 /** Returns a function that names the programs placed on a member. */

@@ -4,6 +4,7 @@ import {
   type Application,
   type AppProgram,
   foreignSyntaxWarnings,
+  imageFor,
   isSupervised,
   programsOf,
   schedulerAdvice,
@@ -85,11 +86,12 @@ function celeryWarnings({ name: app, programs }: Application, { plan }: AppProgr
  * data in memory. For a Compose project the CLI warns instead, since it knows more of the settings.
  */
 export function snapshotWarnings(application: Application): string[] {
-  const { name, image, standby, project } = application;
+  const { name, standby, project } = application;
   if (!standby || project !== undefined) return [];
-  const isServerImage = typeof image === "string" &&
-    /(^|\/)(redis|valkey|keydb)([:@]|$)/.test(image) && !image.includes("bitnami");
   return programsOf(application).filter(isSupervised).filter(({ plan }) => {
+    const image = application.image && imageFor(application, plan.name)?.source;
+    const isServerImage = typeof image === "string" &&
+      /(^|\/)(redis|valkey|keydb)([:@]|$)/.test(image) && !image.includes("bitnami");
     const command = plan.command.join(" ");
     const isServer = /\b(redis|valkey|keydb)-server\b/.test(command) ||
       (isServerImage && /^(-|$)/.test(command));
