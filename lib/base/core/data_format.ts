@@ -8,8 +8,14 @@ const FORMAT_1_CHUNKS: ReadonlySet<unknown> = new Set([
   ...["authorities", "tokens", "roles", "issued", "removed", "security"],
 ]);
 
-/** The highest format of data directories and backups that this version reads. */
+/** The highest format of backups that this version reads, and that of most data directories. */
 export const LATEST_FORMAT = 2;
+
+/**
+ * The format of a data directory that has held a volume with an image's users. Versions before
+ * 0.8.0 could neither read nor delete all of its files.
+ */
+export const IMAGE_USERS_FORMAT = 3;
 
 /** Whether a log entry of this table needs format 2. */
 export function isFormat2Table(table: unknown): boolean {

@@ -92,6 +92,9 @@ export interface FileSystem {
   /**
    * These files for a node with `--isolate`: they have `confinedTo`, and `remove` is safe while a
    * program writes beneath its path. Absent if no real program can reach the files.
+   *
+   * If the node has a pool of user ids, `list`, `rename`, `setMode`, `remove` and `syncDirectory`
+   * also work on a directory that one of those ids owns. Its entries need `confinedTo`.
    */
   forIsolation?(processes: Processes): FileSystem;
   /** Operations in a directory that isolated programs can write, but not replace. */
@@ -112,13 +115,19 @@ export type EntryOperations = Pick<
   | "syncDirectory"
 >;
 
+/** What a walk needs of a tree of files. */
+export type FileTree = Pick<FileSystem, "info" | "list">;
+
 /**
  * Operations that no link can lead out of one directory. Each change takes about 20 ms. `readAt` is
- * only for the directory's own entries, and `info` and `readLink` are only hints.
+ * only for the directory's own entries, and `info` and `readLink` are only hints. All but those
+ * two also work on files that the node's pool of user ids owns.
  */
 export interface ConfinedFiles extends EntryOperations {
   /** Copies relative paths, with their parents, into another directory. Links stay links. */
   copy(paths: readonly string[], to: string): Promise<void>;
+  /** Reads the directory and its shallowest entries, `limit` in all. It throws if it cannot. */
+  snapshot(limit: number): Promise<FileTree>;
   /** The directory's path without links. */
   realPath(): Promise<string>;
 }

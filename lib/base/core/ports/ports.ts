@@ -268,6 +268,8 @@ export interface Store {
   identity(): Json | undefined;
   /** Replaces the stored node identity. */
   saveIdentity(identity: Json): void;
+  /** Gives the data directory `IMAGE_USERS_FORMAT` durably, so that older versions refuse it. */
+  markImageUsers?(): void;
   /**
    * Raft's persistent state; `undefined` for a new store.
    *

@@ -4,56 +4,123 @@
  *
  * That also goes for a directory whose processes have all ended: one may have passed a descriptor
  * of it to another sandbox, over an abstract socket.
+ *
+ * On a node with a pool of user ids, that sandbox is always in the pool. The pool's root is the
+ * node's user, with the right to use the files of the pool's other ids too. So no caller has to
+ * know whose files a directory has.
  */
 import { constants } from "node:fs";
 import { lstat, open } from "node:fs/promises";
-import { type ConfinedFiles, type FileSystem, lastWords, type Processes } from "../../core/mod.ts";
+import { posix } from "node:path";
+import {
+  type ConfinedFiles,
+  type FileSystem,
+  isWithin,
+  lastWords,
+  type Processes,
+} from "../../core/mod.ts";
 import { checkFilePermission } from "../read_file.ts";
 import { REMOVE, removeEntry } from "./remove_tree.ts";
+import { parseSnapshot, snapshotCommand } from "./tree_snapshot.ts";
 
 /** Milliseconds for one tool: enough for millions of files. A program could keep it running. */
 const TOOL_MS = 600_000;
 /** Characters of a tool's errors that are kept: a path and a reason. */
 const REASON_CHARACTERS = 200;
+/** Prints `$3` bytes from position `$2` of `$1` in base64, if that is a regular file. */
+const READ = '[ -f "$1" ] || exit 0; dd "if=$1" "skip=$2" "count=$3" status=none ' +
+  "iflag=nofollow,nonblock,skip_bytes,count_bytes | base64 -w 0";
 
 type Contents = Parameters<FileSystem["create"]>[2];
 
 /** See `FileSystem.forIsolation`. */
 export function forIsolation(files: FileSystem, processes: Processes): FileSystem {
+  const confined = (directory: string) => confinedTo(files, processes, directory);
+  const setMode = (path: string, mode: number) =>
+    orInPool(processes, files.setMode(path, mode), async () => {
+      // With five digits, `chmod` also clears a directory's setgid bit.
+      const digits = mode.toString(8).padStart(5, "0");
+      await run(processes, [posix.dirname(path)], ["chmod", digits, path]);
+    });
   return {
     ...files,
-    confinedTo: (directory) => confinedTo(files, processes, directory),
+    confinedTo: confined,
+    setMode,
+    list: (directory) =>
+      orInPool(processes, files.list(directory), async () => {
+        const command = ["find", ".", "-mindepth", "1", "-maxdepth", "1", "-printf", "%f\\0"];
+        return (await run(processes, [directory], command)).split("\0").slice(0, -1);
+      }),
+    // Between two mounts of a sandbox, `mv` would copy. So it gets one that has both paths.
+    rename: (from, to) =>
+      orInPool(processes, files.rename(from, to), () => {
+        return confined(commonParent(from, to)).rename(from, to);
+      }),
+    syncDirectory: (path) =>
+      orInPool(processes, files.syncDirectory(path), () => confined(path).syncDirectory(path)),
     async remove(path) {
       if (await removeEntry(path)) return;
-      await files.setMode(path, 0o700);
+      await setMode(path, 0o700);
       // It always fails for the directory itself, which is a mount point there.
-      await confinedTo(files, processes, path).remove(path).catch(() => {});
+      await confined(path).remove(path).catch(() => {});
       if (!await removeEntry(path)) throw new Error(`some files in ${path} cannot be deleted`);
     },
   };
 }
 
 function confinedTo(files: FileSystem, processes: Processes, top: string): ConfinedFiles {
-  const tool = (...command: string[]) => run(processes, [top], command);
+  const tool = async (...command: string[]) => void await run(processes, [top], command);
   return {
     info: files.info,
     readLink: files.readLink,
-    readAt,
-    create(path, mode, contents) {
+    readAt: (path, position, into) =>
+      orInPool(processes, readAt(path, position, into), async () => {
+        const args = [path, String(position), String(into.length)];
+        const printed = await run(processes, [top], ["sh", "-c", READ, "sh", ...args]);
+        return into.setFromBase64(printed).written;
+      }),
+    async create(path, mode, contents) {
       const script = 'dd "of=$1" conv=excl,fsync status=none && chmod "$2" "$1"';
-      return run(processes, [top], ["sh", "-c", script, "sh", path, mode.toString(8)], contents);
+      await run(processes, [top], ["sh", "-c", script, "sh", path, mode.toString(8)], contents);
     },
     createDirectory: (path, mode) => tool("mkdir", "-m", mode.toString(8), path),
     createLink: (path, target) => tool("ln", "-sT", "--", target, path),
     rename: (from, to) => tool("mv", "-fT", from, to),
     remove: (path) => tool("sh", "-c", REMOVE, "sh", path),
     syncDirectory: (path) => tool("sync", `${path}/.`),
-    copy(paths, to) {
+    async copy(paths, to) {
       const command = ["cp", "-RP", "--preserve=mode,links", "--parents", "--", ...paths, to];
-      return run(processes, [top, to], command);
+      await run(processes, [top, to], command);
     },
+    snapshot: async (limit) =>
+      parseSnapshot(top, await run(processes, [top], snapshotCommand(limit))),
     realPath: () => Deno.realPath(top),
   };
+}
+
+/** The result of the node's `own` attempt, unless that is denied and the pool can do it instead. */
+async function orInPool<Result>(
+  processes: Processes,
+  own: Promise<Result>,
+  inPool: () => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await own;
+  } catch (error) {
+    const { code } = error as { code?: unknown };
+    const isDenied = code === "EACCES" || code === "EPERM";
+    if (!isDenied || !await hasUserPool(processes)) throw error;
+  }
+  return await inPool();
+}
+
+async function hasUserPool(processes: Processes): Promise<boolean> {
+  return await processes.enableImages?.("users").then(() => true, () => false) ?? false;
+}
+
+function commonParent(one: string, other: string): string {
+  const parent = posix.dirname(one);
+  return isWithin(other, parent) ? parent : commonParent(parent, other);
 }
 
 /** Needs no sandbox, since only the last name can change. */
@@ -74,18 +141,23 @@ async function readAt(path: string, position: number, into: Uint8Array): Promise
   return (await file.read(into, 0, into.length, position)).bytesRead;
 }
 
+/** Runs a tool in a sandbox with these directories, and returns what it has printed. */
 async function run(
   processes: Processes,
   [cwd, ...volumes]: readonly [string, ...string[]],
   command: readonly string[],
   input: Contents = [],
-): Promise<void> {
+): Promise<string> {
+  const decoder = new TextDecoder();
+  let printed = "";
   let said = "";
-  const isolation = { release: cwd, home: cwd, volumes };
+  const hasImageUsers = await hasUserPool(processes);
+  const isolation = { release: cwd, home: cwd, volumes, hasImageUsers };
   const start = { command, cwd, env: { PATH: "/usr/bin:/bin" }, isolation };
   const process = await processes.startCommand(start, {
-    bytes(_stream, bytes) {
-      said = lastWords(said + new TextDecoder().decode(bytes), REASON_CHARACTERS);
+    bytes(stream, bytes) {
+      if (stream === "out") printed += decoder.decode(bytes, { stream: true });
+      else said = lastWords(said + new TextDecoder().decode(bytes), REASON_CHARACTERS);
       return Promise.resolve();
     },
   });
@@ -98,6 +170,6 @@ async function run(
     clearTimeout(limit);
   }
   const { code } = await process.ended;
-  if (code === 0) return;
+  if (code === 0) return printed;
   throw new Error(said.trim() || `${command[0]} exited with status ${code}`);
 }

@@ -1,4 +1,4 @@
-import { isInteger, type Json, LATEST_FORMAT } from "../../core/mod.ts";
+import { IMAGE_USERS_FORMAT, isInteger, type Json } from "../../core/mod.ts";
 import { folderRefusal } from "./folder_files.ts";
 
 /**
@@ -17,9 +17,10 @@ export const BASE_FORMAT = null;
  * @throws {ClusterError} `STORE_FAILED` when a later version wrote it.
  */
 export function checkFormat(folder: string, format: Json | undefined): void {
-  if (isInteger(format ?? 1, 1, LATEST_FORMAT)) return;
+  if (isInteger(format ?? 1, 1, IMAGE_USERS_FORMAT)) return;
   throw folderRefusal(
     folder,
-    `its format is ${format}, and this version reads ${LATEST_FORMAT}: use the version that made it`,
+    `its format is ${format}, and this version reads ${IMAGE_USERS_FORMAT}: use the version ` +
+      "that made it",
   );
 }

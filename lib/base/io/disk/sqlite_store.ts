@@ -3,6 +3,7 @@ import {
   type BlobStore,
   type ClusterError,
   type DiskSpace,
+  IMAGE_USERS_FORMAT,
   isFormat2Chunk,
   isFormat2Table,
   isInteger,
@@ -117,7 +118,7 @@ export class SqliteStore implements Store {
       this.#emptyLog();
       this.followsCrash = this.#attempt(() => this.#get(IN_USE)) === true;
       this.#commits.write(() => {
-        this.#isLatestFormat = this.#get("format") === LATEST_FORMAT;
+        this.#isLatestFormat = isInteger(this.#get("format"), LATEST_FORMAT);
         if (!this.#isLatestFormat) this.#put("format", BASE_FORMAT);
         this.#put(IN_USE, true);
         this.#deleteObsolete(Infinity);
@@ -174,6 +175,13 @@ export class SqliteStore implements Store {
     if (held.node === node && held.cluster === cluster) return;
     this.flush();
     this.#note({ ...this.#record.held, node, cluster });
+  }
+
+  markImageUsers(): void {
+    if (this.#get("format") === IMAGE_USERS_FORMAT) return;
+    this.#commits.write(() => this.#put("format", IMAGE_USERS_FORMAT));
+    this.#isLatestFormat = true;
+    this.flush();
   }
 
   load(pieceBytes: number = Infinity): StoredLog | undefined {

@@ -32,6 +32,7 @@ import { UsageMeter } from "../database_usage/mod.ts";
 import { MemberDisk } from "../disk_usage/mod.ts";
 import { Commands } from "../exec/mod.ts";
 import { ProxyPeers, type ProxyPortOptions } from "../peers/mod.ts";
+import { USER_POOL_TAG } from "../placement/mod.ts";
 import { MemberVolumes, VolumeDisk, VolumeService } from "../volumes/mod.ts";
 import { Agent, type DeployReadiness } from "./agent.ts";
 import { NameRelays } from "./name_relays.ts";
@@ -136,7 +137,11 @@ export async function acceptDeploys(
     }
   }
   const logs = await MemberLogs.open(node, retention);
-  const held = new MemberVolumes(node.id, new VolumeDisk(node.ports, files.system, files.data));
+  const volumeDisk = new VolumeDisk(node.ports, files.system, files.data, async () => {
+    await processes.enableImages?.("users");
+    node.store.markImageUsers?.();
+  });
+  const held = new MemberVolumes(node.id, volumeDisk);
   const peers = new ProxyPeers(node, below, proxyPort);
   const imageDependencies = { files, processes, isolates: isolation !== undefined, secrets };
   const pulls = new PullService(imageDependencies);
@@ -155,10 +160,11 @@ export async function acceptDeploys(
     isFenced: (app) => agent.isFenced(app),
     log: (app, level, text) => logs.add({ app, release: 0, source: "standby", level, text }),
   });
+  const poolTag = isolation?.userPool === undefined ? {} : { [USER_POOL_TAG]: "true" };
   const agent: Agent = new Agent(
     {
       node,
-      tags,
+      tags: { ...tags, ...poolTag },
       store: files,
       images,
       volumes: held,
@@ -234,7 +240,7 @@ export async function acceptDeploys(
     cron,
     peers,
     joined() {
-      const tags = { ...membership.record(node.id)?.tags, [DEPLOYS_TAG]: "true" };
+      const tags = { ...membership.record(node.id)?.tags, ...poolTag, [DEPLOYS_TAG]: "true" };
       // Service names make room for tags.
       if (isMetadataInBounds(tags, [])) membership.step({ type: "describe", tags });
       agent.start(saved);

@@ -2,6 +2,7 @@
  * Measures the paths of `layout.ts`. One `du` gets all of them, so that it counts hard links once.
  * It follows no symbolic link, and writes nothing, so it works on a full disk.
  */
+import type { Isolation } from "../../../base/core/mod.ts";
 import type { DiskReport, DiskRow, DiskView } from "../protocol/mod.ts";
 import { runTool } from "../volumes/mod.ts";
 import type { DiskDependencies } from "./dependencies.ts";
@@ -124,18 +125,36 @@ class Tools {
     const command = ["du", flags, unit, "--", ...paths.map(({ path }) => path)];
     // Root can read more without a namespace, and a host may allow namespaces only to bubblewrap.
     const triesNamespace = system.confinedTo && system.info(`${data}/apps/.tmp`)?.owner !== 0;
-    const asOwner = triesNamespace && await this.#run([...AS_OWNER, ...command]).catch(() => "");
-    const lines = (asOwner || await this.#run(command)).matchAll(/^(\d+)\t(.+)$/gm);
+    let printed = await this.#runInPool(command).catch(() => "");
+    if (triesNamespace) printed ||= await this.#run([...AS_OWNER, ...command]).catch(() => "");
+    printed ||= await this.#run(command);
+    const lines = printed.matchAll(/^(\d+)\t(.+)$/gm);
     return new Map(lines.map(([, size, path = ""]) => [path, Number(size)]));
   }
 
+  /** Only the pool's root can read the files of an image's users. It throws without a pool. */
+  async #runInPool(command: readonly string[]): Promise<string> {
+    const { processes, files: { system, data } } = this.#dependencies;
+    if (!system.confinedTo) return "";
+    await processes.enableImages?.("users");
+    const home = `${data}/apps/.tmp`;
+    // An operator may have linked one of these to another disk.
+    const linked = APP_ROOTS.map((root) => `${data}/${root}`)
+      .filter((path) => system.info(path)?.kind === "link")
+      .map((path) => system.resolve(path, "read"));
+    const mounts = [data, ...linked].map((path) => ({ from: path, to: path, isReadOnly: true }));
+    const isolation = { release: home, home, volumes: [], mounts, hasImageUsers: true };
+    return await this.#run(command, isolation);
+  }
+
   /** Ignores the exit code: `du` fails if a file is deleted meanwhile, but prints its totals. */
-  async #run(command: readonly string[]): Promise<string> {
+  async #run(command: readonly string[], isolation?: Isolation): Promise<string> {
     const { processes, files: { data } } = this.#dependencies;
     const decoder = new TextDecoder();
     let printed = "";
     let isDenied = false;
-    await runTool(processes, { command, cwd: data, env: { LC_ALL: "C" } }, this.#signal, {
+    const start = { command, cwd: data, env: { LC_ALL: "C" }, isolation };
+    await runTool(processes, start, this.#signal, {
       output(bytes) {
         printed += decoder.decode(bytes, { stream: true });
       },

@@ -77,6 +77,7 @@ export function unfinishedWarning({ app, name }: VolumePlace, member: string): s
  */
 async function fingerprintOf(disk: VolumeDisk, place: VolumePlace): Promise<string> {
   const root = disk.directoryOf(place);
+  const tree = await disk.treeOf(place);
   const hash = createHash("sha256");
   const paths = [""];
   let count = 0;
@@ -84,9 +85,9 @@ async function fingerprintOf(disk: VolumeDisk, place: VolumePlace): Promise<stri
   for (const path of paths) {
     let entry = `${path}\0`;
     try {
-      const info = disk.files.info(root + path);
+      const info = tree.info(root + path);
       if (info?.kind === "directory") {
-        const names = (await disk.files.list(root + path)).toSorted();
+        const names = (await tree.list(root + path)).toSorted();
         // With room to spare, mount points do not change which entries are compared.
         const room = 2 * FINGERPRINT_ENTRIES - paths.length;
         paths.push(...names.slice(0, room).map((name) => `${path}/${name}`));

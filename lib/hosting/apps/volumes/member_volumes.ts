@@ -5,7 +5,8 @@ import type { VolumeRecord, VolumeRecords } from "../records.ts";
 import { markSetupPending } from "./first_start.ts";
 import { linkVolume } from "./links.ts";
 import type { VolumePlace } from "./messages.ts";
-import { isCopyOf, isCopyOn, kindOf, named, pathOf } from "./rules.ts";
+import { otherUsersText, suitsUsers } from "./owners.ts";
+import { isCopyOf, isCopyOn, kindOf, type Marker, markerOf, named, pathOf } from "./rules.ts";
 import type { VolumeDisk } from "./volume_disk.ts";
 
 /** A member must not use a volume. Any other error of a check leaves that open. */
@@ -64,15 +65,22 @@ export class MemberVolumes {
     directory: string,
     records: VolumeRecords | undefined,
   ): Promise<void> {
-    const { disk, changes } = this;
     for (const [name, options] of Object.entries(application.volumes ?? {})) {
       const place = { app: application.name, name, source: options.source };
       const record = named(records, name);
       if (record?.kind !== kindOf(options)) throw new UnusableVolume(name, "has been deleted");
-      if (record.holder !== undefined) await changes.run(() => this.#checkHeld(place, record));
-      else if (record.kind === "perMember") {
-        await changes.run(async () => await disk.find(place) ?? await disk.create(place));
-      } else await this.#checkMount(place, record, directory);
+      if (record.kind === "source") {
+        await this.#checkMount(place, record, directory);
+        continue;
+      }
+      const marker = await this.changes.run(() =>
+        record.kind === "perMember"
+          ? this.#findOrCreate(place, record)
+          : this.#checkHeld(place, record)
+      );
+      if (!suitsUsers(marker, application)) {
+        throw new UnusableVolume(name, `is ${otherUsersText(application)}: see muster volume list`);
+      }
     }
     await this.link(application, directory, false);
   }
@@ -94,13 +102,24 @@ export class MemberVolumes {
     await using seed = fill && await isNew() ? await disk.scratch() : undefined;
     if (seed !== undefined) await fill?.(seed.path);
     await changes.run(async () => {
-      const hasFiles = seed !== undefined && (await disk.files.list(seed.path)).length > 0;
+      // With an image's users, even an empty directory has an owner and a mode to pass on.
+      const hasFiles = seed !== undefined &&
+        (await disk.hasImageUsers(place) || (await disk.files.list(seed.path)).length > 0);
       if (hasFiles && await isNew()) {
         await disk.replaceIfEmpty(place, seed.path);
         await markSetupPending(disk, place);
       }
       if (hasFiles || !await isNew()) await disk.markSeeded(place);
     });
+  }
+
+  /** This member's own copy has a marker only if that must say that it has an image's users. */
+  async #findOrCreate(place: VolumePlace, record: VolumeRecord): Promise<Marker | undefined> {
+    const found = await this.disk.find(place);
+    if (found !== undefined) return found.marker;
+    const marker = record.hasImageUsers && markerOf(record);
+    await this.disk.create(place, marker);
+    return marker;
   }
 
   async #checkMount(place: VolumePlace, record: VolumeRecord, release: string): Promise<void> {
@@ -112,7 +131,7 @@ export class MemberVolumes {
     if (refusal !== undefined) throw new UnusableVolume(place.name, `cannot be used: ${refusal}`);
   }
 
-  async #checkHeld(place: VolumePlace, record: VolumeRecord): Promise<void> {
+  async #checkHeld(place: VolumePlace, record: VolumeRecord): Promise<Marker> {
     const { id, epoch, holder, movingTo } = record;
     const unusable = (why: string) => new UnusableVolume(place.name, why);
     if (record.replacement !== undefined) throw unusable("is being restored");
@@ -131,5 +150,6 @@ export class MemberVolumes {
     }
     // The copy in use has the highest epoch, which tells it from older ones after a restore.
     if (marker.epoch < epoch && !record.copies) await this.disk.mark(place, record).catch(() => {});
+    return marker;
   }
 }

@@ -71,7 +71,8 @@ export interface ListRequest {
 /**
  * What the master asks of a member. `create` makes an empty copy, `adopt` marks an existing
  * directory, and `send` and `receive` are the two streams of a move. In a `Replacement`, `release`
- * waits for the programs to stop, and `replace` answers whether the copy is now in place.
+ * waits for the programs to stop, and `replace` answers whether the copy is now in place: with
+ * `"image"` instead of `true` if that copy has an image's users.
  * `renew` is `create` for one of several `copies`, and sets an earlier directory aside.
  * `setup` is answered with a `SetupState`, and `has-rounds` with whether a standby's files are
  * left.

@@ -18,6 +18,7 @@
  * | a member's directories                       | `volume_disk.ts`          |
  * | swapping a restored copy in                  | `replacement.ts`          |
  * | the names of the copies that are set aside   | `previous.ts`             |
+ * | whether a volume suits a release's `users`   | `owners.ts`               |
  * | the links in a release                       | `links.ts`                |
  * | the sources that isolated programs may get   | `source_guard.ts`         |
  * | the check before every start                 | `member_volumes.ts`       |
@@ -46,6 +47,7 @@ export type {
 } from "./messages.ts";
 export * from "./moves.ts";
 export { type HomeInput, mismatchOn, type UsedVolume, usedVolumes } from "./home.ts";
+export { usersOf } from "./owners.ts";
 export * from "./placement.ts";
 export { previousOf } from "./previous.ts";
 export { discardRestored, stageRestored } from "./replacement.ts";
@@ -53,6 +55,7 @@ export * from "./rules.ts";
 export * from "./service.ts";
 export * from "./survey.ts";
 export {
+  changeOwner,
   diskUsage,
   linkFiles,
   removeMountPoints,

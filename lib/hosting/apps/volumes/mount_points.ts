@@ -2,7 +2,7 @@
  * A mount inside a volume leaves an empty file or directory there. These mount points are not data:
  * a volume that has nothing else is still new. They are recognized by their modes.
  */
-import { type FileInfo, type FileSystem, MOUNT_POINT_MODES } from "../../../base/core/mod.ts";
+import { type FileInfo, type FileTree, MOUNT_POINT_MODES } from "../../../base/core/mod.ts";
 import { FINGERPRINT_ENTRIES } from "./limits.ts";
 
 /** Whether a sandbox has created an entry. A program may since have put files in a directory. */
@@ -12,7 +12,7 @@ export function isMountPoint(info: FileInfo | undefined): boolean {
 }
 
 /** Whether a directory is empty, except for mount points. */
-export async function hasOnlyMountPoints(files: FileSystem, root: string): Promise<boolean> {
+export async function hasOnlyMountPoints(files: FileTree, root: string): Promise<boolean> {
   const directories = [root];
   let count = 0;
   // The loop also visits the directories that it appends.

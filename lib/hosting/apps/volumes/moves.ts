@@ -16,6 +16,7 @@ import { VOLUMES_SERVICE } from "../sync.ts";
 import { MOVE_IDLE_MS, VOLUME_CALL_MS, VOLUME_ERROR_CHARACTERS } from "./limits.ts";
 import type { VolumePlace } from "./messages.ts";
 import { isFromBackup } from "./replacement.ts";
+import { markerOf } from "./rules.ts";
 
 /** This master's attempt at a move. */
 interface Attempt {
@@ -25,6 +26,8 @@ interface Attempt {
   progressAt: Millis;
   /** The last error of a step that is repeated. */
   problem?: string;
+  /** Set once a replacement is in place: whether its files have an image's users. */
+  hasImageUsers?: boolean;
   outcome?: { readonly failure?: string };
 }
 
@@ -96,7 +99,7 @@ export class Moves {
     }
     if (volume === undefined) return record;
     const { movingTo, replacement } = volume;
-    const { outcome, progressAt, problem } = this.#attempts.get(record.name) ??
+    const { outcome, progressAt, problem, hasImageUsers } = this.#attempts.get(record.name) ??
       this.#start(key, { app: record.name, name }, volume);
     const idleMs = this.#clock.now() - progressAt;
     const away = [sourceOf(volume), movingTo].find((each) => each && !hostOf(each.id)?.isPresent);
@@ -107,14 +110,14 @@ export class Moves {
       ? `${away.name} is down or silent`
       : idleMs > MOVE_IDLE_MS && "the copy is stuck";
     const result = outcome ?? (failure && { failure });
-    if (result) return withVolume(record, name, this.#after(volume, result.failure));
+    if (result) return withVolume(record, name, this.#after(volume, result.failure, hasImageUsers));
     if (!problem || !replacement || replacement.problem || idleMs <= MEMBER_SILENT_MS) {
       return record;
     }
     return withVolume(record, name, { ...volume, replacement: { ...replacement, problem } });
   }
 
-  #after(volume: VolumeRecord, failure: string | undefined): VolumeRecord {
+  #after(volume: VolumeRecord, failure: string | undefined, hasImageUsers?: boolean): VolumeRecord {
     const { replacement } = volume;
     if (failure !== undefined) return afterMove(volume, failure);
     const now = Math.floor(this.#clock.wallTime());
@@ -124,8 +127,12 @@ export class Moves {
     if (!replacement.isDecided) {
       return { ...volume, replacement: { ...replacement, isDecided: true } };
     }
-    const { restoredAt: _before, ...ended } = moved;
-    return { ...ended, ...isFromBackup(replacement.copy) && { restoredAt: now } };
+    const { restoredAt: _before, hasImageUsers: _replaced, ...ended } = moved;
+    return {
+      ...ended,
+      ...hasImageUsers && { hasImageUsers },
+      ...isFromBackup(replacement.copy) && { restoredAt: now },
+    };
   }
 
   #start(key: string, place: VolumePlace, volume: VolumeRecord): Attempt {
@@ -166,8 +173,9 @@ export class Moves {
       return true;
     };
     const options = { pauseMs: DEPLOY_TICK_MS, signals: [signal], shouldRetry };
-    if (await retry(this.#clock, () => ask(movingTo, request, VOLUME_CALL_MS), options)) return;
-    throw new Error(`${movingTo?.name} no longer has the copy`);
+    const answer = await retry(this.#clock, () => ask(movingTo, request, VOLUME_CALL_MS), options);
+    if (!answer) throw new Error(`${movingTo?.name} no longer has the copy`);
+    attempt.hasImageUsers = answer === "image";
   }
 
   async #copy(
@@ -177,7 +185,7 @@ export class Moves {
     signal: AbortSignal,
   ): Promise<void> {
     const open = (member: NamedMember | undefined, op: string, epoch: number): Stream => {
-      const body: Json = { op, app, name, marker: { id: volume.id, epoch } };
+      const body: Json = { op, app, name, marker: { ...markerOf(volume), epoch } };
       return openStream(
         { signal, idleMs: 0 },
         (all) => {

@@ -13,6 +13,7 @@ import {
 import { type HomeInput, homeOf, strandedProgram } from "./home.ts";
 import { KEPT_VOLUMES } from "./limits.ts";
 import type { VolumePlace, VolumeRequest } from "./messages.ts";
+import { convertCommand, otherUsersText, ownersFor, suitsUsers } from "./owners.ts";
 import { kindOf, named, pathOf } from "./rules.ts";
 import { copyOn, eligibleHosts, namesOf, type VolumeHost } from "./survey.ts";
 import { copiesOf, problemOf } from "./views.ts";
@@ -60,6 +61,7 @@ export function planVolumes(rollout: VolumeRollout): VolumePlan {
     const { isLeftOut: _before, ...volume } = planVolume(planning, name, options);
     return [name, options.backup === false ? { ...volume, isLeftOut: true } : volume] as const;
   });
+  checkUsers(rollout, declared);
   const volumes = { ...record.volumes, ...Object.fromEntries(declared) };
   if (Object.keys(volumes).length > KEPT_VOLUMES) {
     throw refusal(`An application keeps at most ${KEPT_VOLUMES} volumes: see muster volume delete`);
@@ -91,6 +93,33 @@ export function planVolumes(rollout: VolumeRollout): VolumePlan {
       namesOf(placed)
     }, but runs only on a member that may vote: ` +
       "migrate when the program starts, or with muster exec",
+  );
+}
+
+/** Refuses volumes that were made for the other `users`, and names the way to go on. */
+function checkUsers(
+  { kind, record, application }: VolumeRollout,
+  declared: readonly (readonly [string, VolumeRecord])[],
+): void {
+  const unsuited = declared
+    .filter(([, volume]) => volume.kind !== "source" && !suitsUsers(volume, application));
+  if (unsuited.length === 0) return;
+  const problem = (name: string) => `The volume ${name} is ${otherUsersText(application)}`;
+  for (const [name, { kind, holder }] of unsuited) {
+    if (kind !== "single") {
+      throw refusal(`${problem(name)}: with "${kind}", it cannot be converted, so declare another`);
+    }
+    if (named(record.volumes, name) !== undefined) continue;
+    throw refusal(
+      `${problem(name)}: run muster volume adopt ${record.name}/${name} ${holder?.name}, then ` +
+        convertCommand(application, [name]),
+    );
+  }
+  const names = unsuited.map(([name]) => name);
+  const afresh = record.live === null ? ". If you need no files, see muster volume delete" : "";
+  throw refusal(
+    `${problem(names[0] as string)}. Run ${convertCommand(application, names)}, which stops the ` +
+      `programs and keeps the present files, and then repeat the ${kind}${afresh}`,
   );
 }
 
@@ -180,7 +209,8 @@ function newVolume(
         `keep the name ${former}, or delete that volume first if you need none of its data`,
     );
   }
-  if (kind === "perMember") return { kind, path, id: newId(), epoch: 0 };
+  const owners = source === undefined && ownersFor(application);
+  if (kind === "perMember") return { kind, path, id: newId(), epoch: 0, ...owners };
   if (rollout === "rollback") throw unavailable(name, "it has been deleted");
   const answering = placed.filter(({ copies }) => copies !== undefined);
   const [host] = answering;
@@ -189,7 +219,7 @@ function newVolume(
     throw unavailable(name, who);
   }
   const existing = answering.map((each) => copyOn(each, place)?.marker).find(Boolean);
-  const marker = existing ?? { id: newId(), epoch: 0 };
+  const marker = existing ?? { id: newId(), epoch: 0, ...owners };
   if (source !== undefined) {
     const lacking = answering.filter((each) => copyOn(each, place) === undefined);
     if (lacking.length > 0) {

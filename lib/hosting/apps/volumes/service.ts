@@ -25,7 +25,13 @@ import {
 import { previousOf } from "./previous.ts";
 import { replaceCopy } from "./replacement.ts";
 import type { Marker } from "./rules.ts";
-import { diskUsage, receiveArchive, sendArchive, type ToolSetting } from "./tools.ts";
+import {
+  diskUsage,
+  hasFilesOutsidePool,
+  receiveArchive,
+  sendArchive,
+  type ToolSetting,
+} from "./tools.ts";
 import { isBrokenDisk } from "./volume_disk.ts";
 
 /** What may have a volume's files open on this member, in order of precedence. */
@@ -85,7 +91,7 @@ export class VolumeService {
         : "list its volumes";
       const reason = `${this.#node.self.name} cannot ${what}`;
       const isDenied = "name" in request && (cause as { code?: unknown })?.code === "EACCES";
-      const advice = isDenied ? `; ${this.#volumes.disk.ownerAdvice(request)}` : "";
+      const advice = isDenied ? `; ${await this.#volumes.disk.ownerAdvice(request)}` : "";
       const message = `${reason}: ${diskMessageOf(cause)}${advice}`;
       throw new ClusterError("STORE_FAILED", message, { cause });
     }
@@ -123,7 +129,7 @@ export class VolumeService {
       case "renew":
         return await changes.run(() => this.#renew(request));
       case "adopt":
-        return await this.#adopt(request);
+        return await this.#adopt(request, signal);
       case "delete":
         return await changes.run(() => this.#delete(request, request.marker));
       case "delete-previous":
@@ -131,7 +137,10 @@ export class VolumeService {
       case "release":
         return await this.#release(request, signal, true);
       case "replace":
-        return await changes.run(() => replaceCopy(disk, request, request.copy, request.marker));
+        return await changes.run(async () => {
+          const isInPlace = await replaceCopy(disk, request, request.copy, request.marker);
+          return isInPlace && await disk.hasImageUsers(request) ? "image" : isInPlace;
+        });
     }
     if (pipe === undefined) throw new Error("a move needs a stream");
     pipe.onClose(onAbort(signal, () => pipe.fail(ClusterError.from(signal.reason))));
@@ -149,28 +158,45 @@ export class VolumeService {
   }
 
   /** Returns a warning, if there is one. */
-  async #adopt(request: Marked): Promise<string | undefined> {
+  async #adopt(request: Marked, signal: AbortSignal): Promise<string | undefined> {
     const { disk, changes } = this.#volumes;
     const found = await disk.find(request);
     if (found === undefined) throw new Error(`it has no directory ${disk.directoryOf(request)}`);
     const refusal = disk.claim(request, found);
     if (refusal !== undefined) throw new Error(refusal);
+    await disk.admit(found.marker ?? request.marker);
     const mark = () => disk.mark(request, request.marker);
     // Programs can make that slow in a source, and the starts of others wait for `changes`.
     await (request.source === undefined ? changes.run(mark) : mark());
     if (request.source === undefined && !await disk.isEmpty(request).catch(() => false)) {
       await disk.endSetup(request);
     }
-    if (!await disk.hasForeignFiles(request).catch(() => true)) return undefined;
+    const setting = await this.#settingOf(request, signal);
+    const check = setting.hasImageUsers
+      ? hasFilesOutsidePool(setting)
+      : disk.hasForeignFiles(request);
+    if (!await check.catch(() => true)) return undefined;
     const message = `Files of ${request.app}/${request.name} on ${this.#node.self.name} belong ` +
-      `to another user, so programs may be unable to change them; ${disk.ownerAdvice(request)}`;
+      `to another user, so programs may be unable to change them; ${await disk.ownerAdvice(
+        request,
+      )}`;
     this.#node.events.emit({ event: "warning", code: "NOT_PERMITTED", message });
     return message;
   }
 
-  #setting(directory: string, signal: AbortSignal): ToolSetting {
+  #setting(
+    directory: string,
+    hasImageUsers: boolean | undefined,
+    signal: AbortSignal,
+  ): ToolSetting {
     const isIsolated = this.#volumes.disk.files.confinedTo !== undefined;
-    return { processes: this.#processes, isIsolated, directory, signal };
+    return { processes: this.#processes, isIsolated, hasImageUsers, directory, signal };
+  }
+
+  /** Where a tool works on a copy's files. */
+  async #settingOf(place: VolumePlace, signal: AbortSignal): Promise<ToolSetting> {
+    const { disk } = this.#volumes;
+    return this.#setting(disk.directoryOf(place), await disk.hasImageUsers(place), signal);
   }
 
   async #list({ sources, waitMs, counts }: ListRequest, signal: AbortSignal): Promise<Inventory> {
@@ -178,11 +204,11 @@ export class VolumeService {
     const { clock } = this.#node.ports;
     const endAt = clock.now() + waitMs;
     const own = await disk.list();
-    const sizes = own.map((place) => this.#sizeOf(disk.directoryOf(place), counts));
+    const sizes = own.map((place) => this.#sizeOf(place, counts));
     const aside = (await disk.listPrevious()).map((place) => {
       const directory = disk.directoryOf(previousOf(place));
       // A previous copy never changes, so it is measured only when a request asks for sizes.
-      const size = counts ? this.#sizeOf(directory, false) : this.#sizes.get(directory);
+      const size = counts ? this.#sizeOf(previousOf(place), false) : this.#sizes.get(directory);
       return { ...place, directory, size };
     });
     const counted = [...sizes, ...aside.flatMap(({ size }) => size ?? [])];
@@ -213,7 +239,8 @@ export class VolumeService {
   }
 
   /** Returns the last count, and starts another if that is old. */
-  #sizeOf(directory: string, isWantedNow: boolean): Size {
+  #sizeOf(place: VolumePlace, isWantedNow: boolean): Size {
+    const directory = this.#volumes.disk.directoryOf(place);
     const { clock } = this.#node.ports;
     const size = this.#sizes.get(directory) ??
       { bytes: null, freshUntil: -Infinity, isCounting: false };
@@ -224,7 +251,7 @@ export class VolumeService {
     void this.#track(this.#counts.run(async () => {
       const { signal } = this.#over;
       const startedAt = clock.now();
-      const bytes = await diskUsage(this.#setting(directory, signal));
+      const bytes = await this.#settingOf(place, signal).then(diskUsage, () => null);
       const restMs = Math.max(VOLUME_SIZE_MS, SIZE_REST_FACTOR * (clock.now() - startedAt));
       Object.assign(size, { bytes, freshUntil: clock.now() + restMs, isCounting: false });
     }));
@@ -263,6 +290,8 @@ export class VolumeService {
     if (use === "commands" || use === "programs") {
       throw new Error(`${use} of ${place.app} are using it`);
     }
+    // Without the pool, the files would lose their name and stay.
+    await disk.admit(found.marker);
     await disk.delete(place);
     this.#sizes.delete(disk.directoryOf(place));
   }
@@ -272,6 +301,7 @@ export class VolumeService {
     const { disk } = this.#volumes;
     const found = (await disk.previous(place)).find((each) => id === undefined || each.id === id);
     if (found === undefined) return;
+    await disk.admit((await disk.find(previousOf(found)).catch(() => undefined))?.marker);
     await disk.delete(previousOf(found));
     this.#sizes.delete(disk.directoryOf(previousOf(found)));
   }
@@ -303,7 +333,11 @@ export class VolumeService {
 
   async #send(request: Marked, writer: ChunkWriter, signal: AbortSignal): Promise<void> {
     await this.#release(request, signal);
-    const setting = this.#setting(this.#volumes.disk.directoryOf(request), signal);
+    const setting = await this.#settingOf(request, signal);
+    // The receiver goes by the request, and must not drop the owners.
+    if (setting.hasImageUsers !== (request.marker.hasImageUsers === true)) {
+      throw new Error('its copy is for another "users" than its record');
+    }
     await sendArchive(setting, (chunk) => writer.write(chunk));
   }
 
@@ -317,7 +351,8 @@ export class VolumeService {
       const checkRoom = (bytes: number) => {
         if (bytes > (disk.files.room(directory) ?? Infinity)) throw new Error("its disk is full");
       };
-      await receiveArchive(this.#setting(directory, signal), chunks, checkRoom);
+      const setting = this.#setting(directory, request.marker.hasImageUsers, signal);
+      await receiveArchive(setting, chunks, checkRoom);
       await this.#volumes.changes.run(() => this.#setOldCopyAside(request));
     });
   }

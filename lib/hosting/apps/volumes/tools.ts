@@ -4,6 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import {
+  type ImageUser,
   isJsonObject,
   type Json,
   lastWords,
@@ -45,7 +46,9 @@ export async function sendArchive(
   send: (chunk: Json) => Promise<void> | void,
 ): Promise<void> {
   const hash = createHash("sha256");
-  await run(setting, ["tar", "-cSf", "-", "--format=pax", "."], {
+  // The names in the host's `/etc/passwd` mean nothing to an image.
+  const owners = setting.hasImageUsers ? ["--numeric-owner"] : [];
+  await run(setting, ["tar", "-cSf", "-", "--format=pax", ...owners, "."], {
     async output(bytes) {
       hash.update(bytes);
       for (const piece of base64Pieces(bytes)) await send(piece);
@@ -77,10 +80,22 @@ export async function receiveArchive(
     }
     throw new Error("the copy arrived incomplete or corrupted");
   }
-  // A sandbox has only one user.
-  const owner = setting.isIsolated ? ["--no-same-owner"] : [];
-  await run(setting, ["tar", "-xpf", "-", ...owner], { input: verified() });
+  await run(setting, ["tar", "-xpf", "-", ...unpackedOwners(setting)], { input: verified() });
   await syncFiles(setting);
+}
+
+function unpackedOwners({ isIsolated, hasImageUsers }: ToolSetting): string[] {
+  if (hasImageUsers) return ["--same-owner", "--numeric-owner"];
+  // Outside the pool, a sandbox has only one user.
+  return isIsolated ? ["--no-same-owner"] : [];
+}
+
+/** Whether the pool's root cannot write a top-level file, whose owner is then not in the pool. */
+export async function hasFilesOutsidePool(setting: ToolSetting): Promise<boolean> {
+  const command = ["find", ".", "-maxdepth", "1", "!", "-type", "l", "!", "-writable"];
+  let hasFound = false;
+  await run(setting, command, { output: () => void (hasFound = true) });
+  return hasFound;
 }
 
 /** Makes all files in a directory durable. */
@@ -93,6 +108,14 @@ export function removeMountPoints(setting: ToolSetting): Promise<void> {
   // A directory's mode has all the bits of a file's.
   const mode = `-${MOUNT_POINT_MODES.file.toString(8)}`;
   return run(setting, ["find", ".", "-mindepth", "1", "-perm", mode, "-empty", "-delete"], {});
+}
+
+/** Gives a directory and all its files to one of an image's users. No link is followed. */
+export function changeOwner(
+  setting: ToolSetting,
+  { uid, gid }: Pick<ImageUser, "uid" | "gid">,
+): Promise<void> {
+  return run(setting, ["chown", "-hR", `+${uid}:+${gid}`, "."], {});
 }
 
 /** Hard-links files into the directory `target`. A symbolic link is not followed. */
@@ -115,16 +138,19 @@ export async function diskUsage(setting: ToolSetting): Promise<number | null> {
 }
 
 async function run(
-  { processes, isIsolated, directory: cwd, signal }: ToolSetting,
+  { processes, isIsolated, hasImageUsers, directory: cwd, signal }: ToolSetting,
   command: readonly string[],
   streams: ToolStreams,
 ): Promise<void> {
+  if (hasImageUsers) await processes.enableImages?.("users");
   let said = "";
   // The node's own PATH may have a relative entry, which would lead into the volume.
   const env: Record<string, string> = isIsolated ? { PATH: "/usr/bin:/bin" } : { TAR_OPTIONS: "" };
   // As root, `tar` expects that it can unpack into a read-only directory.
   const hidesRoot = streams.input !== undefined;
-  const isolation = isIsolated ? { release: cwd, home: cwd, volumes: [], hidesRoot } : undefined;
+  const isolation = isIsolated
+    ? { release: cwd, home: cwd, volumes: [], hidesRoot, hasImageUsers }
+    : undefined;
   const code = await runTool(processes, { command, cwd, env, isolation }, signal, {
     ...streams,
     errors(bytes) {

@@ -16,6 +16,7 @@ import {
 } from "../records.ts";
 import { strandedProgram } from "./home.ts";
 import type { VolumePlace } from "./messages.ts";
+import { convertCommand, otherUsersText, suitsUsers } from "./owners.ts";
 import { isCopyOn, named, pathOf } from "./rules.ts";
 import { copyOn, eligibleHosts, namesOf, previousOn, type VolumeHost } from "./survey.ts";
 
@@ -46,6 +47,7 @@ export function volumeViews(
     const stranded = host === undefined ? "no program is" : program && `${program} is not`;
     const problem = options && !volume?.copies &&
       (problemOf(place, copies, hosts, kind === "single" ? standby : undefined) ??
+        usersProblem(live, name, volume) ??
         poolProblem(live, hosts.find(({ id }) => id === home?.id)) ??
         (home && stranded && strandedText(stranded, home.name)));
     const previousCopies = hosts.flatMap((host) => {
@@ -88,6 +90,17 @@ function promotionOf({ standby }: AppRecord): Pick<VolumeView, "movingTo" | "mov
 function poolProblem(live?: Application, host?: VolumeHost): string | undefined {
   if (host === undefined || !hasImageUsers(live) || USER_POOL_TAG in host.tags) return undefined;
   return userPoolAdvice([host.name]);
+}
+
+/** A conversion, a restore or an adoption may leave files that the live release cannot use. */
+function usersProblem(
+  live: Application | undefined,
+  name: string,
+  volume?: VolumeRecord,
+): string | undefined {
+  if (!live || !volume?.holder || volume.movingTo || suitsUsers(volume, live)) return undefined;
+  return `it is ${otherUsersText(live)}: deploy or roll back to a release that matches, or run ` +
+    convertCommand(live, [name]);
 }
 
 function strandedText(subject: string, member: string): string {

@@ -2,6 +2,7 @@ import { posix } from "node:path";
 import {
   type EntryOperations,
   type FileSystem,
+  type FileTree,
   type Millis,
   shellQuoted,
   sleep,
@@ -9,7 +10,13 @@ import {
 import type { NodeContext } from "../../../base/part/mod.ts";
 import { isAppName } from "../config/mod.ts";
 import type { KeptCause } from "../protocol/mod.ts";
-import { LISTED_COPIES, MARKER_BYTES, OWNER_SAMPLES, VOLUME_CALL_MS } from "./limits.ts";
+import {
+  FINGERPRINT_ENTRIES,
+  LISTED_COPIES,
+  MARKER_BYTES,
+  OWNER_SAMPLES,
+  VOLUME_CALL_MS,
+} from "./limits.ts";
 import { markerText, parseMarker, type PreviousPlace, type VolumePlace } from "./messages.ts";
 import { hasOnlyMountPoints } from "./mount_points.ts";
 import { nextPreviousId, previousAmong, previousOf } from "./previous.ts";
@@ -71,12 +78,23 @@ export class VolumeDisk {
   readonly #ports: NodeContext["ports"];
   readonly #root: string;
   readonly #sources: SourceGuard;
+  readonly #enableImageUsers: (() => Promise<void>) | undefined;
   /** One read at a time for each mount, since a hung one holds a thread. */
   readonly #reading = new Map<string, Promise<Found | undefined>>();
   #removals: Promise<unknown> = Promise.resolve();
 
-  /** Creates nothing until a volume is used. */
-  constructor(ports: NodeContext["ports"], files: FileSystem, data: string) {
+  /**
+   * Creates nothing until a volume is used.
+   *
+   * @param enableImageUsers does the work of `admit` for a volume with an image's users.
+   */
+  constructor(
+    ports: NodeContext["ports"],
+    files: FileSystem,
+    data: string,
+    enableImageUsers?: () => Promise<void>,
+  ) {
+    this.#enableImageUsers = enableImageUsers;
     this.files = files;
     this.#ports = ports;
     this.#root = `${data}/volumes`;
@@ -86,6 +104,24 @@ export class VolumeDisk {
   /** The file operations for a directory that programs can write, if one is given. */
   filesIn(directory: string | undefined): EntryOperations {
     return directory === undefined ? this.files : this.files.confinedTo?.(directory) ?? this.files;
+  }
+
+  /**
+   * Call it before any file of a volume is stored. For one with an image's users, it makes older
+   * versions refuse the data directory.
+   *
+   * @throws {ClusterError} `NOT_SUPPORTED` if this member lacks the pool of user ids for it.
+   */
+  async admit(marker: Pick<Marker, "hasImageUsers"> | undefined): Promise<void> {
+    if (marker?.hasImageUsers) await this.#enableImageUsers?.();
+  }
+
+  /** A copy's files for a walk, with at least its `2 * FINGERPRINT_ENTRIES` shallowest entries. */
+  async treeOf(place: VolumePlace): Promise<FileTree> {
+    const directory = this.directoryOf(place);
+    if (!await this.hasImageUsers(place) || !this.files.info(directory)) return this.files;
+    const confined = this.files.confinedTo?.(directory);
+    return await confined?.snapshot(2 * FINGERPRINT_ENTRIES) ?? this.files;
   }
 
   /** Why isolated programs must not get a directory: see `SourceGuard.claim`. */
@@ -164,7 +200,9 @@ export class VolumeDisk {
     const buffer = new Uint8Array(MARKER_BYTES);
     const files = this.filesIn(place.source);
     const bytes = await files.readAt(`${this.homeOf(place)}/${MARKER}`, 0, buffer);
-    return parseMarker(new TextDecoder().decode(buffer.subarray(0, bytes)));
+    const marker = parseMarker(new TextDecoder().decode(buffer.subarray(0, bytes)));
+    // A `source` has no kind of owners, whatever a program has written there.
+    return place.source !== undefined && marker?.hasImageUsers ? undefined : marker;
   }
 
   /** Reads the replication position that a program with `tcp.primary` writes into its copy. */
@@ -189,10 +227,16 @@ export class VolumeDisk {
     });
   }
 
-  /** How to give a volume's files to the node's user. */
-  ownerAdvice({ source }: VolumePlace): string {
-    if (source !== undefined) return `let the user with id ${this.#user} write ${source}`;
-    return `as root, run chown -R ${this.#user} ${shellQuoted(`${this.#root}/`)}`;
+  /** How to give a volume's files to the node's user, and leave the owners in other volumes. */
+  async ownerAdvice(place: VolumePlace): Promise<string> {
+    const user = this.#user;
+    if (place.source !== undefined) return `let the user with id ${user} write ${place.source}`;
+    if (await this.hasImageUsers(place).catch(() => false)) {
+      return "its files need ids from this host's pool: see docs/reference/volumes.md#file-owners";
+    }
+    const home = this.homeOf(place);
+    const parents = [this.#root, posix.dirname(home)].map(shellQuoted).join(" ");
+    return `as root, run chown ${user} ${parents}; chown -R ${user} ${shellQuoted(home)}`;
   }
 
   /** The node's user id, from a directory that it has made: asking needs another permission. */
@@ -242,7 +286,9 @@ export class VolumeDisk {
     fill?: (directory: string) => Promise<void>,
   ): Promise<void> {
     const { files } = this;
-    const [home, unfinished] = [this.homeOf(place), await this.#temporary()];
+    await this.admit(marker);
+    const home = this.homeOf(place);
+    const unfinished = await this.#temporary();
     try {
       await this.#ensure(`${unfinished}/data`, 0o755);
       await fill?.(`${unfinished}/data`);
@@ -313,7 +359,7 @@ export class VolumeDisk {
 
   /** Whether a copy has no files, apart from mount points. */
   async isEmpty(place: VolumePlace): Promise<boolean> {
-    return await hasOnlyMountPoints(this.files, this.directoryOf(place));
+    return await hasOnlyMountPoints(await this.treeOf(place), this.directoryOf(place));
   }
 
   /** Deletes a copy in the data directory: at once by its name, and its files in the background. */
@@ -350,6 +396,7 @@ export class VolumeDisk {
     marker: Marker,
     rename: (to: string) => Promise<void>,
   ): Promise<void> {
+    await this.admit(marker);
     await this.#ensure(this.homeOf(place));
     await this.#writeMarker(this.files, this.homeOf(place), marker);
     await rename(this.directoryOf(place));

@@ -313,9 +313,9 @@ Deno.test(
   "a folder of a later version is refused",
   inFolder((folder) => {
     using(folder, () => {});
-    const checksum = crc32("3", crc32("meta format"));
-    tamper(folder, `UPDATE meta SET value = '3', checksum = ${checksum} WHERE name = 'format'`);
-    assertStringIncludes(refusalOf(() => new SqliteStore(folder)).message, "its format is 3");
+    const checksum = crc32("4", crc32("meta format"));
+    tamper(folder, `UPDATE meta SET value = '4', checksum = ${checksum} WHERE name = 'format'`);
+    assertStringIncludes(refusalOf(() => new SqliteStore(folder)).message, "its format is 4");
     // Whoever refuses it leaves it to others.
     const own = crc32("1", crc32("meta format"));
     tamper(folder, `UPDATE meta SET value = '1', checksum = ${own} WHERE name = 'format'`);

@@ -88,6 +88,8 @@ export function gatesFor(record: AppRecord): Set<TableKind> {
     versions.push("0.5.0");
   }
   if (applications.some(servesRoot) || copiedVolume(record)) versions.push("0.6.0");
+  const volumes = Object.values(record.volumes ?? {});
+  if (volumes.some(({ hasImageUsers }) => hasImageUsers)) versions.push("0.8.0");
   return new Set(versions.map((version) => VERSIONS[version].gate));
 }
 

@@ -3,8 +3,13 @@ import { suggestion } from "../../../../base/core/shapes/mod.ts";
 import { type CopiedVolume, copyOf, copyViews, primaryOf } from "../../copies/mod.ts";
 import { type Application, programsOf } from "../../config/mod.ts";
 import { APPS } from "../../limits.ts";
-import { holderCandidates, isEligible } from "../../placement/mod.ts";
-import type { AppRequest, VolumeList, VolumeView } from "../../protocol/mod.ts";
+import { holderCandidates, isEligible, USER_POOL_TAG } from "../../placement/mod.ts";
+import {
+  type AppRequest,
+  userPoolAdvice,
+  type VolumeList,
+  type VolumeView,
+} from "../../protocol/mod.ts";
 import {
   type AppRecord,
   hasVolumes,
@@ -162,6 +167,7 @@ export class VolumeRequests {
     }
     checkQuiet(record);
     checkTarget(record, target);
+    checkUserPool(target, { app, name }, volume);
     const report = this.#driver.roster.host(target.id)?.reports.find((each) => each.app === app);
     const behind = record.releases.find(({ number }) => number === report?.release);
     const wouldStart = behind === undefined ||
@@ -244,6 +250,7 @@ export class VolumeRequests {
     const epochs = hosts.map((host) => copyOn(host, place)?.marker?.epoch ?? 0);
     // Another application may share a mount, and with it the marker.
     const marker = kind === "source" && found ? found : {
+      ...(found ?? known)?.hasImageUsers && { hasImageUsers: true as const },
       id: known?.id ?? found?.id ?? this.#dependencies.node.ports.ids.next(),
       epoch: holder || !known ? Math.max(known?.epoch ?? 0, ...epochs) + 1 : known.epoch,
     };
@@ -409,6 +416,18 @@ export function lacksCurrentCopy(
   const holder = hosts.find(({ id }) => id === volume?.holder?.id);
   const current = copyOn(holder, { app: record.name, name });
   return volume?.holder !== undefined && !isCopyOf(volume, current?.marker);
+}
+
+/** Throws if a volume has an image's users, and a member lacks the pool of user ids for them. */
+export function checkUserPool(
+  host: VolumeHost,
+  { app, name }: VolumePlace,
+  volume: Pick<VolumeRecord, "hasImageUsers"> | undefined,
+): void {
+  if (!volume?.hasImageUsers || USER_POOL_TAG in host.tags) return;
+  throw refusal(
+    `${app}/${name} is for "users": "image", but ${userPoolAdvice([host.name])}`,
+  );
 }
 
 /** Throws unless a member can keep one more previous copy of a volume. */

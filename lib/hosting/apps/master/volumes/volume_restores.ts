@@ -1,7 +1,7 @@
 import { ClusterError, retry } from "../../../../base/core/mod.ts";
 import { copyOf } from "../../copies/mod.ts";
 import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS, TRANSIENT_MS } from "../../limits.ts";
-import { holderCandidates } from "../../placement/mod.ts";
+import { holderCandidates, USER_POOL_TAG } from "../../placement/mod.ts";
 import type { AppRequest } from "../../protocol/mod.ts";
 import { type AppRecord, holdersOf, releaseOf, type VolumeRecord } from "../../records.ts";
 import {
@@ -19,6 +19,7 @@ import type { Driver, MasterDependencies } from "../driver.ts";
 import {
   checkCanSetAside,
   checkQuiet,
+  checkUserPool,
   lacksCurrentCopy,
   VolumeRequests,
 } from "./volume_requests.ts";
@@ -50,6 +51,7 @@ export class VolumeRestores {
   async plan(place: VolumePlace, node?: string): Promise<RestoreTarget> {
     const planned = await this.#target(place, node);
     checkCanSetAside(planned.target, place);
+    checkUserPool(planned.target, place, named(planned.record.volumes, place.name));
     return planned;
   }
 
@@ -220,6 +222,7 @@ export class VolumeRestores {
       : hosts.map(({ id }) => id);
     return [volume?.holder?.id, ...holdersOf(record, live).map(({ id }) => id), ...others]
       .map((id) => hosts.find((host) => host.id === id))
+      .filter((host) => !volume?.hasImageUsers || USER_POOL_TAG in (host?.tags ?? {}))
       .find((host) => host?.isTrusted && host.copies);
   }
 

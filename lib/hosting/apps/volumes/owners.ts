@@ -1,0 +1,36 @@
+/**
+ * Keeps programs from a volume that was made for the other `users`. With `"image"`, the files of
+ * one user would all seem to be root's. With `"one"`, those of an image's users could not be read.
+ */
+import { type Application, hasImageUsers } from "../config/mod.ts";
+import type { Marker } from "./rules.ts";
+
+/** A volume's record or marker. */
+type Owned = Pick<Marker, "hasImageUsers">;
+
+/** The `users` that a volume's files are for. */
+export function usersOf(volume: Owned | undefined): "image" | "one" {
+  return volume?.hasImageUsers ? "image" : "one";
+}
+
+/** What the record and the marker of an application's new volume say about its owners. */
+export function ownersFor(application: Application): Owned {
+  return hasImageUsers(application) ? { hasImageUsers: true } : {};
+}
+
+/** Whether an application's programs can use the files of a volume that is not a `source`. */
+export function suitsUsers(volume: Owned | undefined, application: Application): boolean {
+  return usersOf(volume) === usersOf(ownersFor(application));
+}
+
+/** Says how an application differs from volumes that do not suit it. It continues "The volume is". */
+export function otherUsersText(application: Application): string {
+  const [made, needed] = hasImageUsers(application) ? ["one", "image"] : ["image", "one"];
+  return `for "users": "${made}", but the release has "${needed}"`;
+}
+
+/** The command that makes these volumes suit an application. */
+export function convertCommand(application: Application, names: readonly string[]): string {
+  const titles = names.map((name) => `${application.name}/${name}`).join(" ");
+  return `muster volume convert ${titles} --users ${usersOf(ownersFor(application))}`;
+}
