@@ -1,6 +1,6 @@
 /**
  * Runs an application's processes inside a container image: it chooses their user, mounts and
- * network, and seeds new volumes with the image's files, as Docker does.
+ * network, and whether they are process 1.
  *
  * `services.json` can name an image in two ways. With `image`, the image is the whole application.
  * With `runtime`, it only replaces the host's system directories. `release.image` describes the
@@ -11,53 +11,41 @@ import { posix } from "node:path";
 import {
   type ForwardedPort,
   type ImageRoot,
+  type ImageUser,
   isLoopback,
   type Isolation,
   isWithin,
   type OwnNetwork,
-  Semaphore,
   setNewest,
-  sleep,
 } from "../../../base/core/mod.ts";
 import { portsPlanOf, type ProgramEntry } from "../../workers/configuration/mod.ts";
 import type { ProgramPlan } from "../../workers/mod.ts";
 import {
+  hasImageUsers,
   imageFor,
   keptPathsOf,
-  programsOf,
   type UsedImage,
   usedImageFor,
   usedImagesOf,
   volumeMountsOf,
-  type VolumeOptions,
 } from "../config/mod.ts";
-import { INSPECTED_IMAGES, SEED_ROOM_MS, SPARE_NODE_PORT } from "../limits.ts";
+import { INSPECTED_IMAGES, SPARE_NODE_PORT } from "../limits.ts";
 import { onlyPortOf, type ReleaseImage, stopSignalOf, throughEntrypoint } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
-import { removeMountPoints, syncFiles } from "../volumes/mod.ts";
 import type { AppRelays } from "./app_relays.ts";
 import type { AgentDependencies } from "./dependencies.ts";
-import {
-  copyFromImage,
-  copyFromRelease,
-  type ImageFiles,
-  inspectImage,
-  resolveInImage,
-} from "./image_files.ts";
+import { inspectImage, type Inspection, resolveInImage } from "./image_files.ts";
 import { layoutOf, mountTargetsOf, type RealPaths } from "./image_mounts.ts";
 import { processOptionsOf } from "./image_process.ts";
-import { chooseUser, type ImageAccounts } from "./image_user.ts";
+import { chooseUser, type ImageAccounts, resolveUser } from "./image_user.ts";
+import { findInitSystems, possibleInitOf } from "./init_systems.ts";
+import { VolumeSeeds } from "./volume_seeds.ts";
 
-interface InspectedImage extends ImageAccounts {
-  /** The paths of volumes at which the image has no files. */
-  readonly empty: readonly string[];
-  readonly realPaths: RealPaths;
-}
-
-/** How to copy the first files of a volume into a directory, and in which image. */
-interface SeedCopier {
+interface InspectedImage extends ImageAccounts, Inspection {
   readonly image: ReleaseImage;
-  copy(files: ImageFiles, directory: string): Promise<void>;
+  readonly realPaths: RealPaths;
+  /** The commands that must be process 1. */
+  readonly initSystems: readonly string[];
 }
 
 /** The paths in an image that its inspection examines. */
@@ -68,6 +56,8 @@ interface InspectedPaths {
   readonly persistent: readonly string[];
   /** Where its programs have mounts. */
   readonly targets: readonly string[];
+  /** The commands that may be init systems. */
+  readonly commands: readonly string[];
 }
 
 /** Puts one application's processes into the images of their releases. */
@@ -76,12 +66,16 @@ export class AppImages {
   readonly #relays: AppRelays;
   /** An LRU cache of inspections, by `cacheKeyOf`. The least recently prepared comes first. */
   readonly #inspected = new Map<string, InspectedImage>();
-  /** Serializes seeding. Otherwise, workers that start together would each copy the same files. */
-  readonly #seeding = new Semaphore(1);
+  readonly #seeds: VolumeSeeds;
 
   constructor(dependencies: AgentDependencies, relays: AppRelays) {
     this.#dependencies = dependencies;
     this.#relays = relays;
+    this.#seeds = new VolumeSeeds(dependencies, {
+      prepare: (release, signal) => this.prepare(release, signal),
+      inspectedFor: (release, program) => this.#inspectedFor(release, program),
+      userOf: (release, program) => this.#userOf(release, program).user,
+    });
   }
 
   /**
@@ -97,9 +91,8 @@ export class AppImages {
       const key = cacheKeyOf(release, used);
       const inspected = this.#inspected.get(key) ?? await this.#inspect(release, used, signal);
       setNewest(this.#inspected, key, inspected, INSPECTED_IMAGES);
-      // `chooseUser` throws for an unknown user, which fails the deploy before its `migrate`
-      // command changes data.
-      for (const name of used.programs) chooseUser(inspected, entryOf(release, name).user);
+      // An unknown user throws, which fails the deploy before its `migrate` command changes data.
+      for (const name of used.programs) this.#userOf(release, name);
     }
   }
 
@@ -111,9 +104,10 @@ export class AppImages {
     const { image } = used;
     const { processes, images } = this.#dependencies;
     const { user, volumes, workingDir } = image.config;
-    const layers = images.layersOf(image);
-    const { mounted, persistent, targets } = inspectedPathsOf(release, used);
-    const found = await inspectImage({ processes, layers, signal }, [...mounted, ...persistent]);
+    const layers = images.layersOf(image, release.application.users);
+    const files = { processes, layers, hasImageUsers: hasImageUsers(release.application), signal };
+    const { mounted, persistent, targets, commands } = inspectedPathsOf(release, used);
+    const found = await inspectImage(files, [...mounted, ...persistent]);
     const resolved = found.resolved.slice(0, mounted.length);
     // Each `VOLUME` must lie inside a mounted volume, or its data would be lost. The master has
     // checked the paths as written, but could not follow the image's symbolic links.
@@ -121,12 +115,12 @@ export class AppImages {
       if (resolved.some((top) => isWithin(target, top))) continue;
       throw new Error(`its VOLUME ${persistent[at]} is a link to ${target}, which needs a volume`);
     }
-    const owner = [...volumes, workingDir || "/"]
-      .map((path) => images.ownerOf(image, path))
-      .find((uid) => uid !== 0);
-    const realPaths = await resolveInImage({ processes, layers, signal }, targets);
+    const hints = files.hasImageUsers ? [] : [...volumes, workingDir || "/"];
+    const owner = hints.map((path) => images.ownerOf(image, path)).find((uid) => uid !== 0);
+    const realPaths = await resolveInImage(files, targets);
     for (const [at, path] of mounted.entries()) realPaths.set(path, resolved[at] ?? path);
-    return { ...found, resolved, realPaths, user, owner };
+    const initSystems = await findInitSystems(files, commands);
+    return { ...found, image, resolved, realPaths, user, owner, initSystems };
   }
 
   /**
@@ -143,13 +137,10 @@ export class AppImages {
   ): Isolation {
     const { application } = release;
     if ((application.image ?? application.runtime) === undefined) return base;
-    const used = usedImageFor(release, program);
-    const inspected = used && this.#inspected.get(cacheKeyOf(release, used));
-    if (used === undefined || inspected === undefined) throw new Error("its image is not here");
-    const { image, image: { config } } = used;
+    const { image, image: { config }, realPaths } = this.#inspectedFor(release, program);
     const entry = entryOf(release, program);
-    const { user, home } = chooseUser(inspected, entry.user);
-    const layers = this.#dependencies.images.layersOf(image);
+    const { user, home } = this.#userOf(release, program);
+    const layers = this.#dependencies.images.layersOf(image, application.users);
     const owner = program === undefined ? application.name : `${application.name}/${program}`;
     const root: ImageRoot = { layers, user, owner, env: { HOME: home, ...config.env } };
     if (application.image === undefined) return { ...base, image: root };
@@ -161,12 +152,7 @@ export class AppImages {
       ...this.#network(release, ownPorts, isWorker ? owner : undefined),
       ...listen !== undefined && { listen },
     };
-    const { volumes, files } = layoutOf(
-      application,
-      program,
-      inspected.realPaths,
-      base.release,
-    );
+    const { volumes, files } = layoutOf(application, program, realPaths, base.release);
     // `base.volumes` has the directories in the order of the application's volumes.
     const names = Object.keys(application.volumes ?? {});
     const mounts = volumes.flatMap(({ name, path: to, isReadOnly }) => {
@@ -176,7 +162,13 @@ export class AppImages {
     // The host name is the same on every member, since some programs name their data after it.
     const hostname = application.name.replaceAll("_", "-");
     const options = processOptionsOf(application, { program, isWorker, listen });
-    return { ...base, mounts, image: { ...root, ...options, cwd, files, hostname, network } };
+    const isProcessOne = this.#isProcessOne(release, program, isWorker);
+    return {
+      ...base,
+      mounts,
+      hasImageUsers: hasImageUsers(application),
+      image: { ...root, ...options, cwd, files, hostname, network, isProcessOne },
+    };
   }
 
   /**
@@ -226,96 +218,35 @@ export class AppImages {
   }
 
   /** Like `seed`, for the volume with this name. */
-  async seedVolume(
-    release: ReleaseContents,
-    name: string,
-    signal: AbortSignal,
-    running?: ReleaseContents,
-  ): Promise<void> {
-    const { image, application } = release;
-    if (image === undefined || application.image === undefined) return;
-    const options = application.volumes?.[name];
-    if (options === undefined || options.source !== undefined) return;
-    const place = { app: application.name, name };
-    const { processes, volumes } = this.#dependencies;
-    if (volumes.disk.isSeeded(place)) return;
-    const copier = await this.#copierOf(release, image, name, options);
-    const fill = copier && (async (directory: string) => {
-      if (Object.hasOwn(running?.application.volumes ?? {}, name)) {
-        throw new Error(
-          `the empty volume "${name}" cannot get its first files while the live release ` +
-            'uses it: deploy once with the same programs and without "migrate", or run ' +
-            "muster undeploy first",
-        );
-      }
-      await this.#copy(copier, directory, signal);
-      // The copy can replace only a directory that has no entries at all.
-      const volume = volumes.disk.directoryOf(place);
-      if ((await volumes.disk.files.list(volume)).length === 0) return;
-      await removeMountPoints({ processes, isIsolated: true, directory: volume, signal });
-    });
-    await this.#seeding.run(() => volumes.seed(place, fill));
+  seedVolume(...wanted: Parameters<VolumeSeeds["seed"]>): Promise<void> {
+    return this.#seeds.seed(...wanted);
   }
 
-  /** How to copy a volume's first files; `undefined` if there are none. */
-  async #copierOf(
-    release: ReleaseContents,
-    image: ReleaseImage,
-    name: string,
-    volume: VolumeOptions,
-  ): Promise<SeedCopier | undefined> {
-    if (volume.seed === undefined) return this.#imageCopierOf(release, name);
-    const { store, volumes: { disk } } = this.#dependencies;
-    const stored = { app: release.application.name, release: release.number, files: release.files };
-    const source = posix.join(await store.materialize(stored), volume.seed);
-    const isEmpty = (await disk.files.list(source)).length === 0;
-    if (isEmpty) return undefined;
-    return { image, copy: (files, directory) => copyFromRelease(files, source, directory) };
+  #inspectedFor(release: ReleaseContents, program?: string): InspectedImage {
+    const used = usedImageFor(release, program);
+    const inspected = used && this.#inspected.get(cacheKeyOf(release, used));
+    if (inspected === undefined) throw new Error("its image is not here");
+    return inspected;
   }
 
-  /** As in Docker, the first program to start whose image has files at the volume's path wins. */
-  #imageCopierOf(release: ReleaseContents, name: string): SeedCopier | undefined {
-    for (const program of startOrderOf(release)) {
-      const used = usedImageFor(release, program);
-      const { path } = volumeMountsOf(release.application, program)
-        .find((each) => each.name === name) ?? {};
-      if (used === undefined || path === undefined) continue;
-      if (this.#inspected.get(cacheKeyOf(release, used))?.empty.includes(path)) continue;
-      return {
-        image: used.image,
-        copy: (files, directory) => copyFromImage(files, path, directory),
-      };
-    }
-    return undefined;
+  #userOf(release: ReleaseContents, program?: string): { user: ImageUser; home: string } {
+    const choose = hasImageUsers(release.application) ? resolveUser : chooseUser;
+    return choose(this.#inspectedFor(release, program), entryOf(release, program).user);
   }
 
   /**
-   * Copies a volume's first files, and syncs them. Fails once the copy takes disk space or inodes
-   * that are reserved for the node.
+   * Process 1 ignores the signals that it does not handle. So a command that an operator or a check
+   * runs in a program's sandbox is not process 1, and released programs only become that if they
+   * could not run otherwise.
    */
-  async #copy(
-    { image, copy }: SeedCopier,
-    directory: string,
-    callerSignal: AbortSignal,
-  ): Promise<void> {
-    const { processes, images, volumes: { disk: { files } }, node } = this.#dependencies;
-    const stopCopy = new AbortController();
-    const signal = AbortSignal.any([callerSignal, stopCopy.signal]);
-    const hasRoom = () =>
-      (files.room(directory) ?? 0) >= 0 && (files.inodeRoom?.(directory) ?? 0) >= 0;
-    const abortWhenDiskIsFull = async () => {
-      while (!signal.aborted && hasRoom()) {
-        await sleep(node.ports.clock, SEED_ROOM_MS, signal);
-      }
-      stopCopy.abort(new Error("the disk has no room for the first files of a volume"));
-    };
-    const layers = images.layersOf(image);
-    await Promise.all([
-      abortWhenDiskIsFull(),
-      copy({ processes, layers, signal }, directory).finally(() => stopCopy.abort()),
-    ]);
-    if ((await files.list(directory)).length === 0) return;
-    await syncFiles({ processes, isIsolated: true, directory, signal: callerSignal });
+  #isProcessOne(release: ReleaseContents, program: string | undefined, isWorker: boolean): boolean {
+    const { application } = release;
+    const { cron, once, processOne } = entryOf(release, program);
+    if (program !== undefined && !isWorker && !cron && !once) return false;
+    if (processOne !== undefined) return processOne;
+    if (program !== undefined && hasImageUsers(application)) return true;
+    const { image, initSystems } = this.#inspectedFor(release, program);
+    return initSystems.includes(possibleInitOf(application, image.config, program) ?? "");
   }
 }
 
@@ -347,32 +278,27 @@ function entryOf({ application }: ReleaseContents, program: string | undefined):
   return user === undefined || others.length > 0 ? {} : { user };
 }
 
-/** The processes in the order of their first start. `undefined` stands for hooks and commands. */
-function startOrderOf({ application }: ReleaseContents): (string | undefined)[] {
-  const programs = programsOf(application).filter(({ plan }) => !plan.static);
-  const names = [
-    ...programs.filter(({ isOnce }) => isOnce),
-    ...programs.filter(({ isOnce }) => !isOnce),
-  ].map(({ plan }) => plan.name);
-  return application.migrate ? [undefined, ...names] : [...names, undefined];
-}
-
 function inspectedPathsOf(
   { application }: ReleaseContents,
   { image, programs }: UsedImage<ReleaseImage>,
 ): InspectedPaths {
-  if (application.image === undefined) return { mounted: [], persistent: [], targets: [] };
+  if (application.image === undefined) {
+    return { mounted: [], persistent: [], targets: [], commands: [] };
+  }
   // Only hooks and commands run in an image that has no programs.
   const processes = programs.length > 0 ? programs : [undefined];
   const mounted = processes.flatMap((name) => volumeMountsOf(application, name));
   const kept = processes.flatMap((name) => keptPathsOf(application, name, image.config.volumes));
+  const commands = [...programs, undefined]
+    .flatMap((name) => possibleInitOf(application, image.config, name) ?? []);
   return {
     mounted: [...new Set(mounted.map(({ path }) => path))],
     persistent: [...new Set(kept)],
     targets: mountTargetsOf(application, programs),
+    commands: [...new Set(commands)],
   };
 }
 
 function cacheKeyOf(release: ReleaseContents, used: UsedImage<ReleaseImage>): string {
-  return JSON.stringify([used.image, inspectedPathsOf(release, used)]);
+  return JSON.stringify([used.image, release.application.users, inspectedPathsOf(release, used)]);
 }

@@ -13,14 +13,16 @@ import { ACCOUNT_FILE_BYTES, OUTPUT_LINE_CHARACTERS } from "../limits.ts";
 import { runTool } from "../volumes/mod.ts";
 
 /**
- * Prints two fields for each directory in its arguments: the real path, and `yes` if the directory
- * has entries. Then it prints `/etc/passwd` and `/etc/group`. Each field ends with NUL.
+ * Prints two fields for each directory in its arguments: the real path, and a `d` if the
+ * directory exists, followed by an `e` if it has entries. Then it prints `/etc/passwd` and
+ * `/etc/group`. Each field ends with NUL.
  */
 const INSPECT_SCRIPT = `for path do
   [ -d "$path" ] || [ ! -e "$path" ] || { echo "$path is a file, but a volume is a directory" >&2; exit 1; }
   realpath -mz -- "$path" || exit
+  [ ! -d "$path" ] || printf d
   for entry in "$path"/* "$path"/.[!.]* "$path"/..?*; do
-    if [ -e "$entry" ] || [ -L "$entry" ]; then printf yes; break; fi
+    if [ -e "$entry" ] || [ -L "$entry" ]; then printf e; break; fi
   done
   printf '\\0'
 done
@@ -32,30 +34,44 @@ done`;
 const SOURCE_MOUNT = "/.muster-source";
 /** Where the host's directory that receives a copy is mounted in the sandbox. */
 const TARGET_MOUNT = "/.muster-seed";
-const COPY_SCRIPT =
-  `[ ! -d "$1" ] || cp -RP --preserve=mode,timestamps,links -- "$1/." ${TARGET_MOUNT}`;
+/** Copies the directory `$1` with the attributes `$2`, which the target directory gets as well. */
+const COPY_SCRIPT = `[ ! -d "$1" ] || cp -RP --preserve="$2" -- "$1/." ${TARGET_MOUNT}`;
+const ATTRIBUTES = "mode,timestamps,links";
 
 /** An unpacked image, and the means to run a script in it. */
 export interface ImageFiles {
   readonly processes: Processes;
   readonly layers: ImageRoot["layers"];
+  /** Whether the layers have the image's own owners. */
+  readonly hasImageUsers: boolean;
   readonly signal: AbortSignal;
 }
 
-/**
- * Reads the image's `/etc/passwd` and `/etc/group`, and examines some of its directories.
- * `resolved` has each directory's path after following symbolic links, like `/run` for `/var/run`.
- * `empty` lists the directories that are empty or absent.
- */
+/** What an image says about its accounts, and about some of its directories. */
+export interface Inspection {
+  /** The contents of `/etc/passwd`. */
+  readonly passwd: string;
+  /** The contents of `/etc/group`. */
+  readonly group: string;
+  /** Each directory's path after following symbolic links, like `/run` for `/var/run`. */
+  readonly resolved: readonly string[];
+  /** The directories that the image has. */
+  readonly existing: readonly string[];
+  /** Those of them that have entries. */
+  readonly filled: readonly string[];
+}
+
+/** Reads the image's `/etc/passwd` and `/etc/group`, and examines some of its directories. */
 export async function inspectImage(
   image: ImageFiles,
   directories: readonly string[],
-): Promise<{ passwd: string; group: string; resolved: string[]; empty: string[] }> {
+): Promise<Inspection> {
   const parts = (await runScript(image, [INSPECT_SCRIPT, ...directories])).split("\0");
   const resolved = directories.map((given, at) => posix.resolve("/", parts[2 * at] ?? given));
-  const empty = directories.filter((_, at) => parts[2 * at + 1] === "");
+  const existing = directories.filter((_, at) => parts[2 * at + 1]?.includes("d"));
+  const filled = directories.filter((_, at) => parts[2 * at + 1]?.includes("e"));
   const [passwd = "", group = ""] = parts.slice(2 * directories.length);
-  return { passwd, group, resolved, empty };
+  return { passwd, group, resolved, existing, filled };
 }
 
 /** Copies the contents of the image's directory `path`, if it exists, into `target` on the host. */
@@ -64,7 +80,8 @@ export async function copyFromImage(
   path: string,
   target: string,
 ): Promise<void> {
-  await runScript(image, [COPY_SCRIPT, path], [{ from: target, to: TARGET_MOUNT }]);
+  const attributes = image.hasImageUsers ? `${ATTRIBUTES},ownership` : ATTRIBUTES;
+  await runScript(image, [COPY_SCRIPT, path, attributes], [{ from: target, to: TARGET_MOUNT }]);
 }
 
 /** Like `copyFromImage`, for the directory `source` of a release on the host. */
@@ -73,7 +90,7 @@ export async function copyFromRelease(
   source: string,
   target: string,
 ): Promise<void> {
-  await runScript(image, [COPY_SCRIPT, SOURCE_MOUNT], [
+  await runScript(image, [COPY_SCRIPT, SOURCE_MOUNT, ATTRIBUTES], [
     { from: source, to: SOURCE_MOUNT, isReadOnly: true },
     { from: target, to: TARGET_MOUNT },
   ]);
@@ -89,14 +106,20 @@ export async function resolveInImage(
   return new Map(paths.map((given, at) => [given, posix.resolve("/", parts[at] ?? given)]));
 }
 
+/** The start of one of the image's files, as text; empty if there is no such file. */
+export function readStart(image: ImageFiles, path: string, bytes: number): Promise<string> {
+  return runScript(image, ['[ ! -f "$1" ] || head -c "$2" -- "$1"', path, String(bytes)]);
+}
+
 async function runScript(
-  { processes, layers, signal }: ImageFiles,
+  { processes, layers, hasImageUsers, signal }: ImageFiles,
   command: readonly string[],
   mounts: Isolation["mounts"] = [],
 ): Promise<string> {
   // The shell and these tools come from the host, so the image need not have them.
   const tools = ["cp", "head", "realpath"] as const;
-  const image = { layers, user: { uid: 1, gid: 1 }, env: {}, cwd: "/", tools };
+  const id = hasImageUsers ? 0 : 1;
+  const image = { layers, user: { uid: id, gid: id }, env: {}, cwd: "/", tools };
   // `release` and `home` are placeholders: the sandbox mounts neither if the image has a `cwd`.
   const isolation = {
     release: layers.directory,
@@ -104,6 +127,7 @@ async function runScript(
     volumes: [],
     mounts,
     image,
+    hasImageUsers,
   };
   const decoder = new TextDecoder();
   let stdout = "";

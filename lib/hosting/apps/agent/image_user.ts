@@ -1,6 +1,7 @@
 /** Chooses the user, group and home directory of a process that runs in a container image. */
 import { posix } from "node:path";
 import { type ImageUser, isWithin } from "../../../base/core/mod.ts";
+import { HIGHEST_IMAGE_ID } from "../images/mod.ts";
 
 /**
  * The user id if the image suggests no user other than root. It is not 0, because `setuid` does
@@ -26,8 +27,40 @@ export interface ImageAccounts {
 }
 
 /**
- * Chooses a process's user and `HOME`. The user is the first of: `wanted`, the image's `USER`
- * unless that is root, `accounts.owner`, and `DEFAULT_ID`.
+ * With the image's real users: a process's user, groups and `HOME`, by Docker's rules. The user is
+ * `wanted`, or else the image's `USER`, or else root.
+ *
+ * @param wanted the program's `user` in `services.json`, as `USER` or `USER:GROUP`.
+ * @throws {Error} for a name that the image lacks, or an id that the pool lacks.
+ */
+export function resolveUser(
+  accounts: Pick<ImageAccounts, "user" | "passwd" | "group">,
+  wanted: string | number = accounts.user,
+): { user: ImageUser; home: string } {
+  const [name, groupName] = String(wanted).split(":");
+  const { id: uid, row = [] } = lookUp(accounts.passwd, name || "0", "user");
+  const [login, , , ownGroup, , ownHome] = row;
+  const { id: gid } = lookUp(accounts.group, groupName || ownGroup || "0", "group");
+  if (Math.max(uid, gid) > HIGHEST_IMAGE_ID) {
+    throw new Error(
+      `it would run as ${uid}:${gid}, but ids end at ${HIGHEST_IMAGE_ID}: set "user" to another`,
+    );
+  }
+  // A group that is named explicitly replaces all those that list the user.
+  const listed = groupName || !login ? [] : groupsListing(accounts.group, login);
+  return { user: { uid, gid, groups: [...new Set([gid, ...listed])] }, home: ownHome || "/" };
+}
+
+/** The groups that have a user as a member, except those beyond the pool, which own no files. */
+function groupsListing(groupFile: string, login: string): number[] {
+  // A row of `/etc/group` is `name:password:gid:member,member`.
+  return rowsOf(groupFile).filter(([, , , members = ""]) => members.split(",").includes(login))
+    .map(([, , gid]) => Number(gid)).filter((gid) => gid <= HIGHEST_IMAGE_ID);
+}
+
+/**
+ * With one user: guesses that user, and `HOME`. The user is the first of: `wanted`, the image's
+ * `USER` unless that is root, `accounts.owner`, and `DEFAULT_ID`.
  *
  * @param wanted the program's `user` in `services.json`, as `USER` or `USER:GROUP`.
  * @throws {Error} for a name that the image lacks.
@@ -75,10 +108,18 @@ function lookUp(
   key: string,
   noun: string,
 ): { id: number; row: string[] | undefined } {
-  const isId = (text = "") => /^\d+$/.test(text) && Number(text) < 2 ** 31;
-  const rows = file.split("\n").map((line) => line.split(":")).filter(([, , id]) => isId(id));
-  const row = rows.find(([name, , id]) => isId(key) ? Number(id) === Number(key) : name === key);
+  const row = rowsOf(file).find(([name, , id]) =>
+    isId(key) ? Number(id) === Number(key) : name === key
+  );
   if (row !== undefined || isId(key)) return { id: Number(row?.[2] ?? key), row };
   if (key === "root") return { id: 0, row };
   throw new Error(`the image has no ${noun} "${key}": set "user" to a name that it has, or an id`);
+}
+
+function rowsOf(file: string): string[][] {
+  return file.split("\n").map((line) => line.split(":")).filter(([, , id]) => isId(id));
+}
+
+function isId(text = ""): boolean {
+  return /^\d+$/.test(text) && Number(text) < 2 ** 31;
 }

@@ -15,6 +15,8 @@
  * | reading an image's files                        | `image_files.ts`     |
  * | where volumes and mounts are in an image        | `image_mounts.ts`    |
  * | choosing the user in an image                   | `image_user.ts`      |
+ * | recognizing what must be process 1              | `init_systems.ts`    |
+ * | the first files of its volumes                  | `volume_seeds.ts`    |
  * | a sandbox's secrets, health check and stop      | `image_process.ts`   |
  * | the private ports that it has or uses           | `app_relays.ts`      |
  * | the member's relays for `names`                 | `name_relays.ts`     |

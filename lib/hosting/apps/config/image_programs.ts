@@ -7,7 +7,14 @@ import type { FieldReader, ProgramEntry } from "../../workers/configuration/mod.
 import type { ImageFields } from "./image_source.ts";
 
 /** The fields that say how a program runs in its image. */
-const PROCESS_FIELDS = ["entrypoint", "substitute", "setPort", "stopGroup", "healthcheck"] as const;
+const PROCESS_FIELDS = [
+  "entrypoint",
+  "substitute",
+  "setPort",
+  "stopGroup",
+  "processOne",
+  "healthcheck",
+] as const;
 /** Stands in for the image's `CMD` during validation, which demands a command. */
 const IMAGE_COMMAND: readonly string[] = ["CMD"];
 /**

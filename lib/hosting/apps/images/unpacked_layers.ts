@@ -12,6 +12,7 @@ import {
 import { notIsolated, type ReleaseImage, releaseLayersOf } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import { ARCHITECTURE } from "./documents.ts";
+import { LAYER_DIRECTORIES, type Users } from "./directories.ts";
 import { DOCUMENT_BYTES, UNPACKED_IMAGE_BYTES } from "./limits.ts";
 import type { ImageDependencies } from "./pull_service.ts";
 import type { ownerOf, UnpackedLayer } from "./unpack/mod.ts";
@@ -25,7 +26,7 @@ export interface ImageLayers {
 }
 
 /**
- * The unpacked layers of a member, which its applications share, in `apps/.layers`:
+ * The unpacked layers of a member, which its applications share, in each of `LAYER_DIRECTORIES`:
  *
  *     NAME/                 a layer, named after the hash of its archive
  *     NAME.json             its size and owners
@@ -36,9 +37,7 @@ export interface ImageLayers {
  */
 export class UnpackedLayers {
   readonly #dependencies: ImageDependencies;
-  readonly #directory: string;
-  readonly #claimsDirectory: string;
-  /** The size and owners of the layers that `unpack` has seen since the node started, by name. */
+  /** The size and owners of the layers that `unpack` has seen since the node started, by path. */
   readonly #known = new Map<string, UnpackedLayer>();
   /** Serializes claims and garbage collection, so that no layer is deleted as it is claimed. */
   readonly #changes = new Semaphore(1);
@@ -52,8 +51,6 @@ export class UnpackedLayers {
   /** Creates nothing until a release has an image. */
   constructor(dependencies: ImageDependencies) {
     this.#dependencies = dependencies;
-    this.#directory = `${dependencies.files.data}/apps/.layers`;
-    this.#claimsDirectory = `${this.#directory}/users`;
   }
 
   /**
@@ -62,7 +59,7 @@ export class UnpackedLayers {
    * @throws {ClusterError} that is `retryable` if the release's files must be fetched first.
    */
   async unpack(release: ReleaseContents, signal: AbortSignal): Promise<void> {
-    const { image, programImages = {}, application: { name: app } } = release;
+    const { image, programImages = {}, application: { name: app, users = "one" } } = release;
     if (image === undefined) return;
     const { member } = await this.#dependencies.files.disk();
     if (!this.#dependencies.isolates) throw notIsolated("An image", [member]);
@@ -71,31 +68,36 @@ export class UnpackedLayers {
       const reason = `its image is for ${architecture}, and this member is ${ARCHITECTURE}`;
       throw new ClusterError("NOT_SUPPORTED", reason);
     }
+    if (users === "image") await this.#dependencies.processes.enableImages?.("users");
     const layers = releaseLayersOf(release);
     await this.#changes.run(() => this.#claim(release, layers));
     this.#ownerOf ??= (await import("./unpack/mod.ts")).ownerOf;
     let remainingBytes = UNPACKED_IMAGE_BYTES;
     for (const layer of new Map(layers)) {
-      const unpacked = await this.#find(layer) ??
+      const path = `${this.#directoryOf(users)}/${nameOf(layer)}`;
+      const unpacked = await this.#find(path) ??
         await this.#unpacking.run(async () =>
-          await this.#find(layer) ?? await this.#add(app, layer, remainingBytes, signal)
+          await this.#find(path) ?? await this.#add({ app, users, layer }, remainingBytes, signal)
         );
-      this.#known.set(nameOf(layer), unpacked);
+      this.#known.set(path, unpacked);
       remainingBytes -= unpacked.bytes;
     }
   }
 
   /** The layers of an image, which exist after `unpack`. */
-  layersOf(image: Pick<ReleaseImage, "layers">): ImageLayers {
+  layersOf(image: Pick<ReleaseImage, "layers">, users: Users = "one"): ImageLayers {
     // Only a layer's last occurrence matters, since it overwrites all that an earlier one added.
     const names = image.layers.map(nameOf).filter((name, at, all) => all.lastIndexOf(name) === at);
-    return { directory: this.#directory, names };
+    return { directory: this.#directoryOf(users), names };
   }
 
-  /** The user id that an image gives to a directory. It throws `UNAVAILABLE` before `unpack`. */
+  /**
+   * The user id that an image gives to a directory. It throws `UNAVAILABLE` until the image has been
+   * unpacked for one user.
+   */
   ownerOf(image: ReleaseImage, directory: string): number {
     const owners = this.layersOf(image).names.map((name) => {
-      const unpacked = this.#known.get(name);
+      const unpacked = this.#known.get(`${this.#directoryOf("one")}/${name}`);
       if (unpacked !== undefined) return unpacked.owners;
       throw new ClusterError("UNAVAILABLE", `The image ${image.source} is not unpacked here yet`);
     });
@@ -104,46 +106,54 @@ export class UnpackedLayers {
 
   /** Deletes the layers that none of these releases uses. */
   async keepOnly(releases: readonly StoredRelease[]): Promise<void> {
-    const toDelete = await this.#changes.run(() => this.#moveAwayUnused(releases));
+    const toDelete = await this.#changes.run(async () => [
+      ...await this.#moveAwayUnused(this.#directoryOf("one"), releases),
+      ...await this.#moveAwayUnused(this.#directoryOf("image"), releases),
+    ]);
     // Deleting takes seconds, so it happens outside the lock, where it delays no deploy.
     for (const path of toDelete) await (await this.#dependencies.files.disk()).discard(path);
   }
 
+  #directoryOf(users: Users = "one"): string {
+    return `${this.#dependencies.files.data}/${LAYER_DIRECTORIES[users]}`;
+  }
+
   /** Drops other releases' claims, and moves unclaimed layers to the temporary paths it returns. */
-  async #moveAwayUnused(releases: readonly StoredRelease[]): Promise<string[]> {
+  async #moveAwayUnused(directory: string, releases: readonly StoredRelease[]): Promise<string[]> {
     const { files, temporary } = await this.#dependencies.files.disk();
     const used = new Set(["users"]);
-    for (const claim of await files.list(this.#claimsDirectory)) {
-      const path = `${this.#claimsDirectory}/${claim}`;
+    for (const claim of await files.list(`${directory}/users`)) {
+      const path = `${directory}/users/${claim}`;
       if (releases.some(({ app, release }) => claim.startsWith(`${app}.${release}.`))) {
         // A damaged claim could name any layer, so all are kept until the release's next start
         // rewrites the claim.
-        const names = await this.#read<string[]>(path) ?? await files.list(this.#directory);
+        const names = await this.#read<string[]>(path) ?? await files.list(directory);
         for (const name of names) used.add(name).add(`${name}.json`);
       } else await files.remove(path);
     }
     const toDelete: string[] = [];
-    for (const name of new Set(await files.list(this.#directory)).difference(used)) {
+    for (const name of new Set(await files.list(directory)).difference(used)) {
       const path = temporary();
-      this.#known.delete(name);
-      await files.rename(`${this.#directory}/${name}`, path);
+      this.#known.delete(`${directory}/${name}`);
+      await files.rename(`${directory}/${name}`, path);
       toDelete.push(path);
     }
     // The renames must be durable first, or a power loss could bring back a half-deleted layer.
-    if (toDelete.length > 0) await files.syncDirectory(this.#directory);
+    if (toDelete.length > 0) await files.syncDirectory(directory);
     return toDelete;
   }
 
   /** Records durably which layers a release uses, after checking that they are among its files. */
   async #claim(
-    { application: { name: app }, number, files }: ReleaseContents,
+    { application: { name: app, users }, number, files }: ReleaseContents,
     layers: readonly Layer[],
   ): Promise<void> {
     const store = this.#dependencies.files;
     const disk = await store.disk();
     const names = Buffer.from(JSON.stringify(layers.map(nameOf)));
+    const claimsDirectory = `${this.#directoryOf(users)}/users`;
     // The name includes a hash, because release numbers are reused after a restore from a backup.
-    const path = `${this.#claimsDirectory}/${app}.${number}.${hashOf(names)}`;
+    const path = `${claimsDirectory}/${app}.${number}.${hashOf(names)}`;
     if (await this.#read(path) !== undefined) return;
     if (!await store.holds(app, files)) {
       throw new ClusterError("STORE_FAILED", `${disk.member} lacks files of release ${number}`, {
@@ -153,25 +163,22 @@ export class UnpackedLayers {
     if (String(await store.layersOf(app, files)) !== String(layers)) {
       throw new ClusterError("BAD_REQUEST", "the layers of its image are not among its files");
     }
-    for (const directory of [this.#directory, this.#claimsDirectory]) {
+    for (const directory of [this.#directoryOf(users), claimsDirectory]) {
       if (disk.files.info(directory) === undefined) {
         await disk.files.createDirectory(directory, 0o700);
       }
     }
     await replaceFile(disk, path, [names]);
-    await disk.files.syncDirectory(this.#claimsDirectory);
+    await disk.files.syncDirectory(claimsDirectory);
   }
 
-  async #find(layer: Layer): Promise<UnpackedLayer | undefined> {
-    const { system } = this.#dependencies.files;
-    const path = `${this.#directory}/${nameOf(layer)}`;
-    if (system.info(path) === undefined) return undefined;
-    return this.#known.get(nameOf(layer)) ?? await this.#read(`${path}.json`);
+  async #find(path: string): Promise<UnpackedLayer | undefined> {
+    if (this.#dependencies.files.system.info(path) === undefined) return undefined;
+    return this.#known.get(path) ?? await this.#read(`${path}.json`);
   }
 
   async #add(
-    app: string,
-    layer: Layer,
+    { app, users, layer }: { app: string; users: Users; layer: Layer },
     maxBytes: number,
     signal: AbortSignal,
   ): Promise<UnpackedLayer> {
@@ -181,13 +188,14 @@ export class UnpackedLayers {
     const { files } = disk;
     const blob = files.read(await store.verifyLayer(app, layer, signal), layer[1]);
     const directory = disk.temporary();
-    const path = `${this.#directory}/${nameOf(layer)}`;
+    const path = `${this.#directoryOf(users)}/${nameOf(layer)}`;
+    const unpacking = { processes, files, blob, directory, maxBytes, signal };
     try {
-      const unpacked = await unpackLayer({ processes, files, blob, directory, maxBytes, signal });
+      const unpacked = await unpackLayer({ ...unpacking, hasImageUsers: users === "image" });
       await replaceFile(disk, `${path}.json`, [Buffer.from(JSON.stringify(unpacked))]);
       // The layer's directory may exist already, if a crash left it without its `.json` file.
       if (files.info(path) === undefined) await files.rename(directory, path);
-      await files.syncDirectory(this.#directory);
+      await files.syncDirectory(this.#directoryOf(users));
       return unpacked;
     } catch (cause) {
       signal.throwIfAborted();

@@ -123,6 +123,8 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   setPort?: boolean;
   /** With `image`: whether the stop signal goes to all its processes at once. */
   stopGroup?: boolean;
+  /** With `image`: whether it is process 1 of its sandbox. */
+  processOne?: boolean;
   /** With `image`: a check that runs inside each worker. */
   healthcheck?: HealthcheckEntry["command"] | HealthcheckEntry;
   /** With `image`: what appears, read-only, at each of these paths in the image. */
@@ -970,6 +972,13 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     default: true,
     isApplicationOnly: true,
     since: "0.7.0",
+  },
+  processOne: {
+    ...BOOLEAN,
+    description: "With `image`: whether it is process 1, as in Docker without `--init`.",
+    whenAbsent: '`true` with `"users": "image"`, or for an init system',
+    isApplicationOnly: true,
+    since: "0.8.0",
   },
   healthcheck: {
     ...COMMAND,

@@ -28,7 +28,7 @@ function releaseWith(path: string, volumes: string[] = []): ReleaseContents {
     volumes: { data: { path } },
     programs: { web: { user: 7 } },
   });
-  const config = { user: "", workingDir: "", env: {}, volumes, ports: [] };
+  const config = { entrypoint: [], cmd: [], user: "", workingDir: "", env: {}, volumes, ports: [] };
   return { application, image: { config } } as unknown as ReleaseContents;
 }
 

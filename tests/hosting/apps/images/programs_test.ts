@@ -3,7 +3,7 @@
  * command, user and stop signal, and which combinations are refused.
  */
 import { assertEquals, assertMatch, assertThrows } from "@std/assert";
-import { chooseUser } from "../../../../lib/hosting/apps/agent/image_user.ts";
+import { chooseUser, resolveUser } from "../../../../lib/hosting/apps/agent/image_user.ts";
 import { splitCommand } from "../../../../lib/hosting/apps/config/image_programs.ts";
 import { programsOf, readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import { checkImageUse } from "../../../../lib/hosting/apps/master/checks/image_use.ts";
@@ -71,6 +71,9 @@ Deno.test("a services.json that cannot work with its image is refused, with the 
     { file: withoutImage({ listen: 80 }), error: 'only with "image"' },
     { file: withoutImage({ user: 1 }), error: 'only with "image" or "runtime"' },
     { file: { ...withoutImage({}), ephemeral: ["/a"] }, error: 'only with "image"' },
+    { file: { ...withoutImage({}), users: "image" }, error: 'only with "image"' },
+    { file: { ...withoutImage({}), runtime: "node", users: "image" }, error: 'only with "image"' },
+    { file: withoutImage({ processOne: true }), error: 'only with "image"' },
     { file: { image: undefined }, error: "command is missing" },
     { file: { volumes: { a: { path: "data" } } }, error: "an absolute path" },
     { file: { volumes: { a: { path: "/a/../proc/1" } } }, error: "the sandbox needs" },
@@ -111,7 +114,7 @@ Deno.test("a deploy notes what differs from Docker", () => {
   const odd = { ...CONFIG, entrypoint: ["/init"], stopSignal: "SIGRTMIN+3", hasHealthcheck: true };
   assertMatch(
     checkImageUse(application, odd).map(remarkText).join(),
-    /process 1.*SIGTERM.*HEALTHCHECK/,
+    /^web is stopped with SIGTERM.*HEALTHCHECK/,
   );
   for (const stopSignal of ["3", "quit", "SIGQUIT"]) {
     assertEquals(stopSignalOf({ ...CONFIG, stopSignal }), "SIGQUIT");
@@ -151,4 +154,29 @@ Deno.test("the user is the first of: services.json's, USER, a directory's owner,
   assertEquals(chooseUser(nested).user.passwd, undefined);
   assertEquals(chooseUser({ ...nested, passwd: "app:x:1000:1000::/:" }).home, "/root");
   assertThrows(() => chooseUser(accounts, "www"), Error, 'no user "www"');
+});
+
+Deno.test("with the image's users, USER and groups are resolved as in Docker", () => {
+  const files = {
+    passwd: "root:x:0:0::/root:\ndb:x:70:71::/db:\nbig:x:70000:1::/:",
+    group: "wheel:x:10:root\nstaff:x:50:adb,db\ndbs:x:51:dbs\ndb:x:71:db\nbig:x:70000:db\n",
+  };
+  // The result is `UID:GID GROUPS HOME`.
+  const cases = [
+    { user: "", expected: "0:0 0,10 /root" },
+    { user: "db", expected: "70:71 71,50 /db" },
+    { user: "70", expected: "70:71 71,50 /db" },
+    { user: "db:staff", expected: "70:50 50 /db" },
+    { user: "5", expected: "5:0 0 /" },
+    { user: "5:6", expected: "5:6 6 /" },
+    { user: "db", wanted: 0, expected: "0:0 0,10 /root" },
+  ];
+  for (const { user, wanted, expected } of cases) {
+    const { user: { uid, gid, groups }, home } = resolveUser({ ...files, user }, wanted);
+    assertEquals(`${uid}:${gid} ${groups} ${home}`, expected);
+  }
+  assertThrows(() => resolveUser({ ...files, user: "www" }), Error, 'no user "www"');
+  for (const user of ["big", "db:big", "65536"]) {
+    assertThrows(() => resolveUser({ ...files, user }), Error, "ids end at 65535");
+  }
 });

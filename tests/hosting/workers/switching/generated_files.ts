@@ -88,6 +88,7 @@ export const FIELD_CHANGES: Readonly<Record<string, FieldChange>> = {
   "healthcheck": { omitted: "only a deployed application has an image" },
   "setPort": { omitted: "only a deployed application has an image" },
   "stopGroup": { omitted: "only a deployed application has an image" },
+  "processOne": { omitted: "only a deployed application has an image" },
   "substitute": { omitted: "only a deployed application has an image" },
   "once": { omitted: "only a deployed application has a rollout" },
   "user": { omitted: "only a deployed application has an image" },

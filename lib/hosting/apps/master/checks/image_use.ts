@@ -24,9 +24,6 @@ import {
   throughEntrypoint,
 } from "../../protocol/mod.ts";
 
-/** s6-overlay and systemd, which exit unless they are process 1. */
-const INIT_SYSTEM = /^(?:\/init|(?:\/usr)?\/sbin\/init|.*\/systemd)$/;
-
 /**
  * Returns notes on what may not work as it does in Docker.
  *
@@ -113,14 +110,7 @@ function checkUnshadowed(application: Application, name: string, listen: number)
 
 function notesOn(plan: ProgramPlan, config: ImageConfig): string[] {
   const { name, command, stopSignal, supervision: { protocol } } = plan;
-  const [first = ""] = throughEntrypoint(config, command, plan.entrypoint);
   const notes: string[] = [];
-  if (INIT_SYSTEM.test(first)) {
-    notes.push(
-      `${name} starts with ${first}, which probably must be process 1 and so will fail: ` +
-        "use an image without s6-overlay or systemd",
-    );
-  }
   if (config.stopSignal !== "" && !stopSignal && !stopSignalOf(config)) {
     notes.push(`${name} is stopped with SIGTERM: STOPSIGNAL ${config.stopSignal} is not supported`);
   }

@@ -1,0 +1,173 @@
+/** Gives a new volume its first files: those of its `seed`, or of an image, as Docker does. */
+import { posix } from "node:path";
+import { type ImageUser, Semaphore, sleep } from "../../../base/core/mod.ts";
+import { hasImageUsers, programsOf, volumeMountsOf, type VolumeOptions } from "../config/mod.ts";
+import { SEED_ROOM_MS } from "../limits.ts";
+import type { ReleaseImage } from "../protocol/mod.ts";
+import type { ReleaseContents } from "../records.ts";
+import { changeOwner, removeMountPoints, syncFiles, type ToolSetting } from "../volumes/mod.ts";
+import type { AgentDependencies } from "./dependencies.ts";
+import { copyFromImage, copyFromRelease, type ImageFiles, type Inspection } from "./image_files.ts";
+
+/** What is known about the image of a program, or without one about the application's. */
+export interface PreparedImages {
+  prepare(release: ReleaseContents, signal: AbortSignal): Promise<void>;
+  inspectedFor(
+    release: ReleaseContents,
+    program?: string,
+  ): Inspection & { readonly image: ReleaseImage };
+  userOf(release: ReleaseContents, program?: string): ImageUser;
+}
+
+/** How to copy the first files of a volume into a directory, and in which image. */
+interface SeedCopier {
+  readonly image: ReleaseImage;
+  copy(files: ImageFiles, directory: string): Promise<void>;
+}
+
+/** Seeds one application's volumes. */
+export class VolumeSeeds {
+  readonly #dependencies: AgentDependencies;
+  readonly #images: PreparedImages;
+  /** Serializes seeding. Otherwise, workers that start together would each copy the same files. */
+  readonly #seeding = new Semaphore(1);
+
+  constructor(dependencies: AgentDependencies, images: PreparedImages) {
+    this.#dependencies = dependencies;
+    this.#images = images;
+  }
+
+  /** See `AppImages.seed`. This is for the volume with this name. */
+  async seed(
+    release: ReleaseContents,
+    name: string,
+    signal: AbortSignal,
+    running?: ReleaseContents,
+  ): Promise<void> {
+    const { image, application } = release;
+    if (image === undefined || application.image === undefined) return;
+    const options = application.volumes?.[name];
+    if (options === undefined || options.source !== undefined) return;
+    const place = { app: application.name, name };
+    const { processes, images, volumes } = this.#dependencies;
+    if (volumes.disk.isSeeded(place)) return;
+    await this.#images.prepare(release, signal);
+    const copier = await this.#copierOf(release, image, name, options);
+    const fill = copier && (async (directory: string) => {
+      if (Object.hasOwn(running?.application.volumes ?? {}, name)) {
+        throw new Error(
+          `the empty volume "${name}" cannot get its first files while the live release ` +
+            'uses it: deploy once with the same programs and without "migrate", or run ' +
+            "muster undeploy first",
+        );
+      }
+      const layers = images.layersOf(copier.image, application.users);
+      const tools = {
+        processes,
+        isIsolated: true,
+        hasImageUsers: hasImageUsers(application),
+        signal,
+      };
+      await this.#copy(copier, { ...tools, layers, directory });
+      // The copy can replace only a directory that has no entries at all.
+      const volume = volumes.disk.directoryOf(place);
+      if ((await volumes.disk.files.list(volume)).length === 0) return;
+      await removeMountPoints({ ...tools, directory: volume });
+    });
+    await this.#seeding.run(() => volumes.seed(place, fill));
+  }
+
+  /** How to copy a volume's first files; `undefined` if there are none. */
+  async #copierOf(
+    release: ReleaseContents,
+    image: ReleaseImage,
+    name: string,
+    volume: VolumeOptions,
+  ): Promise<SeedCopier | undefined> {
+    if (volume.seed === undefined) return this.#imageCopierOf(release, name);
+    const { store, volumes: { disk } } = this.#dependencies;
+    const stored = { app: release.application.name, release: release.number, files: release.files };
+    const source = posix.join(await store.materialize(stored), volume.seed);
+    const isEmpty = (await disk.files.list(source)).length === 0;
+    const owner = this.#seedOwnerOf(release, name);
+    if (isEmpty && owner === undefined) return undefined;
+    return {
+      image,
+      async copy(files, directory) {
+        if (!isEmpty) await copyFromRelease(files, source, directory);
+        if (owner !== undefined) {
+          await changeOwner({ ...files, isIsolated: true, directory }, owner);
+        }
+      },
+    };
+  }
+
+  /**
+   * As in Docker, the first program to start whose image has files at the volume's path wins. With
+   * the image's users, an empty directory still has an owner and a mode, and the last one counts.
+   */
+  #imageCopierOf(release: ReleaseContents, name: string): SeedCopier | undefined {
+    const sources = usesOf(release, name)
+      .map(({ program, path }) => ({ ...this.#images.inspectedFor(release, program), path }));
+    const lastEmpty = hasImageUsers(release.application)
+      ? sources.findLast(({ existing, path }) => existing.includes(path))
+      : undefined;
+    const source = sources.find(({ filled, path }) => filled.includes(path)) ?? lastEmpty;
+    if (source === undefined) return undefined;
+    const { image, path } = source;
+    return { image, copy: (files, directory) => copyFromImage(files, path, directory) };
+  }
+
+  /** A release's files have no owners, so they go to the first of their users who is not root. */
+  #seedOwnerOf(release: ReleaseContents, name: string): ImageUser | undefined {
+    if (!hasImageUsers(release.application)) return undefined;
+    return usesOf(release, name).map(({ program }) => this.#images.userOf(release, program))
+      .find(({ uid }) => uid !== 0);
+  }
+
+  /**
+   * Copies a volume's first files, and syncs them. Fails once the copy takes disk space or inodes
+   * that are reserved for the node.
+   */
+  async #copy({ copy }: SeedCopier, setting: ToolSetting & ImageFiles): Promise<void> {
+    const { volumes: { disk: { files } }, node } = this.#dependencies;
+    const { directory } = setting;
+    const stopCopy = new AbortController();
+    const signal = AbortSignal.any([setting.signal, stopCopy.signal]);
+    const hasRoom = () =>
+      (files.room(directory) ?? 0) >= 0 && (files.inodeRoom?.(directory) ?? 0) >= 0;
+    const abortWhenDiskIsFull = async () => {
+      while (!signal.aborted && hasRoom()) {
+        await sleep(node.ports.clock, SEED_ROOM_MS, signal);
+      }
+      stopCopy.abort(new Error("the disk has no room for the first files of a volume"));
+    };
+    await Promise.all([
+      abortWhenDiskIsFull(),
+      copy({ ...setting, signal }, directory).finally(() => stopCopy.abort()),
+    ]);
+    if ((await files.list(directory)).length === 0) return;
+    await syncFiles(setting);
+  }
+}
+
+/** The processes that mount a volume, and where, in the order of their first start. */
+function usesOf(
+  release: ReleaseContents,
+  volume: string,
+): { program: string | undefined; path: string }[] {
+  return startOrderOf(release).flatMap((program) => {
+    const mount = volumeMountsOf(release.application, program).find(({ name }) => name === volume);
+    return mount === undefined ? [] : { program, path: mount.path };
+  });
+}
+
+/** The processes in the order of their first start. `undefined` stands for hooks and commands. */
+function startOrderOf({ application }: ReleaseContents): (string | undefined)[] {
+  const programs = programsOf(application).filter(({ plan }) => !plan.static);
+  const names = [
+    ...programs.filter(({ isOnce }) => isOnce),
+    ...programs.filter(({ isOnce }) => !isOnce),
+  ].map(({ plan }) => plan.name);
+  return application.migrate ? [undefined, ...names] : [...names, undefined];
+}
