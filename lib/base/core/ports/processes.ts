@@ -180,11 +180,12 @@ export interface NamedHost {
 
 /**
  * What is mounted read-only at the normalized path `to` of an image: a file or directory of the
- * host that no program can change, or one of the process's `secrets`.
+ * host that no program can change, or one of the process's `secrets`. With `hasImageUsers`, a
+ * secret's file is root's and has `mode`, by default 0444 as in Docker.
  */
 export type ImageFile =
   | { readonly to: string; readonly from: string }
-  | { readonly to: string; readonly secret: string };
+  | { readonly to: string; readonly secret: string; readonly mode?: number | undefined };
 
 /**
  * The modes of the mount points that a sandbox creates in a volume. The sticky bit has no effect

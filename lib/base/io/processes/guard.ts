@@ -1,16 +1,26 @@
 import type { Millis, StopSignal } from "../../core/mod.ts";
 import { withoutSecrets } from "./environment.ts";
 import { mayRun } from "./process_group.ts";
+import { WRAPPERS } from "./sandbox_processes.ts";
+import { shellLine } from "./shell_words.ts";
 
 /**
  * The start of both scripts, whose first argument is the mark, if any. Without `/proc` nothing is
  * found by its mark. A zombie has no environment, so it is not waited for. BusyBox's `kill` fails
- * on `--`.
+ * on `--`. `ask` sends a stop signal: to a process 1 that has started, or else to the target.
  */
 const PRELUDE = `trap '' HUP INT QUIT TERM
 mark=$1 target= PATH="$PATH:/bin:/usr/bin"
-marked() { [ -z "$mark" ] || grep -lsF "$mark" /proc/[0-9]*/environ | cut -d/ -f3; }
+marked() { [ -z "$mark" ] || in_pool grep -lsF "$mark" /proc/[0-9]*/environ | cut -d/ -f3; }
 send() { [ -n "$target" ] && kill "-$1" "$target"; }
+find_process_one() {
+  [ -n "$wrappers" ] && pid=\${target#-} || return
+  for _ in $wrappers; do
+    child=; read -r child _ <"/proc/$pid/task/$pid/children"
+    [ -n "$child" ] && pid=$child || return
+  done
+}
+ask() { if find_process_one; then kill -s "$1" "$pid"; else send "$1"; fi; }
 kill_all() {
   send KILL
   for _ in 1 2 3 4 5 6 7 8; do left=$(marked); [ -n "$left" ] || break; kill -s KILL $left; done
@@ -36,8 +46,9 @@ linger() {
 while read -r line; do eval "$line"; done
 [ "$after" -gt 0 ] || { kill_all; exit; }
 linger "$before"
-[ "$signal" = KILL ] || send "$signal"
+[ "$signal" = KILL ] || ask "$signal"
 send CONT
+! find_process_one || kill -s CONT "$pid"
 left=$(marked)
 [ "$signal" != KILL ] || [ -n "$left" ] || send KILL
 for pid in $left; do
@@ -63,7 +74,7 @@ seconds=$2 signal=$3 notice=$4
 nap() { sleep "$1" & trap 'kill -s KILL $!; wait; exit' USR1; wait; }
 expire() {
   if [ "$notice" -gt 0 ] && [ "$seconds" -gt "$notice" ]; then
-    nap $((seconds - notice)); trap '' USR1; send "$signal"; sleep "$notice"
+    nap $((seconds - notice)); trap '' USR1; ask "$signal"; sleep "$notice"
   else nap "$seconds"; trap '' USR1
   fi
   kill_all
@@ -94,6 +105,13 @@ export interface StopPolicy {
   readonly lease?: { readonly leftMs: Millis } | undefined;
   /** With a lease: how long before that kill it gets the first signal. Default: it gets none. */
   readonly noticeMs?: Millis;
+  /**
+   * Whether the target is a sandbox whose program is process 1. Only that gets the first signal.
+   * All others end with it, so `mark` is not searched for.
+   */
+  readonly isProcessOne?: boolean | undefined;
+  /** The words that enter the pool of user ids, for a program whose `/proc` files are closed to us. */
+  readonly pool?: readonly string[] | undefined;
 }
 
 /**
@@ -104,18 +122,25 @@ export class Guard {
   readonly #lease: StopPolicy["lease"];
   readonly #stopper: Shell;
   readonly #watchdog: Shell | undefined;
+  readonly #isProcessOne: boolean;
   #target: number | undefined;
 
   /** Throws if `sh` cannot be started. */
-  constructor({ delayMs = 0, signal, stopTimeoutMs, mark, lease, noticeMs = 0 }: StopPolicy) {
+  constructor(policy: StopPolicy) {
+    const { delayMs = 0, signal, stopTimeoutMs, mark = {}, lease, noticeMs = 0 } = policy;
+    const { isProcessOne = false, pool = [] } = policy;
     this.#lease = lease;
-    const marked = Object.entries(mark ?? {}).flat().join("=");
+    this.#isProcessOne = isProcessOne;
+    const marked = isProcessOne ? "" : Object.entries(mark).flat().join("=");
+    // `wrappers` has a word for each generation above a process 1.
+    const settings = `wrappers='${isProcessOne ? "x ".repeat(WRAPPERS) : ""}'
+in_pool() { ${shellLine(pool)} "$@"; }\n`;
     const tenths = [delayMs, stopTimeoutMs].map((ms) => Math.ceil(ms / 100));
     const name = signal.slice("SIG".length);
-    this.#stopper = new Shell(STOPPER, marked, name, ...tenths);
+    this.#stopper = new Shell(settings + STOPPER, marked, name, ...tenths);
     try {
       this.#watchdog = lease &&
-        new Shell(WATCHDOG, marked, inSeconds(lease.leftMs), name, inSeconds(noticeMs));
+        new Shell(settings + WATCHDOG, marked, inSeconds(lease.leftMs), name, inSeconds(noticeMs));
     } catch (error) {
       void this.stop();
       throw error;
@@ -148,11 +173,16 @@ export class Guard {
     return this.#stopper.tell("after=$4");
   }
 
-  /** Sets the nice value of a process's session, unless that has succeeded. It never blocks. */
+  /**
+   * Sets the nice value of a process's session, unless that has succeeded. It never blocks. For a
+   * process 1, it is the session that the program leads once its sandbox is ready.
+   */
   setAutogroup(pid: number, nice: number): Promise<void> {
-    return this.#stopper.tell(
-      `[ "$niced" ] || { echo ${nice} >/proc/${pid}/autogroup && niced=1; }`,
-    );
+    const leadsSession = `find_process_one && grep -q "^NSsid:.$pid[^0-9]" /proc/$pid/status`;
+    const set = this.#isProcessOne
+      ? `${leadsSession} && echo ${nice} | in_pool tee /proc/$pid/autogroup`
+      : `echo ${nice} >/proc/${pid}/autogroup`;
+    return this.#stopper.tell(`[ "$niced" ] || { ${set} && niced=1; }`);
   }
 
   /** Reads the lease again. */

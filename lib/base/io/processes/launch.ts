@@ -6,6 +6,10 @@ export interface Launch {
   readonly preamble?: string;
   /** The host's command that runs its `healthcheck`, given its process id. */
   readonly checkCommand?: (pid: number) => readonly string[];
+  /** See `StopPolicy.isProcessOne`. */
+  readonly isProcessOne?: boolean;
+  /** See `StopPolicy.pool`. */
+  readonly pool?: readonly string[] | undefined;
   /** Frees what the node holds for it, once its group is gone. */
   readonly release?: () => Promise<void>;
 }

@@ -16,6 +16,8 @@ import { CREATE, innerScript, OUTER, startScript } from "./sandbox_scripts.ts";
 import { enterPool, TOOL_CAPABILITIES } from "./user_pool.ts";
 
 const DROP_IN = "as isolate.conf in docs/deployment.md does";
+const OPEN_DESCRIPTORS = "The node has inherited open files, which isolated programs inherit " +
+  "too: start it without them, or install bash";
 /** What to do about an error of `bwrap`. */
 const FIXES: readonly (readonly [RegExp, string])[] = [
   [
@@ -54,7 +56,7 @@ export class Sandbox {
   readonly #env: Readonly<Record<string, string>>;
 
   private constructor(host: SandboxHost, directory: string) {
-    const { bwrap, setpriv, ambient, uid } = host.facts;
+    const { bwrap, setpriv, bash, ambient, uid } = host.facts;
     if (bwrap === undefined) {
       throw refusal("bwrap is not in PATH. Install bubblewrap, as in apt install bubblewrap");
     }
@@ -73,6 +75,7 @@ export class Sandbox {
     this.warnings = [
       ...host.missing.map((path) => `--isolate-path ${path} does not exist`),
       ...uid === "0" ? ["Isolation is weaker for root: run the node as another user"] : [],
+      ...host.descriptors.length > 0 && bash === undefined ? [OPEN_DESCRIPTORS] : [],
     ];
   }
 
@@ -83,15 +86,23 @@ export class Sandbox {
     const host = await surveyHost({ ...options, hidden: [data, ...options.hidden] });
     const sandbox = new Sandbox(host, directory);
     await sandbox.#try({ release: directory, home: directory, volumes: [] });
-    await sandbox.images.layers.sweep();
+    await sandbox.images.layers.sweep(host.userPool ? enterPool(host) : undefined);
     return sandbox;
   }
 
   /** How to start a program in a new sandbox. Only an image needs to know of its terminal. */
   launch(start: ProgramStart, isolation: Isolation, window?: TerminalWindow): Launch {
-    const { release, home, volumes, hidesRoot, mounts = [], keepsProcessIds } = isolation;
+    const { release, volumes, image } = isolation;
     for (const directory of [release, ...volumes]) checkWritable(this.#host, directory);
-    if (isolation.image) return this.images.launch(start, isolation, isolation.image, window);
+    const launch = image
+      ? this.images.launch(start, isolation, image, window)
+      : this.#launchOnHost(start, isolation);
+    return { ...launch, command: [...closingDescriptors(this.#host), ...launch.command] };
+  }
+
+  /** A sandbox with the host's system directories. */
+  #launchOnHost(start: ProgramStart, isolation: Isolation): Launch {
+    const { release, home, volumes, hidesRoot, mounts = [], keepsProcessIds } = isolation;
     // A tool's home is the directory that it works on, which must stay absent if it has gone.
     const homeSource = home === release ? home : CREATE + home;
     const { cwd = release, env } = environmentOf(start, this.#env);
@@ -133,6 +144,17 @@ export class Sandbox {
 function refusal(why: string): ClusterError {
   const message = `Cannot isolate programs (--isolate): ${why}. See docs/isolation.md`;
   return new ClusterError("NOT_PERMITTED", message);
+}
+
+/**
+ * The words that close the node's inherited descriptors: an open directory would lead out of the
+ * sandbox. Only bash can name a descriptor above 9, and it exports two variables of its own.
+ */
+function closingDescriptors({ descriptors, facts: { bash } }: SandboxHost): string[] {
+  if (descriptors.length === 0 || bash === undefined) return [];
+  const closed = descriptors.map((number) => `${number}<&-`).join(" ");
+  const script = `exec ${closed}; exec /usr/bin/env -u SHLVL -u _ "$@"`;
+  return ["/bin/sh", "-c", 'exec "$@"', "sh", bash, "--posix", "-c", script, "bash"];
 }
 
 function userOf({ facts: { user, uid } }: SandboxHost): string {

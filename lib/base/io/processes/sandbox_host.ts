@@ -34,7 +34,8 @@ ${INHERITED.map((name) => `say env ${name} "$${name}"`).join("\n")}
 PATH=$PATH:/usr/bin:/bin
 present() { [ -e "$2" ] && say "$1" "$2" "$(readlink -f -- "$2")"; }
 resolved() { say "$1" "$2" "$(readlink -f -- "$2" || printf %s "$2")"; }
-for tool in bwrap setpriv; do say fact $tool "$(command -v $tool)"; done
+for tool in bwrap setpriv bash; do say fact $tool "$(command -v $tool)"; done
+for path in /proc/$$/fd/*; do [ ! -e "$path" ] || say descriptor "\${path##*/}" open; done
 say fact ambient "$(grep '^CapAmb:.*[1-9a-f]' /proc/self/status)"
 say fact uid "$(id -u)"; say fact gid "$(id -g)"; say fact user "$(id -un)"
 say fact passwd "$(cat /etc/passwd)"; say fact group "$(cat /etc/group)"
@@ -45,6 +46,8 @@ done`;
 
 /** Absolute paths as they were given, each with what it resolves to. */
 export type ResolvedPaths = ReadonlyMap<string, string>;
+
+type Fact = "bwrap" | "setpriv" | "bash" | "ambient" | "uid" | "gid" | "user" | "passwd" | "group";
 
 /** What a sandbox is built from. */
 export interface SandboxHost {
@@ -64,12 +67,10 @@ export interface SandboxHost {
   readonly userPool: string | undefined;
   /** The variables that programs inherit. */
   readonly env: Readonly<Record<string, string>>;
+  /** The descriptors above 2 that the node has inherited, and that its children inherit too. */
+  readonly descriptors: readonly number[];
   /** The paths of tools, our ambient capabilities and our account, as far as they exist. */
-  readonly facts: Readonly<
-    Partial<
-      Record<"bwrap" | "setpriv" | "ambient" | "uid" | "gid" | "user" | "passwd" | "group", string>
-    >
-  >;
+  readonly facts: Readonly<Partial<Record<Fact, string>>>;
 }
 
 /** Looks at this machine, once for all sandboxes of a node. */
@@ -102,6 +103,7 @@ export async function surveyHost(
     hidden: all("hidden"),
     userPool: userPool && pathFrom(Deno.cwd(), userPool),
     env: Object.fromEntries(all("env")),
+    descriptors: [...all("descriptor").keys()].map(Number).filter((number) => number > 2),
     facts: Object.fromEntries(all("fact")),
   };
 }

@@ -50,7 +50,7 @@ exit "$status"`;
  * and never for a signal that it traps, so there those statuses count as signals.
  */
 export function innerScript(dd = "command -p dd", notFound = NOT_FOUND): string {
-  return `script=$(${dd} bs="$1" count=1 iflag=fullblock 2>/dev/null) || exit
+  return `${readScript(dd)}
 exec 4>&2 2>&3
 [ -z "$BASH_VERSION" ] || set +o posix
 ${SURVIVE}
@@ -61,28 +61,35 @@ case \${BASH_VERSION:+$status} in 129 | 131 | 138 | 140 | 143) echo signal >&3 ;
 echo "=$status" >&3`;
 }
 
+/** Reads $1 bytes of the input into the variable `script`, and leaves the rest to the program. */
+export function readScript(dd: string): string {
+  return `script=$(${dd} bs="$1" count=1 iflag=fullblock 2>/dev/null) || exit`;
+}
+
 /**
  * The shell commands that start a program inside its sandbox. They travel through a pipe, so that
  * no variable reaches a process outside, or any arguments. Cut short, they are a syntax error.
  *
  * @param envTool runs `env`, which sets the variables that a shell cannot.
+ * @param wrapper a tool of the host that runs the command.
  */
 export function startScript(
   command: readonly string[],
   cwd: string,
   env: Readonly<Record<string, string>>,
   envTool: readonly string[] = ["/usr/bin/env"],
+  wrapper: readonly string[] = [],
 ): string {
-  const needsTool = !Object.keys(env).every(isShellName);
-  // The host's `env` must not load an image's libraries.
-  const needsAlias = (name: string) => !isShellName(name) || (needsTool && name.startsWith("LD_"));
-  const { env: exported, restore } = aliased(env, needsAlias);
+  const runsTool = wrapper.length > 0 || !Object.keys(env).every(isShellName);
+  // The host's tools must not load an image's libraries.
+  const needsAlias = (name: string) => !isShellName(name) || (runsTool && name.startsWith("LD_"));
+  const { env: exported, aliases, restore } = aliased(env, needsAlias);
   const variables = Object.entries(exported).map(([name, text]) => `${name}=${shellQuoted(text)}`);
-  const rename = needsTool ? [...envTool, "-S", restore] : [];
+  const rename = aliases.size > 0 ? [...envTool, "-S", restore] : [];
   // Status 127 would add the advice about a missing command.
   const script = `{ cd -- ${shellQuoted(cwd)} || exit 126; unset OLDPWD
 export ${variables.join(" ")}
-exec ${[...rename, ...command].map(shellQuoted).join(" ")}; }`;
+exec ${[...wrapper, ...rename, ...command].map(shellQuoted).join(" ")}; }`;
   if (script.includes("\0")) throw new TypeError("an argument or variable contains NUL");
   return script;
 }

@@ -27,6 +27,8 @@ export interface Spawned {
   readonly input: Promise<WritableStreamDefaultWriter<Uint8Array>>;
   /** See `Launch.checkCommand`. */
   readonly checkCommand: readonly string[] | undefined;
+  /** See `StopPolicy.isProcessOne`. */
+  readonly isProcessOne: boolean;
   /** Takes it off the record, when its group is gone. */
   forget(): Promise<void>;
 }
@@ -63,6 +65,7 @@ export class Spawner {
       policy = fence?.limit(policy) ?? policy;
       if (policy.lease?.leftMs === 0) throw new Error("its lease has ended");
       launch = this.#launchOf({ ...start, env: { ...start.env, ...policy.mark } }, window);
+      policy = { isProcessOne: launch.isProcessOne, pool: launch.pool, ...policy };
       if (launch.preamble !== undefined) {
         this.#signals ??= new DefaultSignals();
         launch = this.#signals.restore(launch);
@@ -93,7 +96,9 @@ export class Spawner {
         removed && atMost(RECORD_WAIT_MS, removed),
       ]);
     };
-    return { child, guard, input, forget, checkCommand: launch.checkCommand?.(child.pid) };
+    const { isProcessOne = false } = launch;
+    const checkCommand = launch.checkCommand?.(child.pid);
+    return { child, guard, input, forget, checkCommand, isProcessOne };
   }
 
   #launchOf(start: ProgramStart, window?: TerminalWindow): Launch {

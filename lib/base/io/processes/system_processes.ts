@@ -180,7 +180,7 @@ class SystemProcess implements RunningProcess {
   #killedAt = Infinity;
 
   constructor(
-    { child, input }: Spawned,
+    { child, input, isProcessOne }: Spawned,
     handler: ProcessHandler,
     start: ProgramStart,
     forget: () => Promise<void>,
@@ -189,7 +189,7 @@ class SystemProcess implements RunningProcess {
     this.#child = child;
     this.#forget = forget;
     this.#stopSignal = stopSignal;
-    this.#stopsTopDown = isolation?.image?.stopsTopDown === true;
+    this.#stopsTopDown = isProcessOne || isolation?.image?.stopsTopDown === true;
     this.#isIsolated = isolation !== undefined;
     void input.then(() => this.#startedAt = performance.now());
     this.#input = new InputPipe(input, () => handler.writable());

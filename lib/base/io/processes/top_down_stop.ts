@@ -41,6 +41,8 @@ export class TopDownStop {
     this.#signalled.add(pid);
     try {
       Deno.kill(pid, this.#signal);
+      // A suspended process could not shut down cleanly, and this one may have left the group.
+      Deno.kill(pid, "SIGCONT");
     } catch (error) {
       if (!(error instanceof Deno.errors.NotFound)) throw error;
     }

@@ -14,10 +14,13 @@ import { behindShell, innerScript, startScript } from "../sandbox_scripts.ts";
 import { shellLine } from "../shell_words.ts";
 import { checkerScript, fifoMount, STOP_CHECKER } from "./checker.ts";
 import { type HostTools, type ToolName, TOOLS } from "./host_tools.ts";
+import { processOneScript } from "./process_one.ts";
 import { checkInvocation, withSubstitution } from "./substitution.ts";
+import { CLOSE_INNER_NAMESPACE, startAs } from "./users.ts";
 
-const NOT_FOUND = "muster: this program runs in an image, and has only the commands of that " +
-  "image. In a script, check the #! line for a missing interpreter or CRLF";
+/** The advice after an exit with status 127. */
+export const NOT_FOUND = "muster: this program runs in an image, and has only the commands of " +
+  "that image. In a script, check the #! line for a missing interpreter or CRLF";
 /** Docker's default. */
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /**
@@ -39,7 +42,11 @@ export interface Entry {
   readonly preamble: string;
 }
 
-/** How a sandbox starts its program. With `window`, the program gets a terminal of that size. */
+/**
+ * How a sandbox starts its program. With `window`, the program gets a terminal of that size.
+ *
+ * @param image its `isProcessOne` has been decided, and is not a wish.
+ */
 export function entryOf(
   start: ProgramStart & { readonly cwd: string },
   image: ImageRoot,
@@ -50,7 +57,12 @@ export function entryOf(
   const substituted = withSubstitution(start, image);
   const { env } = environmentOf(substituted, { PATH, ...image.env });
   const command = image.tools ? toolScript(start.command, image.tools, tools) : substituted.command;
-  const run = startScript(command, start.cwd, env, tools.command("env"));
+  const hasUsers = start.isolation?.hasImageUsers === true;
+  const scriptFor = (words: readonly string[], variables: Readonly<Record<string, string>>) =>
+    hasUsers
+      ? startAs(image.user, words, start.cwd, variables, tools)
+      : startScript(words, start.cwd, variables, tools.command("env"));
+  const run = scriptFor(command, env);
   const accounts = accountScripts(image, tools);
   const pausable = start.isolation?.fence === undefined ? run : behindShell(run);
   const runProgram = window
@@ -62,16 +74,20 @@ export function entryOf(
     ? [`[ -e ${cwd} ] || ${shellLine(tools.command("mkdir"))} -p ${cwd}`]
     : [];
   const check = image.healthcheck && checkInvocation(image.healthcheck, start, image);
-  const runCheck = check &&
-    startScript(check.command, start.cwd, { ...env, ...check.env }, tools.command("env"));
+  const runCheck = check && scriptFor(check.command, { ...env, ...check.env });
   const checker = runCheck ? [checkerScript(runCheck, tools)] : [];
   const preamble = `{ ${[...accounts, ...createCwd, ...checker, runProgram].join("\n")}; }`;
   const names: ToolName[] = ["sh", "dd", "env", "mkdir", ...image.tools ?? []];
   if (check) names.push("setsid");
   if (window) names.push("script", "stty", "tty", "chmod");
+  if (hasUsers) names.push("setpriv", "chmod");
   // The shell first reads the preamble from stdin. `$1` is its size, with the final line break.
-  const inner = innerScript(shellLine(tools.command("dd")), NOT_FOUND) +
-    (check ? `\n${STOP_CHECKER}` : "");
+  const dd = shellLine(tools.command("dd"));
+  const inner = [
+    ...hasUsers ? [CLOSE_INNER_NAMESPACE] : [],
+    image.isProcessOne ? processOneScript(dd) : innerScript(dd, NOT_FOUND),
+    ...check ? [STOP_CHECKER] : [],
+  ].join("\n");
   const shell = [...tools.command("sh"), "-c", inner, "sh", String(utf8Bytes(preamble) + 1)];
   return {
     words: [...tools.mounts(names), ...check ? fifoMount(scratch) : [], ...shell],

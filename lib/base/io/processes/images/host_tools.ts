@@ -19,6 +19,7 @@ const NAMES = [
   "chmod",
   "mkdir",
   "setsid",
+  "setpriv",
 ] as const;
 /** A program of the host that can run inside an image. */
 export type ToolName = typeof NAMES[number];

@@ -17,10 +17,11 @@ import { failureOf, type Launch } from "../launch.ts";
 import type { SandboxHost } from "../sandbox_host.ts";
 import { CONFINEMENT, HOME } from "../sandbox_mounts.ts";
 import { OUTER } from "../sandbox_scripts.ts";
-import { checkPool } from "../user_pool.ts";
+import { shellLine } from "../shell_words.ts";
+import { checkPool, enterPool } from "../user_pool.ts";
 import { Bridges, LOOPBACK } from "./bridges.ts";
 import { clientCommand, CREATE_FIFOS } from "./checker.ts";
-import { entryOf } from "./entry.ts";
+import { entryOf, NOT_FOUND } from "./entry.ts";
 import { hostsScript, translationScript } from "./host_names.ts";
 import { hostShell, HostTools, SYSTEM_PATH } from "./host_tools.ts";
 import {
@@ -31,8 +32,10 @@ import {
   pastaScript,
   RESOLVER_FILES,
 } from "./network.ts";
-import { REMOVE, type Root, rootOf } from "./root.ts";
+import { outerNamespace, PROCESS_ONE_OPTIONS } from "./process_one.ts";
+import { removeCommand, type Root, rootOf } from "./root.ts";
 import { oneUserFilter } from "./seccomp.ts";
+import { OPEN_INNER_NAMESPACE } from "./users.ts";
 import { MEMORY_NOTE, MOUNT_MEMORY, WritableLayers } from "./writable_layers.ts";
 
 /** Prints why this host cannot give a sandbox a private network, or nothing if it can. */
@@ -70,6 +73,7 @@ const FIXES: readonly { readonly pattern: RegExp; readonly fix: string }[] = [
  *     sh (keeper) ── pasta
  *
  * The inner shell reports how the program ended, and the first shell (`OUTER`) ends the same way.
+ * `process_one.ts` has the tree for a program that is process 1.
  *
  * The keeper is a shell that cleans up. It has its own session, so that the network outlasts the
  * stop signal. It reads a FIFO that the first shell and process 1 hold open. When both have ended,
@@ -114,6 +118,9 @@ export class ImageSandbox {
     if (this.#tools === undefined) throw new Error("images have not been enabled");
     const { network, hostname } = image;
     const { facts, env: { TZ } } = this.#host;
+    const pool = isolation.hasImageUsers ? enterPool(this.#host) : undefined;
+    // A terminal needs script(1) as the program's parent.
+    const isProcessOne = (image.isProcessOne ?? pool !== undefined) && !window && !image.tools;
     // The layer of a probe (a brief check) does not count towards the application's disk usage.
     const layer = this.layers.place(start.isProbe ? undefined : image.owner);
     const { scratch } = layer;
@@ -124,7 +131,8 @@ export class ImageSandbox {
     const isRuntime = image.cwd === undefined;
     const env = { ...TZ && { TZ }, ...image.env, ...isRuntime && { HOME } };
     const inside = { ...start, cwd, env: withNodeAddress(start.env, network) };
-    const { words, preamble } = entryOf(inside, { ...image, env }, this.#tools, window, scratch);
+    const decided = { ...image, env, isProcessOne };
+    const { words, preamble } = entryOf(inside, decided, this.#tools, window, scratch);
     const bridges = new Bridges();
     // With a terminal, stderr is reserved for telling the node the terminal's device name.
     const note = window ? "" : `echo ${shellQuoted(MEMORY_NOTE)} >&2`;
@@ -133,9 +141,17 @@ export class ImageSandbox {
       ...image.healthcheck ? [CREATE_FIFOS] : [],
       root.prepare,
     ].join("\n");
-    const scripts = this.#scripts({ ...root, prepare }, network, openForwards(network, bridges));
+    const forwards = openForwards(network, bridges);
+    const scripts = this.#scripts({ ...root, prepare }, network, forwards, pool);
     const shell = ["/bin/sh", "-c", 'eval "$MUSTER_PREPARE"', "muster-isolate"];
-    const command = [...shell, String(facts.bwrap), ...bwrapOptions(image, root), ...words];
+    const command = [
+      ...shell,
+      ...isProcessOne ? outerNamespace(NOT_FOUND) : [],
+      String(facts.bwrap),
+      ...bwrapOptions(decided, pool !== undefined),
+      ...root.options,
+      ...words,
+    ];
     // The scripts are passed as variables, because as arguments they would clutter `ps`.
     const variables = {
       ...scripts,
@@ -155,6 +171,8 @@ export class ImageSandbox {
       options,
       preamble: root.input + preamble,
       release,
+      isProcessOne,
+      pool,
       ...image.healthcheck && { checkCommand },
     };
   }
@@ -169,12 +187,14 @@ export class ImageSandbox {
     root: Root,
     network: OwnNetwork | undefined,
     forwards: Forwards,
+    pool: readonly string[] | undefined,
   ): Record<string, string> {
     // A sandbox that joins the network of a running process (`sharedWith`) starts no pasta.
     const created = network?.sharedWith === undefined ? network : undefined;
     const hosts = network?.hosts?.() ?? [];
     const filter = oneUserFilter().map((byte) => `\\${byte.toString(8)}`).join("");
     const pasta = created && pastaScript(created, forwards, this.#host.facts.uid === "0");
+    const remove = `${removeCommand(pool)} "$MUSTER_SCRATCH"`;
     return {
       MUSTER_PREPARE: `set -e
 umask 022
@@ -183,7 +203,7 @@ cd "$MUSTER_SCRATCH"
 mkfifo alive
 exec 6<>alive
 setsid --fork sh -c 'eval "$MUSTER_KEEP"' muster-keeper $$ <alive >/dev/null 6>&-
-exec ${enterCommand(network)} sh -c 'eval "$MUSTER_ENTER"' "$0" "$@"`,
+exec ${enterCommand(network, pool)} sh -c 'eval "$MUSTER_ENTER"' "$0" "$@"`,
       // The removal is tried twice, since the sandbox's last processes may still be writing.
       MUSTER_KEEP: `cd /
 ${pasta ? `if read -r _; then { ${pasta}; } & fi` : ""}
@@ -191,17 +211,16 @@ exec 2>/dev/null
 cat
 trap '' TERM
 kill -TERM 0
-${REMOVE} "$MUSTER_SCRATCH" || { sleep 1; ${REMOVE} "$MUSTER_SCRATCH"; }
+${remove} || { sleep 1; ${remove}; }
 kill -KILL 0`,
       MUSTER_ENTER: `set -e
 ${created ? `${configureScript(created)}\n${translationScript(created)}\necho >&6` : ""}
 ${root.prepare}
-printf ${shellQuoted(filter)} >seccomp
+${pool ? OPEN_INNER_NAMESPACE : `printf ${shellQuoted(filter)} >seccomp; exec 7<seccomp`}
 ${network ? RESOLVER_FILES : ""}
 ${hostsScript(hosts)}
 ${root.mount}
 ${created ? awaitScript(forwards) : ""}
-exec 7<seccomp
 cd /
 unset MUSTER_PREPARE MUSTER_KEEP MUSTER_ENTER MUSTER_SCRATCH MUSTER_HOSTNAME OLDPWD
 set +e
@@ -210,9 +229,10 @@ ${OUTER}`,
   }
 
   /** Runs the host's shell in an empty image. */
-  async #runTrial(field: string): Promise<void> {
-    if (field === "users") return await checkPool(this.#host);
-    const hasNetwork = field !== "runtime";
+  async #runTrial(field: ImageFeature): Promise<void> {
+    const hasImageUsers = field === "users";
+    if (hasImageUsers) await checkPool(this.#host);
+    const hasNetwork = field === "image" || field === "names";
     const named = { names: ["trial"], isOwn: false, ports: [{ port: 80, inside: 81, relay: 81 }] };
     const hosts = () => field === "names" ? [named] : [];
     const problem = hasNetwork ? (await hostShell(NETWORK_CHECK_SCRIPT, [])).trim() : "";
@@ -228,8 +248,9 @@ ${OUTER}`,
       tools: [],
       ...hasNetwork && { network: { reachable: () => [], hosts, listen: 80 } },
     };
-    const isolation = { release: directory, home: directory, volumes: [] };
-    const failure = await failureOf(this.launch({ command: ["echo ok"] }, isolation, image));
+    const isolation = { release: directory, home: directory, volumes: [], hasImageUsers };
+    const start = { command: ["echo ok"], isolation };
+    const failure = await failureOf(this.launch(start, isolation, image));
     if (failure === undefined) return;
     const cause = failure.replaceAll(/\s+/g, " ");
     const fix = FIXES.find(({ pattern }) => pattern.test(cause))?.fix;
@@ -237,30 +258,28 @@ ${OUTER}`,
   }
 }
 
-function bwrapOptions({ user, hostname }: ImageRoot, root: Root): string[] {
+/** The scripts open the keeper's FIFO as descriptor 6, and the seccomp filter as 7. */
+function bwrapOptions({ user, hostname, isProcessOne }: ImageRoot, hasUsers: boolean): string[] {
   const identity = ["--uid", String(user.uid), "--gid", String(user.gid)];
-  const ownHostname = hostname === undefined ? [] : ["--unshare-uts", "--hostname", hostname];
-  // The scripts open the keeper's FIFO as descriptor 6, and the seccomp filter as 7.
-  const descriptors = ["--sync-fd", "6", "--seccomp", "7"];
   return [
-    "--unshare-user",
     ...CONFINEMENT,
-    ...identity,
-    ...ownHostname,
-    ...descriptors,
-    ...root.options,
+    ...hasUsers ? [] : ["--unshare-user", ...identity, "--seccomp", "7"],
+    ...hostname === undefined ? [] : ["--unshare-uts", "--hostname", hostname],
+    ...isProcessOne ? PROCESS_ONE_OPTIONS : ["--sync-fd", "6"],
   ];
 }
 
 /** The command that enters the namespaces in which the overlay is mounted, before `bwrap` runs. */
-function enterCommand(network: OwnNetwork | undefined): string {
+function enterCommand(network: OwnNetwork | undefined, pool?: readonly string[]): string {
   if (network?.sharedWith === undefined) {
-    return `unshare --user --map-root-user --mount${network ? " --net" : ""}`;
+    const unshare = pool ? `${shellLine(pool)} unshare` : "unshare --user --map-root-user";
+    return `${unshare} --mount${network ? " --net" : ""}`;
   }
   // `sharedWith` is the id of the process whose network is joined. If it has no namespaces of its
-  // own yet, this fails instead of joining the host's network: Linux does not let a process enter
-  // the user namespace that it is already in.
-  return `nsenter -t ${network.sharedWith} --user --net --preserve-credentials unshare --mount`;
+  // own yet, this fails instead of joining the host's network: the pool has no right to that, and
+  // Linux does not let a process enter the user namespace that it is already in.
+  const nsenter = pool ? `${shellLine(pool)} nsenter` : "nsenter --user --preserve-credentials";
+  return `${nsenter} -t ${network.sharedWith} --net unshare --mount`;
 }
 
 /**

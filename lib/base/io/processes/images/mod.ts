@@ -14,6 +14,8 @@
  * | secrets in arguments and variables                 | `substitution.ts`    |
  * | running a `healthcheck` inside a worker            | `checker.ts`         |
  * | faking the success of `chown` and `setuid`         | `seccomp.ts`         |
+ * | the image's real users instead                     | `users.ts`           |
+ * | a program that is process 1                        | `process_one.ts`     |
  * | a private network, through pasta                   | `network.ts`         |
  * | host names that lead to other programs             | `host_names.ts`      |
  * | the host's loopback addresses other than 127.0.0.1 | `bridges.ts`         |

@@ -80,12 +80,14 @@ const BLOCKED = "its volume has a link or another kind of file on that path, or 
  * Plans the mounts of one sandbox.
  *
  * @param secrets the values of the secrets that `files` names.
+ * @param hasUsers whether the sandbox has its image's real users.
  */
 export function mountTreeOf(
   directories: readonly Directory[],
   files: readonly ImageFile[],
   secrets: Readonly<Record<string, string>>,
   scratch: string,
+  hasUsers: boolean,
 ): MountTree {
   const outermost = nested([
     ...directories.map(({ from, to, isReadOnly }) => ({ from, to, isWritable: !isReadOnly })),
@@ -95,7 +97,7 @@ export function mountTreeOf(
   ]);
   const lines = [
     PRELUDE,
-    ...files.map((file, at) => sourceScript(file, at, secrets)),
+    ...files.map((file, at) => sourceScript(file, at, secrets, hasUsers)),
     ...outermost.filter(({ children }) => children.length > 0).flatMap(stageScript),
     ...outermost.map(({ from, to }) => shellLine(["point", from, `upper${to}`])),
   ];
@@ -131,14 +133,19 @@ function sourceScript(
   file: ImageFile,
   at: number,
   secrets: Readonly<Record<string, string>>,
+  hasUsers: boolean,
 ): string {
   if ("from" in file) {
     return `[ -e ${shellQuoted(file.from)} ] || ${failure(file, "the release lacks its source")}`;
   }
   const value = secrets[file.secret];
   if (typeof value !== "string") throw new Error(`it lacks the secret ${file.secret}`);
-  // `printf` is built into the shell. SSH and databases refuse a key that others can read.
-  return `umask 377; printf %s ${shellQuoted(value)} >${secretPath(at)}; umask 022`;
+  // SSH and databases refuse a key that others can read, and one user needs no more.
+  const mode = hasUsers ? file.mode ?? 0o444 : 0o400;
+  // `printf` is built into the shell.
+  return `umask ${(~mode & 0o777).toString(8)}; printf %s ${shellQuoted(value)} >${
+    secretPath(at)
+  }; umask 022`;
 }
 
 /** Mounts a node at its stage, with everything inside it. */

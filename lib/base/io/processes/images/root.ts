@@ -10,14 +10,22 @@ import { CREATE } from "../sandbox_scripts.ts";
 import { shellLine } from "../shell_words.ts";
 import { TOOLS } from "./host_tools.ts";
 import { type MountTree, mountTreeOf } from "./mount_tree.ts";
+import { copyOwnersScript, USERS_OPTIONS } from "./users.ts";
 
 /**
  * A prefix that runs a command as root of a user namespace, which bypasses permission checks on the
  * node user's files.
  */
 const AS_OWNER = "unshare --user --map-root-user";
-/** A command that removes the paths that follow it, whatever their permissions. */
-export const REMOVE = `${AS_OWNER} rm -rf --`;
+
+/**
+ * A command that removes the paths that follow it, whatever their permissions.
+ *
+ * @param pool the words that enter the pool, for files of its users.
+ */
+export function removeCommand(pool?: readonly string[]): string {
+  return `${pool ? shellLine(pool) : AS_OWNER} rm -rf --`;
+}
 
 /** The directories that every sandbox mounts. */
 const SYSTEM: readonly string[] = ["/proc", "/dev", "/sys", TOOLS];
@@ -53,7 +61,7 @@ export function rootOf(
   scratch: string,
   secrets: Readonly<Record<string, string>> = {},
 ): Root {
-  const { release, home, volumes, mounts = [] } = isolation;
+  const { release, home, volumes, mounts = [], hasImageUsers = false } = isolation;
   // `image.cwd` is unset if the application has "runtime" instead of "image" in `services.json`.
   // The image then supplies only the system, and the code comes from the release.
   const isRuntime = image.cwd === undefined;
@@ -66,7 +74,9 @@ export function rootOf(
   checkTargets(targets);
   const { files = [] } = image;
   for (const { to } of files) checkTargets([to]);
-  const tree = files.length > 0 ? mountTreeOf(writable, files, secrets, scratch) : flat(writable);
+  const tree = files.length > 0
+    ? mountTreeOf(writable, files, secrets, scratch, hasImageUsers)
+    : flat(writable);
   // The host's paths that the program may read. `host.visible` maps each `--isolate-path` to its
   // real path, and both are mounted.
   const visible = isRuntime ? outermost([...RESOLVER_FILES, ...[...host.visible].flat()]) : [];
@@ -85,6 +95,10 @@ export function rootOf(
   const rootMount = ["--bind", `${scratch}/root`, "/"];
   const deviceMounts = ["--dev", "/dev", "--ro-bind-try", "/sys", "/sys"];
   const layersDirectory = shellQuoted(image.layers.directory);
+  const mounted = [...RESOLVER_FILES, ...targets, ...visible, ...files.map(({ to }) => to)];
+  const parents = [...new Set(mounted.flatMap(parentsOf))];
+  const hostname = image.hostname && `echo ${shellQuoted(image.hostname)} >upper/etc/hostname`;
+  const forUsers = [hostname ?? "", copyOwnersScript(parents, image.layers)];
   return {
     prepare: `mkdir -p -m 1777 upper/tmp
 mkdir -p root work ${shellLine(inUpper)}
@@ -92,7 +106,8 @@ ${image.tools ? NO_PRELOAD : ""}
 for path in ${shellLine(visible)}; do
   if [ -d "$path" ]; then mkdir -p "upper$path"; else : >"upper$path"; fi
 done
-${tree.prepare}`,
+${tree.prepare}
+${hasImageUsers ? forUsers.join("\n") : ""}`,
     input: tree.input,
     // The old mount(2) is forced, since the newer API limits the list of layers to 256 bytes.
     mount: `(exec 8<.; cd ${layersDirectory}; export LIBMOUNT_FORCE_MOUNT2=always
@@ -100,12 +115,19 @@ exec mount -n -t overlay -o ${shellLine([overlay, "overlay", `${scratch}/root`])
     options: [
       ...rootMount,
       ...deviceMounts,
+      ...hasImageUsers ? USERS_OPTIONS : [],
       // A PID namespace with its own `/proc`, so that the host's processes are invisible.
       ...OWN_PROCESSES,
       ...visible.flatMap((path) => visibleMount(host, path)),
       ...tree.options,
     ],
   };
+}
+
+/** The directories above an absolute path, without the root. */
+function parentsOf(path: string): string[] {
+  const parent = posix.dirname(posix.resolve("/", path));
+  return parent === "/" ? [] : [...parentsOf(parent), parent];
 }
 
 /** Mounts that do not contain each other, and so need no preparation. */

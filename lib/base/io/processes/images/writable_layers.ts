@@ -6,7 +6,7 @@ import { sleep } from "../../../core/mod.ts";
 import { SystemClock } from "../../clock_and_entropy.ts";
 import { diskSpace } from "../../measure_disk.ts";
 import { hostShell } from "./host_tools.ts";
-import { REMOVE } from "./root.ts";
+import { removeCommand } from "./root.ts";
 
 /** Free bytes and inodes below which the disk counts as full: a sandbox takes about 30 files. */
 const FULL = { bytes: 1_048_576, inodes: 64 } as const;
@@ -46,11 +46,16 @@ export class WritableLayers {
     this.#roots = `${directory}/roots`;
   }
 
-  /** Starts to remove the layers that an earlier run left behind, as after a power failure. */
-  async sweep(): Promise<void> {
+  /**
+   * Starts to remove the layers that an earlier run left behind, as after a power failure.
+   *
+   * @param pool the words that enter the node's pool of ids, which may be broken.
+   */
+  async sweep(pool: readonly string[] | undefined): Promise<void> {
     const left = await Array.fromAsync(Deno.readDir(this.#roots)).catch(() => []);
     const paths = left.map(({ name }) => `${this.#roots}/${name}`);
-    if (paths.length > 0) await hostShell(`nice ${REMOVE} "$@" >/dev/null &`, paths);
+    const script = `nice ${removeCommand(pool)} "$@" || nice ${removeCommand()} "$@"`;
+    if (paths.length > 0) await hostShell(`(${script}) >/dev/null &`, paths);
   }
 
   /** Chooses the place for a new layer. */

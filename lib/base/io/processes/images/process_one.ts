@@ -1,0 +1,40 @@
+/**
+ * Runs an image's program as process 1, as init systems such as s6 require:
+ *
+ *     sh (OUTER) ── unshare ── sh (pid 1) ── bwrap ── the program (pid 1)
+ *
+ * The program leads its own session, as in Docker, so no signal to the sandbox's process group
+ * reaches it. That is why there are two PID namespaces. The first process of the outer one stays in
+ * the group: when it is killed, the kernel kills all the others, and it exits only after them.
+ */
+import { shellQuoted, STOP_SIGNALS } from "../../../core/mod.ts";
+import { readScript } from "../sandbox_scripts.ts";
+
+/** The options of `bwrap`. */
+export const PROCESS_ONE_OPTIONS: readonly string[] = ["--as-pid-1", "--new-session"];
+
+/**
+ * The statuses of `bwrap` for the only signals that can end a process 1: SIGILL, SIGTRAP, SIGBUS,
+ * SIGFPE, SIGKILL, SIGSEGV and SIGSYS. As in Docker, an exit with such a code looks the same.
+ */
+const FATAL_STATUSES = [4, 5, 7, 8, 9, 11, 31].map((signal) => 128 + signal);
+
+/**
+ * The words that precede `bwrap`. The shell reports to `OUTER` as `innerScript` does, where a
+ * second `=` marks an exit code. It keeps that descriptor and the keeper's FIFO from the program.
+ */
+export function outerNamespace(notFound: string): string[] {
+  const script = `(exec "$@" 3>&- 6>&-)
+status=$?
+[ $status != 127 ] || echo ${shellQuoted(notFound)} >&2
+case $status in ${FATAL_STATUSES.join(" | ")}) echo signal ;; *) printf = ;; esac >&3
+echo "=$status" >&3`;
+  return ["unshare", "--pid", "--fork", "--mount-proc", "/bin/sh", "-c", script, "muster-init"];
+}
+
+/** Replaces `innerScript`. Without the trap, a stop signal before the start would be lost. */
+export function processOneScript(dd: string): string {
+  return `trap 'exit 143' ${STOP_SIGNALS.map((name) => name.slice("SIG".length)).join(" ")}
+${readScript(dd)}
+eval "$script"`;
+}
