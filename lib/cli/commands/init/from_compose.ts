@@ -4,7 +4,7 @@
  */
 import { resolve } from "node:path";
 import type { JsonObject } from "../../../base/core/mod.ts";
-import { mountsOf, readApplication } from "../../../hosting/apps/config/mod.ts";
+import { imagesOf, mountsOf, readApplication } from "../../../hosting/apps/config/mod.ts";
 import { projectOptionsOf } from "../../arguments/compose_flags.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
@@ -67,7 +67,7 @@ function usesLocalFiles(file: JsonObject): boolean {
   const application = readApplication(file);
   const mounts = Object.keys(application.programs)
     .flatMap((program) => mountsOf(application, program));
-  return typeof application.image !== "string" ||
+  return imagesOf(application).some(({ source }) => typeof source !== "string") ||
     mounts.some(({ source }) => typeof source === "string") ||
     Object.values(application.volumes ?? {}).some(({ seed }) => seed !== undefined);
 }

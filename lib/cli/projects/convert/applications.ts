@@ -5,7 +5,7 @@ import { optionLine } from "../model/mod.ts";
 import type { ConvertedApplication } from "./conversion.ts";
 import { backupCommandFor, type DatabaseBackup, missedBackup } from "./database_backups.ts";
 import type { Draft } from "./drafts.ts";
-import { type Group, isPinned, nestedIn } from "./groups.ts";
+import { type Group, isPinned, nestedIn, volumesFor } from "./groups.ts";
 import { nestedVolumesEnv } from "./nested_volumes.ts";
 import { type Program, programOf } from "./programs.ts";
 import { type Secrets, SecretValues } from "./secret_values.ts";
@@ -48,8 +48,21 @@ export function applicationOf(
     services: programs.map(({ name }) => name),
     secrets: Object.fromEntries(stored),
     userSecrets,
-    buildVariables: main.image.buildVariables,
+    buildVariables: buildVariablesOf(group),
   };
+}
+
+/** The builds of one application take their hidden arguments from one set of variables. */
+function buildVariablesOf({ name: app, drafts }: Group): Record<string, string> {
+  const variables: Record<string, string> = {};
+  for (const { image, service } of drafts) {
+    for (const [name, value] of Object.entries(image.buildVariables)) {
+      if (!Object.hasOwn(variables, name)) variables[name] = value;
+      if (variables[name] === value) continue;
+      service.report("refused", "build.args", `the builds of ${app} must agree on ${name}`);
+    }
+  }
+  return variables;
 }
 
 function faultsOf(file: JsonObject): string[] {
@@ -125,35 +138,49 @@ function needsName({ service, mentioned, isDataStore }: Draft, other: Service): 
 }
 
 function volumesOf(group: Group): JsonObject {
-  const commands = new Map<string, string[]>();
+  const backups = new Map<string | undefined, JsonObject>();
   for (const draft of group.drafts.filter(({ runs }) => runs === "always")) {
     const backup = backupOf(draft, group);
     if (backup === undefined) continue;
-    if ("command" in backup) commands.set(backup.path, backup.command);
-    else noteMissingBackup(draft, backup.reason);
+    if ("reason" in backup) noteMissingBackup(draft, backup.reason);
+    else {
+      const volume = volumesFor(draft, group).find(({ path }) => path === backup.path);
+      const program = group.ownVolumes && { backupProgram: draft.service.name };
+      backups.set(volume?.name, { backup: backup.command, ...program });
+    }
   }
   return Object.fromEntries(group.volumes.map(({ name, path, fields }) => {
-    const backup = fields.perMember || fields.source ? undefined : commands.get(path);
-    return [name, { path, ...backup && { backup }, ...fields }];
+    const isBackedUp = !fields.perMember && !fields.source;
+    const backup = isBackedUp ? ownBackupOf(name, group) ?? backups.get(name) : undefined;
+    return [name, { path, ...backup, ...fields }];
   }));
 }
 
-function backupOf(
-  { service, ports }: Draft,
-  { drafts, volumes }: Group,
-): DatabaseBackup | undefined {
+/** What goes with a `backup` in `x-muster`: its command runs like the service that gives it. */
+function ownBackupOf(volume: string, { drafts, ownVolumes }: Group): JsonObject | undefined {
+  for (const draft of drafts) {
+    const { backup } = ownVolumes?.get(draft)?.find(({ name }) => name === volume)?.fields ?? {};
+    if (backup === undefined) continue;
+    return typeof backup === "boolean" ? {} : { backupProgram: draft.service.name };
+  }
+  return undefined;
+}
+
+function backupOf(draft: Draft, group: Group): DatabaseBackup | undefined {
+  const { service, ports } = draft;
   const backup = backupCommandFor({
     host: service.name,
     image: service.build ? undefined : service.image,
     config: service.config,
     environment: Object.fromEntries(service.environment),
     command: ownWordsOf(service),
-    volumes: volumes.map(({ path }) => path),
+    volumes: volumesFor(draft, group).map(({ path }) => path),
   });
   if (backup === undefined || "reason" in backup) return backup;
   if (!ports.includes(backup.port)) return missedBackup("expose does not list its port");
+  if (group.ownVolumes) return backup;
   const login = [...service.environment].filter(([name]) => LOGIN_VARIABLE.test(name));
-  const other = drafts.map(({ service }) => service)
+  const other = group.drafts.map(({ service }) => service)
     .find(({ environment }) => login.some(([name, value]) => environment.get(name) !== value));
   return other
     ? missedBackup(`${other.name} shares its volume but not its login variables`)

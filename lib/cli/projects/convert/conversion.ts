@@ -37,7 +37,7 @@ export interface Conversion {
   readonly findings: readonly Finding[];
 }
 
-/** One service, or several that share a volume and an image. */
+/** One service, or several that share volumes. */
 export interface ConvertedApplication {
   /** Usually `PROJECT-SERVICE`. */
   readonly name: string;

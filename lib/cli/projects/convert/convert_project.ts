@@ -7,7 +7,7 @@ import { applicationOf } from "./applications.ts";
 import type { Conversion, ConvertedService, ConvertOptions } from "./conversion.ts";
 import { dependenciesOf, deployOrder } from "./deploy_order.ts";
 import { type Draft, draftServices } from "./drafts.ts";
-import { type Group, groupServices } from "./groups.ts";
+import { type Group, groupServices, volumesFor } from "./groups.ts";
 import { stackOf } from "./stack.ts";
 
 /**
@@ -37,7 +37,7 @@ export function convertProject(project: ComposeProject, options: ConvertOptions)
 }
 
 function summaryOf(draft: Draft, group: Group, drafts: readonly Draft[]): ConvertedService {
-  const volumes = group.volumes
+  const volumes = volumesFor(draft, group)
     .filter((volume) => draft.volumes.some(({ path }) => isWithin(path, volume.path)));
   return {
     name: draft.service.name,

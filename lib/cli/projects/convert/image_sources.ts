@@ -1,4 +1,4 @@
-/** Converts `image` and `build`, and refuses images that cannot run in a sandbox. */
+/** Converts `image` and `build`, and refuses a command that would exit at once. */
 import { relative, resolve, sep } from "node:path";
 import type { JsonObject } from "../../../base/core/mod.ts";
 import { parseReference } from "../../../hosting/apps/config/mod.ts";
@@ -18,10 +18,6 @@ export interface ServiceImage {
   /** The values of the build arguments that `field` omits. */
   readonly buildVariables: Record<string, string>;
 }
-
-const INIT_SYSTEM = /^(\/init|(\/usr)?\/sbin\/init|.*\/systemd)$/;
-/** Images that usually start with s6-overlay. Only the image's own settings can tell for sure. */
-const S6_IMAGE = /(^|\/)((linuxserver|hotio)\/|(home-assistant|nginx-proxy-manager)([:@]|$))/;
 
 /** A service's image. If its `image` is a tag that another service builds, it gets that build. */
 export function imageOf(service: Service, stack: Stack): ServiceImage {
@@ -75,18 +71,11 @@ function fullReference(reference: string): string {
 
 /** Refuses a service whose first process would exit at once. */
 export function checkFirstProcess(service: Service): void {
-  const { image, entrypoint, isInteractive, config, report } = service;
+  const { entrypoint, isInteractive, config, report } = service;
   const own = ownWordsOf(service);
   const words = entrypoint
     ? own
     : [...config?.entrypoint ?? [], ...own.length > 0 ? own : config?.cmd ?? []];
-  const text = "starts with s6-overlay or systemd, which must be process 1";
-  if (config && INIT_SYSTEM.test(words[0] ?? "") && !entrypoint) {
-    report("refused", "image", `it ${text}: use another image, or set entrypoint to the program`);
-  }
-  if (!config && S6_IMAGE.test(image) && !entrypoint) {
-    report("note", "image", `it probably ${text}, and then cannot run here`);
-  }
   if (isInteractive && /^(\/bin\/)?(ba)?sh$/.test(words.join(" "))) {
     report("refused", "command", "a shell without input exits at once: run sleep infinity");
   }

@@ -11,6 +11,7 @@
  * | the host names that it uses                | `mentions.ts`, `host_names.ts`            |
  * | its ports, and whether it runs once        | `roles.ts`, `addresses.ts`                |
  * | grouping and ordering the services         | `groups.ts`, `deploy_order.ts`            |
+ * | merging the volumes of a group             | `shared_volumes.ts`                       |
  * | writing an application                     | `applications.ts`, `secret_values.ts`     |
  * | recording the volumes inside others        | `nested_volumes.ts`                       |
  * | writing its programs                       | `programs.ts`, `supervision.ts`           |

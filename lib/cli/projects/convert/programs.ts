@@ -29,6 +29,9 @@ export function programOf(draft: Draft, group: Group, values: SecretValues): Pro
   const after = group.drafts
     .filter((other) => runs !== "cron" && other.runs === runs && dependsOn(service, other.service));
   const fields = withoutEmpty({
+    image: ownImageOf(draft, group),
+    volumes: group.ownVolumes?.get(draft)
+      ?.map(({ name, path, isReadOnly }) => `${name}:${path}${isReadOnly ? ":ro" : ""}`),
     cwd: service.workingDir || undefined,
     user: userOf(draft),
     setPort: false,
@@ -42,6 +45,12 @@ export function programOf(draft: Draft, group: Group, values: SecretValues): Pro
     substitute: values.substituted,
   });
   return { name: service.name, env, secrets: values.variables, fields: { ...command, ...fields } };
+}
+
+/** A program's `image`. Services that spell one image differently get the same spelling. */
+function ownImageOf({ image: { identity } }: Draft, { main, drafts }: Group): unknown {
+  const first = drafts.find(({ image }) => image.identity === identity);
+  return first === main ? undefined : first?.image.field;
 }
 
 function commandFields(service: Service, values: SecretValues): JsonObject {

@@ -32,6 +32,8 @@ export interface VolumeUse extends Omit<ServiceVolume, "isSeeded"> {
   readonly identity: string;
   /** Its fields in `services.json`, besides `path`. */
   readonly fields: VolumeFields;
+  /** Whether the service may only read it. */
+  readonly isReadOnly: boolean;
   /** The files that it starts with. */
   readonly seeded?: Mount;
 }
@@ -78,7 +80,6 @@ export function storageOf(service: Service, stack: Stack): Storage {
   const implied = imageEntries(service, { volumes, mounts, ephemeral });
   checkOptionKeys(service, [...written, ...implied]);
   checkEphemeralPaths(service, ephemeral, mounts);
-  for (const entry of written) noteLostReadOnly(entry, volumes);
   volumes.push(...implied.map((entry) => volumeOf(entry, "image")));
   const storage = { volumes, mounts, ephemeral };
   for (const entry of written) noteHiddenData(entry, storage);
@@ -100,14 +101,6 @@ function checkEphemeralPaths({ report }: Service, paths: string[], mounts: Mount
     if (!mounts.some(({ target }) => isWithin(path, target))) continue;
     report("refused", "tmpfs", `${path} is inside a read-only mount: make it a volume`);
   }
-}
-
-function noteLostReadOnly(
-  { service, label, target, isReadOnly }: Entry,
-  volumes: VolumeUse[],
-): void {
-  if (!isReadOnly || !volumes.some(({ path }) => path === target)) return;
-  service.report("note", "volumes", `${label} is writable here, despite :ro`);
 }
 
 /**
@@ -320,6 +313,7 @@ function volumeOf(
     source: label,
     identity: source === "" ? `private:${service.name}:${target}:` : `${kind}:${label}`,
     fields: options?.fields ?? {},
+    isReadOnly: entry.isReadOnly === true,
   };
 }
 

@@ -95,9 +95,10 @@ testRows([
     noted: /stays root/,
   },
   {
-    name: "an image's name only suggests that it must be process 1",
-    services: { web: { image: "linuxserver/socket-proxy" } },
-    noted: /probably starts with s6-overlay/,
+    name: "s6-overlay needs no remark, by the image's name or its entrypoint",
+    services: { a: { image: "linuxserver/socket-proxy" }, b: { expose: [80] } },
+    images: { b: { entrypoint: ["/init"] } },
+    noted: /^(?![^]*process 1)/,
   },
   {
     name: "a server with a job's name keeps running",
@@ -308,8 +309,7 @@ testRows([
         "x-muster": {},
       },
     },
-    images: { web: { entrypoint: ["/init"] } },
-    refused: /top level.*deploy.novel.*network_mode.*privileged.*process 1.*53\/udp/s,
+    refused: /top level.*deploy.novel.*network_mode.*privileged.*53\/udp/s,
   },
   {
     name: "numbers and booleans in x-muster may come from variables",

@@ -4,6 +4,7 @@ import { bind, convert, local, testRows, volume } from "./examples.ts";
 const WITH_FILES = { data: { kind: "directory", files: { "a.txt": "a" } } } as const;
 const MISSING_SIBLING = { kind: "absent", isSibling: true } as const;
 const BOUND = { web: { volumes: [bind("data", "/data")] } };
+const PGDATA = "/var/lib/postgresql/data";
 const MEDIA = { volumes: [volume("media", "/media")] };
 
 testRows([
@@ -167,9 +168,61 @@ testRows([
     fields: { "shop-worker": undefined, "worker.after": ["web"] },
   },
   {
-    name: "two images cannot share a volume",
-    services: { proxy: { ...MEDIA, image: "nginx" }, web: MEDIA },
-    refused: /shares media with proxy, which has another image/,
+    name: "two images share a volume, each at its own path and without the other's volumes",
+    services: {
+      proxy: { image: "nginx", volumes: [{ ...volume("media", "/srv"), read_only: true }] },
+      web: {
+        volumes: [volume("media", "/media"), volume("logs", "/srv")],
+        ports: [{ target: 80 }],
+      },
+      worker: { ...MEDIA, image: "docker.io/library/nginx" },
+    },
+    images: { proxy: { volumes: ["/cache"] }, web: { volumes: ["/cache"] } },
+    fields: {
+      "shop-proxy": undefined,
+      "shop-web.image": "app",
+      "shop-web.volumes": {
+        "at-cache": { path: "/cache" },
+        media: { path: "/media" },
+        logs: { path: "/srv" },
+        "proxy-at-cache": { path: "/cache" },
+      },
+      "web.image": undefined,
+      "web.volumes": ["at-cache:/cache", "media:/media", "logs:/srv"],
+      "proxy.image": "nginx",
+      "proxy.volumes": ["proxy-at-cache:/cache", "media:/srv:ro"],
+      "worker.image": "nginx",
+    },
+    noted: /^(?![^]*(despite|also shares))/,
+  },
+  {
+    name: "a database that shares a volume is backed up in its own image",
+    services: {
+      db: { image: "postgres:17", volumes: [volume("rows", PGDATA), volume("media", "/dumps")] },
+      web: { ...MEDIA, ports: [{ target: 80 }] },
+    },
+    options: { web: { volumes: { media: { backup: "dump" } } } },
+    fields: {
+      "shop-web.volumes.rows.backupProgram": "db",
+      "shop-web.volumes.media": { path: "/media", backup: "dump", backupProgram: "web" },
+    },
+  },
+  {
+    name: "a volume inside another is shared only with a service that mounts both alike",
+    services: {
+      proxy: { image: "nginx", volumes: [volume("uploads", "/srv")] },
+      web: { volumes: [volume("media", "/media"), volume("uploads", "/media/uploads")] },
+    },
+    refused: /shares uploads with web, inside another volume in only one/,
+  },
+  {
+    name: "two builds of one application agree on their hidden arguments",
+    services: {
+      api: { ...MEDIA, build: { context: local("api"), args: { KEY: "a" } } },
+      web: { ...MEDIA, build: { context: local("web"), args: { KEY: "b" } } },
+    },
+    variables: { api: { buildArgs: ["KEY"] }, web: { buildArgs: ["KEY"] } },
+    refused: /must agree on KEY/,
   },
   {
     name: "two images can share a network file system",
@@ -181,15 +234,18 @@ testRows([
     fields: { "web.replicas": 1 },
   },
   {
-    name: "a volume has one path",
+    name: "one image may have a volume at two paths",
     services: { api: { volumes: [volume("media", "/files")] }, web: MEDIA },
-    refused: /at \/files and at \/media/,
+    fields: { "api.volumes": ["media:/files"], "web.volumes": ["media:/media"] },
   },
   {
     name: "two databases never get one data directory",
     services: { a: { ...MEDIA, image: "redis" }, b: { ...MEDIA, image: "redis" } },
     images: { a: { volumes: ["/data"] }, b: { volumes: ["/data"] } },
-    refused: /also shares \/data/,
+    fields: {
+      "a.volumes": ["at-data:/data", "media:/media"],
+      "b.volumes": ["b-at-data:/data", "media:/media"],
+    },
   },
   {
     name: "two volumes never get one name",
