@@ -20,7 +20,7 @@ export const CONTROLS: Record<string, Control> = {
       { from: /\bfence\.pause\(pauseMs\)/, to: "Promise.resolve({ resume: async () => true })" },
       // These three checks notice files that change during the copy, and would discard the round.
       { from: /\[ ! -e \/tmp\/failed \]/, to: "true" },
-      { from: /\bREPLACE, \[\s*0\s*\]/, to: "REPLACE, [0, 23, 24]" },
+      { from: /(?<=\breplaceFlags\(this\.#sandbox\), )\[\s*0\s*\]/, to: "[0, 23, 24]" },
       { from: /digest\d* !== expected\d*(?=\) \{\s*throw new Error\("the standby's)/, to: "false" },
     ],
   },

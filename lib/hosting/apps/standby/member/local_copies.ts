@@ -102,6 +102,7 @@ export class LocalCopies {
         if ((await disk.previous({ app, name })).length < PREVIOUS_COPIES) continue;
         throw new Error(`it has ${PREVIOUS_COPIES} previous copies of ${name}: delete one`);
       }
+      for (const marker of Object.values(volumes)) await disk.admit(marker);
       await disk.ensureApp(app);
       const keep = (kept: KeptVolume) =>
         keepRound(this.#context, kept, volumes[kept.name] as Marker);
@@ -141,24 +142,26 @@ export class LocalCopies {
     { standby, volumes }: Partial<Assignment>,
     { capturedAt }: Round,
     name: string,
-    { id, epoch }: Marker,
+    marker: Marker,
   ): Promise<void> {
     const { app, node, volumes: { disk }, log } = this.#context;
     const expected = standby?.member?.id === node.id ? named(standby.volumes, name) : undefined;
-    if (expected?.id === id && expected.epoch === epoch) return;
+    const isOfVolume = (other: Marker) =>
+      other.id === marker.id && other.hasImageUsers === marker.hasImageUsers;
+    if (expected && isOfVolume(expected) && expected.epoch === marker.epoch) return;
     const store = await this.#openStore();
     const take = (to: string) => store.take(name, to);
     const volume = named(volumes, name);
     const copy = `The standby's copy of ${name}, from ${isoTime(capturedAt)},`;
-    const isPromoted = volume?.holder?.id === node.id && volume.id === id &&
-      volume.epoch === epoch + 1 && volume.promotedEpoch === volume.epoch;
+    const isPromoted = volume?.holder?.id === node.id && isOfVolume(volume) &&
+      volume.epoch === marker.epoch + 1 && volume.promotedEpoch === volume.epoch;
     if (isPromoted) {
       await disk.setAside({ app, name });
       await disk.moveIn({ app, name }, volume, take);
       return log(app, "info", `${copy} is now the volume`);
     }
     const previous = await disk.nextPrevious({ app, name });
-    await disk.moveInPrevious(previous, { id, epoch }, take);
+    await disk.moveInPrevious(previous, marker, take);
     log(app, "info", `${copy} is kept as a previous copy in ${disk.directoryOf(previous)}`);
   }
 

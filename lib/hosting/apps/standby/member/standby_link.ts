@@ -82,9 +82,11 @@ export class StandbyLink {
   /** Throws unless the files here are this generation's, and only fenced processes write them. */
   async verify(): Promise<void> {
     const { app, volumes: { disk }, isFenced } = this.#context;
-    for (const [name, { id, epoch }] of Object.entries(this.#volumes)) {
+    for (const [name, { id, epoch, hasImageUsers }] of Object.entries(this.#volumes)) {
       const { marker } = await disk.find({ app, name }) ?? {};
-      if (marker?.id !== id || marker.epoch > epoch) throw new Error(`${name} is missing here`);
+      const isCopy = marker?.id === id && marker.epoch <= epoch &&
+        marker.hasImageUsers === hasImageUsers;
+      if (!isCopy) throw new Error(`${name} is missing here`);
     }
     if (!isFenced(app)) throw new Error('a process of a release without "standby" still runs');
     this.#signal.throwIfAborted();

@@ -6,7 +6,7 @@ import { formatMebibytes, sleep } from "../../../../base/core/mod.ts";
 import type { Channel } from "./channel.ts";
 import { FileCounts } from "./kept_round.ts";
 import { ROOM_CHECK_MS } from "./limits.ts";
-import { addToDigest, LIST, parseEntry } from "./listing.ts";
+import { addToDigest, listCommand, parseEntry } from "./listing.ts";
 import { checkRsync, runServer } from "./rsync.ts";
 import { encodeRecords, type Sandbox, Shell } from "./shell.ts";
 
@@ -76,7 +76,7 @@ export class Draft implements AsyncDisposable {
 
   /** Sends its listing. */
   list(): Promise<void> {
-    return this.#shell.run("list the standby's files", `cd ${this.tree} && ${LIST}`, {
+    return this.#shell.run("list the standby's files", listCommand(this.tree, this.#shell), {
       output: (records) => this.#channel.sendData(encodeRecords(records)),
     });
   }
@@ -112,7 +112,7 @@ export class Draft implements AsyncDisposable {
     let digest = 0;
     await this.#shell.run(
       "sync the standby's files",
-      `sync -f . & cd ${this.tree} && ${LIST} && wait $!`,
+      `sync -f . & ${listCommand(this.tree, this.#shell)} && wait $!`,
       {
         output(records) {
           for (const entry of records.map(parseEntry)) {

@@ -3,7 +3,7 @@
  * that empties the volume, or that follows a crash of the holder.
  */
 import { EMPTIED_FILES, EMPTIED_PERCENT } from "./limits.ts";
-import { type Entry, lengthOf, LIST, parseEntry, typeOf } from "./listing.ts";
+import { type Entry, lengthOf, listCommand, parseEntry, typeOf } from "./listing.ts";
 import { copyCommand, encodeRecords, failure, type Shell } from "./shell.ts";
 
 /** The directory of the store in which the copies are made. */
@@ -71,10 +71,9 @@ export async function copyToKept(
   const link = `find . ! -type d -links 1 -exec cp -Pl --parents -t "$OLDPWD/${to}" {} +`;
   // tar adds files to these directories, and then restores their modes.
   const unlock = `find ${to} -type d ! -perm -700 -exec chmod u+rwx {} ';'`;
+  const copy = copyCommand(from, to, shell);
   const outcome = await shell.attempt(
-    `mkdir -p ${to} && (cd ${from} && ${link}) && ${unlock} && ${
-      copyCommand(from, to)
-    } && sync -f .`,
+    `mkdir -p ${to} && (cd ${from} && ${link}) && ${unlock} && ${copy} && sync -f .`,
     { input: encodeRecords(copied) },
   );
   if (outcome.status === 0) return undefined;
@@ -83,7 +82,7 @@ export async function copyToKept(
 }
 
 function list(shell: Shell, directory: string, take: (entry: Entry) => void): Promise<void> {
-  return shell.run("list the standby's files", `cd ${directory} && ${LIST}`, {
+  return shell.run("list the standby's files", listCommand(directory, shell), {
     output: (records) => records.map(parseEntry).forEach(take),
   });
 }

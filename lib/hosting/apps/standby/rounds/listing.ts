@@ -8,12 +8,12 @@ import {
   ROUND_NAME_BYTES,
   SHOWN_PATH_CHARACTERS,
 } from "./limits.ts";
-import { textOf } from "./shell.ts";
+import { type Ownership, textOf } from "./shell.ts";
 
 /** A file, directory, symbolic link or FIFO. */
 export interface Entry {
   readonly path: string;
-  /** What a copy has in common with its original: type, size, mode and mtime. */
+  /** What a copy has in common with its original: type, size, mode, any `UID:GID`, and mtime. */
   readonly attributes: string;
   /** Device, inode and ctime. */
   readonly version: string;
@@ -33,10 +33,17 @@ export interface Entry {
 /** Entries by path. */
 export type Listing = Map<string, Entry>;
 
-/** Prints a record for each entry. A directory's size and link count depend on the file system. */
-export const LIST = String.raw`find . -mindepth 1 -type d -printf 'd 0 %m %T@,%D %i %C@,1,0,%P\0'` +
-  String.raw` -o -printf '%y %s %m %T@,%D %i %C@,%n,%b,%P\0'`;
 const RECORD = /^([^,]+),(\d+ \d+ ([^,]+)),(\d+),(\d+),(.+)$/s;
+
+/**
+ * A command that prints a record for each entry. A directory's size and link count depend on the
+ * file system. Owners are those inside the pool, and so are the same on every host.
+ */
+export function listCommand(directory: string | number, { hasImageUsers }: Ownership): string {
+  const common = `%m${hasImageUsers ? " %U:%G" : ""} %T@,%D %i %C@`;
+  return String.raw`cd ${directory} && find . -mindepth 1` +
+    String.raw` -type d -printf 'd 0 ${common},1,0,%P\0' -o -printf '%y %s ${common},%n,%b,%P\0'`;
+}
 
 /**
  * Returns a parser for the records of one listing. To save memory, it returns the entries of
@@ -65,7 +72,7 @@ export function entryParser(known: Listing, slack = 1): (record: string) => Entr
   };
 }
 
-/** Parses one record of {@linkcode LIST}. */
+/** Parses one record of {@linkcode listCommand}. */
 export function parseEntry(record: string): Entry {
   const match = RECORD.exec(record);
   if (match === null) throw new Error("cannot parse a listing: standbys need GNU find");
@@ -111,9 +118,13 @@ export async function linkGroups(listing: Listing): Promise<(entry: Entry) => st
   return (entry) => first.get(inodeOf(entry)) ?? entry.path;
 }
 
-/** Adds an entry's type, size and path to a checksum that ignores order: a sum of FNV-1a hashes. */
+/**
+ * Adds an entry's type, size, any owner, and path to a checksum that ignores order: a sum of FNV-1a
+ * hashes.
+ */
 export function addToDigest(digest: number, entry: Entry): number {
-  const key = `${typeOf(entry)}${lengthOf(entry)} ${entry.path}`;
+  const [owner = ""] = / \d+:\d+/.exec(entry.attributes) ?? [];
+  const key = `${typeOf(entry)}${lengthOf(entry)}${owner} ${entry.path}`;
   let hash = 0x811c9dc5;
   for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key.charCodeAt(at), 0x01000193);
   return digest + (hash >>> 0);

@@ -12,7 +12,7 @@ import {
   entryParser,
   isCurrent,
   isSameVersion,
-  LIST,
+  listCommand,
   type Listing,
   quotePath,
   typeOf,
@@ -164,7 +164,7 @@ export class LiveVolumes {
   async #list(known: Listing): Promise<Pick<Scan, "entries" | "outcome">> {
     const entries: Listing = new Map();
     const parse = entryParser(known);
-    const outcome = await this.#shell.attempt(`cd ${LIVE} && ${LIST}`, {
+    const outcome = await this.#shell.attempt(listCommand(LIVE, this.#shell), {
       output(records) {
         for (const entry of records.map(parse)) {
           if (entry.path.length > ROUND_PATH_BYTES) throw pathTooLong(entry);

@@ -14,7 +14,8 @@
  * its next write is certain to change its ctime. A *live pass* sends quiet files without a pause.
  *
  * Only tools in sandboxes touch the files. The node compares their listings: Deno itself can
- * neither name a file that is not UTF-8, nor read a ctime in nanoseconds.
+ * neither name a file that is not UTF-8, nor read a ctime in nanoseconds. If a volume's files have
+ * their own owners, the tools run in the pool of user ids, where those are the same on every host.
  *
  * | Job                                               | Files                         |
  * | ------------------------------------------------- | ----------------------------- |

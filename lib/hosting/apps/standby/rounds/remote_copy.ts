@@ -13,7 +13,7 @@ import {
   visit,
 } from "./listing.ts";
 import type { Plan } from "./plan.ts";
-import { isReceiverError, REPLACE, runClient, VANISHED } from "./rsync.ts";
+import { isReceiverError, replaceFlags, runClient, VANISHED } from "./rsync.ts";
 import { encodeRecords, failure, recordSplitter, type Sandbox } from "./shell.ts";
 import { LIVE } from "./stage.ts";
 
@@ -86,14 +86,17 @@ export class RemoteCopy {
   }
 
   /** Sends files that programs may change or delete meanwhile. An audit shows what has arrived. */
-  async sendLive(plan: Plan, flags: readonly string[]): Promise<void> {
+  async sendLive(
+    plan: Plan,
+    flags: readonly string[] = replaceFlags(this.#sandbox),
+  ): Promise<void> {
     await this.#update(plan, LIVE, [...flags, "--ignore-missing-args"], [0, VANISHED]);
     await this.audit(plan.sent);
   }
 
   /** Sends files from a directory that nothing writes. */
   async sendStill(plan: Plan, from: string): Promise<void> {
-    await this.#update(plan, from, REPLACE, [0]);
+    await this.#update(plan, from, replaceFlags(this.#sandbox), [0]);
     await visit(plan.sent.values(), (entry) => this.#memory.entries.set(entry.path, entry));
   }
 

@@ -23,6 +23,11 @@ export interface Round {
   readonly volumes: Readonly<Record<string, Marker>>;
 }
 
+/** Whether a round has files with their own owners, which only tools in the pool can copy. */
+export function needsPool({ volumes }: Pick<Round, "volumes">): boolean {
+  return Object.values(volumes).some(({ hasImageUsers }) => hasImageUsers);
+}
+
 /** What each side needs of its node. */
 export interface RoundDependencies {
   /** Its clock. */

@@ -7,6 +7,7 @@ import { ROUND_STALL_MS } from "./limits.ts";
 import {
   encodeRecords,
   type Outcome,
+  type Ownership,
   type Sandbox,
   type Shell,
   sizeOf,
@@ -18,15 +19,19 @@ import {
  * differ. It never writes in place, because the file may be a hard link to one in the standby's
  * last complete round.
  */
-export const REPLACE: readonly string[] = [
-  "--ignore-times",
-  "--links",
-  "--hard-links",
-  "--specials",
-  "--perms",
-  "--times",
-  "--modify-window=-1",
-];
+export function replaceFlags({ hasImageUsers }: Ownership): string[] {
+  return [
+    "--ignore-times",
+    "--links",
+    "--hard-links",
+    "--specials",
+    "--perms",
+    "--times",
+    "--modify-window=-1",
+    ...hasImageUsers ? ["--owner", "--group", "--numeric-ids"] : [],
+  ];
+}
+
 /**
  * Leaves the files with equal contents alone, and sets no attributes. A file that differs gets the
  * current time as its mtime, so the next listing of the standby's files shows that it has changed.

@@ -18,8 +18,8 @@ import { LiveVolumes, type Scan } from "./live_volumes.ts";
 import { PauseBackoff } from "./pause_backoff.ts";
 import { type Changes, findChanges, planUpdate } from "./plan.ts";
 import { CopyMemory, RemoteCopy } from "./remote_copy.ts";
-import type { RoundDependencies, RoundOrder, SentRound } from "./round.ts";
-import { checkRsync, COMPARE, REPLACE } from "./rsync.ts";
+import { needsPool, type RoundDependencies, type RoundOrder, type SentRound } from "./round.ts";
+import { checkRsync, COMPARE } from "./rsync.ts";
 import { Shell } from "./shell.ts";
 import { LIVE, STAGE } from "./stage.ts";
 
@@ -90,7 +90,8 @@ export class RoundSender {
       to: `${LIVE}/${name}`,
       isReadOnly: true,
     }));
-    const sandbox = { ...this.#dependencies, mounts, signal: channel.signal };
+    const hasImageUsers = needsPool(order);
+    const sandbox = { ...this.#dependencies, mounts, hasImageUsers, signal: channel.signal };
     // Paused programs wait for this shell.
     await using shell = new Shell({ ...sandbox, priority: "node" });
     await checkRsync(shell, "holder");
@@ -167,7 +168,7 @@ export class RoundSender {
     const { changed, removed } = await this.#compareSimilar(copy, scan);
     const quiet = changed.filter(({ isSettled }) => isSettled);
     const plan = await planUpdate(scan.entries, { changed: quiet, removed });
-    await (order.fence.isEmpty ? copy.sendStill(plan, LIVE) : copy.sendLive(plan, REPLACE));
+    await (order.fence.isEmpty ? copy.sendStill(plan, LIVE) : copy.sendLive(plan));
   }
 
   /**

@@ -12,8 +12,11 @@ import {
 import { ENTRIES_PER_TURN, ROUND_STALL_MS, TOOL_ERROR_BYTES } from "./limits.ts";
 import type { RoundDependencies } from "./round.ts";
 
+/** Whether tools run in the pool of user ids. They then also list and copy owners and groups. */
+export type Ownership = Pick<Isolation, "hasImageUsers">;
+
 /** A sandbox, which can write only `directory`. */
-export interface Sandbox extends RoundDependencies {
+export interface Sandbox extends RoundDependencies, Ownership {
   readonly mounts?: Isolation["mounts"];
   readonly priority?: ProcessPriority;
   /** Stops its tools. */
@@ -33,6 +36,7 @@ export interface Script extends Pick<RunningCommand, "end">, AsyncDisposable {
 /**
  * Runs its arguments in a further user namespace, where the host allows one. Its capabilities let
  * tools read files with mode 000 and write in read-only directories, if the node's user owns them.
+ * The pool's root can do that already, and would lose the other ids in such a namespace.
  */
 const IGNORING_MODES = `own="unshare --map-current-user --keep-caps"
 $own true 2>/dev/null || own=
@@ -57,18 +61,20 @@ done`;
 
 /** Starts a shell script, which is followed by its arguments. */
 export async function startScript(
-  { processes, directory, mounts = [], priority = "program", signal }: Sandbox,
+  { processes, directory, mounts = [], priority = "program", hasImageUsers, signal }: Sandbox,
   [script, ...args]: readonly [string, ...string[]],
   output: (bytes: Uint8Array) => Promise<void> | void,
 ): Promise<Script> {
   signal.throwIfAborted();
   let errors = "";
+  const wrapper = hasImageUsers ? [] : ["sh", "-c", IGNORING_MODES, "sh"];
+  const isolation = { release: directory, home: directory, volumes: [], mounts, hidesRoot: true };
   const process = await processes.startCommand({
-    command: ["sh", "-c", IGNORING_MODES, "sh", "sh", "-c", script, "sh", ...args],
+    command: [...wrapper, "sh", "-c", script, "sh", ...args],
     cwd: directory,
     env: { PATH: "/usr/local/bin:/usr/bin:/bin", LC_ALL: "C" },
     priority,
-    isolation: { release: directory, home: directory, volumes: [], mounts, hidesRoot: true },
+    isolation: { ...isolation, hasImageUsers },
   }, {
     async bytes(stream, bytes) {
       if (stream === "out") await output(bytes);
@@ -101,13 +107,15 @@ interface CommandStreams {
 }
 
 /** Runs one command at a time in the same sandbox, so that only the first waits for its start. */
-export class Shell implements AsyncDisposable {
+export class Shell implements AsyncDisposable, Ownership {
+  readonly hasImageUsers: boolean | undefined;
   readonly #sandbox: Sandbox;
   readonly #split = recordSplitter();
   #script: Promise<Script> | undefined;
   #running: PromiseWithResolvers<Outcome> & CommandStreams | undefined;
 
   constructor(sandbox: Sandbox) {
+    this.hasImageUsers = sandbox.hasImageUsers;
     this.#sandbox = sandbox;
   }
 
@@ -162,9 +170,10 @@ export class Shell implements AsyncDisposable {
  * A command that copies the paths in its input. tar starts much faster than rsync, skips holes, and
  * fails if a file changes under it.
  */
-export function copyCommand(from: string, to: string): string {
-  return `{ tar -C ${from} -cSf - -b 128 --format=pax --no-recursion --null -T -` +
-    ` || : >/tmp/failed; } | tar -C ${to} -xpf - -b 128 --delay-directory-restore` +
+export function copyCommand(from: string, to: string, { hasImageUsers }: Ownership): string {
+  const owners = hasImageUsers ? " --numeric-owner --same-owner" : "";
+  return `{ tar -C ${from} -cSf - -b 128 --format=pax --no-recursion${owners} --null -T -` +
+    ` || : >/tmp/failed; } | tar -C ${to} -xpf - -b 128 --delay-directory-restore${owners}` +
     " --warning=none && [ ! -e /tmp/failed ]";
 }
 

@@ -6,7 +6,7 @@ import { formatMebibytes } from "../../../../base/core/mod.ts";
 import { EARLY_STAGED_BYTES } from "./limits.ts";
 import { type Entry, typeOf } from "./listing.ts";
 import type { Plan } from "./plan.ts";
-import { copyCommand, encodeRecords, type Sandbox, Shell } from "./shell.ts";
+import { copyCommand, encodeRecords, type Ownership, type Sandbox, Shell } from "./shell.ts";
 
 /** Where the holder's sandboxes have the volumes, read-only. */
 export const LIVE = "/run/volumes";
@@ -18,15 +18,7 @@ export const CLEAR_STAGE = `rm -rf ${STAGE} || { chmod -R u+rwX ${STAGE}; rm -rf
 export const COMPARE_WITH_STAGE =
   `xargs -0 sh -c 'for path do cmp -s "${LIVE}/$path" "${STAGE}/$path" || exit 255; done' sh`;
 
-const COPY = copyCommand(LIVE, STAGE);
 const VERSIONS = `cd ${LIVE} && xargs -0 stat -c '%i %z' -- </tmp/large`;
-/**
- * Copies large files with cp, which is faster than tar, and shares their blocks on XFS and Btrfs.
- */
-const COPY_LARGE = `cat >/tmp/large && ${VERSIONS} >/tmp/versions && xargs -0 cp -RP --parents` +
-  ` --preserve=mode,timestamps --reflink=auto -t "$OLDPWD/${STAGE}" -- </tmp/large` +
-  // tar adds files to these directories, and then restores their modes.
-  ` && cd "$OLDPWD" && find ${STAGE} -type d ! -perm -200 -exec chmod u+w {} +`;
 const CHECK_LARGE = `${VERSIONS} | cmp -s - /tmp/versions`;
 const PURPOSE = "stage files on the holder";
 
@@ -52,7 +44,8 @@ export class Stage implements AsyncDisposable {
   /** Copies the large files that were expected, as soon as the pause has begun. */
   async copyLarge(): Promise<void> {
     if (this.#large.length === 0) return;
-    const { status } = await this.#shell.attempt(COPY_LARGE, { input: encodeRecords(this.#large) });
+    const input = encodeRecords(this.#large);
+    const { status } = await this.#shell.attempt(copyLargeCommand(this.#shell), { input });
     this.#hasCopiedLarge = status === 0;
   }
 
@@ -64,13 +57,13 @@ export class Stage implements AsyncDisposable {
     for (const path of copied) bytes -= sent.get(path)?.bytes ?? 0;
     this.#checkRoom(bytes, sent.size);
     const input = encodeRecords(sent.keys().filter((path) => !copied.has(path)));
-    await this.#shell.run(PURPOSE, COPY, { input });
+    await this.#shell.run(PURPOSE, copyCommand(LIVE, STAGE, this.#shell), { input });
   }
 
   /** Does the work of `copyRest` while the files may change, and so leaves a useless stage. */
   async rehearseRest({ sent }: Plan): Promise<void> {
     const input = encodeRecords(sent.keys().filter((path) => !isLarge(sent.get(path))));
-    await this.#shell.attempt(COPY, { input });
+    await this.#shell.attempt(copyCommand(LIVE, STAGE, this.#shell), { input });
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -94,6 +87,17 @@ export class Stage implements AsyncDisposable {
     const need = `${formatMebibytes(bytes)} of changing files`;
     throw new Error(`the holder's disk is too full to stage ${need}: free some space there`);
   }
+}
+
+/**
+ * Copies large files with cp, which is faster than tar, and shares their blocks on XFS and Btrfs.
+ */
+function copyLargeCommand({ hasImageUsers }: Ownership): string {
+  const preserved = `mode,timestamps${hasImageUsers ? ",ownership" : ""}`;
+  return `cat >/tmp/large && ${VERSIONS} >/tmp/versions && xargs -0 cp -RP --parents` +
+    ` --preserve=${preserved} --reflink=auto -t "$OLDPWD/${STAGE}" -- </tmp/large` +
+    // tar adds files to these directories, and then restores their modes.
+    ` && cd "$OLDPWD" && find ${STAGE} -type d ! -perm -200 -exec chmod u+w {} +`;
 }
 
 function isLarge(entry: Entry | undefined): boolean {

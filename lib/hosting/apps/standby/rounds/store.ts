@@ -15,16 +15,25 @@ import { Channel, type Greeting, type Request, type Stamp } from "./channel.ts";
 import { DiskFull, Draft, isOutOfSpace, RECORD, sweep } from "./draft.ts";
 import { copyToKept, countFiles, type FileCounts, KEPT } from "./kept_round.ts";
 import { ROUND_NAME_BYTES, ROUND_RECORD_BYTES } from "./limits.ts";
-import type { IncomingRound, KeptVolume, Round, RoundDependencies } from "./round.ts";
+import {
+  type IncomingRound,
+  type KeptVolume,
+  needsPool,
+  type Round,
+  type RoundDependencies,
+} from "./round.ts";
 import { Shell } from "./shell.ts";
 
-/** The version of this layout. Raise it with any change that earlier releases would misread. */
+/** The versions of this layout. Add one for any change that earlier releases would misread. */
 const FORMAT = 1;
+const FORMAT_WITH_OWNERS = 2;
 
 /** The contents of `round.json`. Without that file, `tree` is 0. */
 interface Stored {
   readonly tree: number;
-  readonly round?: Round;
+  readonly round?: Round | undefined;
+  /** Whether the trees, also the draft, are for tools in the pool. It is stored as the format. */
+  readonly hasImageUsers: boolean;
 }
 
 /** Keeps one complete round. Only `read` may be called during another call. */
@@ -72,17 +81,17 @@ export class RoundStore {
       await this.#serve(round, channel);
     } catch (error) {
       if (!(error instanceof DiskFull) && !isOutOfSpace(messageOf(error))) throw error;
-      await this.#keepOnly((await this.#load()).tree);
+      await this.#keepOnly(await this.#load());
       throw error instanceof DiskFull ? error : new DiskFull();
     }
   }
 
   /** Moves a volume's files to the absent path `to`, with one durable rename. */
   async take(name: string, to: string): Promise<void> {
-    const { tree } = await this.#load();
+    const stored = await this.#load();
     // Other trees have hard links to the files that programs are about to write.
-    await this.#keepOnly(tree);
-    await this.#move(this.#path(tree, name), to);
+    await this.#keepOnly(stored);
+    await this.#move(this.#path(stored.tree, name), to);
   }
 
   /** Makes the directory `from` a volume of `round`. It can be repeated after a crash. */
@@ -94,26 +103,27 @@ export class RoundStore {
     const tree = isBegun ? stored.tree : stored.tree + 1;
     if (isBegun && this.#has(tree, name) && !files.info(from)) return;
     if (!files.info(from)) throw new Error(`${from} is missing`);
-    await this.#keepOnly(stored.tree);
+    await this.#keepOnly(stored);
     await this.#create(directory);
     await this.#create(this.#path(tree));
     // The programs may not have synced their last writes.
-    await using shell = this.#shell();
+    await using shell = this.#shell(false);
     await shell.run("sync the standby's files", "sync -f .");
-    await this.#save({ tree, round });
+    await this.#save({ tree, round, hasImageUsers: needsPool(round) });
     await this.#move(from, this.#path(tree, name));
   }
 
   async #serve(incoming: IncomingRound, channel: Channel): Promise<void> {
     const { number, volumes } = incoming;
     await this.#create(this.#dependencies.directory);
-    const { tree } = await this.#load();
+    const hasImageUsers = needsPool(incoming);
+    const { tree } = await this.#prepareFor(hasImageUsers);
     const hasRound = Object.keys(volumes).every((name) => this.#has(tree, name));
     if (!hasRound && !this.#has(tree + 1)) this.#stamp = null;
     await channel.send({ stamp: this.#stamp, hasRound } satisfies Greeting);
 
     await using draft = new Draft(
-      { ...this.#dependencies, signal: channel.signal },
+      { ...this.#dependencies, hasImageUsers, signal: channel.signal },
       channel,
       tree + 1,
     );
@@ -123,15 +133,26 @@ export class RoundStore {
     );
     const round = { number, capturedAt, volumes };
     if (digest === null) {
-      await this.#save({ tree, round });
+      await this.#save({ tree, round, hasImageUsers });
     } else {
       const counts = await draft.seal(digest);
       await this.#keepBeforeHarm(incoming, tree, { counts, followsCrash }, channel.signal);
-      await this.#save({ tree: draft.tree, round });
+      await this.#save({ tree: draft.tree, round, hasImageUsers });
       this.#counted = { tree: draft.tree, counts };
       await draft.removePrevious();
     }
     await channel.send({});
+  }
+
+  /** Deletes a draft of the other kind, and records the kind before any file of it arrives. */
+  async #prepareFor(hasImageUsers: boolean): Promise<Stored> {
+    const stored = await this.#load();
+    if (stored.hasImageUsers === hasImageUsers) return stored;
+    await this.#keepOnly(stored);
+    // The first format has no record without a complete round.
+    if (stored.tree > 0 || hasImageUsers) await this.#save({ ...stored, hasImageUsers });
+    else await this.#dependencies.files.remove(this.#path(RECORD));
+    return await this.#load();
   }
 
   /** Hands over a copy of each volume of the complete `tree` that the draft may harm. */
@@ -144,7 +165,7 @@ export class RoundStore {
     const { files, directory } = this.#dependencies;
     const names = Object.keys(incoming.volumes).filter((name) => this.#has(tree, name));
     if (names.length === 0) return signal.throwIfAborted();
-    await using shell = this.#shell(signal);
+    await using shell = this.#shell(needsPool(incoming), signal);
     const counts = this.#counted?.tree === tree
       ? this.#counted.counts
       : await countFiles(shell, tree);
@@ -185,23 +206,25 @@ export class RoundStore {
   async #load(): Promise<Stored> {
     const { files } = this.#dependencies;
     const path = this.#path(RECORD);
-    if (!files.info(path)) return { tree: 0 };
+    if (!files.info(path)) return { tree: 0, hasImageUsers: false };
     const buffer = new Uint8Array(ROUND_RECORD_BYTES);
     const bytes = await files.readAt(path, 0, buffer);
     const text = new TextDecoder().decode(buffer.subarray(0, bytes));
     const stored = await Promise.try(() => JSON.parse(text)).catch(() => undefined);
-    if (isInteger(stored?.format, FORMAT + 1)) {
+    if (isInteger(stored?.format, FORMAT_WITH_OWNERS + 1)) {
       throw new Error(`${path} was written by a later release: upgrade this member`);
     }
-    if (isInteger(stored?.tree, 1)) return stored;
+    const hasImageUsers = stored?.format === FORMAT_WITH_OWNERS;
+    if (isInteger(stored?.tree, hasImageUsers ? 0 : 1)) return { ...stored, hasImageUsers };
     throw new Error(`${path} is damaged: rename its directory, and the holder sends a new copy`);
   }
 
-  async #save(stored: Stored): Promise<void> {
+  async #save({ tree, round, hasImageUsers }: Stored): Promise<void> {
     const { files, directory } = this.#dependencies;
     const unfinished = this.#path(`${RECORD}.new`);
     await files.remove(unfinished);
-    const text = JSON.stringify({ format: FORMAT, ...stored });
+    const format = hasImageUsers ? FORMAT_WITH_OWNERS : FORMAT;
+    const text = JSON.stringify({ format, tree, round });
     await files.create(unfinished, 0o600, [new TextEncoder().encode(text)]);
     await files.rename(unfinished, this.#path(RECORD));
     await files.syncDirectory(directory);
@@ -224,17 +247,17 @@ export class RoundStore {
   }
 
   /** Deletes the draft and any leftovers. */
-  async #keepOnly(tree: number): Promise<void> {
+  async #keepOnly({ tree, hasImageUsers }: Stored): Promise<void> {
     const { files, directory } = this.#dependencies;
     this.#stamp = null;
     const names = await files.list(directory);
     if (names.every((name) => name === RECORD || name === String(tree))) return;
-    await using shell = this.#shell();
+    await using shell = this.#shell(hasImageUsers);
     await sweep(shell, [tree]);
   }
 
-  #shell(signal: AbortSignal = new AbortController().signal): Shell {
-    return new Shell({ ...this.#dependencies, signal });
+  #shell(hasImageUsers: boolean, signal: AbortSignal = new AbortController().signal): Shell {
+    return new Shell({ ...this.#dependencies, hasImageUsers, signal });
   }
 
   #has(...names: (string | number)[]): boolean {

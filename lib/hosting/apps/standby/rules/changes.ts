@@ -15,16 +15,24 @@ import {
   type VolumeRecords,
 } from "../../records.ts";
 
-/** A string that identifies the generation of these volumes. */
+/**
+ * A string that identifies the generation of these volumes. It also says whose files have their own
+ * owners. Versions before 0.8.0 leave that out, and so refuse every request about such volumes.
+ */
 export function generationOf(volumes: Markers): string {
-  return Object.entries(volumes).map(([name, { id, epoch }]) => `${name}/${id}/${epoch}`).sort()
-    .join(" ");
+  return Object.entries(volumes).map(([name, { id, epoch, hasImageUsers }]) =>
+    `${name}/${id}/${epoch}${hasImageUsers ? "/users" : ""}`
+  ).sort().join(" ");
 }
 
-/** The recorded ids and epochs of these volumes. */
+/** The recorded markers of these volumes. */
 export function markersOf(names: readonly string[], records: VolumeRecords = {}): Markers {
   const wanted = Object.entries(records).filter(([name]) => names.includes(name));
-  return Object.fromEntries(wanted.map(([name, { id, epoch }]) => [name, { id, epoch }]));
+  return Object.fromEntries(
+    wanted.map((
+      [name, { id, epoch, hasImageUsers }],
+    ) => [name, { id, epoch, ...hasImageUsers && { hasImageUsers } }]),
+  );
 }
 
 /**

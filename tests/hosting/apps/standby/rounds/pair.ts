@@ -54,6 +54,8 @@ export class Pair implements AsyncDisposable {
   readonly standby: RoundDependencies = this.#side("in");
   sender: RoundSender = new RoundSender(this.holder);
   store: RoundStore = new RoundStore(this.standby);
+  /** The markers that the next round is sent with. */
+  volumes: RoundOrder["volumes"] = VOLUMES;
   /** The number of the last round. */
   number = 0;
   /** The bytes of data that the holder has sent in that round. */
@@ -61,12 +63,20 @@ export class Pair implements AsyncDisposable {
   /** The volumes that the standby has kept. The files of each are in `kept-INDEX`. */
   readonly kept: string[] = [];
 
-  static async create(): Promise<Pair> {
+  /** With the path of a pool of user ids for a side, that side has processes of its own. */
+  static async create(pools: { holder?: string; standby?: string } = {}): Promise<Pair> {
     const pair = new Pair();
     for (const name of Object.keys(VOLUMES)) {
       Deno.mkdirSync(`${pair.live}/${name}`, { recursive: true });
     }
     await pair.processes.isolate(pair.directory, { visible: [], hidden: [] });
+    for (const side of ["holder", "standby"] as const) {
+      const userPool = pools[side];
+      if (userPool === undefined) continue;
+      const processes = new SystemProcesses();
+      await processes.isolate(pair.directory, { visible: [], hidden: [], userPool });
+      Object.assign(pair[side], { processes });
+    }
     return pair;
   }
 
@@ -89,7 +99,7 @@ export class Pair implements AsyncDisposable {
       if (failure === undefined) await moveTo(`${this.directory}/kept-${this.kept.length}`);
       this.kept.push(`${name} ${cause}${failure ? `: ${failure}` : ""}`);
     };
-    const round = { number: ++this.number, volumes: VOLUMES, keep };
+    const round = { number: ++this.number, volumes: this.volumes, keep };
     this.sentBytes = 0;
     let served: Promise<unknown> = Promise.resolve();
     const open = (signal: AbortSignal): Stream => {
