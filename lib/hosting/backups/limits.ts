@@ -77,6 +77,8 @@ export const OUTPUT_CHARACTERS = 64_000_000;
 export const LISTED_CHARACTERS = 500_000;
 /** Snapshots that one command deletes: their ids must fit a command line. */
 export const FORGOTTEN_SNAPSHOTS = 1_000;
+/** Files that restic 0.14 may skip without a reason in one backup: their paths are in memory. */
+export const UNEXPLAINED_FILES = 100_000;
 /** Bytes of a file that is read whole: the largest is a recovery order for 2,048 volumes. */
 export const SMALL_FILE_BYTES = 1_000_000;
 /** Milliseconds for a member that has just become a learner to answer: many heartbeats. */

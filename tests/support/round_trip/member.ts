@@ -12,6 +12,7 @@ import { VolumeJobs } from "../../../lib/hosting/backups/member/volume_jobs.ts";
 import {
   openResticHost,
   Restic,
+  type ResticHost,
   taggedNumber,
 } from "../../../lib/hosting/backups/repository/mod.ts";
 import { SystemClock, SystemIds } from "../../../lib/base/io/clock_and_entropy.ts";
@@ -37,6 +38,10 @@ export interface Setup {
   readonly restic: string;
   /** Whether commands run in a sandbox, as with `--isolate`. */
   readonly isIsolated: boolean;
+  /** The path of a pool of user ids. With one, the volume's files have their own owners. */
+  readonly userPool?: string;
+  /** Another member's repository. Default: a new one. */
+  readonly repository?: string;
 }
 
 /** A member with one volume, and hooks with which a test changes files during a backup. */
@@ -45,6 +50,12 @@ export interface Member extends AsyncDisposable {
   readonly live: string;
   /** The directory into which `fetch` restores. */
   readonly restored: string;
+  /** The directory of its repository. */
+  readonly repository: string;
+  /** Its processes and files. */
+  readonly host: ResticHost;
+  /** restic on that repository, as the member runs it. */
+  readonly restic: Restic;
   /** The free bytes that its disk reports. */
   room: number;
   /** How often restic has read the volume in the last backup. */
@@ -53,8 +64,8 @@ export interface Member extends AsyncDisposable {
   beforeRead?: () => unknown;
   /** Runs after restic has read the volume, before the check for files that changed meanwhile. */
   afterRead?: () => unknown;
-  /** Runs a script in the live volume. */
-  shell(script: string): Promise<string>;
+  /** Runs a script, in the member's pool if it has one. Default directory: the live volume. */
+  shell(script: string, directory?: string): Promise<string>;
   /** Backs up the volume's files, or else the output of the command `backup`. */
   save(backup?: string | string[]): Promise<Saved>;
   /** Restores a snapshot. `bytes` overrides the size that the snapshot's tag records. */
@@ -64,17 +75,21 @@ export interface Member extends AsyncDisposable {
 }
 
 /** Creates a member with an empty volume and repository. */
-export async function createMember({ restic, isIsolated }: Setup): Promise<Member> {
+export async function createMember(setup: Setup): Promise<Member> {
+  const { restic, isIsolated, userPool } = setup;
+  const kind = userPool === undefined ? {} : { hasImageUsers: true } as const;
+  const marker = { ...MARKER, ...kind };
   const folder = Deno.makeTempDirSync();
   // The name has glob characters, which must not be read as a pattern.
   const data = `${folder}/data [1]`;
   const release = `${data}/release`;
   Deno.mkdirSync(release, { recursive: true });
-  const access = { repository: `${folder}/repository`, password: "secret", env: {} };
-  createCheapRepository(access.repository, access.password);
+  const { repository = `${folder}/repository` } = setup;
+  const access = { repository, password: "secret", env: {} };
+  if (setup.repository === undefined) createCheapRepository(access.repository, access.password);
 
   const processes = new SystemProcesses();
-  if (isIsolated) await processes.isolate(data, { visible: [], hidden: [] });
+  if (isIsolated) await processes.isolate(data, { visible: [], hidden: [], userPool });
   const startCommand = processes.startCommand.bind(processes);
   const intercept: typeof startCommand = async (start, events) => {
     const env = { PATH: `${dirname(restic)}:/usr/bin:/bin` };
@@ -93,9 +108,9 @@ export async function createMember({ restic, isIsolated }: Setup): Promise<Membe
   const files = { ...SYSTEM_FILES, room: () => member.room };
   const host = await openResticHost({ clock, processes, files, directory: `${data}/backups` });
   const disk = new VolumeDisk({ clock, ids: new SystemIds() } as never, files, data);
-  await disk.create(VOLUME_KEY, MARKER);
+  await disk.create(VOLUME_KEY, marker);
   const volumes = [disk.directoryOf(VOLUME_KEY)];
-  const isolation = isIsolated ? { release, home: release, volumes } : undefined;
+  const isolation = isIsolated ? { release, home: release, volumes, ...kind } : undefined;
   // A fake of the member's deploy agent, through which backups reach volumes and run commands.
   const accepting = {
     held: { disk, changes: { run: (change: () => unknown) => change() } },
@@ -113,21 +128,34 @@ export async function createMember({ restic, isIsolated }: Setup): Promise<Membe
   const { signal } = new AbortController();
   const jobs = () => new VolumeJobs(host, access, accepting, signal, () => {});
 
+  const enterPool = userPool === undefined ? [] : ["nsenter", `--user=${userPool}`];
+
   const member: Member = {
     live: disk.directoryOf(VOLUME_KEY),
     restored: disk.directoryOf({ ...VOLUME_KEY, name: "files.restored" }),
+    repository,
+    host,
+    restic: new Restic(host, access, signal),
     room: Infinity,
     reads: 0,
-    shell: (script) => outputOf(["sh", "-ec", script], member.live),
+    shell: (script, directory = member.live) =>
+      outputOf([...enterPool, "sh", "-ec", script], directory),
     save(backup) {
       member.reads = 0;
-      const job = { ...VOLUME_KEY, volume: MARKER, options: { path: "files", backup }, tags: TAGS };
+      const job = { ...VOLUME_KEY, volume: marker, options: { path: "files", backup }, tags: TAGS };
       return jobs().save(job as unknown as Job<"save-volume">);
     },
     async fetch({ snapshot }, bytes) {
-      const all = await new Restic(host, access, signal).snapshots();
+      const all = await member.restic.snapshots();
       bytes ??= taggedNumber(all.find(({ id }) => id.startsWith(snapshot))!, "bytes");
-      await jobs().fetch({ op: "fetch-volume", ...VOLUME_KEY, snapshot, bytes, copy: MARKER.id });
+      await jobs().fetch({
+        op: "fetch-volume",
+        ...VOLUME_KEY,
+        snapshot,
+        bytes,
+        copy: MARKER.id,
+        ...kind,
+      });
     },
     replay({ snapshot }, script) {
       const source = { ...VOLUME_KEY, snapshot, bytes: 0, archives: [], at: 7, last: "END" };

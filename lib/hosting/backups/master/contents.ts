@@ -6,6 +6,7 @@ import { CONCURRENT_COMMANDS } from "../limits.ts";
 import type { Saved } from "../member/mod.ts";
 import type { BackedUpMember, Omission } from "../protocol/mod.ts";
 import {
+  IMAGE_USERS_TAG,
   type Manifest,
   MANIFEST_FILE,
   partReference,
@@ -79,7 +80,7 @@ export class RunContents {
     const volumes = apps.flatMap(volumesOf);
     const wanted = volumes.filter(({ leftOut }) => leftOut === undefined);
     const inventory: Inventory = {
-      format: secrets.some(({ app }) => app === ALERTS_OWNER) ? 2 : 1,
+      format: formatOf(wanted, secrets),
       ...about,
       members,
       secrets,
@@ -214,7 +215,8 @@ export class RunContents {
     if (movingTo) throw new Error(`it is being moved to ${movingTo.name}`);
     if (!host?.isPresent) throw new Error(`it is on ${holder?.name}, which is down or gone`);
     const release = (await driver.read()).get(app)?.live?.release ?? 0;
-    const tags = this.#tags(part, { ...historyFields(volume), release });
+    const format = volume.hasImageUsers ? IMAGE_USERS_TAG : TAG;
+    const tags = this.#tags(part, { ...historyFields(volume), release }, format);
     const job = { op: "save-volume", app, name, volume, options, tags, isConcurrent } as const;
     dependencies.saving.set(id, wallTime(dependencies));
     return await this.#session.ask(host, job, part).finally(() => dependencies.saving.delete(id));
@@ -255,10 +257,18 @@ export class RunContents {
     this.#missed.set(part, reasonOf(error));
   }
 
-  #tags(part: string, more: Parameters<typeof tagsOf>[0] = {}): string[] {
+  #tags(part: string, more: Parameters<typeof tagsOf>[0] = {}, format = TAG): string[] {
     const { cluster } = this.#session.dependencies;
-    return [TAG, ...tagsOf({ cluster, run: this.#run.number, part, ...more })];
+    return [format, ...tagsOf({ cluster, run: this.#run.number, part, ...more })];
   }
+}
+
+function formatOf(
+  volumes: readonly RecordedVolume[],
+  secrets: readonly ExportedSecret[],
+): Manifest["format"] {
+  if (volumes.some(({ volume }) => volume.hasImageUsers)) return 3;
+  return secrets.some(({ app }) => app === ALERTS_OWNER) ? 2 : 1;
 }
 
 function partOf({ app, name }: RecordedVolume): string {

@@ -1,4 +1,6 @@
-import type { NamedMember } from "../../apps/mod.ts";
+import { USER_POOL_TAG } from "../../apps/placement/mod.ts";
+import { userPoolAdvice } from "../../apps/protocol/mod.ts";
+import type { VolumeHost } from "../../apps/volumes/mod.ts";
 import { ClusterError, isoTime, messageOf } from "../../../base/core/mod.ts";
 import { BackupReader } from "../../../cluster/state/backup_file/mod.ts";
 import { LISTED_CHARACTERS, REPORTED_PARTS } from "../limits.ts";
@@ -9,6 +11,7 @@ import {
   chainsOf,
   coverOf,
   historyOf,
+  IMAGE_USERS_TAG,
   lineReader,
   readManifest,
   reasonOf,
@@ -16,6 +19,7 @@ import {
   runsOf,
   runView,
   selectRun,
+  type Snapshot,
   STATE_FILE,
   tagged,
   taggedNumber,
@@ -100,7 +104,13 @@ export async function restoreVolume(
   const snapshot = selection?.run.parts.get(part);
   if (!selection || !snapshot) throw noBackup(` of ${app}/${name}`, choice, skipped);
   const source = { app, name, snapshot: snapshot.id, bytes: taggedNumber(snapshot, "bytes") };
-  const warnings = await replaceVolume(session, source, target, tagged(snapshot, "volume")[0]);
+  const warnings = await replaceVolume(
+    session,
+    source,
+    target,
+    snapshot,
+    tagged(snapshot, "volume")[0],
+  );
   warnings.push(...selection.warnings);
   if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
   const release = taggedNumber(snapshot, "release");
@@ -113,19 +123,30 @@ export async function restoreVolume(
   return { run: runView(selection.run), member: target.name, warnings };
 }
 
-/** Has a member fetch a snapshot while the programs run, and then switches them to it. */
+/**
+ * Has a member fetch a snapshot while the programs run, and then switches them to it. The volume
+ * gets the snapshot's kind of users, which differs if it has been converted since.
+ */
 export async function replaceVolume(
   session: Session,
   { app, name, snapshot, bytes }: VolumeCopy,
-  target: NamedMember,
+  target: VolumeHost,
+  { tags }: Pick<Snapshot, "tags">,
   volumeId?: string,
 ): Promise<string[]> {
   const { dependencies: { apps, archives, node }, task } = session;
+  const kind = tags.includes(IMAGE_USERS_TAG) && { hasImageUsers: true } as const;
+  // Versions before 0.8.0 lack the tag too. They would ignore the job's field, and drop the owners.
+  if (kind && !(USER_POOL_TAG in target.tags)) {
+    const advice = userPoolAdvice([target.name]);
+    const reason = `The backup of ${app}/${name} is for "users": "image", but ${advice}`;
+    throw new ClusterError("NOT_SUPPORTED", reason);
+  }
   const { driver, restores } = await apps.onMaster();
   const copy = node.ports.ids.next();
   const id = volumeId ?? copy;
   try {
-    const job = { op: "fetch-volume", app, name, snapshot, bytes, copy } as const;
+    const job = { op: "fetch-volume", app, name, snapshot, bytes, copy, ...kind } as const;
     await session.ask(target, job, volumePart(app, name)).catch((error) => {
       throw new ClusterError("FAILED", `${app}/${name} is unchanged: ${messageOf(error)}`);
     });

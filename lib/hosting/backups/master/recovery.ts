@@ -164,7 +164,10 @@ export class Recovery {
             `${member} to use them, or ${restore} ${member}`,
         );
       }
-      await replaceVolume(await Session.open(this.#dependencies, task), source, target);
+      const session = await Session.open(this.#dependencies, task);
+      const snapshot = (await session.restic.snapshots()).find(({ id }) => id === source.snapshot);
+      if (snapshot === undefined) throw new Error("the repository does not list its snapshot");
+      await replaceVolume(session, source, target, snapshot);
     };
     const problem = !host &&
       `no member ${member} that may vote is up with --deploys: add it, or run ${restore} NODE`;

@@ -70,9 +70,16 @@ export interface Jobs {
     },
     { path: string; output: string },
   ];
-  /** Fetches a volume as the unused `copy`. */
+  /** Fetches a volume as the unused `copy`. `hasImageUsers` describes the snapshot. */
   "fetch-volume": [
-    { app: string; name: string; snapshot: string; bytes: number; copy: string },
+    {
+      app: string;
+      name: string;
+      snapshot: string;
+      bytes: number;
+      copy: string;
+      hasImageUsers?: true;
+    },
     object,
   ];
 }

@@ -4,13 +4,14 @@ import { backupCommandOf } from "../../apps/config/mod.ts";
 import {
   diskUsage,
   isCopyOf,
+  type Marker,
   runTool,
   stageRestored,
   syncFiles,
   type ToolSetting,
   type VolumeDisk,
 } from "../../apps/volumes/mod.ts";
-import { formatAge, messageOf } from "../../../base/core/mod.ts";
+import { formatAge, type ImageUser, messageOf } from "../../../base/core/mod.ts";
 import { ownExecutable } from "../../web/mod.ts";
 import { CONSISTENCY_MS, VOLUME_READS } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
@@ -54,6 +55,8 @@ export class VolumeJobs {
   readonly #signal: AbortSignal;
   readonly #restic: Restic;
   readonly #progress: OnProgress;
+  /** Whether the files have their own owners, so that every tool runs in the pool of user ids. */
+  #hasImageUsers = false;
 
   constructor(
     host: ResticHost,
@@ -75,6 +78,7 @@ export class VolumeJobs {
   async save(job: Job<"save-volume">): Promise<Saved> {
     const isCurrent = async () => isCopyOf(job.volume, (await this.#disk.find(job))?.marker);
     if (!await isCurrent()) throw new Error("it is missing: see muster volume list");
+    await this.#usePoolFor(job.volume);
     const command = backupCommandOf(job.options);
     const saved = await (command ? this.#saveOutput(job, command) : this.#saveFiles(job));
     if (await isCurrent()) return saved;
@@ -82,18 +86,20 @@ export class VolumeJobs {
   }
 
   /** Fetches a snapshot into a new directory. The current copy is not touched. */
-  async fetch({ app, name, snapshot, bytes, copy }: Job<"fetch-volume">): Promise<void> {
+  async fetch(job: Job<"fetch-volume">): Promise<void> {
+    const { app, name, snapshot, bytes, copy, hasImageUsers } = job;
+    await this.#usePoolFor(job);
     await using scratch = await this.#disk.scratch();
     const data = await this.fetchFiles(snapshot, bytes, scratch.path);
     await syncFiles(this.#setting(scratch.path));
-    await stageRestored(this.#disk, { app, name }, copy, data);
+    await stageRestored(this.#disk, { app, name }, copy, data, hasImageUsers);
   }
 
   /** Fetches a snapshot into a scratch directory, and returns the path of the volume's files. */
   async fetchFiles(snapshot: string, bytes: number, directory: string): Promise<string> {
     const { files } = this.#disk;
     await this.#download(snapshot, bytes, directory);
-    if (this.#member.isolates && files.info(directory)?.owner === 0) {
+    if (!this.#hasImageUsers && this.#member.isolates && files.info(directory)?.owner === 0) {
       // Root restores the old owners, whose files it could not use in a sandbox.
       const start = { command: CHOWN_TO_ROOT, cwd: directory };
       const code = await runTool(this.#host.processes, start, this.#signal, {});
@@ -103,6 +109,12 @@ export class VolumeJobs {
     const data = `${directory}/data`;
     if (files.info(data)?.kind !== "directory") throw new Error("the backup has no files of it");
     return data;
+  }
+
+  /** Throws if files of this kind need the pool of user ids, and this member lacks it. */
+  async #usePoolFor(kind: Pick<Marker, "hasImageUsers">): Promise<void> {
+    await this.#disk.admit(kind);
+    this.#hasImageUsers = kind.hasImageUsers === true;
   }
 
   async #download(snapshot: string, bytes: number, directory: string): Promise<void> {
@@ -116,7 +128,8 @@ export class VolumeJobs {
         `${noSpaceMessage(withHoles)}: restic 0.15 or later needs less for sparse files`,
       );
     }
-    const restore = () => restic.restore(snapshot, directory, this.#progress, { isSparse });
+    const options = { isSparse, hasImageUsers: this.#hasImageUsers };
+    const restore = () => restic.restore(snapshot, directory, this.#progress, options);
     await withRoom(this.#guard, directory, Math.min(bytes, withHoles), restore);
   }
 
@@ -187,9 +200,10 @@ export class VolumeJobs {
     await using scratch = await this.#disk.scratch();
     const output = `${scratch.path}/data`;
     // PostgreSQL refuses a directory that others can read.
-    await files.createDirectory(output, (files.info(volume)?.mode ?? 0) & 0o777 | 0o700);
+    const mode = (files.info(volume)?.mode ?? 0) & (this.#hasImageUsers ? 0o7777 : 0o777);
+    await files.createDirectory(output, mode | 0o700);
     const needed = await diskUsage(this.#setting(volume)) ?? 0;
-    const run = () => this.#runCommand(job.app, command, output);
+    const run = () => this.#runCommand(job, command, output);
     const warning = await withRoom(this.#guard, output, needed, run);
     const baseTags = job.options.archive ? await this.#takeBaseTags(output) : [];
     const setting = this.#setting(scratch.path);
@@ -217,12 +231,14 @@ export class VolumeJobs {
 
   /** Runs a volume's `backup` command. Returns a warning if its pipelines were not checked. */
   async #runCommand(
-    app: string,
+    job: Job<"save-volume">,
     { words, timeoutMs, program }: BackupCommand,
     output: string,
   ): Promise<string | undefined> {
+    const { app } = job;
     using live = await this.#member.command(app, this.#signal, { program });
     const { release, isolation } = live;
+    await this.#giveOutput(job, output, isolation?.image?.user);
     const { words: command, note } = withPipefail(words);
     // The path on the host could be inside a volume of the image.
     const to = isolation?.image ? "/.muster-backup" : output;
@@ -247,7 +263,27 @@ export class VolumeJobs {
         const reason = `its backup command failed, as ${messageOf(error)}${last}`;
         throw new Error(reason, { cause: error });
       });
+    await this.#giveOutput(job, output);
     return warning;
+  }
+
+  /**
+   * Gives a command's output directory to the volume's owner, since a restore makes it the volume.
+   * While the command runs as a `user` other than root, it must belong to that user instead.
+   */
+  async #giveOutput(job: Job<"save-volume">, output: string, user?: ImageUser): Promise<void> {
+    if (!this.#hasImageUsers) return;
+    const owner = user?.uid ? `${user.uid}:${user.gid}` : "--reference=/run/volume";
+    const cwd = posix.dirname(output);
+    const mounts = [{ from: this.#disk.directoryOf(job), to: "/run/volume", isReadOnly: true }];
+    const start = {
+      command: ["chown", "-h", owner, output],
+      cwd,
+      env: { PATH: "/usr/bin:/bin" },
+      isolation: { release: cwd, home: cwd, volumes: [], mounts, hasImageUsers: true },
+    };
+    const code = await runTool(this.#host.processes, start, this.#signal, {});
+    if (code !== 0) throw new Error(`chown exited with status ${code}`);
   }
 
   async #runConsistencyStep<Mode extends keyof ConsistencyReports>(
@@ -271,7 +307,9 @@ export class VolumeJobs {
         DENO_NO_UPDATE_CHECK: "1",
         ...isolates && { PATH: "/usr/bin:/bin" },
       },
-      isolation: isolates ? { release: cwd, home: cwd, volumes: [], mounts } : undefined,
+      isolation: isolates
+        ? { release: cwd, home: cwd, volumes: [], mounts, hasImageUsers: this.#hasImageUsers }
+        : undefined,
     };
     const late = new Error(`its databases were not copied within ${formatAge(CONSISTENCY_MS)}`);
     const limit = clock.setTimer(CONSISTENCY_MS, () => this.#failed.abort(late));
@@ -288,7 +326,13 @@ export class VolumeJobs {
 
   #setting(directory: string): ToolSetting {
     const { processes } = this.#host;
-    return { processes, isIsolated: this.#member.isolates, directory, signal: this.#signal };
+    return {
+      processes,
+      isIsolated: this.#member.isolates,
+      hasImageUsers: this.#hasImageUsers,
+      directory,
+      signal: this.#signal,
+    };
   }
 }
 

@@ -7,6 +7,8 @@
  *     volume:APP/NAME  bytes=SIZE  volume=ID  epoch=EPOCH  restored=UNIX_MS  release=NUMBER
  *     manifest         started=UNIX_MS  has=PART@SNAPSHOT…  missed=PART…  [interim=1 | trimmed=1]
  *
+ * A volume whose files have their own owners has the tag `muster-users-1` instead of `muster-1`.
+ *
  * Until the next deletion, a run can have several manifests, of which one counts.
  */
 import { isJsonObject } from "../../../base/core/mod.ts";
@@ -14,6 +16,8 @@ import type { RunView } from "../protocol/mod.ts";
 
 /** Marks the snapshots of this format. Any others in the repository are ignored. */
 export const TAG = "muster-1";
+/** Replaces it if only the user pool can restore the owners, so older versions ignore those. */
+export const IMAGE_USERS_TAG = "muster-users-1";
 /** The latest time that a manifest can have, which is still a valid date. */
 const LATEST_TIME = 2 ** 48;
 
@@ -109,7 +113,8 @@ export function parseSnapshots(listed: unknown): Snapshot[] {
     const [cluster] = tagged({ tags }, "cluster");
     const [part] = tagged({ tags }, "part");
     const run = taggedNumber({ tags }, "run");
-    const isOurs = typeof id === "string" && /^[0-9a-f]{64}$/.test(id) && tags.includes(TAG);
+    const isOurs = typeof id === "string" && /^[0-9a-f]{64}$/.test(id) &&
+      (tags.includes(TAG) || tags.includes(IMAGE_USERS_TAG));
     if (!isOurs || !cluster || !part || run === 0) return [];
     // `restic tag` and `restic copy` give a snapshot another id.
     return { id, cluster, run, part, tags: [...tags, `original=${each["original"] ?? id}`] };

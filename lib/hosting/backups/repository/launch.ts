@@ -2,7 +2,11 @@
  * A program can replace a directory of its volume with a link while restic reads it. So in its
  * sandbox, restic must be unable to reach anything private by a path that the program could know.
  * Its key, cache and repository are under a random name, in a directory that cannot be listed.
+ *
+ * In the pool of user ids, restic can list any directory. There it sees no other random name than
+ * its own, which a backup excludes.
  */
+import { posix } from "node:path";
 import { runTool, type Scratch } from "../../apps/volumes/mod.ts";
 import {
   type Clock,
@@ -61,6 +65,8 @@ export interface Workplace {
   readonly directory: string;
   /** Whether it sees no other, in a sandbox. */
   readonly isIsolated?: boolean;
+  /** Whether that sandbox is in the pool of user ids, where it can read and restore any owner. */
+  readonly hasImageUsers?: boolean | undefined;
 }
 
 /** Creates a host's directory, and deletes the keys that a crash has left there. */
@@ -119,7 +125,7 @@ export async function launchOf(
   access: RepositoryAccess,
   keys: string,
   [restic = "", ...args]: readonly string[],
-  { directory: cwd, isIsolated }: Workplace = { directory },
+  { directory: cwd, isIsolated, hasImageUsers }: Workplace = { directory },
 ): Promise<ProgramStart> {
   const { repository, password = "", sshKey, knownHosts, caCertificate } = access;
   const mounts: { from: string; to: string; isReadOnly: boolean }[] = [];
@@ -133,6 +139,7 @@ export async function launchOf(
     ...caCertificate ? ["--cacert", `${keys}/roots`] : [],
     ...server ? ["-o", "sftp.command=sh -c 'eval $MUSTER_SSH'"] : [],
     ...args,
+    ...hasImageUsers && args[0] === "backup" ? [`--exclude=${posix.basename(keys)}`] : [],
   ];
   const env = {
     ...Object.fromEntries(OVERRIDES.map((name) => [name, ""])),
@@ -160,8 +167,9 @@ export async function launchOf(
   const isolation = {
     release: cwd,
     home: cwd,
-    volumes: [`${directory}/keys`],
+    volumes: [hasImageUsers ? keys : `${directory}/keys`],
     mounts,
+    hasImageUsers,
     // Its locks name process ids, by which it tells the stale ones.
     keepsProcessIds: true,
   };

@@ -1,6 +1,6 @@
 import type { NamedMember } from "../../apps/mod.ts";
 import type { ExportedCertificates } from "../../certificates/mod.ts";
-import { ClusterError } from "../../../base/core/mod.ts";
+import { ClusterError, isInteger } from "../../../base/core/mod.ts";
 import type { ExportedSecret } from "../../secrets/mod.ts";
 import type { BackedUpMember, RepositoryAccess, Retention, RunReport } from "../protocol/mod.ts";
 import type { Ancestor, VolumeCopy } from "./catalog.ts";
@@ -16,8 +16,11 @@ export const RECOVERY_FILE = "muster.recovery";
 
 /** What a run holds besides the state and files. Only restic's key protects its secrets. */
 export interface Manifest extends Pick<RunReport, "missed" | "leftOut" | "notes"> {
-  /** The version of this format. It is 2 only with alert channels, which 0.5.0 would misread. */
-  readonly format: 1 | 2;
+  /**
+   * The lowest version of this format that can hold the run. Alert channels need 2, which 0.5.0
+   * refuses. Volumes whose files have their own owners need 3, which only 0.8.0 and later read.
+   */
+  readonly format: 1 | 2 | 3;
   /** The clusters before this one, oldest first. */
   readonly ancestors: readonly Ancestor[];
   /** The schedule. */
@@ -53,7 +56,7 @@ export interface RecoveryOrder {
 /** Reads a run's manifest. */
 export async function readManifest(restic: Restic, snapshot: string): Promise<Manifest> {
   const manifest = messageIn(await restic.readFile(snapshot, `/${MANIFEST_FILE}`));
-  if (manifest["format"] === 1 || manifest["format"] === 2) return manifest as unknown as Manifest;
+  if (isInteger(manifest["format"], 1, 3)) return manifest as unknown as Manifest;
   const reason = "The backup's manifest is damaged, or from a newer version: choose another run";
   throw new ClusterError("BAD_MESSAGE", reason);
 }

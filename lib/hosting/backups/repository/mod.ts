@@ -1,16 +1,17 @@
 /**
  * A restic repository, and how runs are stored in it. `muster restore --from` uses it too.
  *
- * | owns                                          | file           |
- * |-----------------------------------------------|----------------|
- * | restic's commands, and their time limits      | `restic.ts`    |
- * | its credentials and its sandbox               | `launch.ts`    |
- * | reading its output                            | `output.ts`    |
- * | the tags that make runs of snapshots          | `catalog.ts`   |
- * | the last snapshot of a run                    | `manifest.ts`  |
- * | which snapshots are deleted                   | `retention.ts` |
- * | which run an operator means                   | `selection.ts` |
- * | what a restore of a whole cluster takes       | `plan.ts`      |
+ * | owns                                          | file               |
+ * |-----------------------------------------------|--------------------|
+ * | restic's commands, and their time limits      | `restic.ts`        |
+ * | its credentials and its sandbox               | `launch.ts`        |
+ * | reading its output                            | `output.ts`        |
+ * | the files that it has skipped                 | `skipped_files.ts` |
+ * | the tags that make runs of snapshots          | `catalog.ts`       |
+ * | the last snapshot of a run                    | `manifest.ts`      |
+ * | which snapshots are deleted                   | `retention.ts`     |
+ * | which run an operator means                   | `selection.ts`     |
+ * | what a restore of a whole cluster takes       | `plan.ts`          |
  *
  * | for archives                       | file                   |
  * |------------------------------------|------------------------|

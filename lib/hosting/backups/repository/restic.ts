@@ -19,7 +19,7 @@ import {
 } from "../limits.ts";
 import type { RepositoryAccess } from "../protocol/mod.ts";
 import { ARCHIVE_TAG, type Listing, parseArchives } from "./archive_catalog.ts";
-import { parseSnapshots, type Snapshot, TAG } from "./catalog.ts";
+import { IMAGE_USERS_TAG, parseSnapshots, type Snapshot, TAG } from "./catalog.ts";
 import {
   findRestic,
   keysDirectory,
@@ -30,6 +30,7 @@ import {
   type Workplace,
 } from "./launch.ts";
 import { lineReader, messageIn, reasonOf } from "./output.ts";
+import { SkippedFiles } from "./skipped_files.ts";
 
 export type { Workplace };
 
@@ -138,7 +139,8 @@ export class Restic {
 
   /** The snapshots of all clusters. restic leaves out any that it cannot read, and succeeds. */
   async listing(onSkipped?: (problem: string) => void): Promise<Listing> {
-    const args = ["snapshots", "--json", "--no-lock", "--tag", TAG, "--tag", ARCHIVE_TAG];
+    const tags = [TAG, IMAGE_USERS_TAG, ARCHIVE_TAG].flatMap((tag) => ["--tag", tag]);
+    const args = ["snapshots", "--json", "--no-lock", ...tags];
     const errorLine = (line: string) => {
       const [, id] = SKIPPED_SNAPSHOT.exec(line) ?? [];
       if (id) onSkipped?.(`restic cannot read the snapshot ${id}`);
@@ -163,8 +165,7 @@ export class Restic {
   /** Stores directories. It fails unless it has read every file that was not deleted meanwhile. */
   async backUp(source: BackupSource, tags: string[], progress: OnProgress): Promise<string> {
     const { paths, excludeFile } = source;
-    const startedAt = this.#host.clock.wallTime();
-    let unread: JsonObject | undefined;
+    const skipped = new SkippedFiles(this.#host, source);
     const args = [...excludeFile ? ["--exclude-file", excludeFile] : [], ...paths];
     if (source.ignoresChangeTime) args.unshift("--ignore-ctime");
     const id = await this.#save(args, tags, {
@@ -172,10 +173,10 @@ export class Restic {
       message: (message) => {
         const { message_type: type, during, bytes_done: bytes = 0, total_bytes: all = 0 } = message;
         if (type === "status") progress(Number(bytes), Number(all));
-        if (type !== "error" || during === "scan" || unread !== undefined) return;
-        if (!this.#wasDeleted(message, source, startedAt)) unread = message;
+        if (type === "error" && during !== "scan") skipped.add(message);
       },
     });
+    const unread = await skipped.findUnread(this.#signal);
     if (unread === undefined) return id;
     const details = { snapshot: id };
     throw new ClusterError("FAILED", `restic cannot read ${fileError(unread)}`, { details });
@@ -183,17 +184,19 @@ export class Restic {
 
   /**
    * Writes a snapshot into an empty directory, which no program may reach. It restores links as
-   * links, last. In a sandbox it would fail for a file of any other user id, as after a recovery.
+   * links, last. In a sandbox it would fail for a file of any other user id, as after a recovery,
+   * so it runs in one only with `hasImageUsers`, for a snapshot that has the pool's ids.
    */
   async restore(
     id: string,
     directory: string,
     progress: OnProgress,
-    { isSparse = false }: { isSparse?: boolean } = {},
+    { isSparse = false, hasImageUsers = false }: { isSparse?: boolean; hasImageUsers?: boolean } =
+      {},
   ): Promise<void> {
     const flags = ["--json", "--no-lock", ...isSparse ? ["--sparse"] : []];
     await this.#run(["restore", id, ...flags, "--target", "."], {
-      place: { directory },
+      place: { directory, isIsolated: hasImageUsers, hasImageUsers },
       stalledMs: STALLED_RESTORE_MS,
       message: ({ bytes_restored: bytes = 0, total_bytes: all = 0 }) =>
         progress(Number(bytes), Number(all)),
@@ -258,16 +261,6 @@ export class Restic {
     const isAccountedFor = code === 0 || (hasErrors && invocation.message !== undefined);
     if (typeof id === "string" && isAccountedFor) return id;
     throw new ClusterError("FAILED", "restic has saved no complete snapshot");
-  }
-
-  /** Version 0.14 gives an error's number, or no reason at all. */
-  #wasDeleted({ error, item }: JsonObject, { directory }: Workplace, since: Millis): boolean {
-    const reason = JSON.stringify(error);
-    if (reason !== "{}") return /"Err":2}$|no such file or directory"}$/.test(reason);
-    // restic replaces the bytes that are not UTF-8, so such a path would always seem to be gone.
-    if (String(item).includes("\ufffd")) return false;
-    const info = this.#host.files.info(posix.resolve(directory, String(item)));
-    return info === undefined || info.changedAt >= since;
   }
 
   async #read(args: string[], invocation: Invocation = {}): Promise<string> {

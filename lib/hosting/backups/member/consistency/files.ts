@@ -124,15 +124,21 @@ function writeAll(file: Deno.FsFile, bytes: Uint8Array): void {
 }
 
 /** Gives a file this owner, mode and time. A change of owner clears setuid, so it comes first. */
-export function keepAttributes({ mode, uid, gid, mtime }: Deno.FileInfo, path: string): void {
+export function keepAttributes(info: Deno.FileInfo, path: string): void {
+  const { mode, mtime } = info;
+  keepOwner(info, path);
+  if (mtime && !Number.isNaN(mtime.getTime())) Deno.utimeSync(path, mtime, mtime);
+  Deno.chmodSync(path, Number(mode) & 0o7777);
+}
+
+/** Gives a file this owner and group. */
+export function keepOwner({ uid, gid }: Deno.FileInfo, path: string): void {
   try {
     Deno.chownSync(path, uid, gid);
   } catch {
-    // Only root outside a sandbox may change owners. Without root or in a sandbox, all of a
+    // Only the host's root and the user pool's root may change owners. For anybody else, all of a
     // volume's files have one owner, so the error is harmless.
   }
-  if (mtime && !Number.isNaN(mtime.getTime())) Deno.utimeSync(path, mtime, mtime);
-  Deno.chmodSync(path, Number(mode) & 0o7777);
 }
 
 /** The first bytes of a regular file, as Latin-1; empty for anything else. */

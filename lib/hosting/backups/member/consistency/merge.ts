@@ -4,7 +4,15 @@
  * program uses the directory yet, so nothing changes concurrently.
  */
 import { dirname, join } from "node:path";
-import { copyOf, entriesIn, isRealDirectory, keepAttributes, readPaths, statOf } from "./files.ts";
+import {
+  copyOf,
+  entriesIn,
+  isRealDirectory,
+  keepAttributes,
+  keepOwner,
+  readPaths,
+  statOf,
+} from "./files.ts";
 import { isDatabase, SIDE_FILES, sideFileKind } from "./sqlite.ts";
 
 /**
@@ -16,7 +24,7 @@ export function merge(): void {
     const copy = statOf(copyOf(path));
     if (!copy && !statOf(`data/${path}`)) continue;
     // The directory may have been deleted, or replaced by a link, during the backup.
-    if (copy) createDirectory(dirname(path));
+    if (copy) createDirectory(dirname(path), copy);
     if (isRealDirectory(dirname(path))) whileWritable(dirname(path), () => replace(path, copy));
   }
   for (const path of readPaths("copies/sparse.json").filter(isInside)) {
@@ -50,11 +58,14 @@ function makeRemovable(directory: string): void {
   for (const { path, info } of entriesIn(directory)) if (info?.isDirectory) makeRemovable(path);
 }
 
-function createDirectory(path: string): void {
+/** Creates a missing directory for the owner of the file that goes into it. */
+function createDirectory(path: string, file: Deno.FileInfo): void {
   if (path === "." || statOf(`data/${path}`)) return;
   const parent = dirname(path);
-  createDirectory(parent);
-  if (isRealDirectory(parent)) whileWritable(parent, () => Deno.mkdirSync(`data/${path}`));
+  createDirectory(parent, file);
+  if (!isRealDirectory(parent)) return;
+  whileWritable(parent, () => Deno.mkdirSync(`data/${path}`));
+  keepOwner(file, `data/${path}`);
 }
 
 /** Makes a path writable during `change`, and then restores its owner, mode and time. */
