@@ -233,12 +233,25 @@ export interface CopyRecord {
 
 /** A copy that takes the place of a volume's current one. */
 export interface Replacement {
-  /** The id of a copy from a backup; `previous-ID`, or `previous` for the newest; or `own`. */
+  /**
+   * The id of a copy from a backup or a conversion; `previous-ID`, or `previous` for the newest; or
+   * `own`.
+   */
   readonly copy: string;
+  /** Set if the member first makes that copy from the current one. */
+  readonly conversion?: Conversion;
   /** Set once no program runs on the current copy. It can then no longer be canceled. */
   readonly isDecided: boolean;
   /** Why the member has been failing to swap the copies. It is asked until it succeeds. */
   readonly problem?: string;
+}
+
+/** How a copy of a volume is made to suit another `users`. */
+export interface Conversion {
+  /** What the copy is for. */
+  readonly users: "image" | "one";
+  /** The `UID:GID` that gets every file. The node's own user is `0:0`. */
+  readonly owner: string;
 }
 
 /** An application's volumes, by name. */

@@ -26,6 +26,7 @@ const OPERATIONS: Record<AppOp, "shop" | "shop,blog" | ""> = {
   ...{ plan: "shop", deploy: "shop", rollback: "shop", cancel: "shop", maintenance: "shop" },
   ...{ follow: "shop,blog", show: "shop,blog", list: "shop,blog", volumes: "shop,blog" },
   ...{ undeploy: "", approve: "", "move-volume": "", "adopt-volume": "", "delete-volume": "" },
+  "convert-volumes": "",
   leftovers: "",
   "link-users": "",
   purge: "",

@@ -28,8 +28,11 @@ export class VolumeWorld extends DeployWorld {
   /** Each run of the command `report`. */
   readonly reports: { machine: number; secrets: unknown }[] = [];
 
-  /** Three voters, each with its own tag. */
-  static async start(seed = 1): Promise<VolumeWorld> {
+  /** Three voters, each with its own tag, and with the further flags that `flagsOf` returns. */
+  static async start(
+    seed = 1,
+    flagsOf: (machine: number) => string[] = () => [],
+  ): Promise<VolumeWorld> {
     const world = new VolumeWorld(seed);
     const { machines, machines: { scriptsOf } } = world;
     machines.commandsOf = (process) => world.#tools(process);
@@ -52,8 +55,10 @@ export class VolumeWorld extends DeployWorld {
         return { ...scriptsOf(process)["app"]!(script), terminated };
       },
     });
-    await world.found(1, tagged(1));
-    for (const machine of [2, 3]) await world.add(machine, "--voter", tagged(machine));
+    await world.found(1, [...tagged(1), ...flagsOf(1)]);
+    for (const machine of [2, 3]) {
+      await world.add(machine, "--voter", [...tagged(machine), ...flagsOf(machine)]);
+    }
     await machines.pass(3_000);
     return world;
   }

@@ -156,6 +156,11 @@ export class Agent {
     return true;
   }
 
+  /** See `VolumeUsers.ownersOf`. */
+  async ownersOf({ app, name }: VolumePlace, signal: AbortSignal): Promise<string[]> {
+    return await this.#apps.get(app)?.reconciler.local.ownersOf(name, signal) ?? [];
+  }
+
   /** See `LocalApp.isFenced`. */
   isFenced(app: string): boolean {
     return this.#apps.get(app)?.reconciler.local.isFenced === true;

@@ -12,10 +12,13 @@ import {
   type Application,
   type AppProgram,
   DEFAULT_TCP_HOST,
+  hasImageUsers,
+  imagePrograms,
   isSupervised,
   needsRelays,
   programsOf,
   usesEtcd,
+  volumeMountsOf,
   withLoginRoute,
   withTcpHost,
 } from "../config/mod.ts";
@@ -176,6 +179,18 @@ export class AppPlans {
       secrets: { ...await this.secretValues(versions, signal), ...etcd.secrets },
       [Symbol.dispose]: dispose,
     });
+  }
+
+  /** The distinct `UID:GID` of the programs that write a volume, in an image with one user. */
+  async ownersOf(release: ReleaseContents, volume: string, signal: AbortSignal): Promise<string[]> {
+    const { application } = release;
+    if (application.image === undefined || hasImageUsers(application)) return [];
+    await this.images.prepare(release, signal);
+    const writes = (program: string) =>
+      volumeMountsOf(application, program).some((each) => each.name === volume && !each.isReadOnly);
+    const users = imagePrograms(application).filter(writes)
+      .flatMap((program) => this.#isolation(release, "/", {}, program)?.image?.user ?? []);
+    return [...new Set(users.map(({ uid, gid }) => `${uid}:${gid}`))];
   }
 
   /** Fetches these versions of its secrets. */

@@ -281,6 +281,12 @@ export class LocalApp {
     return holds.length > 0 ? "upkeep tasks" : undefined;
   }
 
+  /** See `AppPlans.ownersOf`, for the release that this member has. */
+  async ownersOf(volume: string, signal: AbortSignal): Promise<string[]> {
+    const release = this.state.running?.release;
+    return release ? await this.#plans.ownersOf(release, volume, signal) : [];
+  }
+
   /** Whether all its processes run under a standby's lease, and would after a reboot too. */
   get isFenced(): boolean {
     return [this.state.running?.release, ...this.#active, ...this.held()]

@@ -14,6 +14,7 @@ import {
   matching,
   needsOfOperation,
   object,
+  oneOf,
   operation,
   reply,
   requestsOf,
@@ -265,6 +266,18 @@ export const APP_OPERATIONS = {
       "With a new id as `previous`, starts to return to the newest previous copy, or to `copy`.",
     request: object({ app, volume, node }, { previous: author.requestId, copy, force: boolean }),
     reply: theVolumes,
+    rights: ["admin"],
+    audited: true,
+  }),
+  "convert-volumes": operation({
+    description: "Starts to convert the first of these volumes that is not for `users` yet, " +
+      "unless one is being converted. Repeat it until `converting` is absent.",
+    request: object({ app, volumes: array(volume, PURGED_NAMES), users: oneOf("image", "one") }, {
+      owner: matching("UID:GID", /^\d{1,5}:\d{1,5}$/),
+    }),
+    reply: reply<VolumeList & { converting?: { volume: string; owner: string } }>(
+      "`{volumes, silent, converting}`",
+    ),
     rights: ["admin"],
     audited: true,
   }),

@@ -5,8 +5,10 @@ import {
   matching,
   nullable,
   object,
+  oneOf,
   tagged,
 } from "../../../base/core/shapes/mod.ts";
+import type { Conversion } from "../records.ts";
 import { VOLUMES_SERVICE } from "../sync.ts";
 import { LISTED_COPIES, VOLUME_CALL_MS } from "./limits.ts";
 import { type Marker, markerOf } from "./rules.ts";
@@ -73,6 +75,9 @@ export interface ListRequest {
  * directory, and `send` and `receive` are the two streams of a move. In a `Replacement`, `release`
  * waits for the programs to stop, and `replace` answers whether the copy is now in place: with
  * `"image"` instead of `true` if that copy has an image's users.
+ * A conversion has the stream `convert` instead of `release`: it also makes the copy, and sends a
+ * chunk for each piece. Before that, `plan-conversion` checks that there is room, and is answered
+ * with the `UID:GID` that each of the volume's programs gets as its one user.
  * `renew` is `create` for one of several `copies`, and sets an earlier directory aside.
  * `setup` is answered with a `SetupState`, and `has-rounds` with whether a standby's files are
  * left.
@@ -84,15 +89,27 @@ export type VolumeRequest =
     readonly marker: Marker;
   }
   | VolumePlace & { readonly op: "replace"; readonly marker: Marker; readonly copy: string }
-  | VolumePlace & { readonly op: "setup" }
+  | VolumePlace & ConvertFields
+  | VolumePlace & { readonly op: "setup" | "plan-conversion" }
   | { readonly op: "has-rounds"; readonly app: string }
   | VolumePlace & { readonly op: "delete-previous"; readonly id?: string | undefined }
   | VolumePlace & { readonly op: "delete"; readonly marker?: Marker | undefined };
+
+/** Asks for the converted copy of a `Replacement`. */
+export interface ConvertFields extends Conversion {
+  /** See `VolumeRequest`. */
+  readonly op: "convert";
+  /** As in `release`. */
+  readonly marker: Marker;
+  /** The id of the copy. */
+  readonly copy: string;
+}
 
 const name = matching("a name", /^[a-z0-9][a-z0-9_-]{0,62}$/);
 const path = matching("a path", /^[^\0]{1,4096}$/);
 const id = matching("an id", /^[\w-]{1,64}$/);
 const marker = object({ id, epoch: integer(0, 2 ** 48) }, { hasImageUsers: boolean });
+const owner = matching("UID:GID", /^\d{1,10}:\d{1,10}$/);
 const place = { app: name, name };
 
 const listing = object({
@@ -111,6 +128,8 @@ const request = tagged("op", {
   receive: object({ ...place, marker }),
   release: object({ ...place, marker }),
   replace: object({ ...place, marker, copy: id }),
+  convert: object({ ...place, marker, copy: id, users: oneOf("image", "one"), owner }),
+  "plan-conversion": object(place),
   setup: object(place),
   "has-rounds": object({ app: name }),
   "delete-previous": object(place, { id }),
@@ -146,6 +165,12 @@ export function parseCopies(reply: unknown): Copy[] {
 export function parseInventory(reply: unknown): Inventory {
   inventory(reply, "inventory");
   return reply as Inventory;
+}
+
+/** Validates a member's reply to `plan-conversion`. */
+export function parseOwners(reply: unknown): string[] {
+  array(owner, LISTED_COPIES)(reply, "owners");
+  return reply as string[];
 }
 
 /** The contents of a marker file. */

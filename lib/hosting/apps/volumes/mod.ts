@@ -45,6 +45,7 @@ export type {
   VolumePlace,
   VolumeRequest,
 } from "./messages.ts";
+export { parseOwners } from "./messages.ts";
 export * from "./moves.ts";
 export { type HomeInput, mismatchOn, type UsedVolume, usedVolumes } from "./home.ts";
 export { usersOf } from "./owners.ts";

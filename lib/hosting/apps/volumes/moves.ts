@@ -152,13 +152,19 @@ export class Moves {
   async #replace(
     { app, name }: VolumePlace,
     volume: VolumeRecord,
-    { copy, isDecided }: Replacement,
+    { copy, conversion, isDecided }: Replacement,
     attempt: Attempt,
     signal: AbortSignal,
   ): Promise<void> {
     const { id, epoch, movingTo } = volume;
     const ask = (member: NamedMember | undefined, body: Json, timeoutMs: Millis) =>
       this.#calls.call(member?.id as NodeId, { service: VOLUMES_SERVICE, body, timeoutMs, signal });
+    if (!isDecided && conversion !== undefined) {
+      const request = { op: "convert", app, name, copy, marker: { id, epoch }, ...conversion };
+      await using progress = this.#open(movingTo, request, signal);
+      for await (const _ of progress) attempt.progressAt = this.#clock.now();
+      return void await progress.result;
+    }
     if (!isDecided) {
       return void await ask(
         sourceOf(volume),
@@ -184,17 +190,8 @@ export class Moves {
     attempt: Attempt,
     signal: AbortSignal,
   ): Promise<void> {
-    const open = (member: NamedMember | undefined, op: string, epoch: number): Stream => {
-      const body: Json = { op, app, name, marker: { ...markerOf(volume), epoch } };
-      return openStream(
-        { signal, idleMs: 0 },
-        (all) => {
-          // Without a clock, a stream to this member itself would get no credit.
-          all.pipe.watchIdle(this.#clock, VOLUMES_SERVICE);
-          return this.#calls.call(member?.id as NodeId, { service: VOLUMES_SERVICE, body, ...all });
-        },
-      );
-    };
+    const open = (member: NamedMember | undefined, op: string, epoch: number): Stream =>
+      this.#open(member, { op, app, name, marker: { ...markerOf(volume), epoch } }, signal);
     await using source = open(volume.holder, "send", volume.epoch);
     await using target = open(volume.movingTo, "receive", volume.epoch + 1);
     const relay = async () => {
@@ -207,5 +204,13 @@ export class Moves {
       await target.result;
     };
     await Promise.race([target.result, relay()]);
+  }
+
+  #open(member: NamedMember | undefined, body: Json, signal: AbortSignal): Stream {
+    return openStream({ signal, idleMs: 0 }, (all) => {
+      // Without a clock, a stream to this member itself would get no credit.
+      all.pipe.watchIdle(this.#clock, VOLUMES_SERVICE);
+      return this.#calls.call(member?.id as NodeId, { service: VOLUMES_SERVICE, body, ...all });
+    });
   }
 }

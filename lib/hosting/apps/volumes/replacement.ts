@@ -12,7 +12,7 @@ function restoredOf({ app, name }: VolumePlace): VolumePlace {
 
 /** Whether `Replacement.copy` is the id of a copy from a backup. */
 export function isFromBackup(copy: string): boolean {
-  return !copy.startsWith("previous") && copy !== "own";
+  return !/^(previous|converted-|own$)/.test(copy);
 }
 
 /**

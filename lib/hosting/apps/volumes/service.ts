@@ -15,6 +15,7 @@ import { setupStateOf } from "./first_start.ts";
 import { MOVE_POLL_MS, PREVIOUS_COPIES, SIZE_REST_FACTOR, VOLUME_SIZE_MS } from "./limits.ts";
 import type { MemberVolumes } from "./member_volumes.ts";
 import {
+  type ConvertFields,
   type Copy,
   type Inventory,
   type ListRequest,
@@ -23,9 +24,10 @@ import {
   type VolumeRequest,
 } from "./messages.ts";
 import { previousOf } from "./previous.ts";
-import { replaceCopy } from "./replacement.ts";
+import { replaceCopy, stageRestored } from "./replacement.ts";
 import type { Marker } from "./rules.ts";
 import {
+  convertFiles,
   diskUsage,
   hasFilesOutsidePool,
   receiveArchive,
@@ -43,6 +45,8 @@ export interface VolumeUsers {
   useOf(place: VolumePlace): VolumeUse;
   /** Stores the master's word on a volume durably. Returns whether that has reached `epoch`. */
   storeRecord(place: VolumePlace, epoch: number): Promise<boolean>;
+  /** The distinct `UID:GID` of a volume's writers, if they run in an image with one user. */
+  ownersOf(place: VolumePlace, signal: AbortSignal): Promise<string[]>;
 }
 
 type Marked = VolumePlace & { readonly marker: Marker };
@@ -87,7 +91,7 @@ export class VolumeService {
       return await this.#track(this.#perform(request, call, signal)) as unknown as Json ?? null;
     } catch (cause) {
       const what = "name" in request
-        ? `${request.op} the volume ${request.name}`
+        ? `${request.op === "plan-conversion" ? "convert" : request.op} the volume ${request.name}`
         : "list its volumes";
       const reason = `${this.#node.self.name} cannot ${what}`;
       const isDenied = "name" in request && (cause as { code?: unknown })?.code === "EACCES";
@@ -113,7 +117,7 @@ export class VolumeService {
     request: VolumeRequest,
     { pipe, incoming }: ServedCall,
     signal: AbortSignal,
-  ): Promise<Inventory | readonly Copy[] | string | boolean | void> {
+  ): Promise<Inventory | readonly Copy[] | string[] | string | boolean | void> {
     const { disk, changes } = this.#volumes;
     switch (request.op) {
       case "list":
@@ -124,6 +128,8 @@ export class VolumeService {
         return await this.#create(request);
       case "setup":
         return await setupStateOf(disk, request);
+      case "plan-conversion":
+        return await this.#planConversion(request, signal);
       case "has-rounds":
         return (await disk.appsWithRounds()).includes(request.app);
       case "renew":
@@ -145,7 +151,9 @@ export class VolumeService {
     if (pipe === undefined) throw new Error("a move needs a stream");
     pipe.onClose(onAbort(signal, () => pipe.fail(ClusterError.from(signal.reason))));
     if (request.op === "receive") return await this.#receive(request, incoming, signal);
-    await this.#send(request, new ChunkWriter(pipe, pipe.output), signal);
+    const writer = new ChunkWriter(pipe, pipe.output);
+    if (request.op === "convert") return await this.#convert(request, writer, signal);
+    await this.#send(request, writer, signal);
   }
 
   /** Creates an empty copy. A repeated request succeeds as long as the directory is still empty. */
@@ -348,13 +356,52 @@ export class VolumeService {
     // An earlier master has completed the copy, but not recorded that.
     if (found?.marker?.id === id && found.marker.epoch >= epoch) return;
     await disk.create(request, request.marker, async (directory) => {
-      const checkRoom = (bytes: number) => {
-        if (bytes > (disk.files.room(directory) ?? Infinity)) throw new Error("its disk is full");
-      };
       const setting = this.#setting(directory, request.marker.hasImageUsers, signal);
-      await receiveArchive(setting, chunks, checkRoom);
+      await receiveArchive(setting, chunks, (bytes) => this.#checkRoom(directory, bytes));
       await this.#volumes.changes.run(() => this.#setOldCopyAside(request));
     });
+  }
+
+  /** Finds out before the programs stop whether a second copy fits, by the volume's last size. */
+  async #planConversion(place: VolumePlace, signal: AbortSignal): Promise<string[]> {
+    const { disk } = this.#volumes;
+    const bytes = this.#sizes.get(disk.directoryOf(place))?.bytes ?? 0;
+    if (bytes > (disk.files.room(disk.homeOf(place)) ?? Infinity)) {
+      throw new Error("its disk has no room for a second copy");
+    }
+    await this.#processes.enableImages?.("users");
+    // The operator can name the owner instead.
+    return await this.#users.ownersOf(place, signal).catch(() => []);
+  }
+
+  /** Makes the converted copy, which `replace` then swaps in. The current one is only read. */
+  async #convert(
+    request: VolumePlace & ConvertFields,
+    progress: ChunkWriter,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { disk, changes } = this.#volumes;
+    await disk.admit({ hasImageUsers: true });
+    await this.#release(request, signal);
+    await using scratch = await disk.scratch();
+    await convertFiles(
+      await this.#settingOf(request, signal),
+      scratch.path,
+      request,
+      async (bytes) => {
+        this.#checkRoom(scratch.path, bytes);
+        await progress.write(bytes);
+      },
+    );
+    await changes.run(() => {
+      signal.throwIfAborted();
+      return stageRestored(disk, request, request.copy, scratch.path, request.users === "image");
+    });
+  }
+
+  #checkRoom(directory: string, bytes: number): void {
+    const room = this.#volumes.disk.files.room(directory) ?? Infinity;
+    if (bytes > room) throw new Error("its disk is full");
   }
 
   /** A move that ends late must not displace a copy that has been adopted or received since. */

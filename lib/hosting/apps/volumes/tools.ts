@@ -14,6 +14,7 @@ import {
   type ProgramStart,
 } from "../../../base/core/mod.ts";
 import { base64Pieces } from "../protocol/mod.ts";
+import type { Conversion } from "../records.ts";
 import { VOLUME_ERROR_CHARACTERS } from "./limits.ts";
 
 /** Where a tool runs, and what stops it. */
@@ -40,15 +41,20 @@ export interface ToolStreams {
   readonly errors?: (bytes: Uint8Array) => void;
 }
 
-/** Sends an archive in base64, and then `{sha256}` if it is complete. */
+/**
+ * Sends an archive in base64, and then `{sha256}` if it is complete.
+ *
+ * @param changes options of `tar` that change what it says about the files.
+ */
 export async function sendArchive(
   setting: ToolSetting,
   send: (chunk: Json) => Promise<void> | void,
+  changes: readonly string[] = [],
 ): Promise<void> {
   const hash = createHash("sha256");
   // The names in the host's `/etc/passwd` mean nothing to an image.
   const owners = setting.hasImageUsers ? ["--numeric-owner"] : [];
-  await run(setting, ["tar", "-cSf", "-", "--format=pax", ...owners, "."], {
+  await run(setting, ["tar", "-cSf", "-", "--format=pax", ...owners, ...changes, "."], {
     async output(bytes) {
       hash.update(bytes);
       for (const piece of base64Pieces(bytes)) await send(piece);
@@ -65,7 +71,7 @@ export async function sendArchive(
 export async function receiveArchive(
   setting: ToolSetting,
   chunks: AsyncIterable<Json>,
-  checkRoom: (bytes: number) => void,
+  checkRoom: (bytes: number) => Promise<void> | void,
 ): Promise<void> {
   // `tar` accepts an archive that is cut off between two files.
   async function* verified(): AsyncGenerator<Uint8Array> {
@@ -74,7 +80,7 @@ export async function receiveArchive(
       if (isJsonObject(chunk) && chunk["sha256"] === hash.digest("hex")) return;
       if (typeof chunk !== "string") break;
       const bytes = Uint8Array.fromBase64(chunk);
-      checkRoom(bytes.length);
+      await checkRoom(bytes.length);
       hash.update(bytes);
       yield bytes;
     }
@@ -82,6 +88,36 @@ export async function receiveArchive(
   }
   await run(setting, ["tar", "-xpf", "-", ...unpackedOwners(setting)], { input: verified() });
   await syncFiles(setting);
+}
+
+/**
+ * Copies a directory's files into the empty directory `to`, durably, and gives them one owner.
+ * Unlike `chown`, an archive keeps setuid bits, and lets `checkRoom` see each piece.
+ */
+export async function convertFiles(
+  from: ToolSetting,
+  to: string,
+  { users, owner }: Conversion,
+  checkRoom: (bytes: number) => Promise<void>,
+): Promise<void> {
+  const [uid, gid] = owner.split(":");
+  // An image's root could read files whose mode lets nobody, but one user cannot.
+  const changes = [`--owner=+${uid}`, `--group=+${gid}`, ...users === "one" ? ["--mode=u+rX"] : []];
+  const ended = new AbortController();
+  const signal = AbortSignal.any([from.signal, ended.signal]);
+  const setting = { ...from, hasImageUsers: true, signal };
+  const { readable, writable } = new TransformStream<Json, Json>();
+  const writer = writable.getWriter();
+  const sending = sendArchive(setting, (chunk) => writer.write(chunk), changes)
+    .catch((error) => writer.abort(error));
+  try {
+    await receiveArchive({ ...setting, directory: to }, readable, checkRoom);
+  } finally {
+    ended.abort();
+    // A sender that waits for the receiver must not wait for ever.
+    await readable.cancel().catch(() => {});
+    await sending;
+  }
 }
 
 function unpackedOwners({ isIsolated, hasImageUsers }: ToolSetting): string[] {

@@ -14,9 +14,12 @@ import { UsageError } from "../../../exit_code.ts";
 export const FLAGS = [CLUSTER_FLAG, JSON_FLAG, TIMEOUT_FLAG];
 
 /** The volume that the first argument names as `APP/NAME`. */
-export function volumeOf(
-  { positionals: [given = ""] }: ParsedArguments,
-): { app: string; volume: string } {
+export function volumeOf({ positionals }: ParsedArguments): { app: string; volume: string } {
+  return parseVolume(positionals[0] ?? "");
+}
+
+/** Splits `APP/NAME`. */
+export function parseVolume(given: string): { app: string; volume: string } {
   const [, app, volume] = given.match(/^([^/]+)\/([^/]+)$/) ?? [];
   if (app !== undefined && volume !== undefined) return { app, volume };
   throw new UsageError(`Invalid volume "${given}": expected APP/NAME, as in muster volume list`);

@@ -7,16 +7,17 @@ import type {
 import { ClusterError, sleep } from "../../../../base/core/mod.ts";
 import { MOVE_CHECK_MS, PROMOTION_SETTLE_MS, ROLLOUT_OUTAGE_MS } from "../limits.ts";
 import type { VolumeRun } from "./programs.ts";
-import { viewIn, volumeOf } from "./arguments.ts";
+import { volumeOf } from "./arguments.ts";
 
-/** The list once the volume is no longer being moved. */
+/** The list once a volume, by default the first argument, is no longer being moved. */
 export async function afterMove(
   { session, args, context, endAt }: VolumeRun,
   list: VolumeList,
+  volume: string = volumeOf(args).volume,
 ): Promise<VolumeList> {
   const { clock } = context.ports();
   const { app } = volumeOf(args);
-  while (viewIn(list, args)?.movingTo !== undefined) {
+  while (list.volumes.some(({ name, movingTo }) => name === volume && movingTo !== undefined)) {
     if (clock.now() >= endAt) {
       throw new ClusterError("TIMEOUT", `The move goes on: see muster volume list ${app}`);
     }

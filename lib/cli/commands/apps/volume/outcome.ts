@@ -141,7 +141,7 @@ async function manualAppSteps(session: AppSession, app: string): Promise<string[
 }
 
 /** Names the copies that are kept, and how to use or delete them. */
-function keptLines(view: VolumeView): string[] {
+export function keptLines(view: VolumeView): string[] {
   const title = `${view.app}/${view.name}`;
   const holder = holderNames(view);
   const lines = view.copies.filter(({ state }) => state === "old").map(({ member: { name } }) =>

@@ -17,7 +17,7 @@ import { Resumption } from "./resume.ts";
 import { lostSecretNotes } from "../secret_versions.ts";
 import { checkIdle } from "../starts.ts";
 import { appView, heldView, listedView, variablesView } from "../status/mod.ts";
-import { VolumeRequests, VolumeRestores } from "../volumes/mod.ts";
+import { convertNext, VolumeRequests, VolumeRestores } from "../volumes/mod.ts";
 import { projectView } from "./projects.ts";
 import type { Operator } from "./operator.ts";
 import { findDeployed, type Records } from "./find_app.ts";
@@ -50,7 +50,7 @@ export class OperatorRequest {
 
   /** A request that loses the race for a record is decided again, on the winner's record. */
   async serve(request: AppRequest): Promise<AppReply> {
-    if (request.op === "move-volume" || request.op === "adopt-volume") {
+    if (["move-volume", "adopt-volume", "convert-volumes"].includes(request.op)) {
       await this.#driver.awaitReports(this.#operator.signal);
     }
     while (true) {
@@ -189,6 +189,11 @@ export class OperatorRequest {
           return { positions, ...await volumesOf(request.app) };
         }
         return { ...await volumes.adopt(request), ...await volumesOf(request.app) };
+      case "convert-volumes": {
+        this.#versions.check("apps-0.8", "A conversion needs", apps.get(request.app)?.approved);
+        const converting = await convertNext(this.#dependencies, this.#driver, apps, request);
+        return { ...converting && { converting }, ...await volumesOf(request.app) };
+      }
       case "delete-volume":
         if (request.previous || request.copy !== undefined) {
           await new VolumeRestores(this.#dependencies, this.#driver).deletePrevious(request);

@@ -145,7 +145,10 @@ export class VolumeRequests {
       throw refuse(`it is being restored on ${movingTo?.name}: start that member, or remove it`);
     }
     if (from !== undefined && !volume.copies) throw refuse('--from is for a volume with "copies"');
-    if (await moveByHandover(this.#driver, record, name, target)) return target.id;
+    // During a replacement, only the cancellation below is possible.
+    if (!volume.replacement && await moveByHandover(this.#driver, record, name, target)) {
+      return target.id;
+    }
     if (volume.copies && !movingTo) {
       if (volume.copies.needsAdoption) throw refuse("it waits for muster volume adopt");
       const copies = this.#driver.copies.views(record);
@@ -178,23 +181,38 @@ export class VolumeRequests {
         `${target.name} still has release ${report.release}: see muster releases ${app}`,
       );
     }
-    const copy = copyOn(hosts.find(({ id }) => id === holder.id), { app, name });
-    if (!isCopyOf(volume, copy?.marker)) {
-      throw refuse(`${holder.name} does not answer, or has lost it: see muster volume list ${app}`);
-    }
-    if (copy?.hasCommands) throw refuse(`a command or cron run is using it on ${holder.name}`);
-    // The new member would not know that the files are incomplete.
-    const needsSetup = record.releases.some(({ application }) =>
-      requiresFinishedSetup(application)
-    );
-    if (needsSetup && await this.#isUnfinished(holder, { app, name })) {
-      throw refusal(unfinishedRefusal({ app, name }, holder.name));
-    }
+    await this.checkCopyable(record, name, volume, hosts, refuse);
     checkExistingCopy(target, { app, name }, volume, refuse);
     const moving = { holder, movingTo: { id: target.id, name: target.name } };
     const next = { ...kept, ...moving, epoch: volume.epoch + 1 };
     await this.#driver.write(record, withVolume(record, name, next));
     return target.id;
+  }
+
+  /** Throws unless a volume's holder can stop its programs and copy it. Returns that member. */
+  async checkCopyable(
+    record: AppRecord,
+    name: string,
+    volume: VolumeRecord,
+    hosts: readonly VolumeHost[],
+    refuse: (why: string) => ClusterError,
+  ): Promise<VolumeHost> {
+    const place = { app: record.name, name };
+    const holder = hosts.find(({ id }) => id === volume.holder?.id);
+    const copy = copyOn(holder, place);
+    if (holder === undefined || !isCopyOf(volume, copy?.marker)) {
+      const advice = `see muster volume list ${record.name}`;
+      throw refuse(`${volume.holder?.name} does not answer, or has lost it: ${advice}`);
+    }
+    if (copy?.hasCommands) throw refuse(`a command or cron run is using it on ${holder.name}`);
+    // The new copy would not say that its files are incomplete.
+    const needsSetup = record.releases.some(({ application }) =>
+      requiresFinishedSetup(application)
+    );
+    if (needsSetup && await this.#isUnfinished(holder, place)) {
+      throw refusal(unfinishedRefusal(place, holder.name));
+    }
+    return holder;
   }
 
   /**
@@ -479,7 +497,8 @@ function checkTarget(record: AppRecord, target: VolumeHost): void {
   throw refusal(`${name} may not vote, so first deploy ${record.name} with --approve ${name}`);
 }
 
-function notFound({ name: app, volumes = {} }: AppRecord, name: string): ClusterError {
+/** The error for a volume that an application lacks. */
+export function notFound({ name: app, volumes = {} }: AppRecord, name: string): ClusterError {
   const hint = suggestion(name, Object.keys(volumes)) || ": see muster volume list";
   return new ClusterError("APP_NOT_FOUND", `${app} has no volume "${name}"${hint}`);
 }

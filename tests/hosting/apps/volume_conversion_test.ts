@@ -1,0 +1,111 @@
+/** The master's side of volumes with an image's users. `images/volume_owners_test.ts` has the files. */
+import { assertEquals } from "@std/assert";
+import type { VolumeList, VolumeView } from "../../../lib/hosting/apps/protocol/mod.ts";
+import { assertRun } from "./deploy_world.ts";
+import { COPY_MS, fileOn, tagged, VolumeWorld } from "./volume_world.ts";
+
+const V1 = { version: "v1" };
+const V2 = { version: "v2" };
+const CONVERT = ["volume", "convert", "shop/files", "--yes", "--users"];
+const TO_IMAGE = [...CONVERT, "image", "--owner", "33:33"];
+const TO_ONE = [...CONVERT, "one"];
+
+/** node1 and node2 have a pool of user ids. */
+async function deployedOn(machine: number, file = fileOn(machine)): Promise<VolumeWorld> {
+  const pool = (each: number) => each < 3 ? ["--user-pool", "/run/pool"] : [];
+  const world = await VolumeWorld.start(1, (each) => ["--isolate", ...pool(each)]);
+  assertRun(await world.deploy(V1, file), 0);
+  await world.counts(`${machine}:v1`);
+  return world;
+}
+
+async function volumesOf(world: VolumeWorld): Promise<readonly VolumeView[]> {
+  return (JSON.parse(await world.succeed("volume", "list", "--json")) as VolumeList).volumes;
+}
+
+Deno.test("a converted volume is kept from programs with one user until it is converted back", async () => {
+  using world = await deployedOn(1);
+  assertRun(await world.deploy(V2, fileOn(1)), 0);
+  assertRun(await world.run(...TO_IMAGE), 0, "33:33", "stays stopped", "previous copy stays");
+  await world.counts("");
+  const way = "muster volume convert shop/files --users one";
+  assertRun(await world.run("volume", "list"), 0, way);
+  assertRun(await world.deploy(V1, fileOn(1)), 1, way, "repeat the deploy");
+  assertRun(await world.run("rollback", "shop"), 1, way, "repeat the rollback");
+  assertRun(await world.run("volume", "move", "shop/files", "node3"), 1, "no pool of user ids");
+  // The marker alone keeps them from starting, without a master.
+  for (const machine of [2, 3]) world.process(machine).kill();
+  await world.reboot(1);
+  await world.counts("");
+  for (const machine of [2, 3]) await world.boot(machine);
+  await world.machines.pass(10_000);
+
+  await world.succeed(...TO_IMAGE);
+  assertEquals((await volumesOf(world))[0]?.previousCopies?.length, 1, "a repeat changes nothing");
+  await world.succeed(...TO_ONE);
+  await world.counts("1:v2");
+  assertEquals((await volumesOf(world))[0]?.restoredAt, undefined);
+});
+
+Deno.test("a volume has the users of the copy that replaces it", async () => {
+  using world = await deployedOn(1);
+  await world.succeed(...TO_IMAGE);
+  const undo = ["volume", "adopt", "shop/files", "node1", "--previous"];
+  await world.succeed(...undo);
+  await world.counts("1:v1");
+  assertRun(await world.run(...undo), 0, "shop is stopped", "--users one");
+  assertEquals((await volumesOf(world))[0]?.hasImageUsers, true);
+  await world.counts("");
+});
+
+Deno.test("a conversion that cannot succeed is refused while the programs run", async () => {
+  const volumes = { files: { path: "var/storage" }, cache: { path: "cache", perMember: true } };
+  using world = await deployedOn(1, fileOn(1, { volumes }));
+  const cases = [
+    { args: [...CONVERT, "image"], code: 1, says: "--owner UID:GID" },
+    { args: [...CONVERT, "image", "--owner", "70000:0"], code: 1, says: "65535" },
+    { args: [...CONVERT, "image", "--owner", "www"], code: 2, says: "two numbers" },
+    { args: [...CONVERT, "several"], code: 2, says: "image or one" },
+    { args: [...TO_IMAGE, "shop/cache"], code: 1, says: '"perMember" is never converted' },
+    { args: [...TO_IMAGE, "shop/file"], code: 1, says: 'no volume "file"' },
+    { args: [...TO_IMAGE, "wiki/files"], code: 2, says: "one application" },
+    { args: TO_IMAGE.filter((word) => word !== "--yes"), code: 2, says: "stop shop until" },
+  ];
+  for (const { args, code, says } of cases) assertRun(await world.run(...args), code, says);
+  assertEquals(world.record?.volumes?.["files"]?.epoch, 0);
+  await world.reboot(1, [...tagged(1), "--isolate"]);
+  await world.machines.pass(10_000);
+  assertRun(await world.run(...TO_IMAGE), 1, "no pool of user ids on node1");
+  await world.counts("1:v1");
+});
+
+Deno.test("a canceled conversion leaves the volume as it was", async () => {
+  using world = await deployedOn(1);
+  const command = world.start(TO_IMAGE);
+  await world.until(() => world.record?.volumes?.["files"]?.movingTo !== undefined, () => "starts");
+  await world.machines.pass(COPY_MS / 2);
+  await world.run("volume", "move", "shop/files", "node1");
+  assertRun(await world.machines.until(command.done), 1, "is unchanged: it was canceled");
+  await world.counts("1:v1");
+});
+
+Deno.test("a conversion loses no write, whoever is killed and when", async () => {
+  for (const victim of ["holder", "master"]) {
+    for (let afterMs = 0; afterMs <= 3 * COPY_MS; afterMs += COPY_MS * 0.75) {
+      using world = await deployedOn(2);
+      const machine = victim === "holder" ? 2 : await world.master();
+      const command = world.start(TO_IMAGE);
+      await world.until(() => world.record?.volumes?.["files"]?.epoch !== 0, () => "starts");
+      await world.machines.pass(afterMs);
+      await world.reboot(machine);
+      await world.machines.until(command.done);
+      await world.machines.pass(10_000);
+      await world.succeed(...TO_IMAGE);
+      await world.counts("");
+      await world.succeed(...TO_ONE);
+      await world.counts("2:v1");
+      const [{ previousCopies } = {}] = await volumesOf(world);
+      assertEquals(previousCopies?.length, 2, `${victim} after ${afterMs} ms`);
+    }
+  }
+});
