@@ -102,7 +102,7 @@ export async function convertFiles(
 ): Promise<void> {
   const [uid, gid] = owner.split(":");
   // An image's root could read files whose mode lets nobody, but one user cannot.
-  const changes = [`--owner=+${uid}`, `--group=+${gid}`, ...users === "one" ? ["--mode=u+rX"] : []];
+  const changes = [`--owner=:${uid}`, `--group=:${gid}`, ...users === "one" ? ["--mode=u+rX"] : []];
   const ended = new AbortController();
   const signal = AbortSignal.any([from.signal, ended.signal]);
   const setting = { ...from, hasImageUsers: true, signal };
