@@ -181,7 +181,7 @@ const FREE: Record<string, string> = {
     drainTimeoutMs stopTimeoutMs hungAfterMs minHealthyMs replace after group fenced perService
     stopSignal check checkRestartMs singleton replicas etcd tcp.primary listen user
     static static.directory static.fallback static.notFound static.headers
-    entrypoint healthcheck mounts once setPort stopGroup substitute volumes
+    entrypoint healthcheck mounts once setPort stopGroup substitute userGroups volumes
     secrets watch cron timeZone timeoutMs sendAhead ${FREE_FEATURES}`,
   "programs.*.perService.*.": FREE_FEATURES,
   "programs.*.http.": `health tls.certSecret tls.keySecret assets accessLog

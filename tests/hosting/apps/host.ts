@@ -63,9 +63,9 @@ export class Host {
     return out;
   }
 
-  /** Runs a script with `muster exec`. */
+  /** Runs a script with `muster exec`. `app` may be followed by flags. */
   async shell(app: string, script: string): Promise<string> {
-    const args = ["exec", app, ...this.#access, "--", "sh", "-c", script];
+    const args = ["exec", ...app.split(" "), ...this.#access, "--", "sh", "-c", script];
     const { code, out, err } = await runProgram(await installedMain(), ...args);
     assertEquals(code, 0, `${script}: ${out}\n${err}`);
     return out;

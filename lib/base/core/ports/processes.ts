@@ -185,7 +185,13 @@ export interface NamedHost {
  */
 export type ImageFile =
   | { readonly to: string; readonly from: string }
-  | { readonly to: string; readonly secret: string; readonly mode?: number | undefined };
+  | {
+    readonly to: string;
+    readonly secret: string;
+    readonly mode?: number | undefined;
+    readonly uid?: number | undefined;
+    readonly gid?: number | undefined;
+  };
 
 /**
  * The modes of the mount points that a sandbox creates in a volume. The sticky bit has no effect

@@ -230,8 +230,10 @@ export class AppImages {
   }
 
   #userOf(release: ReleaseContents, program?: string): { user: ImageUser; home: string } {
-    const choose = hasImageUsers(release.application) ? resolveUser : chooseUser;
-    return choose(this.#inspectedFor(release, program), entryOf(release, program).user);
+    const accounts = this.#inspectedFor(release, program);
+    const { user, userGroups } = entryOf(release, program);
+    if (!hasImageUsers(release.application)) return chooseUser(accounts, user);
+    return resolveUser(accounts, user, userGroups);
   }
 
   /**

@@ -37,9 +37,9 @@ export function layoutOf(
   };
   const files = mounts.map(({ target, source }) => {
     const to = realPathOf(target);
-    return typeof source === "string"
-      ? { to, from: posix.join(directory, source) }
-      : { to, ...source };
+    if (typeof source === "string") return { to, from: posix.join(directory, source) };
+    const { mode, ...secret } = source;
+    return { to, ...secret, ...mode !== undefined && { mode: parseInt(mode, 8) } };
   });
   return { volumes: volumes.map((each) => ({ ...each, path: realPathOf(each.path) })), files };
 }

@@ -31,11 +31,13 @@ export interface ImageAccounts {
  * `wanted`, or else the image's `USER`, or else root.
  *
  * @param wanted the program's `user` in `services.json`, as `USER` or `USER:GROUP`.
+ * @param further the program's `userGroups`.
  * @throws {Error} for a name that the image lacks, or an id that the pool lacks.
  */
 export function resolveUser(
   accounts: Pick<ImageAccounts, "user" | "passwd" | "group">,
   wanted: string | number = accounts.user,
+  further: readonly string[] = [],
 ): { user: ImageUser; home: string } {
   const [name, groupName] = String(wanted).split(":");
   const { id: uid, row = [] } = lookUp(accounts.passwd, name || "0", "user");
@@ -48,7 +50,14 @@ export function resolveUser(
   }
   // A group that is named explicitly replaces all those that list the user.
   const listed = groupName || !login ? [] : groupsListing(accounts.group, login);
-  return { user: { uid, gid, groups: [...new Set([gid, ...listed])] }, home: ownHome || "/" };
+  const added = further.map((group) => lookUp(accounts.group, group, "group").id);
+  if (added.some((id) => id > HIGHEST_IMAGE_ID)) {
+    throw new Error(`its "userGroups" has an id above ${HIGHEST_IMAGE_ID}`);
+  }
+  return {
+    user: { uid, gid, groups: [...new Set([gid, ...listed, ...added])] },
+    home: ownHome || "/",
+  };
 }
 
 /** The groups that have a user as a member, except those beyond the pool, which own no files. */

@@ -16,11 +16,15 @@ export const CRON_FIELDS: readonly string[] = [
     "secrets",
     "allow",
     "on",
+    "image",
+    "volumes",
     "user",
+    "userGroups",
     "mounts",
     "entrypoint",
     "substitute",
     "setPort",
+    "processOne",
   ],
 ];
 

@@ -98,7 +98,7 @@ export function withImageCommands(programs: JsonObject): JsonObject {
 /** Rejects the fields of a program that need an image, or do not work in one. */
 export function checkImageFields(
   fields: FieldReader<ProgramEntry>,
-  { image, runtime }: ImageFields,
+  { image, runtime, users }: ImageFields,
 ): void {
   const { listen, user, http, tcp, ports, etcd } = fields.given;
   const needsImage = PROCESS_FIELDS.find((field) => fields.given[field] !== undefined);
@@ -107,6 +107,9 @@ export function checkImageFields(
   }
   if (user !== undefined && (image ?? runtime) === undefined) {
     throw fields.wrong("user", 'it applies only with "image" or "runtime"');
+  }
+  if (fields.given.userGroups !== undefined && users !== "image") {
+    throw fields.wrong("userGroups", 'it applies only with "users": "image"');
   }
   if (listen !== undefined && image === undefined) {
     throw fields.wrong("listen", 'it applies only with "image"; other programs listen on $PORT');

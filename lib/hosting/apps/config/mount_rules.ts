@@ -4,8 +4,9 @@
  */
 import { posix } from "node:path";
 import { isWithin } from "../../../base/core/mod.ts";
-import type { MountSource, ProgramEntry } from "../../workers/configuration/mod.ts";
+import type { MountSource, ProgramEntry, SecretMount } from "../../workers/configuration/mod.ts";
 import type { VolumeOptions } from "./fields.ts";
+import { hasImageUsers } from "./image_source.ts";
 import { imageFor, imagePrograms, type ProgramImageFields } from "./program_images.ts";
 import { overlaps, releasePathOrRoot } from "./release_paths.ts";
 import { pathInImage } from "./volume_rules.ts";
@@ -99,7 +100,7 @@ export function checkMounts(application: MountFields): void {
     }
     checkProgramVolumes(volumes ?? [], application, `${place}.volumes`);
     const volumePaths = volumeMountsOf(application, name).map(({ path }) => path);
-    checkProgramMounts(mounts ?? {}, volumePaths, `${place}.mounts`);
+    checkProgramMounts(mounts ?? {}, volumePaths, `${place}.mounts`, hasImageUsers(application));
   }
 }
 
@@ -131,6 +132,7 @@ function checkProgramMounts(
   mounts: Readonly<Record<string, MountSource>>,
   volumePaths: readonly string[],
   place: string,
+  hasUsers: boolean,
 ): void {
   const targets = Object.keys(mounts).map((target) => posix.join(target, "."));
   for (const [at, [given, source]] of Object.entries(mounts).entries()) {
@@ -144,8 +146,25 @@ function checkProgramMounts(
       if (releasePathOrRoot(source) !== undefined) continue;
       throw wrong('its source must be inside the directory of services.json, like "nginx.conf"');
     }
+    checkSecretMount(source, hasUsers, wrong);
     const inner = [...volumePaths, ...targets]
       .find((path) => path !== target && isWithin(path, target));
     if (inner !== undefined) throw wrong(`a secret is a file, so ${inner} cannot be inside it`);
+  }
+}
+
+/** The table of fields allows the same values for all four keys. */
+function checkSecretMount(
+  { secret, ...access }: SecretMount,
+  hasUsers: boolean,
+  wrong: (why: string) => TypeError,
+): void {
+  if (typeof secret !== "string" || /^\d/.test(secret)) throw wrong('expected {"secret": NAME}');
+  if (Object.keys(access).length === 0) return;
+  if (!hasUsers) throw wrong('"mode", "uid" and "gid" apply only with "users": "image"');
+  const { mode = "0444", uid = 0, gid = 0 } = access;
+  if (typeof mode !== "string" || !/^\d/.test(mode)) throw wrong('expected a "mode" like "0440"');
+  if (typeof uid !== "number" || typeof gid !== "number") {
+    throw wrong('"uid" and "gid" are numbers');
   }
 }

@@ -79,7 +79,19 @@ export interface HttpEntry extends HttpOptions {
 }
 
 /** What a mount shows: a file or directory of the release, or a secret as a file. */
-export type MountSource = string | { readonly secret: string };
+export type MountSource = string | SecretMount;
+
+/** A secret as a file. Its mode and owner apply with `"users": "image"`. */
+export interface SecretMount {
+  /** The secret's name. */
+  readonly secret: string;
+  /** In octal, like `"0440"`. */
+  readonly mode?: string;
+  /** Its owner. */
+  readonly uid?: number;
+  /** Its group. */
+  readonly gid?: number;
+}
 
 /** A check that runs inside a worker, like Docker's `HEALTHCHECK`. */
 export interface HealthcheckEntry {
@@ -115,6 +127,8 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   volumes?: readonly string[];
   /** With `image` or `runtime`: its user, as in a Dockerfile's `USER`. */
   user?: string | number;
+  /** With `"users": "image"`: further groups of that user, by name or id. */
+  userGroups?: readonly string[];
   /** With `image`: replaces `ENTRYPOINT`, and drops `CMD`. */
   entrypoint?: string | readonly string[];
   /** With `image`: the secrets that replace `${NAME}` in its commands and variables. */
@@ -919,6 +933,16 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     isApplicationOnly: true,
     since: "0.6.0",
   },
+  userGroups: {
+    ...strings('at most 64 names or ids of groups, like ["audio", "1001"]', {
+      items: { type: "string", pattern: "^[\\w.-]{1,64}$" },
+      maxItems: 64,
+    }),
+    description: 'With `"users": "image"`: further groups of its user.',
+    default: [],
+    isApplicationOnly: true,
+    since: "0.8.0",
+  },
   mounts: {
     schema: {
       type: "object",
@@ -927,14 +951,20 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
         type: ["string", "object"],
         minLength: 1,
         minProperties: 1,
-        propertyNames: { enum: ["secret"] },
-        additionalProperties: { type: "string", ...SECRET_NAME },
+        propertyNames: { enum: ["secret", "mode", "uid", "gid"] },
+        additionalProperties: {
+          type: ["string", "integer"],
+          pattern: `${SECRET_NAME.pattern}|^0?[0-7]{3}$`,
+          minimum: 0,
+          maximum: 65_535,
+        },
       },
     },
     expected: `an object like {"/etc/app.conf": "app.conf"}, with at most ${MOUNTS} paths`,
     hiddenValueAdvice: 'give each a path in the release, or {"secret": NAME}',
     description: 'With `image`: a file, a directory or `{"secret": NAME}` to mount read-only at ' +
-      "each of these paths in the image.",
+      'each of these paths in the image. With `"users": "image"`, a secret can also have a ' +
+      '`uid`, a `gid` and a `mode` like `"0440"`.',
     default: {},
     isApplicationOnly: true,
     since: "0.7.0",

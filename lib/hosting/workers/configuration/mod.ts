@@ -37,6 +37,7 @@ export {
   type MountSource,
   PROGRAM_FIELDS,
   type ProgramEntry,
+  type SecretMount,
   SERVICES_FIELDS,
   type ServicesFile,
   WORKERS_RULE,

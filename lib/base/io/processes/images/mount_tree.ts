@@ -24,6 +24,8 @@ interface MountNode {
   /** Its source on the host, or relative to the scratch directory. */
   readonly from: string;
   readonly isWritable: boolean;
+  /** Whether it is a volume, whose files change while it is mounted, even if it is read-only. */
+  readonly isVolume?: true;
   /** Where it is assembled, relative to the scratch directory. */
   readonly stage: string;
   readonly children: MountNode[];
@@ -90,7 +92,9 @@ export function mountTreeOf(
   hasUsers: boolean,
 ): MountTree {
   const outermost = nested([
-    ...directories.map(({ from, to, isReadOnly }) => ({ from, to, isWritable: !isReadOnly })),
+    ...directories.map(({ from, to, isReadOnly }) => {
+      return { from, to, isWritable: !isReadOnly, isVolume: true as const };
+    }),
     ...files.map((file, at) => {
       return { from: "from" in file ? file.from : secretPath(at), to: file.to, isWritable: false };
     }),
@@ -140,12 +144,14 @@ function sourceScript(
   }
   const value = secrets[file.secret];
   if (typeof value !== "string") throw new Error(`it lacks the secret ${file.secret}`);
-  // SSH and databases refuse a key that others can read, and one user needs no more.
-  const mode = hasUsers ? file.mode ?? 0o444 : 0o400;
-  // `printf` is built into the shell.
-  return `umask ${(~mode & 0o777).toString(8)}; printf %s ${shellQuoted(value)} >${
-    secretPath(at)
-  }; umask 022`;
+  const path = secretPath(at);
+  // `printf` is built into the shell. SSH and databases refuse a key that others can read, and one
+  // user needs no more.
+  const write = `umask 377; printf %s ${shellQuoted(value)} >${path}; umask 022`;
+  if (!hasUsers) return write;
+  const { uid = 0, gid = 0, mode = 0o444 } = file;
+  const owner = uid > 0 || gid > 0 ? `chown +${uid}:+${gid} ${path}; ` : "";
+  return `${write}; ${owner}chmod ${mode.toString(8)} ${path}`;
 }
 
 /** Mounts a node at its stage, with everything inside it. */
@@ -153,8 +159,9 @@ function stageScript(node: MountNode): string[] {
   const { from, stage, isWritable, children } = node;
   const create = shellLine(["point", from, stage]);
   const bind = `mount -n --bind ${shellLine([from, stage])}`;
-  if (children.length === 0) return [create, bind, ...isWritable ? [] : [`set_flags ro ${stage}`]];
-  const own = isWritable ? [bind, ...inVolumeScript(node)] : inReadOnlyScript(node);
+  const protect = isWritable ? [] : [`set_flags ro ${stage}`];
+  if (children.length === 0) return [create, bind, ...protect];
+  const own = node.isVolume ? [bind, ...inVolumeScript(node), ...protect] : inReadOnlyScript(node);
   return [...children.flatMap(stageScript), create, ...own];
 }
 
