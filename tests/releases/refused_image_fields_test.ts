@@ -1,5 +1,5 @@
 // A member reads a stored release only through its programs, and ignores other unknown fields.
-import { assertThrows } from "@std/assert";
+import { assertEquals, assertThrows } from "@std/assert";
 import { pathToFileURL } from "node:url";
 import { readApplication } from "../../lib/hosting/apps/config/mod.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
@@ -24,5 +24,19 @@ Deno.test(
       });
       assertThrows(() => released.programsOf(readApplication(sent)), TypeError, mark);
     }
+  },
+);
+
+Deno.test(
+  "release 82234e66 refuses a stored release with real users, and reads one with one user",
+  { ignore: !HAS_RELEASES },
+  async () => {
+    const main = pathToFileURL(await mainOf("82234e66"));
+    const released = await import(new URL("lib/hosting/apps/config/mod.ts", main).href);
+    const file = { name: "shop", image: "shop", programs: { app: {} } };
+    const real = readApplication({ ...file, users: "image" });
+    assertThrows(() => released.programsOf(real), TypeError, "needsImageUsers");
+    const one = readApplication({ ...file, users: "one" });
+    assertEquals(one, released.readApplication(file));
   },
 );
