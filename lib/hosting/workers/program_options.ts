@@ -183,6 +183,7 @@ export interface ProgramPlan {
   readonly check?: readonly string[];
   /** The check that runs inside each worker of an image. A string is for the image's shell. */
   readonly healthcheck?: {
+    /** Empty until the image's own check has been applied, if the program gives none. */
     readonly command: string | readonly string[];
     readonly intervalMs: Millis;
     readonly timeoutMs: Millis;

@@ -142,11 +142,15 @@ export interface ImageRoot {
     readonly variables: readonly string[];
     /** The secrets that are not variables themselves. */
     readonly hidden: readonly string[];
+    /** Whether `healthcheck` stays as it is, because it is the image's own. */
+    readonly sparesCheck?: boolean;
   };
   /** The secrets that a project's deploy has stored. Some are only settings, and not masked. */
   readonly stagedSecrets?: () => readonly string[];
   /** What {@linkcode RunningProcess.startCheck} runs. A string is for the image's shell. */
   readonly healthcheck?: string | readonly string[];
+  /** The words that precede such a string. Default: `sh -c`. */
+  readonly shell?: readonly string[];
   /** Whether `kill("TERM")` spares each process for as long as its parent runs. */
   readonly stopsTopDown?: boolean;
   /**

@@ -13,6 +13,8 @@ import {
   type PullResult,
   type ReleaseImages,
   releaseLayersOf,
+  usesImageCheck,
+  withoutCheck,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { ClusterError, type Json, messageOf } from "../../../base/core/mod.ts";
 import { openStream } from "../../../base/streams/mod.ts";
@@ -171,7 +173,9 @@ async function open(
   if (source.dockerfile === undefined && deploy.plan.image?.siblings !== undefined) {
     await verifyLayers(archive, deploy.session.signal);
   }
-  return { ...archive, holders: deploy.holders, isKept: false };
+  const { application } = deploy.request;
+  const image = usesImageCheck(application) ? archive.image : withoutCheck(archive.image);
+  return { ...archive, image, holders: deploy.holders, isKept: false };
 }
 
 /**

@@ -36,7 +36,7 @@ import type { AppRelays } from "./app_relays.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import { inspectImage, type Inspection, resolveInImage } from "./image_files.ts";
 import { layoutOf, mountTargetsOf, type RealPaths } from "./image_mounts.ts";
-import { processOptionsOf } from "./image_process.ts";
+import { processOptionsOf, withImageCheck } from "./image_process.ts";
 import { chooseUser, type ImageAccounts, resolveUser } from "./image_user.ts";
 import { findInitSystems, possibleInitOf } from "./init_systems.ts";
 import { VolumeSeeds } from "./volume_seeds.ts";
@@ -161,7 +161,7 @@ export class AppImages {
     });
     // The host name is the same on every member, since some programs name their data after it.
     const hostname = application.name.replaceAll("_", "-");
-    const options = processOptionsOf(application, { program, isWorker, listen });
+    const options = processOptionsOf(application, config, { program, isWorker, listen });
     const isProcessOne = this.#isProcessOne(release, program, isWorker);
     return {
       ...base,
@@ -260,13 +260,14 @@ export function commandIn(
   return image && application.image ? throughEntrypoint(image.config, command) : command;
 }
 
-/** Applies the entrypoint, default command and stop signal of a program's image to its plan. */
+/** Applies the entrypoint, command, check and stop signal of a program's image to its plan. */
 export function withImageConfig(release: ReleaseContents, plan: ProgramPlan): ProgramPlan {
   const config = usedImageFor(release, plan.name)?.image.config;
   if (!config || !release.application.image || plan.static) return plan;
   const stopSignal = plan.stopSignal ?? stopSignalOf(config);
   const command = throughEntrypoint(config, plan.command, plan.entrypoint);
-  return { ...plan, command, ...stopSignal && { stopSignal } };
+  const checked = withImageCheck(release.application, config, plan);
+  return { ...checked, command, ...stopSignal && { stopSignal } };
 }
 
 /**

@@ -233,9 +233,10 @@ export class AppPlans {
     const override = this.overrides.get(plan.name) ?? this.#passedOverride(program, deployment);
     const { volumes } = release.application;
     const isolation = this.#isolation(release, directory, volumes, plan.name, true);
+    const inImage = withImageConfig(release, plan);
     return {
-      ...withImageConfig(release, plan),
-      supervision: this.setup.supervisionOf(release, plan),
+      ...inImage,
+      supervision: this.setup.supervisionOf(release, inImage),
       ...plan.http && { http: withLoginRoute(release.application, plan.http) },
       ...plan.ports && project !== undefined && { ports: { ...plan.ports, project } },
       ...(plan.tcp ?? plan.ports) && { onHealthy: () => this.setup.noteReady(release, plan.name) },

@@ -1,8 +1,13 @@
 /** Translates a program's `substitute`, `healthcheck` and `stopGroup` for its image's sandbox. */
 import type { ImageRoot } from "../../../base/core/mod.ts";
-import type { ProgramEntry } from "../../workers/configuration/mod.ts";
-import { indirectSecrets } from "../../workers/mod.ts";
+import {
+  type HealthcheckEntry,
+  PROGRAM_FIELDS,
+  type ProgramEntry,
+} from "../../workers/configuration/mod.ts";
+import { indirectSecrets, type ProgramPlan } from "../../workers/mod.ts";
 import { type Application, programsOf } from "../config/mod.ts";
+import { asksForImageCheck, type ImageConfig, mergedCheck } from "../protocol/mod.ts";
 import { isSharedSecret } from "../secret_scope.ts";
 
 /** The process that a sandbox is for. */
@@ -17,8 +22,9 @@ interface SandboxUse {
 /** The settings of an image's sandbox that come from those fields. */
 export function processOptionsOf(
   application: Application,
+  config: ImageConfig,
   { program, isWorker, listen }: SandboxUse,
-): Pick<ImageRoot, "substitution" | "healthcheck" | "stopsTopDown"> {
+): Pick<ImageRoot, "substitution" | "healthcheck" | "shell" | "stopsTopDown"> {
   const entries = Object.entries(application.programs)
     .filter(([name]) => name === (program ?? name)).map(([, entry]) => entry as ProgramEntry);
   const plan = programsOf(application).find(({ plan }) => plan.name === program)?.plan;
@@ -29,6 +35,11 @@ export function processOptionsOf(
     isSharedSecret(application, name) || entries.some(({ secrets }) => secrets?.includes(name));
   const indirect = entries.flatMap(indirectSecrets);
   const words = [...plan?.entrypoint ?? [], ...plan?.command ?? []];
+  const own = plan?.healthcheck?.command ?? [];
+  const asks = plan !== undefined && asksForImageCheck(application.programs[plan.name] ?? {});
+  const { command: imageCheck, shell } = asks && config.healthcheck || {};
+  const ownCheck = typeof own === "string" ? own : own.map(withPort);
+  const healthcheck = own.length > 0 ? ownCheck : imageCheck;
   const substitution = {
     names: entries.flatMap(({ substitute = [] }) => substitute),
     // `$PORT` may already have been replaced when the secrets are substituted, so both forms of
@@ -36,12 +47,42 @@ export function processOptionsOf(
     words: [...words, ...words.map(withPort)],
     variables: Object.keys(plan?.env ?? application.env ?? {}),
     hidden: indirect.filter((name) => !isVariable(name)),
+    sparesCheck: own.length === 0,
   };
-  const check = isWorker ? plan?.healthcheck?.command : undefined;
   return {
     ...indirect.length > 0 && { substitution },
-    ...check !== undefined &&
-      { healthcheck: typeof check === "string" ? check : check.map(withPort) },
+    ...isWorker && healthcheck !== undefined && { healthcheck, ...shell && { shell } },
     ...isWorker && entries[0]?.stopGroup === false && { stopsTopDown: true },
+  };
+}
+
+/**
+ * Completes the plan of a program that asks for its image's check. Unless it has `startTimeoutMs`,
+ * it may take as long to start as Docker would let it before calling it unhealthy.
+ */
+export function withImageCheck(
+  { programs }: Application,
+  config: ImageConfig,
+  { healthcheck, ...plan }: ProgramPlan,
+): ProgramPlan {
+  const entry = programs[plan.name] ?? {};
+  if (healthcheck === undefined) return plan;
+  if (!asksForImageCheck(entry)) return { ...plan, healthcheck };
+  const { command, intervalMs, timeoutMs, retries, startPeriodMs } = mergedCheck(
+    entry["healthcheck"] as HealthcheckEntry,
+    config,
+  );
+  const { hasCheckCommand: _hasCheckCommand, ...unchecked } = plan.supervision;
+  if (command === undefined) return { ...plan, supervision: unchecked };
+  const longest = Number(PROGRAM_FIELDS.startTimeoutMs.schema.maximum);
+  const dockerMs = Math.min(longest, startPeriodMs + retries * intervalMs);
+  const startTimeoutMs = Math.max(
+    unchecked.startTimeoutMs,
+    "startTimeoutMs" in entry ? 0 : dockerMs,
+  );
+  return {
+    ...plan,
+    healthcheck: { ...healthcheck, command, intervalMs, timeoutMs, retries },
+    supervision: { ...plan.supervision, startTimeoutMs },
   };
 }

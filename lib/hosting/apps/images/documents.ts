@@ -11,9 +11,16 @@ import {
   type JsonObject,
   utf8Bytes,
 } from "../../../base/core/mod.ts";
+import { HEALTHCHECK_FIELDS } from "../../workers/configuration/mod.ts";
 import { DIGEST } from "../config/mod.ts";
 import { IMAGE_BYTES, IMAGE_LAYERS, type Layer, layerBytes } from "../files/mod.ts";
-import { IMAGE_RECORD_BYTES, type ImageConfig, type ReleaseImage } from "../protocol/mod.ts";
+import {
+  IMAGE_RECORD_BYTES,
+  type ImageCheck,
+  type ImageConfig,
+  type ReleaseImage,
+  withoutCheck,
+} from "../protocol/mod.ts";
 import { INDEX_DEPTH, NAMED_PLATFORMS } from "./limits.ts";
 
 /** The manifest of an image for one platform. */
@@ -154,7 +161,8 @@ export function describeImage(
   const image = { ...known, config: configOf(fieldsIn(fieldsIn(document)["config"])) };
   checkLimit("layers", layers.length, IMAGE_LAYERS);
   checkLimit("bytes of layers", layerBytes(layers), IMAGE_BYTES);
-  checkLimit("bytes of settings", utf8Bytes(JSON.stringify(image)), IMAGE_RECORD_BYTES);
+  const settings = JSON.stringify(withoutCheck(image));
+  checkLimit("bytes of settings", utf8Bytes(settings), IMAGE_RECORD_BYTES);
   return image;
 }
 
@@ -180,10 +188,7 @@ function configOf(given: JsonObject): ImageConfig {
   const ports = keys("ExposedPorts").map((port) => Number(/^(\d+)(\/tcp)?$/i.exec(port)?.[1]));
   const entrypoint = strings("Entrypoint");
   const [workingDir = ""] = strings("WorkingDir");
-  const [healthcheck = "NONE"] = strings(
-    "Healthcheck",
-    fieldsIn(given["Healthcheck"])["Test"] ?? [],
-  );
+  const test = strings("Healthcheck", fieldsIn(given["Healthcheck"])["Test"] ?? []);
   return {
     // `[""]` clears the entrypoint of a base image.
     entrypoint: entrypoint.join() === "" ? [] : entrypoint,
@@ -194,8 +199,32 @@ function configOf(given: JsonObject): ImageConfig {
     stopSignal: strings("StopSignal")[0] ?? "",
     ports: [...new Set(ports.filter((port) => isInteger(port, 1, 65_535)))],
     volumes: [...new Set(keys("Volumes").map(absolute))],
-    hasHealthcheck: healthcheck !== "NONE",
+    hasHealthcheck: (test[0] ?? "NONE") !== "NONE",
+    healthcheck: checkOf(test, given),
   };
+}
+
+/** Leaves out what is unset or invalid, which must not refuse an image whose check is not used. */
+function checkOf([kind, ...words]: readonly string[], config: JsonObject): ImageCheck {
+  const { Interval, Timeout, StartPeriod, Retries } = fieldsIn(config["Healthcheck"]);
+  const bounded = (value: unknown, like: "intervalMs" | "timeoutMs" | "retries") => {
+    if (typeof value !== "number") return undefined;
+    // Docker's durations are in nanoseconds, and 0 means the default.
+    const number = Math.ceil(value / (like === "retries" ? 1 : 1e6));
+    const { maximum = number } = HEALTHCHECK_FIELDS[like].schema;
+    return number > 0 ? Math.min(number, maximum) : undefined;
+  };
+  const shell = [config["Shell"] ?? []].flat().map(textOf);
+  const command = kind === "CMD-SHELL" ? words.join(" ") : kind === "CMD" ? words : [];
+  const settings = {
+    command: command.length > 0 ? command : undefined,
+    shell: shell[0] && !shell.join().includes("\0") ? shell : undefined,
+    intervalMs: bounded(Interval, "intervalMs"),
+    timeoutMs: bounded(Timeout, "timeoutMs"),
+    retries: bounded(Retries, "retries"),
+    startPeriodMs: bounded(StartPeriod, "intervalMs"),
+  };
+  return Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
 }
 
 /** Returns the value if it is a string, and otherwise the empty string. */

@@ -18,10 +18,12 @@ import { ChunkWriter } from "../../../base/streams/mod.ts";
 import { loginsIn, parseReference } from "../config/mod.ts";
 import type { MemberFiles, ReleaseFiles } from "../files/mod.ts";
 import {
+  lacksCheckRecord,
   notIsolated,
   type PullProgress,
   type PullResult,
   type ReleaseImage,
+  withoutCheck,
 } from "../protocol/mod.ts";
 import { ARCHITECTURE } from "./documents.ts";
 import { PULL_POLL_MS, PULLS } from "./limits.ts";
@@ -39,6 +41,8 @@ export interface PullOrder {
   readonly login?: string;
   /** Whether to describe the image without downloading its layers. */
   readonly isDryRun: boolean;
+  /** Whether the image's record includes its `HEALTHCHECK`. */
+  readonly recordsCheck?: true;
   /** The siblings that the operator may deploy too, whose layers need no download. */
   readonly siblings?: readonly string[];
   /** Set to keep the live release's image, even if the tag now names another. */
@@ -96,7 +100,9 @@ export class PullService {
     // The reports also keep the stream alive. If it breaks, `signal` ends the pull.
     reportPeriodically(clock, () => writer.write(latest), finished.signal).catch(() => {});
     try {
-      return await pulled as unknown as Json;
+      const result = await pulled;
+      const image = order.recordsCheck ? result.image : withoutCheck(result.image);
+      return { ...result, image } as unknown as Json;
     } catch (cause) {
       const { code = "STORE_FAILED", details } = cause instanceof ClusterError ? cause : {};
       const what = `${member} cannot pull ${parseReference(order.reference).full}`;
@@ -124,7 +130,9 @@ export class PullService {
     const { files, processes } = this.#dependencies;
     const { app, kept, isDryRun, siblings = [] } = order;
     // The live release's image comes from other members if possible, or else from the registry.
-    if (kept?.isDoubtful === false) {
+    if (
+      kept?.isDoubtful === false && !(order.recordsCheck && lacksCheckRecord(kept.image.config))
+    ) {
       const isHere = isDryRun ||
         await files.fetch(app, kept.files, { sources: kept.holders, signal }).then(
           () => true,

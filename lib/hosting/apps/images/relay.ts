@@ -13,7 +13,12 @@ import {
 import type { MemberCalls, ServedCall } from "../../../base/rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
 import { imageFor, imageSourceName, parseReference, readApplication } from "../config/mod.ts";
-import { type DeployPlan, IMAGES_SERVICE, parseImageRequest } from "../protocol/mod.ts";
+import {
+  type DeployPlan,
+  IMAGES_SERVICE,
+  parseImageRequest,
+  usesImageCheck,
+} from "../protocol/mod.ts";
 import { PULL_SERVICE } from "../sync.ts";
 import type { PullOrder } from "./pull_service.ts";
 
@@ -85,6 +90,7 @@ export async function relayImageRequest(
     loginVersion,
     ...login !== undefined && { login },
     isDryRun: op === "resolve",
+    ...usesImageCheck(application) && { recordsCheck: true },
     ...deployable.length > 0 && { siblings: deployable },
     ...keepsLiveImage && plan.live &&
       { kept: { image, files: plan.live.files, holders, isDoubtful } },

@@ -20,6 +20,24 @@ export interface ImageConfig {
   readonly volumes: readonly string[];
   /** Whether it has a `HEALTHCHECK`. */
   readonly hasHealthcheck: boolean;
+  /** Recorded only if a program asks for it, since versions before 0.8.0 refuse the field. */
+  readonly healthcheck?: ImageCheck;
+}
+
+/** What an image sets of `HEALTHCHECK` and `SHELL`. */
+export interface ImageCheck {
+  /** A script for `shell`, or the executable and its arguments. */
+  readonly command?: string | readonly string[];
+  /** The words that precede a script, like `["/bin/bash", "-c"]`. */
+  readonly shell?: readonly string[];
+  /** `--interval`. */
+  readonly intervalMs?: number;
+  /** `--timeout`. */
+  readonly timeoutMs?: number;
+  /** `--retries`. */
+  readonly retries?: number;
+  /** `--start-period`. */
+  readonly startPeriodMs?: number;
 }
 
 /**

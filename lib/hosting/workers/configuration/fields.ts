@@ -95,8 +95,10 @@ export interface SecretMount {
 
 /** A check that runs inside a worker, like Docker's `HEALTHCHECK`. */
 export interface HealthcheckEntry {
+  /** Whether the image's `HEALTHCHECK` supplies the fields that are absent. */
+  readonly fromImage?: true;
   /** A command for the image's shell, or the executable and its arguments. */
-  readonly command: string | readonly string[];
+  readonly command?: string | readonly string[];
   /** Milliseconds between runs, once one has passed. */
   readonly intervalMs?: number;
   /** Milliseconds after which a run is killed. */
@@ -140,7 +142,7 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   /** With `image`: whether it is process 1 of its sandbox. */
   processOne?: boolean;
   /** With `image`: a check that runs inside each worker. */
-  healthcheck?: HealthcheckEntry["command"] | HealthcheckEntry;
+  healthcheck?: string | readonly string[] | HealthcheckEntry;
   /** With `image`: what appears, read-only, at each of these paths in the image. */
   mounts?: Readonly<Record<string, MountSource>>;
   /** The tags that a member must have to run it. */
@@ -203,10 +205,19 @@ export const COMMAND: Omit<Field<string | readonly string[]>, "description"> = r
 
 /** The fields of `healthcheck` as an object. */
 export const HEALTHCHECK_FIELDS: FieldTable<HealthcheckEntry> = {
+  fromImage: {
+    schema: { type: "boolean", enum: [true] },
+    expected: "true",
+    description: "Takes each absent field from the image's `HEALTHCHECK`, or else from Docker's " +
+      "defaults. A string runs in the image's `SHELL`.",
+    whenAbsent: "the image's check is ignored",
+    since: "0.8.0",
+  },
   command: {
     ...COMMAND,
     description: "Exits with 0 while the worker is healthy; a string runs in the image's `sh`.",
     isRequired: true,
+    alternative: "fromImage",
   },
   intervalMs: {
     ...milliseconds(1, HEALTHCHECK_INTERVAL_MAX_MS),
@@ -1013,7 +1024,7 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
   healthcheck: {
     ...COMMAND,
     schema: { ...COMMAND.schema, type: ["string", "array", "object"] },
-    expected: `${COMMAND.expected}, or an object with "command"`,
+    expected: `${COMMAND.expected}, or an object with "command" or "fromImage"`,
     description: "With `image`: a check that runs inside the worker of a daemon or web program.",
     fields: HEALTHCHECK_FIELDS,
     isApplicationOnly: true,

@@ -1,4 +1,5 @@
 /** Reads a program's `healthcheck`. */
+import { isJsonObject } from "../../../base/core/mod.ts";
 import type { ProgramPlan } from "../program_options.ts";
 import { FieldReader, within } from "./field_reader.ts";
 import { HEALTHCHECK_FIELDS, type HealthcheckEntry, type ProgramEntry } from "./fields.ts";
@@ -11,13 +12,13 @@ export function healthcheckOf(fields: FieldReader<ProgramEntry>): Pick<ProgramPl
   if (protocol !== "none") {
     throw fields.wrong("protocol", 'a program with "healthcheck" is a daemon or a web program');
   }
-  const entry: HealthcheckEntry = typeof given === "object" && "command" in given
+  const entry: HealthcheckEntry = isJsonObject(given)
     ? given
-    : { command: given };
+    : { command: given as string | string[] };
   const own = new FieldReader(HEALTHCHECK_FIELDS, entry, within("healthcheck", fields.placeOf));
   return {
     healthcheck: {
-      command: entry.command,
+      command: entry.command ?? [],
       intervalMs: own.value("intervalMs"),
       timeoutMs: own.value("timeoutMs"),
       retries: own.value("retries"),

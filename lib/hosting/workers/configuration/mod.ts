@@ -32,6 +32,7 @@ export * from "./field.ts";
 export { checkFields, FieldReader, inFile, type PlaceOf, within } from "./field_reader.ts";
 export {
   COMMAND,
+  HEALTHCHECK_FIELDS,
   type HealthcheckEntry,
   type HttpEntry,
   type MountSource,

@@ -168,6 +168,28 @@ Deno.test(
         assertEquals(await (await fetch(`http://127.0.0.1:${port}/key`)).text(), "key");
       });
 
+      await t.step("an image's own check counts only for a program that asks", async () => {
+        const config = {
+          Cmd: ["sleep", "999"],
+          Shell: ["env", "VIA=shell", "sh", "-c"],
+          Healthcheck: { Test: ["CMD-SHELL", "echo $VIA '${PW}'; exit $SICK"] },
+        };
+        host.write("blog/image.tar", "");
+        Deno.writeFileSync(`${host.folder}/blog/image.tar`, ociArchive({ layers, config }));
+        await host.muster("secret set blog PW", SECRET);
+        const deploy = (SICK: string, fields: object) => {
+          const main = { protocol: "none", minHealthyMs: 0, substitute: ["PW"], ...fields };
+          const file = { image: { archive: "image.tar" }, env: { SICK }, programs: { main } };
+          return host.deploy("blog", file);
+        };
+        const healthcheck = { fromImage: true };
+        await deploy("1", {});
+        await deploy("0", { healthcheck });
+        const sick = () => deploy("1", { healthcheck, startTimeoutMs: 8_000 });
+        await assertRejects(sick, Error, "its check exited with");
+        await host.shown("logs blog/", /(check: shell \$\{PW\})/);
+      });
+
       await t.step("no view has the secret", async () => {
         for (
           const words of [

@@ -15,7 +15,7 @@ import {
 import { type ArchivedImage, openArchive } from "../../../../lib/hosting/apps/images/mod.ts";
 import { parseLogin } from "../../../../lib/hosting/apps/images/skopeo.ts";
 import { capabilitiesFor } from "../../../../lib/hosting/apps/master/checks/capabilities.ts";
-import { checkRequestedImage } from "../../../../lib/hosting/apps/master/requests/release_image.ts";
+import { checkRequestedImages } from "../../../../lib/hosting/apps/master/requests/release_image.ts";
 import { ClusterError } from "../../../../lib/base/core/mod.ts";
 import { compress, digestOf, layer, ociArchive } from "../../../support/images.ts";
 
@@ -152,12 +152,18 @@ Deno.test("a random image configuration either fails to parse, or the master acc
     "Volumes",
     "ExposedPorts",
     "Healthcheck",
+    "Shell",
   );
   const value = fc.oneof(
     text,
     fc.array(text),
     fc.dictionary(text, fc.constant({})),
     fc.jsonValue(),
+    fc.record({
+      Test: fc.tuple(fc.constantFrom("CMD", "CMD-SHELL", "NONE"), text),
+      Interval: fc.jsonValue(),
+      Retries: fc.double(),
+    }),
   );
   fc.assert(
     fc.property(fc.dictionary(field, value, { maxKeys: 2 }), (config) => {
@@ -167,7 +173,7 @@ Deno.test("a random image configuration either fails to parse, or the master acc
       } catch (error) {
         return assert(error instanceof ClusterError);
       }
-      checkRequestedImage({ op: "plan", application: FILE, image }, application);
+      checkRequestedImages({ op: "plan", application: FILE, image }, application);
     }),
     SEEDED,
   );
@@ -222,7 +228,7 @@ Deno.test("an image is refused if its digest differs from the one in its referen
     image: describeImage({ ...IMAGE, source }, LINUX),
   } as const;
   assertThrows(
-    () => checkRequestedImage(request, readApplication({ ...FILE, image: source })),
+    () => checkRequestedImages(request, readApplication({ ...FILE, image: source })),
     ClusterError,
     "must describe",
   );

@@ -42,7 +42,10 @@ function site(page: string): TestImage {
     path: "www/padding",
     contents: PADDING,
   }]);
-  return { layers: [BASE, top], config: { Env: ["PATH=/bin"] } };
+  return {
+    layers: [BASE, top],
+    config: { Env: ["PATH=/bin"], Healthcheck: { Test: ["CMD", "true"] } },
+  };
 }
 
 function layerDigest({ layers }: TestImage, at: number): string {
@@ -225,6 +228,18 @@ async function fromRegistry(t: Deno.TestContext, shop: Shop): Promise<void> {
     assertEquals(proxy.requests.length, 0);
     await shop.deploy(tagged("2"), "--pull");
     assertEquals(await page(), "three");
+  });
+
+  await t.step("a kept image's HEALTHCHECK is looked up once a program asks for it", async () => {
+    assert(!(await host.muster("releases shop --json")).includes('"healthcheck"'));
+    const { fields } = shop;
+    const web = { ...WEB, command: "httpd -f", listen: 80, healthcheck: { fromImage: true } };
+    const volumes = { cache: { path: "/cache", perMember: true } };
+    shop.fields = { ...fields, image: tagged("2"), volumes, programs: { web } };
+    proxy.requests.length = 0;
+    await shop.deploy(undefined, "--dry-run").finally(() => shop.fields = fields);
+    assert(proxy.requests.some(({ url }) => url?.includes("/manifests/sha256:")));
+    assert(!proxy.requests.some(({ url }) => url?.endsWith("/manifests/2")));
   });
 
   await t.step("a deploy token may change the tag, but not the repository", async () => {

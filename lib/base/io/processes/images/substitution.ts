@@ -27,12 +27,14 @@ export function checkInvocation(
   worker: ProgramStart,
   image: ImageRoot,
 ): Pick<ProgramStart, "command" | "env"> {
-  const replace = (text: string) => replaceSecrets(text, worker, image);
+  const { shell = ["sh", "-c"], substitution } = image;
+  const replace = (text: string) =>
+    substitution?.sparesCheck ? text : replaceSecrets(text, worker, image);
   if (typeof check !== "string") return { command: check.map(replace) };
   const script = replace(check);
-  if (script === check) return { command: ["sh", "-c", script] };
+  if (script === check) return { command: [...shell, script] };
   return {
-    command: ["sh", "-c", `eval "$${SCRIPT_VARIABLE}"`],
+    command: [...shell, `eval "$${SCRIPT_VARIABLE}"`],
     env: { [SCRIPT_VARIABLE]: script },
   };
 }

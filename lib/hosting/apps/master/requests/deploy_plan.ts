@@ -39,6 +39,7 @@ export async function planDeploy(
   const plan = planView(record, [...apps.values()], application, roster.hosts(), {
     ...checked,
     placement,
+    images: proposal,
   });
   const live = releaseOf(before, before.live)?.application;
   const clearsIsolationMark = live !== undefined && needsIsolation(live) &&

@@ -30,8 +30,10 @@ import {
 import { areLayers, IMAGE_BYTES, IMAGE_LAYERS } from "../../files/mod.ts";
 import {
   type AppRequest,
+  asksForImageCheck,
   type DeployPlan,
   IMAGE_RECORD_BYTES,
+  lacksCheckRecord,
   type ReleaseImage,
   releaseLayersOf,
 } from "../../protocol/mod.ts";
@@ -42,6 +44,16 @@ const isCString = (value: unknown) => typeof value === "string" && !value.includ
 const cString = expect("a string without NUL", isCString);
 const argv = array(cString, IMAGE_RECORD_BYTES);
 const path = matching("a normalized absolute path", /^(\/?|(\/(?!\.\.?(\/|$))[^/\0]+)+)$/);
+
+const isCommand = (value: unknown) => [value].flat().every(isCString);
+const healthcheck = object({}, {
+  command: expect("a string or an array of strings, without NUL", isCommand),
+  shell: argv,
+  intervalMs: integer(1),
+  timeoutMs: integer(1),
+  retries: integer(1),
+  startPeriodMs: integer(1),
+});
 
 const releaseImage = object({
   source: cString,
@@ -61,7 +73,7 @@ const releaseImage = object({
     ports: array(integer(1, 65_535), IMAGE_RECORD_BYTES),
     volumes: array(path, IMAGE_RECORD_BYTES),
     hasHealthcheck: boolean,
-  }),
+  }, { healthcheck }),
 });
 
 /**
@@ -85,6 +97,12 @@ export function checkRequestedImages(
     );
   }
   for (const { image, key } of used) releaseImage(image, key ? `programImages.${key}` : "image");
+  for (const { image, programs } of used) {
+    const asking = programs.find((name) => asksForImageCheck(application.programs[name] ?? {}));
+    if (asking === undefined || !lacksCheckRecord(image.config)) continue;
+    const reason = `programs.${asking} asks for the HEALTHCHECK of ${image.source}`;
+    throw new ClusterError("BAD_REQUEST", `${reason}, which was not recorded: deploy it again`);
+  }
   const bytes = given.reduce((sum, each) => sum + utf8Bytes(JSON.stringify(each)), 0);
   if (bytes > IMAGE_RECORD_BYTES) {
     const subject = programImages ? "The settings of its images have" : '"image" has';

@@ -206,7 +206,8 @@ export function planView(
   all: readonly AppRecord[],
   application: Application,
   hosts: readonly Host[],
-  { adopted, secrets, notes, placement }: {
+  { adopted, secrets, notes, placement, images }: {
+    readonly images?: Parameters<typeof healthNotes>[1];
     readonly placement: Placement | undefined;
     readonly adopted: readonly string[];
     readonly secrets: { readonly areLive: boolean };
@@ -260,7 +261,7 @@ export function planView(
       ...queues.removed.map((queue) => `The queue ${queue} is no longer declared, and is kept`),
       ...adopted.map((name) => `The schedule ${name} exists, and is replaced by the declared one`),
       ...hookNotes(application),
-      ...healthNotes(application),
+      ...healthNotes(application, images),
       ...live ? certificateNotes(application, live.application) : [],
       ...forwardNotes(application, hosts, placed),
       ...notes,

@@ -8,10 +8,17 @@ import {
   isSupervised,
   programsOf,
   schedulerAdvice,
+  usedImageFor,
   volumePathWarnings,
+  type WithImages,
 } from "../../config/mod.ts";
 import { entryOf, isEligible, type Placement } from "../../placement/mod.ts";
-import { type Advice, APPEND_ONLY_STEPS, type Remark } from "../../protocol/mod.ts";
+import {
+  type Advice,
+  APPEND_ONLY_STEPS,
+  type ReleaseImage,
+  type Remark,
+} from "../../protocol/mod.ts";
 import { kindOf } from "../../volumes/mod.ts";
 import { publicPathWarnings } from "../checks/mod.ts";
 import type { Host } from "../members/mod.ts";
@@ -107,9 +114,16 @@ export function snapshotWarnings(application: Application): string[] {
  * Names the web programs whose health a deploy cannot verify. Muster sends no test request to a
  * program without a `health` path, because the request could have side effects.
  */
-export function healthNotes(application: Application): Advice[] {
+export function healthNotes(
+  application: Application,
+  images: Omit<WithImages<ReleaseImage>, "application"> = {},
+): Advice[] {
+  const isChecked = ({ name, healthcheck }: AppProgram["plan"]) =>
+    healthcheck?.command.length === 0
+      ? usedImageFor({ ...images, application }, name)?.image.config.hasHealthcheck !== false
+      : healthcheck !== undefined;
   return programsOf(application).filter(({ plan }) =>
-    plan.http && !plan.http.health && !plan.healthcheck && !plan.static
+    plan.http && !plan.http.health && !isChecked(plan) && !plan.static
   )
     .map(({ plan }) => ({
       code: "HEALTH_PATH_MISSING",
