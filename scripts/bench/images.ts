@@ -15,7 +15,7 @@ import { Registry } from "../../tests/support/registry.ts";
 import { installedCommand, installedMain } from "../package/installed.ts";
 import { type Member, receivedBytes, start, timed } from "./deploy.ts";
 import type { BenchFlags } from "./flags.ts";
-import { measureStarts } from "./image_starts.ts";
+import { measureStarts, type StartFigures } from "./image_starts.ts";
 import { inTurns, programPath } from "./peers.ts";
 import { type ProxyFigures, sample, WRK_SCRIPT } from "./proxy.ts";
 import { layOut, whole } from "./table.ts";
@@ -53,7 +53,7 @@ const WITH_CGROUPS = [
 export interface ImagesReport {
   /** `bytes` is the most that one member received. */
   readonly releases: Record<string, { ms: number; bytes: number }>;
-  readonly starts: Record<string, { ms: number }>;
+  readonly starts: Record<string, StartFigures>;
   readonly requests: Record<string, ProxyFigures>;
 }
 
@@ -85,9 +85,9 @@ export function imagesTable(report: ImagesReport | null): string {
       ({ ms, bytes }, base) => [whole(ms), whole(ms - base.ms), (bytes / 1e6).toFixed(2)],
     ),
     table(
-      ["start", "ms", "ratio"],
+      ["start", "ms", "ratio", "sandbox kB"],
       report.starts,
-      ({ ms }, base) => [whole(ms), (ms / base.ms).toFixed(2)],
+      ({ ms, kb }, base) => [whole(ms), (ms / base.ms).toFixed(2), kb > 0 ? whole(kb) : ""],
     ),
     table(
       ["through the proxy", "requests/s at 64", "ratio", "p50 us at 1"],

@@ -23,7 +23,6 @@ import { inFolder } from "../../../support/in_folder.ts";
 import { outputOf } from "../../../support/output_of.ts";
 import { NEEDS_USER_POOL, NOBODY, UserPool } from "../../../support/user_pool.ts";
 
-export const HOUR_MS = 3_600_000;
 const PATIENCE_MS = 60_000;
 /** A user with a supplementary group. */
 export const WWW = { uid: 33, gid: 33, groups: [50] };
@@ -88,7 +87,7 @@ export class ImageNode {
     return {
       command: ["sh", "-c", script],
       isDaemon: true,
-      stopTimeoutMs: HOUR_MS,
+      stopTimeoutMs: PATIENCE_MS,
       isolation: {
         release: volume,
         home: volume,

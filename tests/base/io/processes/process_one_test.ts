@@ -6,9 +6,10 @@ import { eventually } from "../../../support/eventually.ts";
 import { namesIn } from "../../../support/in_folder.ts";
 import { outputOf } from "../../../support/output_of.ts";
 import { poll } from "../../../support/polling.ts";
-import { HOUR_MS, type ImageNode, type SandboxOptions, testAsNode, WWW } from "./image_node.ts";
+import { type ImageNode, type SandboxOptions, testAsNode, WWW } from "./image_node.ts";
 
 const test = testAsNode.bind(undefined, import.meta);
+const HOUR_MS = 3_600_000;
 const KINDS = [
   { kind: "one user", image: { user: WWW, isProcessOne: true }, hasImageUsers: false },
   { kind: "real users", image: { user: WWW }, hasImageUsers: true },

@@ -60,6 +60,10 @@ const FIXES: readonly { readonly pattern: RegExp; readonly fix: string }[] = [
     fix: "On Ubuntu, set the sysctl kernel.apparmor_restrict_unprivileged_userns=0",
   },
   {
+    pattern: /^setpriv:/,
+    fix: "On Ubuntu, disable the AppArmor profile bwrap-userns-restrict",
+  },
+  {
     pattern: /^mount:/,
     fix: "An overlay needs Linux 5.11, and --data on a file system such as ext4 or XFS",
   },
