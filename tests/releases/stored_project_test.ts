@@ -12,6 +12,7 @@ import { MAIN } from "../support/main_module.ts";
 import { untilPasses } from "../support/polling.ts";
 import { Registry } from "../support/registry.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { NEEDS_USER_POOL, UserPool } from "../support/user_pool.ts";
 import { VersionedCluster } from "./versioned_cluster.ts";
 
 const ignore = !HAS_RELEASES || NEEDS_IMAGES.ignore ||
@@ -45,13 +46,23 @@ function storeImage(): TestImage {
   return { layers: [busyboxLayer()], config };
 }
 
-/** A site whose page shows each kind of setting, and then the store's lines. */
+/**
+ * A site whose page shows its user, its process 1, each kind of setting, and the store's lines. Its
+ * `init` is a script of its own, and no init system.
+ */
 function siteImage(): TestImage {
   const contents = `#!/bin/sh
-    printf '\\r\\n'; echo $VERSION $PASSWORD $COLOR $(cat /etc/motto; wget -qO- db:6379/starts)`;
+    printf '\\r\\n'; echo $(id -u; stat -c %u /www; cat /proc/1/comm) \\
+      $VERSION $PASSWORD $COLOR $(cat /etc/motto; wget -qO- db:6379/starts)`;
+  const files = layer([
+    { path: "opt/init", contents: '#!/bin/sh\nexec "$@"' },
+    { path: "www/", uid: 33 },
+    { path: "www/cgi-bin/page", contents },
+  ]);
+  const Cmd = ["httpd", "-f", "-h", "/www"];
   return {
-    layers: [busyboxLayer(), layer([{ path: "www/cgi-bin/page", contents }])],
-    config: { Cmd: ["httpd", "-f", "-h", "/www"], ExposedPorts: { "80/tcp": {} } },
+    layers: [busyboxLayer(), files],
+    config: { Entrypoint: ["/opt/init"], Cmd, ExposedPorts: { "80/tcp": {} } },
   };
 }
 
@@ -63,6 +74,9 @@ Deno.test("a project that release 82234e66 deployed survives an upgrade", {
     const released = await mainOf("82234e66");
     await using registry = await Registry.start();
     await using site = new VersionedCluster(dir, released, "--isolate");
+    // With a pool, a new service would get its image's users. A released one must keep its guess.
+    await using pool = NEEDS_USER_POOL.ignore ? undefined : await UserPool.create();
+    if (pool !== undefined) site.newFlags = ["--user-pool", pool.path];
     const port = freePort();
     const deploy = (version: string): Promise<string> => {
       const file = composeFile(registry.address, port, version);
@@ -74,7 +88,7 @@ Deno.test("a project that release 82234e66 deployed survives an upgrade", {
         const headers = { connection: "close" };
         const response = await fetch(`http://127.0.0.1:${port}/cgi-bin/page`, { headers });
         const expected = `${version} hunter2 red welcome${" started".repeat(starts)}\n`;
-        assertEquals(await response.text(), expected);
+        assertEquals(await response.text(), `1000 1000 bwrap ${expected}`);
       });
     const liveReleases = async (): Promise<unknown> => {
       const { apps }: AppList = JSON.parse(await site.ok("releases --project shop --json"));
@@ -129,6 +143,7 @@ Deno.test("a project that release 82234e66 deployed survives an upgrade", {
 
     await t.step("the old release runs this version's deploy", async () => {
       await deploy("three");
+      await serves("three", 2);
       await site.switchTo(released, "ada");
       await serves("three", 3);
     });

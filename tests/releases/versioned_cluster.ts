@@ -16,6 +16,8 @@ export class VersionedCluster extends SecuredCluster {
   main: string;
   /** A module that members load before `main`. */
   preload: string | undefined;
+  /** Flags that members get only while they run this version. */
+  newFlags: readonly string[] = [];
   readonly #addressFlags = new Map<string, readonly string[]>();
 
   constructor(folder: string, main: string, ...flags: string[]) {
@@ -43,7 +45,8 @@ export class VersionedCluster extends SecuredCluster {
       const script = 'deno=$1; shift 2; exec "$deno" run --preload "$0" "$@"';
       this.cluster.prefixes.set(name, ["sh", "-c", script, this.preload]);
     }
-    return super.start(name, through, ...addressFlags, ...flags);
+    const newFlags = this.main === MAIN ? this.newFlags : [];
+    return super.start(name, through, ...addressFlags, ...newFlags, ...flags);
   }
 
   /** Runs a CLI command of the version `main`. */
