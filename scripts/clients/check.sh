@@ -112,7 +112,8 @@ check_c() {
 check_shell() {
   # Files that are sourced have no shebang (SC2148).
   run shellcheck --severity=warning --exclude=SC2148 ./*.sh examples/*.sh ../bin/* ../deploy/*.sh \
-    ../examples/*/start.sh ../prove/{,runner/}*.sh ../../tests/clients/programs/*.sh
+    ../deploy/systemd/*.sh ../examples/*/start.sh ../prove/{,runner/}*.sh \
+    ../../tests/clients/programs/*.sh
   # These run as one script.
   local steps=../../lib/cli/commands/machine/steps
   run shellcheck --severity=warning --shell=sh <(cat "$steps"/*.sh)

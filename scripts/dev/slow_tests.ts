@@ -93,6 +93,7 @@ export const SLOW_TESTS: readonly string[] = [
   "cli/lock_signals_test.ts",
   "cli/commands/machine/reboot_test.ts",
   "cli/commands/machine/steps_test.ts",
+  "cli/commands/machine/user_pool_test.ts",
   "cli/non_voter_test.ts",
   "cli/permission_test.ts",
   "cli/pinned_test.ts",

@@ -25,7 +25,7 @@
  * | what is known of a host                       | `host.ts`                           |
  * | the checks before any change                  | `checks.ts`, `ports.ts`             |
  * | the first node, names, addresses and settings | `plan.ts`, `addresses.ts`           |
- * | builds and system packages                    | `software.ts`                       |
+ * | builds, system packages and the user pool     | `software.ts`                       |
  * | requests to the cluster                       | `cluster.ts`                        |
  * | credentials                                   | `logins.ts`, `admin_tokens.ts`      |
  * | the members' hosts, and the lists on them     | `inventory.ts`                      |

@@ -19,6 +19,7 @@ import {
   packageList,
   planSoftware,
   serversOnAll,
+  setUpUserPool,
   type Software,
 } from "./software.ts";
 
@@ -159,6 +160,8 @@ async function prepare(
     const machine = machines.find((machine) => machine.host === host) as Machine;
     await installSoftware(session, each, host.cluster === "");
     if (host.cluster !== "") {
+      const needsRestart = await setUpUserPool(session, host, host.build);
+      if (needsRestart) session.say("it uses the user pool after muster machine upgrade", host);
       return session.say(
         "already set up; its tags and address stay as in /etc/muster/muster.env",
         host,
@@ -167,6 +170,7 @@ async function prepare(
     const own = tags?.get(machine.name) ?? session.args.rawTexts("tag");
     const settings = settingsOf(machine, seedsOf(machine), own);
     await session.step(host, "configure", [muster.build, mark, settings]);
+    await setUpUserPool(session, host, muster.build);
   });
 }
 

@@ -142,6 +142,26 @@ export async function uploadBuild(session: Session, software: Software): Promise
   software.isUploaded = true;
 }
 
+/**
+ * Gives a configured host the user pool of `build`. A host works without one, so a failure only
+ * warns.
+ *
+ * @returns whether the running node needs a restart to use the pool.
+ */
+export async function setUpUserPool(session: Session, host: Host, build: string): Promise<boolean> {
+  try {
+    const report = await session.step(host, "user_pool", [build]);
+    return report("restart").length > 0;
+  } catch (error) {
+    if (!(error instanceof ClusterError) || error.code !== "FAILED") throw error;
+    session.warn(
+      `${error.message}. Without the user pool, the host runs everything except applications ` +
+        'with "users": "image". After a fix, run muster machine upgrade',
+    );
+    return false;
+  }
+}
+
 /** A node runs without these, so a distribution that lacks them only causes a warning. */
 async function installOptionalTools(session: Session, host: Host): Promise<void> {
   const report = await session.step(host, "missing", Object.keys(OPTIONAL_TOOLS));

@@ -16,7 +16,13 @@ import { MACHINE_SETTLE_MS } from "./limits.ts";
 import { currentLogin, destinationsOf, openHosts, openLogin } from "./logins.ts";
 import { awaitRedundancy, memberOf, sortForRestart } from "./restarts.ts";
 import { inParallel, isHost, type Session } from "./session.ts";
-import { installSoftware, packageList, planSoftware, type Software } from "./software.ts";
+import {
+  installSoftware,
+  packageList,
+  planSoftware,
+  setUpUserPool,
+  type Software,
+} from "./software.ts";
 import { awaitStandbys } from "./standbys.ts";
 
 /** `machine upgrade`: replaces the build on one host at a time, primaries and the master last. */
@@ -45,7 +51,8 @@ export async function upgrade(session: Session): Promise<void> {
     const next = software.shift() as Software;
     const { host, muster: { build } } = next;
     await installSoftware(session, next);
-    if (hasBuild(host, build)) {
+    const needsRestart = await setUpUserPool(session, host, build);
+    if (hasBuild(host, build) && !needsRestart) {
       session.say(`has ${build}`, host);
       continue;
     }

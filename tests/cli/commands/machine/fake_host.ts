@@ -22,6 +22,8 @@ const PROGRAMS: Readonly<Record<string, string>> = {
       start*) /usr/local/bin/muster >/run/node || rm /run/node ;;
       stop*) rm -f /run/node ;;
       list-unit-files*) cat /run/services ;;
+      *DynamicUser*) cat /run/DynamicUser ;;
+      *User*) echo muster ;;
       *MainPID*) [ -e /run/node ] && echo 7 || echo 0 ;;
       *ActiveState*) [ -e /run/node ] && echo active || echo inactive ;;
     esac`,

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import fc from "fast-check";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
@@ -113,6 +114,33 @@ test("upgrades keep local settings and two builds", async (host) => {
   assertEquals([builds, upgrade], [["b", "c"], ""]);
   assertEquals(command, "/usr/local/bin/muster --data %S/muster");
   assertEquals([host.read("/run/node"), host.read(`${UNIT}.d/isolate.conf`)], ["c", "# c"]);
+});
+
+test("the user pool is installed only where the build, the unit and the host allow it", async (host) => {
+  const dropIn = `${UNIT}.d/user-pool.conf`;
+  const isInstalled = () => existsSync(host.root + dropIn);
+  await host.upload("old");
+  await host.step("configure", ["old", "", ""]);
+  host.write("/top/systemd/muster-user-pool.sh", '#!/bin/sh\n. /run/pool; echo "$*" >>/run/calls');
+  host.write("/top/systemd/muster-user-pool.service", "# unit");
+  host.write("/top/systemd/user-pool.conf", "# drop-in");
+  await host.upload("new");
+  host.write("/run/pool", "");
+  host.write("/run/DynamicUser", "yes");
+  assertEquals([(await host.step("user_pool", ["new"]))("ended"), isInstalled()], [[""], false]);
+  host.write("/run/DynamicUser", "no");
+  assertEquals([(await host.step("user_pool", ["old"]))("ended"), isInstalled()], [[""], false]);
+  host.write("/run/pool", "echo too few >&2; exit 1");
+  const failed = await host.step("user_pool", ["new"]);
+  assertEquals([failed("error"), isInstalled()], [["too few"], false]);
+
+  host.write("/run/pool", "");
+  assertEquals((await host.step("user_pool", ["new"]))("restart"), []);
+  assertEquals(host.read("/run/calls"), "reserve /var/lib/muster\npin");
+  assertEquals(host.read(dropIn), "# drop-in");
+  // This node's environment does not name the pool.
+  await host.step("resume", NODE);
+  assertEquals((await host.step("user_pool", ["new"]))("restart"), [""]);
 });
 
 test("a build that does not start is put back, wherever the step is killed", async (host) => {

@@ -11,6 +11,7 @@ step_configure() {
   rm -rf "$FOUNDING" "$UNDO" "$COMMAND" "$ETC/removed" "$ETC/machines.json" "$ETC/packages" \
     "$ETC/servers" "$ETC/restored" "$ETC/rebooting" "$(data_directory)/${STAGED:?}"
   add_user
+  [ ! -d "$(data_directory)/volumes" ] || node_directory "$(data_directory)"
   link_build "$1"
   write 644 "$UNITS/muster.service" <"$BUILDS/$1/systemd/muster.service"
   write 644 "$UNITS/muster.service.d/isolate.conf" <"$BUILDS/$1/systemd/isolate.conf"

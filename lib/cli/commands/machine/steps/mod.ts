@@ -13,6 +13,7 @@ import reboot from "./reboot.sh" with { type: "text" };
 import restore from "./restore.sh" with { type: "text" };
 import runStep from "./run_step.sh" with { type: "text" };
 import upgrade from "./upgrade.sh" with { type: "text" };
+import userPool from "./user_pool.sh" with { type: "text" };
 
 /** The whole script. The files between the first and the last only define names. */
 export const STEPS: string = [
@@ -22,6 +23,7 @@ export const STEPS: string = [
   packages,
   builds,
   membership,
+  userPool,
   restore,
   upgrade,
   reboot,

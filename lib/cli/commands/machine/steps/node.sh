@@ -37,6 +37,23 @@ add_user() {
     useradd --system "$group" --home-dir /var/cache/muster --shell /usr/sbin/nologin muster
 }
 
+# Makes a directory the node's. Its volumes may belong to an earlier installation's user. systemd
+# would give the node every file, but those of the user pool must keep their owners.
+node_directory() {
+  mkdir -p "$1"
+  chmod 700 "$1"
+  [ "$(stat -Lc %U:%g "$1")" != "muster:$(id -g muster)" ] || return 0
+  take_files "$1" gid ":$(id -g muster)"
+  take_files "$1" uid muster
+}
+
+# take_files DIRECTORY uid|gid OWNER. The pool's IDs are above 65535. The directory itself comes
+# last, so that a repeated step continues.
+take_files() {
+  find "$1/" -depth \( "-$2" -65536 -o "-$2" "$(stat -Lc "%${2%id}" "$1")" \) \
+    -exec chown -h "$3" {} +
+}
+
 as_node() { setpriv --reuid=muster --regid="$(id -g muster)" --init-groups -- "$@" 9>&-; }
 
 stop() { [ "$(unit ActiveState)" = inactive ] || quietly systemctl stop muster; }

@@ -11,14 +11,6 @@ step_mount() {
     fail "the user muster (ID $(id -u muster)) cannot read $1/config: check the mount and its owner"
 }
 
-node_directory() {
-  mkdir -p "$1"
-  chmod 700 "$1"
-  # Fix the owner recursively, as systemd does: volumes may belong to an earlier installation's
-  # user.
-  [ "$(stat -Lc %U "$1")" = muster ] || chown -hR muster: "$1/"
-}
-
 # read_backup SECONDS BUILD CREDENTIALS FLAG... runs as the node's user, who thus owns its files.
 read_backup() {
   seconds=$1 program=$BUILDS/$2/bin/muster credentials=$3
