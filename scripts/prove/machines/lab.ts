@@ -89,6 +89,9 @@ export class Lab implements AsyncDisposable {
     server.write("/etc/ssh/sshd_config.d/users.conf", "AuthorizedKeysFile /etc/ssh/keys\n");
     // dpkg syncs each file on a real server. The image turns that off, for speed.
     server.write("/etc/apt/apt.conf.d/sync", 'DPkg::Post-Invoke { "sync -f /"; };\n');
+    // Each server has another range taken, so that each gets another user pool.
+    const taken = `nobody:300000:${1_000 * Number(server.address.split(".")[3])}`;
+    await sh(`cd ${server.root}/etc; echo ${taken} | tee -a subuid subgid`);
     await beforeBoot?.(server);
     await server.boot(init);
     await server.reachable();

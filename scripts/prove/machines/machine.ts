@@ -9,6 +9,8 @@ const PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin";
 
 /** The disk's file is sparse. */
 const DISK_SIZE = "16G";
+/** Its user and group IDs: enough for its users' subordinate ranges, and for Muster's user pool. */
+const ID_COUNT = 1_048_576;
 
 /**
  * A computer with namespaces of every kind, and a disk of its own. Its root is an unprivileged user
@@ -53,7 +55,7 @@ export class Machine {
     this.#disk = await LoopDisk.create(`${diskDirectory}/${this.address}`, DISK_SIZE);
     await this.#mountRoot();
     await sh(
-      `for map in uid gid; do echo 0 ${ROOT_ID} 65536 > /proc/${this.#holder.pid}/$map"_map"; done
+      `for map in uid gid; do echo 0 ${ROOT_ID} ${ID_COUNT} > /proc/${this.#holder.pid}/$map"_map"; done
       cd ${this.root}; echo ${this.name} > etc/hostname
       printf '127.0.0.1 localhost\n127.0.1.1 ${this.name}\n' > etc/hosts`,
     );
