@@ -25,6 +25,9 @@ step_user_pool() {
 }
 
 # copy_shipped MODE NAME PATH
-copy_shipped() { cmp -s "$shipped/$2" "$3" || write "$1" "$3" <"$shipped/$2"; }
+copy_shipped() {
+  ! cmp -s "$shipped/$2" "$3" || [ "$(stat -c %a "$3")" != "$1" ] || return 0
+  write "$1" "$3" <"$shipped/$2"
+}
 
 run_pool_script() { quietly "$POOL_SCRIPT" "$@" || fail "$(tail -n 1 "$STATE/output")"; }
