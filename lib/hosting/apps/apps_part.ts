@@ -473,6 +473,7 @@ export class Apps implements Part {
     const processes = await this.#below.workers.processes();
     await processes.enableImages?.("runtime");
     await processes.enableImages?.("image");
+    if (this.#accepting.hasUserPool) await processes.enableImages?.("users");
     return true;
   }
 

@@ -42,6 +42,8 @@ import { PullService, UnpackedLayers } from "../images/mod.ts";
 export interface Accepting {
   /** Whether it has `--isolate`. */
   readonly isolates: boolean;
+  /** Whether it has `--user-pool`. */
+  readonly hasUserPool: boolean;
   /** Its files. */
   readonly files: MemberFiles;
   /** Pulls images. */
@@ -227,6 +229,7 @@ export async function acceptDeploys(
   await standbys.load();
   return {
     isolates: isolation !== undefined,
+    hasUserPool: USER_POOL_TAG in poolTag,
     files,
     pulls,
     volumes,
