@@ -31,6 +31,7 @@ import { proveRecovery } from "./machines/recovery.ts";
 import { TokenWatch } from "./machines/token_watch.ts";
 import { proveUnit } from "./machines/unit.ts";
 import { proveUpgradeAndRecover } from "./machines/upgrade_and_recover.ts";
+import { proveUserPool } from "./machines/user_pool.ts";
 import { isInLab } from "./support/network_lab.ts";
 
 /** The longest come first. */
@@ -50,6 +51,7 @@ const SCENARIOS: Record<string, (lab: Lab) => Promise<void>> = {
   "late-database": proveLateDatabase,
   "checks": proveChecks,
   "power-loss": provePowerLoss,
+  "user-pool": proveUserPool,
   "unit": proveUnit,
   "host-keys": proveHostKeys,
 };
