@@ -40,3 +40,17 @@ Deno.test(
     assertEquals(one, released.readApplication(file));
   },
 );
+
+Deno.test(
+  "release 82234e66 refuses a stored release whose program has its own image or volumes",
+  { ignore: !HAS_RELEASES },
+  async () => {
+    const main = pathToFileURL(await mainOf("82234e66"));
+    const released = await import(new URL("lib/hosting/apps/config/mod.ts", main).href);
+    const shop = { name: "shop", image: "shop", volumes: { site: { path: "/site" } } };
+    for (const [field, value] of Object.entries({ image: "nginx", volumes: ["site:/srv"] })) {
+      const sent = readApplication({ ...shop, programs: { app: { [field]: value } } });
+      assertThrows(() => released.programsOf(sent), TypeError, `programs.app.${field}`);
+    }
+  },
+);

@@ -147,4 +147,15 @@ Deno.test("a project that release 82234e66 deployed survives an upgrade", {
       await site.switchTo(released, "ada");
       await serves("three", 3);
     });
+
+    await t.step("the old CLI cannot turn off the check of a service that is new", async () => {
+      await site.switchTo(MAIN, "ada");
+      const file = composeFile(registry.address, port, "three")
+        .replace("services:", `services:\n  docs: { image: ${registry.address}/site:1 }`)
+        .replace("x-muster:", "x-muster:\n  docs: { minHealthyMs: 0 }");
+      Deno.writeTextFileSync(`${dir}/shop/compose.yaml`, file);
+      await site.ok(`deploy ${dir}/shop`);
+      site.main = released;
+      assertMatch((await site.run(`deploy ${dir}/shop`)).err, /docs: .* with 0.8.0 or later/);
+    });
   }));

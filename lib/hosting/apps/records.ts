@@ -10,6 +10,7 @@ import type {
   ReleaseImages,
   RolloutView,
   StandbyFailover,
+  StoredChoices,
   VolumeKind,
 } from "./protocol/mod.ts";
 
@@ -299,6 +300,8 @@ export interface AppRecord {
   readonly undeployedDigest?: string | null;
   /** The same for the programs that had their own image. */
   readonly undeployedDigests?: Readonly<Record<string, string>> | null;
+  /** The choices of the release that was live then, if it had made any. */
+  readonly undeployedChoices?: StoredChoices | null;
   /** The addresses that it had at its last undeploy, for a later purge. */
   readonly formerAddresses?: Addresses;
   /** By number, for the live release and that of a rollout, unless tags alone decide. */

@@ -2,6 +2,7 @@
 import { type JsonObject, messageOf } from "../../../base/core/mod.ts";
 import { foreignSyntaxFaults, readApplication } from "../../../hosting/apps/config/mod.ts";
 import { optionLine } from "../model/mod.ts";
+import type { ChosenGroup } from "./choices.ts";
 import type { ConvertedApplication } from "./conversion.ts";
 import { backupCommandFor, type DatabaseBackup, missedBackup } from "./database_backups.ts";
 import type { Draft } from "./drafts.ts";
@@ -17,7 +18,7 @@ const LOGIN_VARIABLE = /^(POSTGRES_(USER|PASSWORD)|(MYSQL|MARIADB)_ROOT_PASSWORD
 
 /** Converts one of `groups`, and refuses it if a node would. */
 export function applicationOf(
-  group: Group,
+  group: ChosenGroup,
   groups: readonly Group[],
   stack: Stack,
 ): Omit<ConvertedApplication, "needs"> {
@@ -32,6 +33,7 @@ export function applicationOf(
     name,
     project: stack.project.name,
     image: main.image.field,
+    users: group.hasImageUsers ? "image" : undefined,
     names: namesOf(group, groups),
     uses: sortedSet(drafts.flatMap(({ service }) => service.options.uses ?? [])),
     volumes: volumesOf(group),
@@ -48,6 +50,7 @@ export function applicationOf(
     services: programs.map(({ name }) => name),
     secrets: Object.fromEntries(stored),
     userSecrets,
+    hasStoredChoices: group.hasStoredChoices,
     buildVariables: buildVariablesOf(group),
   };
 }

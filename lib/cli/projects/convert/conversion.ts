@@ -1,6 +1,10 @@
 /** What goes into the conversion of a Compose project, and what comes out. */
 import type { JsonObject } from "../../../base/core/mod.ts";
-import type { ImageConfig } from "../../../hosting/apps/protocol/mod.ts";
+import type {
+  ImageConfig,
+  ProjectHost,
+  StoredChoices,
+} from "../../../hosting/apps/protocol/mod.ts";
 import type { Finding } from "../model/mod.ts";
 
 /** What the conversion knows besides the project's files. */
@@ -11,6 +15,13 @@ export interface ConvertOptions {
   readonly existingVolumes: readonly ExistingVolume[];
   /** The services that the live releases keep running. */
   readonly running?: readonly string[];
+  /** What each application that is not new has been running with. */
+  readonly choices?: Readonly<Record<string, StoredChoices>>;
+  /**
+   * The members that can get a new application; empty if they are unknown. It is absent if the
+   * cluster is too old for real users and images' health checks.
+   */
+  readonly hosts?: readonly ProjectHost[] | undefined;
   /** Whether credentials that are written in the Compose file also become secrets. */
   readonly canStoreSecrets: boolean;
 }
@@ -51,6 +62,8 @@ export interface ConvertedApplication {
   readonly userSecrets: readonly string[];
   /** The values of the build arguments that are `null` in `file`. They must never be printed. */
   readonly buildVariables: Readonly<Record<string, string>>;
+  /** Whether the cluster has stored choices for it that an older CLI would undo. */
+  readonly hasStoredChoices?: boolean;
   /** The applications to deploy first. All of them come earlier in the conversion. */
   readonly needs: readonly string[];
 }

@@ -4,6 +4,7 @@ import { withoutRepeats } from "../model/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
 import { addressesOf, checkAddresses } from "./addresses.ts";
 import { applicationOf } from "./applications.ts";
+import { withChoices } from "./choices.ts";
 import type { Conversion, ConvertedService, ConvertOptions } from "./conversion.ts";
 import { dependenciesOf, deployOrder } from "./deploy_order.ts";
 import { type Draft, draftServices } from "./drafts.ts";
@@ -22,7 +23,7 @@ export function convertProject(project: ComposeProject, options: ConvertOptions)
   const groups = groupServices(drafts, stack);
   const order = [...deployOrder(groups)];
   const applications = order.map(([group, needs]) => ({
-    ...applicationOf(group, groups, stack),
+    ...applicationOf(withChoices(group, stack), groups, stack),
     needs: [...needs].map(({ name }) => name),
   }));
   return {

@@ -12,6 +12,7 @@
  * | its ports, and whether it runs once        | `roles.ts`, `addresses.ts`                |
  * | grouping and ordering the services         | `groups.ts`, `deploy_order.ts`            |
  * | merging the volumes of a group             | `shared_volumes.ts`                       |
+ * | real users, and images' health checks      | `choices.ts`                              |
  * | writing an application                     | `applications.ts`, `secret_values.ts`     |
  * | recording the volumes inside others        | `nested_volumes.ts`                       |
  * | writing its programs                       | `programs.ts`, `supervision.ts`           |

@@ -1,6 +1,6 @@
 /** Converts what a service only reads: the project's files, `configs` and `secrets`. */
 import { posix } from "node:path";
-import { isWithin } from "../../../base/core/mod.ts";
+import { isWithin, type JsonObject } from "../../../base/core/mod.ts";
 import type { LocalPath } from "../read/mod.ts";
 import { pathInProject } from "./image_sources.ts";
 import { secretNameFor } from "./secret_values.ts";
@@ -9,17 +9,21 @@ import { fieldOf } from "./values.ts";
 
 /**
  * Something that is read-only at `target`. A secret `isImplied` if the Compose file does not name
- * it, but mounts the directory around it. An `external` secret is one that the user sets.
+ * it, but mounts the directory around it. An `external` secret is one that the user sets. Only a
+ * secret can have the owner and mode in `access`.
  */
 export type Mount =
-  | { readonly type: "upload"; readonly target: string; readonly local: LocalPath }
-  | {
-    readonly type: "secret";
-    readonly target: string;
-    readonly content: string;
-    readonly isImplied?: true;
-  }
-  | { readonly type: "external"; readonly target: string; readonly secret: string };
+  & { readonly access?: JsonObject }
+  & (
+    | { readonly type: "upload"; readonly target: string; readonly local: LocalPath }
+    | {
+      readonly type: "secret";
+      readonly target: string;
+      readonly content: string;
+      readonly isImplied?: true;
+    }
+    | { readonly type: "external"; readonly target: string; readonly secret: string }
+  );
 
 /** The files that a deploy never uploads. */
 const ENV_FILE = /(^|\/)\.env[^/]*$|\.env$/;
@@ -46,18 +50,23 @@ export function declaredMounts(
   setting: "secrets" | "configs",
   stack: Stack,
 ): Mount[] {
-  return service[setting].flatMap(({ name, target, content, isExternal, file }): Mount[] => {
-    if (content !== undefined) return [{ type: "secret", target, content }];
-    if (isExternal) {
-      const secret = secretNameFor(name);
-      const text = `${name} is external: muster secret set must store ${secret}`;
-      service.report("note", setting, text);
-      return [{ type: "external", target, secret }];
-    }
-    if (file) return pathMounts(service, { setting, source: file, target }, stack);
-    service.report("refused", setting, `${name} has no value`);
-    return [];
-  });
+  return service[setting].flatMap(
+    ({ name, target, content, isExternal, file, access }): Mount[] => {
+      if (content !== undefined) return [{ type: "secret", target, content, access }];
+      if (isExternal) {
+        const secret = secretNameFor(name);
+        const text = `${name} is external: muster secret set must store ${secret}`;
+        service.report("note", setting, text);
+        return [{ type: "external", target, secret, access }];
+      }
+      if (file) {
+        return pathMounts(service, { setting, source: file, target }, stack)
+          .map((mount) => mount.target === target ? { ...mount, access } : mount);
+      }
+      service.report("refused", setting, `${name} has no value`);
+      return [];
+    },
+  );
 }
 
 /** Mounts a local file or directory. A file with secrets becomes a secret, and is not uploaded. */

@@ -1,6 +1,7 @@
 /** Converts one service to a program. */
 import { isWithin, type JsonObject, STOP_SIGNALS } from "../../../base/core/mod.ts";
-import { optionLine } from "../model/mod.ts";
+import { isSet, optionLine } from "../model/mod.ts";
+import type { ChosenGroup } from "./choices.ts";
 import type { Draft } from "./drafts.ts";
 import type { Group } from "./groups.ts";
 import { LONGEST_MS } from "./limits.ts";
@@ -21,11 +22,11 @@ export interface Program {
 }
 
 /** Converts a service, and stores its secrets through `values`. */
-export function programOf(draft: Draft, group: Group, values: SecretValues): Program {
+export function programOf(draft: Draft, group: ChosenGroup, values: SecretValues): Program {
   const { service, runs } = draft;
   const env = values.hideEnvironment();
   const command = commandFields(service, values);
-  const mounts = draft.mounts.map((mount) => [mount.target, mountSource(mount, values)]);
+  const mounts = draft.mounts.map((mount) => [mount.target, mountSource(mount, values, group)]);
   const after = group.drafts
     .filter((other) => runs !== "cron" && other.runs === runs && dependsOn(service, other.service));
   const fields = withoutEmpty({
@@ -33,7 +34,7 @@ export function programOf(draft: Draft, group: Group, values: SecretValues): Pro
     volumes: group.ownVolumes?.get(draft)
       ?.map(({ name, path, isReadOnly }) => `${name}:${path}${isReadOnly ? ":ro" : ""}`),
     cwd: service.workingDir || undefined,
-    user: userOf(draft),
+    ...group.hasImageUsers ? realUserFields(service) : oneUserFields(draft),
     setPort: false,
     mounts: Object.fromEntries(mounts),
     after: after.map((other) => other.service.name),
@@ -63,10 +64,13 @@ function commandFields(service: Service, values: SecretValues): JsonObject {
   return { ...entrypoint && { entrypoint }, ...command.length > 0 && { command } };
 }
 
-function mountSource(mount: Mount, values: SecretValues): unknown {
+/** As in Docker, a config from a file has that file's mode, whatever the service asks for. */
+function mountSource(mount: Mount, values: SecretValues, { hasImageUsers }: ChosenGroup): unknown {
   if (mount.type === "upload") return mount.local.relative;
-  if (mount.type === "external") return { secret: mount.secret };
-  return { secret: values.hideFile(mount.target, mount.content) };
+  const secret = mount.type === "external"
+    ? mount.secret
+    : values.hideFile(mount.target, mount.content);
+  return { secret, ...hasImageUsers && mount.access };
 }
 
 function jobFields(draft: Draft): JsonObject {
@@ -83,8 +87,22 @@ function jobFields(draft: Draft): JsonObject {
   return { ...draft.runs === "once" && { once: true }, maxMemory: memoryLimitOf(draft) };
 }
 
-/** `user: root` is dropped: a sandbox has one user, so an entrypoint with `gosu` would loop. */
-function userOf({ service, volumes, mounts }: Draft): string | undefined {
+function realUserFields({ user, groupAdd, hasInit }: Service): JsonObject {
+  return { user: user || undefined, userGroups: groupAdd, ...hasInit && { processOne: false } };
+}
+
+function oneUserFields(draft: Draft): JsonObject {
+  const { groupAdd, hasInit, configs, secrets, report } = draft.service;
+  if (hasInit) report("ignored", "init", "Muster's own init starts it");
+  if (groupAdd.length > 0) report("ignored", "group_add", "its one user owns every file");
+  if ([...configs, ...secrets].some(({ access }) => isSet(access))) {
+    report("note", "mode", "its one user can only read each secret and inline config");
+  }
+  return { user: oneUserOf(draft) };
+}
+
+/** `user: root` is dropped: with one user, an entrypoint with `gosu` would loop. */
+function oneUserOf({ service, volumes, mounts }: Draft): string | undefined {
   const { name, user, options, report } = service;
   if (user === "" || options.programFields.user !== undefined) return undefined;
   if (!/^(root|0)(:|$)/.test(user)) return user;

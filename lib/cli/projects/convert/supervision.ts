@@ -1,21 +1,31 @@
 /** Converts the settings that say how a service is placed, checked, reached and stopped. */
 import type { JsonObject } from "../../../base/core/mod.ts";
+import { DOCKER_CHECK, type ImageCheck } from "../../../hosting/apps/protocol/mod.ts";
+import { isSet, optionLine } from "../model/mod.ts";
+import type { ChosenGroup } from "./choices.ts";
 import type { Draft } from "./drafts.ts";
 import { type Group, isPinned } from "./groups.ts";
 import { LONGEST_MS, SERVICE_START_MS, VOLUME_START_MS } from "./limits.ts";
 import type { SecretValues } from "./secret_values.ts";
 import { ownWordsOf, type Service } from "./stack.ts";
+import { withoutEmpty } from "./values.ts";
 
 /** The fields of a program that keeps running. */
-export function supervisedFields(draft: Draft, group: Group, values: SecretValues): JsonObject {
+export function supervisedFields(
+  draft: Draft,
+  group: ChosenGroup,
+  values: SecretValues,
+): JsonObject {
   const { service } = draft;
-  const healthcheck = healthcheckOf(service, values);
+  const fromImage = group.imageChecks.has(draft) && !service.healthcheck.isDisabled;
+  const inherited = fromImage ? service.config?.healthcheck : undefined;
+  const healthcheck = healthcheckOf(service, values, fromImage);
   const needsProtocol = !service.options.site && draft.ports.length === 0;
   return {
     ...needsProtocol && { protocol: "none" },
     ...placementOf(service, group),
     healthcheck,
-    startTimeoutMs: startTimeoutOf(draft, group),
+    startTimeoutMs: startTimeoutOf(draft, group, inherited),
     maxMemory: memoryLimitOf(draft),
     // Docker signals only the first process, but a shell would not pass the signal on.
     ...!staysInShell(service) && { stopGroup: false },
@@ -42,24 +52,41 @@ function placementOf(service: Service, group: Group): JsonObject {
   return isSingleton ? { singleton: true } : { replicas };
 }
 
-function healthcheckOf(service: Service, values: SecretValues): JsonObject | undefined {
-  const { test: [kind, ...words], usesImageTest, intervalMs, timeoutMs, retries } =
-    service.healthcheck;
-  if (usesImageTest) {
-    const text = "the image's HEALTHCHECK does not run: write its command in test";
-    service.report("note", "healthcheck", text);
+/** With `fromImage`, the image supplies what the file leaves out. Otherwise Docker's defaults do. */
+function healthcheckOf(
+  service: Service,
+  values: SecretValues,
+  fromImage: boolean,
+): JsonObject | undefined {
+  const { test: [kind, ...words], isDisabled, timing } = service.healthcheck;
+  if (kind === undefined && !fromImage) {
+    const line = optionLine(service.name, "imageHealthcheck: true");
+    const text = `the image's HEALTHCHECK does not run: add ${line}`;
+    if (isSet(timing) && !isDisabled) service.report("note", "healthcheck", text);
+    return undefined;
   }
-  if (kind === undefined) return undefined;
-  const shell = kind === "CMD-SHELL" ? ["/bin/sh", "-c"] : [];
+  const imageShell = fromImage ? service.config?.healthcheck?.shell : undefined;
+  const shell = kind === "CMD-SHELL" ? imageShell ?? ["/bin/sh", "-c"] : [];
   // `words` lacks the first word of the test, so the indexes shift.
   const fromVariables = service.fromVariables.healthcheck?.map((at) => at - 1);
-  const command = [...shell, ...values.hideWords("healthcheck", words, fromVariables, shell)];
-  return { command, intervalMs, timeoutMs: Math.min(timeoutMs, LONGEST_MS), retries };
+  const { intervalMs, timeoutMs, retries } = fromImage ? timing : { ...DOCKER_CHECK, ...timing };
+  return withoutEmpty({
+    ...fromImage && { fromImage },
+    command: [...shell, ...values.hideWords("healthcheck", words, fromVariables, shell)],
+    intervalMs,
+    timeoutMs: timeoutMs && Math.min(timeoutMs, LONGEST_MS),
+    retries,
+  });
 }
 
 /** At least the time after which Docker would call the service unhealthy. */
-function startTimeoutOf({ service, isDataStore }: Draft, { volumes }: Group): number | undefined {
-  const { startPeriodMs, intervalMs, retries } = service.healthcheck;
+function startTimeoutOf(
+  { service, isDataStore }: Draft,
+  { volumes }: Group,
+  inherited: ImageCheck | undefined,
+): number | undefined {
+  const timing = { ...DOCKER_CHECK, ...inherited, ...service.healthcheck.timing };
+  const { startPeriodMs, intervalMs, retries } = timing;
   const dockerMs = Math.min(startPeriodMs + retries * intervalMs, LONGEST_MS);
   if (volumes.length === 0) return Math.max(dockerMs, SERVICE_START_MS);
   // The master watches for a half-initialized database only if the program sets no time limit.

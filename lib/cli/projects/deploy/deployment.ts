@@ -36,9 +36,14 @@ export function requestFor(
   return { application: application as unknown as JsonObject, approve: args.texts("approve") };
 }
 
-/** Lets a `plan` request name the secrets that are stored only just before the rollout. */
-export function assumptionsOf({ secrets }: ConvertedApplication): { assumedSecrets: string[] } {
-  return { assumedSecrets: Object.keys(secrets) };
+/**
+ * Lets a `plan` request name the secrets that are stored only just before the rollout, and tells
+ * the master that a change of the application's stored choices is intended.
+ */
+export function assumptionsOf(
+  { secrets, hasStoredChoices }: ConvertedApplication,
+): { assumedSecrets: string[]; knowsChoices?: true } {
+  return { assumedSecrets: Object.keys(secrets), ...hasStoredChoices && { knowsChoices: true } };
 }
 
 /** Validates an application's file, with another image if one is given. */

@@ -11,7 +11,7 @@ import {
   registryLoginFault,
   registryNamed,
 } from "../../../hosting/apps/config/mod.ts";
-import type { ImageConfig } from "../../../hosting/apps/protocol/mod.ts";
+import { type ImageConfig, usesImageCheck } from "../../../hosting/apps/protocol/mod.ts";
 import type { PreparedImage, PreparedImages } from "../../commands/apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
@@ -204,6 +204,9 @@ function pulledBy(app: ConvertedApplication): ImageUse[] {
 function buildKeyOf(use: ImageUse): string {
   const { source, buildVariables, services: [service = ""] } = use;
   const names = typeof source === "string" ? [] : Object.keys(source.args ?? {});
-  const { on } = applicationOf(use).programs[service] ?? {};
-  return JSON.stringify([source, names.map((name) => buildVariables[name]), on]);
+  const application = applicationOf(use);
+  const { on } = application.programs[service] ?? {};
+  const values = names.map((name) => buildVariables[name]);
+  // An image's record has its `HEALTHCHECK` only if the application asks for that.
+  return JSON.stringify([source, values, on, usesImageCheck(application)]);
 }

@@ -27,6 +27,7 @@ import { UsageError } from "../../exit_code.ts";
 import {
   type Conversion,
   type ConvertedApplication,
+  type ConvertOptions,
   convertProject,
   reportLines,
 } from "../convert/mod.ts";
@@ -102,10 +103,20 @@ export function convertOrRefuse(
     .flatMap(({ live }) => Object.entries(objectOf(live?.application?.["programs"])))
     .filter(([, program]) => !objectOf(program)["once"] && !objectOf(program)["cron"])
     .map(([name]) => name);
-  const conversion = convertProject(project, { images, existingVolumes, running, canStoreSecrets });
+  const known = { images, existingVolumes, running, canStoreSecrets, ...choiceOptionsOf(view) };
+  const conversion = convertProject(project, known);
   const refused = conversion.findings.filter(({ kind }) => kind === "refused");
   if (refused.length === 0) return conversion;
   throw new UsageError([`Cannot deploy ${project.name}:`, ...reportLines(refused)].join("\n"));
+}
+
+function choiceOptionsOf(view?: ProjectView): Pick<ConvertOptions, "choices" | "hosts"> {
+  if (view === undefined) return { hosts: [] };
+  // A master before 0.8.0 sends no choices, and none of its applications has made any.
+  const stored = view.apps.filter(({ live, volumes }) => live || volumes.length > 0)
+    .map(({ name, choices }) => [name, choices ?? { hasImageUsers: false, imageChecks: {} }]);
+  const hosts = view.isUpgrading ? undefined : view.hosts?.filter(({ isTrusted }) => isTrusted);
+  return { choices: Object.fromEntries(stored), hosts };
 }
 
 /** Plans every application of a project. It changes nothing in the cluster. */

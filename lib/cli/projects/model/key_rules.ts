@@ -13,13 +13,12 @@ type Rule = "converted" | "nested" | "named" | Verdict | ((value: unknown) => Ve
 
 const METADATA = ignored("only Docker's tools read it");
 const SANDBOXED = ignored("every process has its own sandbox, without privileges");
-const ONE_USER = ignored("a process has one user, who owns every file");
 const ONE_NETWORK = ignored("all services of a project can reach each other");
 const NO_DEVICES = refused("a sandbox has no access to the host's devices");
 const NO_LIMIT = note("this limit is not enforced");
 const UNKNOWN = refused("Muster does not know this setting: remove it");
 
-/** What these capabilities allow works without them, or succeeds and does nothing. */
+/** What these capabilities allow works with real users. With one, it succeeds and does nothing. */
 const NEEDLESS_CAPABILITY = /^(CHOWN|DAC_\w+|FOWNER|FSETID|KILL|NET_BIND_SERVICE|SET[UG]ID)$/;
 const HOST_CAPABILITY = /^(ALL|BPF|NET_ADMIN|SYS_(ADMIN|BOOT|MODULE|RAWIO|TIME))$/;
 
@@ -33,15 +32,15 @@ export const SERVICE_RULES: ReadonlyMap<string, Rule> = rulesOf([
   ["converted", "extra_hosts links mem_limit profiles restart scale stop_grace_period stop_signal"],
   ["converted", "tmpfs user working_dir networks.aliases depends_on.{condition,required}"],
   ["converted", "build.{args,context,dockerfile,tags,target} ports.{mode,protocol,target}"],
-  ["converted", "configs.{source,target} secrets.{source,target}"],
+  ["converted", "{configs,secrets}.source {configs,secrets}.target group_add init"],
+  ["converted", "configs.{gid,mode,uid} secrets.{gid,mode,uid}"],
   ["converted", "deploy.{mode,replicas,resources.limits.memory,restart_policy.condition}"],
   ["converted", "healthcheck.{disable,interval,retries,start_period,test,timeout}"],
   ["converted", "volumes.{bind,image,read_only,source,target,tmpfs,type,volume.subpath}"],
   ["converted", "ports.{host_ip,published} volumes_from"],
   [METADATA, "annotations attach develop label_file build.{labels,provenance,sbom} deploy.labels"],
   [METADATA, "ports.{app_protocol,name} volumes.{consistency,volume.labels}"],
-  [SANDBOXED, "cap_drop cgroup_parent init isolation userns_mode"],
-  [ONE_USER, "group_add configs.{gid,uid} secrets.{gid,mode,uid}"],
+  [SANDBOXED, "cap_drop cgroup_parent isolation userns_mode"],
   [ONE_NETWORK, "networks.{driver_opts,gw_priority,interface_name,priority} deploy.endpoint_mode"],
   [ignored("muster logs has the output"), "logging"],
   [ignored("/dev/shm has no limit of its own"), "shm_size"],
@@ -59,7 +58,6 @@ export const SERVICE_RULES: ReadonlyMap<string, Rule> = rulesOf([
   [note("the image for the members' architecture is used"), "platform build.platforms"],
   [note("the root is writable, and every restart discards the changes"), "read_only"],
   [note("there is no terminal or input, so a program that needs one exits"), "stdin_open tty"],
-  [note("the mode is not set, so an inline config is not executable"), "configs.mode"],
   [note("a new volume always starts with the image's files"), "volumes.volume.nocopy"],
   [
     note("a service that exits is restarted without a limit, after Muster's own pauses"),
@@ -137,7 +135,7 @@ export function classify(
 function judgeCapabilities(value: unknown): Verdict {
   const names = stringsOf(value).map((name) => name.toUpperCase().replace(/^CAP_/, ""))
     .filter((name) => !NEEDLESS_CAPABILITY.test(name));
-  if (names.length === 0) return ONE_USER;
+  if (names.length === 0) return ignored("it has these capabilities, or needs none");
   const text = `a sandbox cannot have ${names.join(", ")}`;
   return names.some((name) => HOST_CAPABILITY.test(name)) ? refused(text) : note(text);
 }

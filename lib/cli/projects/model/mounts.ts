@@ -41,6 +41,8 @@ interface FileEntry {
   readonly isExternal: boolean;
   /** A local path, or empty. */
   readonly file: string;
+  /** Its `uid`, `gid` and `mode`, as a secret in a program's `mounts` has them. */
+  readonly access: JsonObject;
 }
 
 /** Reads what an entry of `services` mounts. */
@@ -84,7 +86,7 @@ function parseVolume(entry: JsonObject, project: JsonObject): VolumeEntry {
 
 /** `entry` is a name or an object. A relative target is in `directory`. */
 function parseFile(entry: unknown, section: unknown, directory: string): FileEntry {
-  const { source, target } = objectOf(entry);
+  const { source, target, uid, gid, mode } = objectOf(entry);
   const name = stringOf(source ?? entry);
   const { content, external, file } = objectOf(fieldOf(section, name));
   return {
@@ -93,5 +95,16 @@ function parseFile(entry: unknown, section: unknown, directory: string): FileEnt
     content: typeof content === "string" ? content : undefined,
     isExternal: external === true,
     file: stringOf(file),
+    access: {
+      ...isSet(uid) && { uid: Number(stringOf(uid)) },
+      ...isSet(gid) && { gid: Number(stringOf(gid)) },
+      ...isSet(mode) && { mode: octalMode(mode) },
+    },
   };
+}
+
+/** Depending on its version, the parser gives a number, or octal digits. */
+function octalMode(mode: unknown): string {
+  const bits = typeof mode === "number" ? mode : parseInt(stringOf(mode), 8);
+  return (bits & 0o777).toString(8).padStart(4, "0");
 }

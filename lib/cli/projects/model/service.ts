@@ -1,6 +1,7 @@
 /** A service's settings, each in one form, whichever of Docker's syntaxes the file has used. */
 import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
-import { entriesOf, isSet, itemsOf, objectOf, stringOf, stringsOf } from "./json_values.ts";
+import type { ImageCheck } from "../../../hosting/apps/protocol/mod.ts";
+import { entriesOf, itemsOf, objectOf, stringOf, stringsOf } from "./json_values.ts";
 import { RANGE_PORTS } from "./limits.ts";
 import { type Mounts, ownNameOf, parseMounts } from "./mounts.ts";
 
@@ -15,6 +16,8 @@ export interface ServiceSettings extends Mounts {
   readonly environment: ReadonlyMap<string, string>;
   readonly workingDir: string;
   readonly user: string;
+  readonly groupAdd: readonly string[];
+  readonly hasInit: boolean;
   /** `tty` or `stdin_open`. */
   readonly isInteractive: boolean;
   readonly stopSignal: string;
@@ -53,16 +56,14 @@ export interface Build {
   readonly args: ReadonlyMap<string, string>;
 }
 
-/** A health check, with Docker's defaults. */
+/** A health check, as far as the file sets it. */
 interface Healthcheck {
   /** Starts with `CMD` or `CMD-SHELL`. Empty if the file has no test, or disables it. */
   readonly test: readonly string[];
-  /** Whether the file sets only the timing, and leaves the test to the image's `HEALTHCHECK`. */
-  readonly usesImageTest: boolean;
-  readonly intervalMs: number;
-  readonly timeoutMs: number;
-  readonly startPeriodMs: number;
-  readonly retries: number;
+  /** Whether the file turns off the image's `HEALTHCHECK` too. */
+  readonly isDisabled: boolean;
+  /** The values that the file sets. */
+  readonly timing: Pick<ImageCheck, "intervalMs" | "timeoutMs" | "startPeriodMs" | "retries">;
 }
 
 interface Dependency {
@@ -87,7 +88,6 @@ interface PortEntry {
   readonly numbers: readonly number[];
 }
 
-const DOCKER_CHECK = { intervalMs: 30_000, timeoutMs: 30_000, retries: 3 };
 const UNIT_MS = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1_000, m: 60_000, h: 3_600_000 };
 
 /** Reads an entry of `services`. `project` declares the volumes and networks that it names. */
@@ -103,6 +103,8 @@ export function parseSettings(service: JsonObject, project: JsonObject): Service
     environment: parseVariables(service["environment"]),
     workingDir: stringOf(service["working_dir"]),
     user: stringOf(service["user"]).replace(/:$/, ""),
+    groupAdd: stringsOf(service["group_add"]),
+    hasInit: service["init"] === true,
     isInteractive: Boolean(service["tty"] || service["stdin_open"]),
     stopSignal: stringOf(service["stop_signal"]),
     stopGraceMs: durationMs(service["stop_grace_period"]),
@@ -148,14 +150,17 @@ function parseVariables(variables: unknown): Map<string, string> {
 function parseHealthcheck(check: JsonObject): Healthcheck {
   const { test, disable } = check;
   const words = stringsOf(test);
-  const isOff = disable || words[0] === "NONE" || !words[1];
-  return {
-    test: isOff ? [] : words,
-    usesImageTest: isSet(check) && !test && !disable,
-    intervalMs: durationMs(check["interval"]) || DOCKER_CHECK.intervalMs,
-    timeoutMs: durationMs(check["timeout"]) || DOCKER_CHECK.timeoutMs,
+  const isDisabled = Boolean(disable) || words[0] === "NONE";
+  const timing = Object.entries({
+    intervalMs: durationMs(check["interval"]),
+    timeoutMs: durationMs(check["timeout"]),
     startPeriodMs: durationMs(check["start_period"]),
-    retries: Number(stringOf(check["retries"])) || DOCKER_CHECK.retries,
+    retries: Number(stringOf(check["retries"])),
+  });
+  return {
+    test: isDisabled || !words[1] ? [] : words,
+    isDisabled,
+    timing: Object.fromEntries(timing.filter(([, value]) => value)),
   };
 }
 

@@ -11,6 +11,7 @@ import { entriesOf, itemsOf, objectOf, stringOf, stringsOf } from "./json_values
 export interface ServiceOptions {
   readonly application?: string;
   readonly ephemeral?: readonly string[];
+  readonly imageHealthcheck?: boolean;
   readonly listen?: number | false;
   readonly names?: readonly string[];
   readonly once?: boolean;
@@ -88,7 +89,7 @@ const PROGRAM_OPTIONS = [
 ] as const;
 
 /** The options that are copied to its application. */
-const APPLICATION_OPTIONS = ["hookTimeoutMs", "standby"] as const;
+const APPLICATION_OPTIONS = ["hookTimeoutMs", "standby", "users"] as const;
 
 /** Every option of a volume. */
 export const VOLUME_OPTIONS = [
@@ -105,7 +106,7 @@ export const SECRET_NAME: RegExp = /^[A-Za-z_]\w{0,127}$/;
 
 /** The options, also inside `http`, `standby` and `tcp`, that take a number or a boolean. */
 const NOT_A_STRING =
-  /^(compress|forward|listen|once|port|proxyProtocol|replicas|singleton|standby|workers|\w+Ms)$/;
+  /^(compress|forward|imageHealthcheck|listen|once|port|proxyProtocol|replicas|singleton|standby|workers|\w+Ms)$/;
 /** `[[BIND:]PORT:]LISTEN`. */
 const PUBLISHED = /^(?:(?:([\d.]+):)?(\d+):)?(\d+)$/;
 
@@ -114,6 +115,11 @@ interface OptionType {
   /** Completes the refusal "expected …". */
   readonly expected: string;
 }
+
+const BOOLEAN: OptionType = {
+  accepts: (value) => typeof value === "boolean",
+  expected: "true or false",
+};
 
 /** The options that Muster reads itself. A new field of `ServiceOptions` needs a row here. */
 const TYPES: Record<string, OptionType> = {
@@ -124,12 +130,13 @@ const TYPES: Record<string, OptionType> = {
   },
   ephemeral: { accepts: (value) => isArrayOf(value, /^\//), expected: "a list like [/var/cache]" },
   http: { accepts: isJsonObject, expected: "a mapping like {port: 8080}" },
+  imageHealthcheck: BOOLEAN,
   listen: {
     accepts: (value) => value === false || isInteger(value, 1, 65_535),
     expected: "a port, or false",
   },
   names: { accepts: (value) => isArrayOf(value, /./), expected: "a list of services" },
-  once: { accepts: (value) => typeof value === "boolean", expected: "true or false" },
+  once: BOOLEAN,
   publish: {
     accepts: (value) => Array.isArray(value) && isArrayOf(value.map(stringOf), PUBLISHED),
     expected: 'a list of TCP ports, like ["2222:22"]',

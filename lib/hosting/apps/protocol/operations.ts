@@ -95,6 +95,7 @@ export const APP_OPERATIONS = {
       image,
       programImages,
       assumedSecrets: array(line(256), PURGED_NAMES),
+      knowsChoices: boolean,
     }),
     reply: reply<DeployPlan>("the plan"),
     rights: [forFile],
@@ -223,7 +224,9 @@ export const APP_OPERATIONS = {
   project: operation({
     description: "Describes a project's applications, also undeployed ones that have left data.",
     request: object({ project: matching("the name of a project", NAME) }),
-    reply: reply<ProjectView>("`{apps, formerApps, hosts, canStoreSecrets, freeApps}`"),
+    reply: reply<ProjectView>(
+      "`{apps, formerApps, hosts, isUpgrading, canStoreSecrets, freeApps}`",
+    ),
     rights: ["see"],
   }),
   resume: operation({

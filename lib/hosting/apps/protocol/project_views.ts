@@ -12,6 +12,14 @@ export interface ProjectVolume {
   readonly isDeclared: boolean;
 }
 
+/** What an application has been running with, which a project's next deploy keeps. */
+export interface StoredChoices {
+  /** Whether it has `"users": "image"`. The kind of its volumes wins over its release. */
+  readonly hasImageUsers: boolean;
+  /** For each program, whether it asks for its image's `HEALTHCHECK`. */
+  readonly imageChecks: Readonly<Record<string, boolean>>;
+}
+
 /** One of a project's applications. */
 export interface ProjectApp {
   /** Its name. */
@@ -31,6 +39,8 @@ export interface ProjectApp {
     /** See `ReleaseImages.programImages`. It is absent in the same case. */
     readonly programImages?: Readonly<Record<string, ReleaseImage>>;
   };
+  /** Absent if it has neither a live release nor volumes, or the master is older than 0.8.0. */
+  readonly choices?: StoredChoices;
   /** The rollout in progress, without output. */
   readonly rollout?: RolloutView;
 }
@@ -58,6 +68,8 @@ export interface ProjectView {
   readonly formerApps?: readonly string[];
   /** The members that accept deploys, up or not. Absent if the master is older than 0.8.0. */
   readonly hosts?: readonly ProjectHost[];
+  /** Set while a member that may vote is older than 0.8.0. */
+  readonly isUpgrading?: true;
   /** Whether the cluster is secured. */
   readonly canStoreSecrets: boolean;
   /** How many more applications fit. One that is deployed or has volumes is already counted. */
@@ -72,4 +84,9 @@ export function withFilesOf(view: ProjectView, mayDeploy: (app: string) => boole
       : { ...app, live: { release: app.live.release } }
   );
   return { ...view, apps };
+}
+
+/** Whether any choice differs from what versions before 0.8.0 did. */
+export function isAnyChosen({ hasImageUsers, imageChecks }: StoredChoices): boolean {
+  return hasImageUsers || Object.values(imageChecks).includes(true);
 }

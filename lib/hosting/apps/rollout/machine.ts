@@ -16,7 +16,12 @@ import {
   UNTRUSTED_STEP_MS,
 } from "../limits.ts";
 import { isEligible } from "../placement/mod.ts";
-import type { MemberProgress, RolloutMember, RolloutStep } from "../protocol/mod.ts";
+import {
+  isAnyChosen,
+  type MemberProgress,
+  type RolloutMember,
+  type RolloutStep,
+} from "../protocol/mod.ts";
 import {
   afterFailure,
   type AppRecord,
@@ -26,6 +31,7 @@ import {
   type Rollout,
   rolloutOf,
 } from "../records.ts";
+import { choicesIn } from "../stored_choices.ts";
 import { obstacleToEndingStandby, obstacleToGoingLive } from "./standby.ts";
 import { type AppReport, type Outcome, strayTask, taskKey } from "./assignments.ts";
 import { copiesTurn, withStaggeredRevert } from "./copies.ts";
@@ -433,14 +439,17 @@ function fail(
 }
 
 /** What an undeploy remembers of the live release. A write cannot remove a field, only null it. */
-function lastImagesOf(record: AppRecord): Partial<AppRecord> {
+function lastReleaseOf(record: AppRecord): Partial<AppRecord> {
   const release = releaseOf(record, record.live);
   if (release === undefined) return {};
   const digest = release.image?.digest;
   const others = usedImagesOf(release).slice(1)
     .flatMap(({ programs, image }) => programs.map((name) => [name, image.digest]));
   const digests = others.length > 0 ? Object.fromEntries(others) : null;
+  const choices = choicesIn(release.application);
+  const chosen = isAnyChosen(choices) ? choices : null;
   return {
+    ...(chosen ?? record.undeployedChoices) && { undeployedChoices: chosen },
     ...(digest ?? record.undeployedDigest) && { undeployedDigest: digest ?? null },
     ...(digests ?? record.undeployedDigests) && { undeployedDigests: digests },
   };
@@ -458,7 +467,7 @@ function end(record: AppRecord, rollout: Rollout, { wallTime }: Observed): AppRe
       approved: [],
       failedSecrets: {},
       ...record.maintenance && { maintenance: null },
-      ...lastImagesOf(record),
+      ...lastReleaseOf(record),
     }, done);
   }
   if (kind !== "deploy") return replace({ ...record, live: to }, done);

@@ -3,6 +3,7 @@ import { assertEquals, assertMatch } from "@std/assert";
 import type { JsonObject } from "../../../../lib/base/core/mod.ts";
 import {
   type Conversion,
+  type ConvertOptions,
   convertProject,
   type ExistingVolume,
   reportLines,
@@ -25,7 +26,7 @@ const PLAIN_IMAGE: ImageConfig = {
 };
 
 /** The project `shop`. A service's image is `app`, unless it names another. */
-export interface Example {
+export interface Example extends Pick<ConvertOptions, "choices" | "hosts"> {
   services: Record<string, JsonObject>;
   /** `x-muster`. */
   options?: unknown;
@@ -66,11 +67,15 @@ export function volume(source: string, target: string): JsonObject {
   return { type: "volume", source, target };
 }
 
-/** Converts an example. */
+/** Converts an example. Without `hosts` or `choices`, version 0.7.0 has deployed its services. */
 export function convert(example: Example): Conversion {
-  const { existingVolumes = [], canStoreSecrets = true } = example;
+  const { existingVolumes = [], canStoreSecrets = true, hosts } = example;
+  const released = { hasImageUsers: false, imageChecks: {} };
+  const names = hosts ? [] : Object.keys(example.services);
+  const { choices = Object.fromEntries(names.map((name) => [`shop-${name}`, released])) } = example;
   const images = withDefaults(PLAIN_IMAGE, example.images);
-  return convertProject(projectOf(example), { images, existingVolumes, canStoreSecrets });
+  const options = { images, existingVolumes, canStoreSecrets, choices, hosts };
+  return convertProject(projectOf(example), options);
 }
 
 /** An example as Docker's parser would read it. */

@@ -75,6 +75,7 @@ function randomExample(random: Random, hasJunk: boolean): Example {
       entrypoint: [0],
       healthcheck: [1],
     })),
+    hosts: pick(random, [undefined, []]),
     images: pick(random, [{}, byService(() => ({ ports: [80], volumes: ["/data"] }))]),
   };
 }

@@ -1,7 +1,7 @@
 /** Deploys a small Compose file to a real node, with BusyBox images from a local registry. */
 import { assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { ProgressLine } from "../../../../lib/cli/terminal/mod.ts";
-import type { AppList } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import type { AppList, ProjectApp } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { Host } from "../../../hosting/apps/host.ts";
 import { succeeds } from "../../../hosting/apps/images/needs.ts";
 import { giveOwnTun, NEEDS_OWN_TUN } from "../../../hosting/apps/images/own_tun.ts";
@@ -10,6 +10,7 @@ import { busyboxLayer, hasCommands, layer, type TestImage } from "../../../suppo
 import { inFolder } from "../../../support/in_folder.ts";
 import { secondsUntil } from "../../../support/polling.ts";
 import { LOGIN, Registry } from "../../../support/registry.ts";
+import { NEEDS_USER_POOL, NOBODY, UserPool } from "../../../support/user_pool.ts";
 import { run, type RunningProgram, startProgram } from "../../../support/cli_harness.ts";
 
 const NEEDS_PARSER = { ignore: !succeeds("docker-compose version || docker compose version") };
@@ -305,6 +306,97 @@ Deno.test(
       });
     }),
 );
+
+const SHARING_FILE = `
+services:
+  front:
+    image: REGISTRY/front:1
+    volumes: ["site:/www:ro"]
+    ports: ["80:80"]
+    depends_on: [back]
+  back:
+    image: REGISTRY/back:1
+    volumes: ["site:/code"]
+volumes: { site: {} }
+x-muster:
+  back: { minHealthyMs: 0 }
+  front: { minHealthyMs: 0, http: { port: PORT, bind: 127.0.0.1, shutdownDelayMs: 0 } }
+`;
+
+/** It starts as root, and writes its page as www. Only its HEALTHCHECK tells when that is done. */
+function backImage(version: string): TestImage {
+  const page = `#!/bin/sh\nprintf '\\r\\n'; echo $(cat /www/*.txt; stat -c %u /www/back.txt)`;
+  const script = `su www -c 'echo ${version} >/code/back.txt'; trap exit TERM; sleep 9999 & wait`;
+  const files = [{ path: "code/", uid: 33 }, { path: "code/cgi-bin/page", contents: page }];
+  const check = { Test: ["CMD-SHELL", `grep ${version} /code/back.txt && touch /code/checked`] };
+  return {
+    layers: [busyboxLayer(), layer(files)],
+    config: { Cmd: ["sh", "-c", script], Healthcheck: check },
+  };
+}
+
+Deno.test("two images share a volume, and only new services get real users", {
+  ignore: NEEDS.ignore || NEEDS_USER_POOL.ignore,
+}, async (t) => {
+  await using pool = await UserPool.create({ owner: NOBODY });
+  await using registry = await Registry.start({ hasLogin: true });
+  await Host.with(async (host) => {
+    giveOwnTun(host);
+    await host.start("--isolate");
+    const server = ["sh", "-c", "trap exit TERM; httpd -f -h /www & wait"];
+    const config = { Cmd: server, ExposedPorts: { "80/tcp": {} } };
+    registry.push("front:1", { layers: [busyboxLayer()], config });
+    registry.push("back:1", backImage("one"));
+    const shop = new Shop(host, registry);
+    const early = (file: string) =>
+      file.replace("services:", "services:\n  early: { image: REGISTRY/front:1, volumes: [/www] }")
+        .replace("x-muster:", "x-muster:\n  early: { minHealthyMs: 0 }");
+
+    await t.step("without the pool, the plan says what differs", async () => {
+      shop.file = early("services:\nx-muster:");
+      assertMatch(await shop.deploy(0), /early \(user\): it will run as one user.* on ada\./);
+    });
+
+    await t.step(
+      "with it, new services have their users and check, in one application",
+      async () => {
+        await host.cluster.leave(host.node);
+        await host.start("--isolate", "--user-pool", pool.path);
+        shop.file = early(SHARING_FILE);
+        assertNotMatch(await shop.deploy(0), /one user/);
+        assertEquals(await shop.page(), "one 33");
+        assertEquals(await host.shell("shop-front", "ls /www/checked"), "/www/checked\n");
+        assertEquals(await host.shell("shop-early", "id -u"), "1000\n");
+        assertEquals(Object.keys(await shop.liveReleases()), ["early", "front"]);
+      },
+    );
+
+    await t.step("a new image for one service keeps the other's, and the volume", async () => {
+      registry.push("front:1", { layers: [busyboxLayer()], config: { ...config, Cmd: ["false"] } });
+      registry.push("back:2", backImage("two"));
+      assertMatch(await shop.deploy(0), /early, front, back unchanged$/);
+      shop.file = shop.file.replace("back:1", "back:2");
+      assertMatch(await shop.deploy(0), /^back +\S+back:2 +\S+ +image /m);
+      assertEquals(await shop.page(), "two 33");
+    });
+
+    await t.step("a volume does not move for one service unasked", async () => {
+      const { file } = shop;
+      shop.file = file.replace("site:/code", "site:/app");
+      assertMatch(await shop.deploy(2), /back would no longer have site at \/code/);
+      shop.file = file;
+    });
+
+    await t.step("the choices outlast an undeploy", async () => {
+      await host.muster("undeploy shop-front");
+      const view = await host.muster('call muster.apps {"op":"project","project":"shop"}');
+      assertEquals(JSON.parse(view).apps.map(({ choices }: ProjectApp) => choices), [
+        { hasImageUsers: false, imageChecks: { early: true } },
+        { hasImageUsers: true, imageChecks: { front: true, back: true } },
+      ]);
+    });
+  });
+});
 
 Deno.test(
   "refusals and the conversion need no cluster",

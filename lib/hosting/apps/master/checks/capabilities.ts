@@ -105,27 +105,33 @@ export class MemberVersions {
     this.#roster = roster;
   }
 
-  /** Throws `NOT_READY`, naming the members that lack a capability. */
-  check(
-    capability: Capability,
-    whatNeeds: string,
-    approved: AppRecord["approved"] = [],
-  ): void {
+  /** The names of the members that lack a capability. */
+  lacking(capability: Capability, approved: AppRecord["approved"] = []): string[] {
     // An older member keeps its instances, even of what becomes a singleton. So for the fields of
     // 0.5.0 the approved members count too, and those that were last seen with an older version.
     const isStrict = STRICT.includes(capability);
     const others = new Set(isStrict ? approved.map(({ id }) => id) : []);
     const members = this.#membership.members();
     const replaced = supersededOf(members);
-    const missing = members
+    return members
       .filter(({ id, state, removed, tags, services }) =>
         (isLive(state) ||
           (isStrict && !removed && !replaced.has(id) && CAPABILITIES_TAG in tags)) &&
         !capabilitiesIn(tags, services).includes(capability) &&
         (this.#roster.isTrusted(id) || others.has(id))
       ).map(({ name }) => name);
+  }
+
+  /** Throws `NOT_READY`, naming the members that lack a capability. */
+  check(
+    capability: Capability,
+    whatNeeds: string,
+    approved: AppRecord["approved"] = [],
+  ): void {
+    const missing = this.lacking(capability, approved);
     if (missing.length === 0) return;
-    const which = others.size === 0 ? "may vote" : "may vote or is approved";
+    const countsApproved = STRICT.includes(capability) && approved.length > 0;
+    const which = countsApproved ? "may vote or is approved" : "may vote";
     const reason = `${whatNeeds} this version on every member that ${which}: upgrade or remove`;
     throw new ClusterError("NOT_READY", `${reason} ${missing.join(", ")}`, {
       retryable: false,

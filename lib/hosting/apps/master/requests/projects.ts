@@ -12,6 +12,7 @@ import {
 } from "../../protocol/mod.ts";
 import { type AppRecord, hasVolumes, isDeployed, releaseOf, rolloutOf } from "../../records.ts";
 import { isSharedSecret, namedSecrets } from "../../secret_scope.ts";
+import { storedChoicesOf } from "../../stored_choices.ts";
 import { named, pathOf } from "../../volumes/mod.ts";
 import { checkProject, MemberVersions, ownerOf } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
@@ -68,11 +69,13 @@ function projectApp(record: AppRecord): ProjectApp {
     application: release.application as unknown as JsonObject,
     ...imageFieldsOf(release),
   };
+  const choices = storedChoicesOf(record);
   return {
     name: record.name,
     isDeployed: isDeployed(record),
     volumes,
     ...live && { live },
+    ...choices && { choices },
     ...rollout && { rollout: rolloutView(record, rollout, false) },
   };
 }

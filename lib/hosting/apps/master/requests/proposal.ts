@@ -1,6 +1,7 @@
 import { ClusterError, type JsonObject, messageOf } from "../../../../base/core/mod.ts";
 import { type Application, checkSchedules, readApplication } from "../../config/mod.ts";
 import { type AppRequest, imageFieldsOf } from "../../protocol/mod.ts";
+import { checkChoicesKept } from "../../stored_choices.ts";
 import type { Proposal } from "./release_checks.ts";
 import { newRecord } from "../starts.ts";
 import { checkRequestedImages } from "./release_image.ts";
@@ -15,6 +16,9 @@ export async function proposalOf(
   const application = await parse(request.application);
   checkRequestedImages(request, application);
   const before = apps.get(application.name) ?? newRecord(application.name);
+  // Only a project's deploy assumes secrets. A `services.json` says itself what it wants.
+  const isFromProject = request.op === "plan" && request.assumedSecrets !== undefined;
+  if (isFromProject && !request.knowsChoices) checkChoicesKept(before, application);
   return {
     kind: "deploy",
     before,

@@ -156,7 +156,9 @@ export class OperatorRequest {
       case "project": {
         const { secrets } = this.#dependencies;
         const found = await projectView(request.project, apps, secrets, roster.hosts());
-        return withFilesOf(found, () => this.#operator.isViaVoter === true);
+        const isUpgrading = this.#versions.lacking("apps-0.8").length > 0;
+        const view = { ...found, ...isUpgrading && { isUpgrading } };
+        return withFilesOf(view, () => this.#operator.isViaVoter === true);
       }
       case "resume": {
         if (request.app !== undefined) findDeployed(apps, request.app);
