@@ -101,7 +101,7 @@ export const UNKNOWN_MEMBER_MS = 3_600_000;
 export const REMOVAL_CHECK_MS = 6_000;
 /** Bytes that are read of an image's `/etc/passwd` or `/etc/group`: a thousand accounts. */
 export const ACCOUNT_FILE_BYTES = 65_536;
-/** Bytes that are read of a command to recognize an init system: s6-overlay's script has 1 kB. */
+/** Bytes that are read of a command to recognize an init system: s6-overlay's script has 2 kB. */
 export const INIT_SCRIPT_BYTES = 8_192;
 /** Images of an application whose accounts stay in memory: all those of four releases. */
 export const INSPECTED_IMAGES = 32;

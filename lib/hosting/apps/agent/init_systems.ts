@@ -5,8 +5,8 @@ import { INIT_SCRIPT_BYTES } from "../limits.ts";
 import { type ImageConfig, throughEntrypoint } from "../protocol/mod.ts";
 import { type ImageFiles, readStart, resolveInImage } from "./image_files.ts";
 
-/** The file names by which init systems are started. Other commands need no look into the image. */
-const COMMAND_NAMES: readonly string[] = ["init", "systemd", "openrc-init", "runit-init"];
+/** The paths by which init systems are started. Other commands need no look into the image. */
+const INIT_PATH = /^\/(?:.*[/-])?(?:init|systemd)$/;
 /** What such a command can be a link to. BusyBox has an init system of its own. */
 const BINARIES: readonly string[] = ["busybox", "systemd", "openrc-init", "runit-init"];
 /** The `/init` script of s6-overlay 3 hands over to this program, which checks its process id. */
@@ -25,7 +25,7 @@ export function possibleInitOf(
   const command = plan?.command ?? application.migrate;
   if (command === undefined) return undefined;
   const [first = ""] = throughEntrypoint(config, command, plan?.entrypoint);
-  return first.startsWith("/") && COMMAND_NAMES.includes(posix.basename(first)) ? first : undefined;
+  return INIT_PATH.test(first) ? first : undefined;
 }
 
 /**

@@ -170,3 +170,41 @@ Deno.test("an image's data ends up in its volume", NEEDS_IMAGES, (t) =>
       await disk.stop();
     });
   }));
+
+Deno.test(
+  "an init system is recognized by what its command is",
+  NEEDS_IMAGES,
+  () =>
+    inFolder(async (folder) => {
+      const script =
+        `mkdir -p data layers/top/sbin layers/top/opt; cd layers/top; touch busybox tini
+      ln -s ../busybox sbin/init; ln -s busybox sh; ln -s /tini opt/init
+      echo 'exec s6-overlay-suexec stage0' >s6-init`;
+      new Deno.Command("sh", { args: ["-ec", script], cwd: folder }).outputSync();
+      const processes = new SystemProcesses();
+      await processes.isolate(`${folder}/data`, { visible: [], hidden: [] });
+      const layers = { directory: `${folder}/layers`, names: ["top"] };
+      const dependencies = { processes, images: { layersOf: () => layers, ownerOf: () => 0 } };
+      const images = new AppImages(dependencies as never, undefined as never);
+      const cases = [
+        { entry: { command: "/sbin/init" }, expected: true },
+        { entry: { entrypoint: "/s6-init", command: "serve" }, expected: true },
+        { entry: { command: "/s6-init", processOne: false }, expected: false },
+        { entry: { command: "/opt/init" }, expected: false },
+        { entry: { command: "/missing/init" }, expected: false },
+        { entry: { command: "/sh" }, expected: false },
+      ];
+      const programs = Object.fromEntries(cases.map(({ entry }, at) => [`p${at}`, entry]));
+      const application = readApplication({ name: "blog", image: "blog", programs });
+      const release = { ...releaseWith("/unused"), application };
+      await images.prepare(release, new AbortController().signal);
+      const base = { release: folder, home: folder, volumes: [] };
+      const isProcessOne = (name: string, isWorker: boolean) =>
+        images.sandbox(release, base, name, isWorker).image?.isProcessOne;
+      assertEquals(
+        Object.keys(programs).map((name) => isProcessOne(name, true)),
+        cases.map(({ expected }) => expected),
+      );
+      assertEquals(isProcessOne("p0", false), false, "an operator's command must get its signals");
+    }),
+);

@@ -4,6 +4,7 @@ import {
   type Application,
   type AppProgram,
   foreignSyntaxWarnings,
+  hasImageUsers,
   imageFor,
   isSupervised,
   programsOf,
@@ -76,9 +77,11 @@ function schedulerWarning(
 }
 
 /** A stop signal goes to the whole process group, and Celery's pool processes exit on SIGTERM. */
-function celeryWarnings({ name: app, programs }: Application, { plan }: AppProgram): Advice[] {
+function celeryWarnings(application: Application, { plan }: AppProgram): Advice[] {
+  const { name: app, programs } = application;
   const { name: program, command, stopSignal } = plan;
-  if (programs[program]?.["stopGroup"] === false) return [];
+  const { stopGroup, processOne = hasImageUsers(application) } = programs[program] ?? {};
+  if (stopGroup === false || processOne) return [];
   const words = command.join(" ").split(/[\s/=]+/);
   const isWorker = words.includes("celery") && words.includes("worker") && !words.includes("beat");
   const isOneProcess = words.some((word) => /^(?:-P)?(?:solo|threads|gevent|eventlet)$/.test(word));

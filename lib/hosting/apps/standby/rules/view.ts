@@ -2,8 +2,9 @@
  * Describes a standby for operators: its state, the age of its files, and what to do if it could
  * not take over from the holder (the member that has the volumes).
  */
+import { hasImageUsers } from "../../config/mod.ts";
 import type { StandbyView } from "../../protocol/mod.ts";
-import type { AppRecord, StandbyRecord } from "../../records.ts";
+import { type AppRecord, releaseOf, type StandbyRecord } from "../../records.ts";
 import { HOLDER_LEASE_MS } from "../limits.ts";
 import { UNWRITABLE } from "../messages.ts";
 import { currentStandby, liveOptions } from "./changes.ts";
@@ -22,7 +23,7 @@ export function standbyView(record: AppRecord, observed: StandbyObserved): Stand
   // Without a report from the holder, the age compares two machines' clocks, and may be off.
   const storedAgeMs = capturedAt === undefined ? null : Math.max(0, observed.wallTime - capturedAt);
   const state = stateOf(standby, observed);
-  const problem = problemOf(record.name, standby, state, observed);
+  const problem = problemOf(record, standby, state, observed);
   const isPromotable = hasHolderFailed(observed) && !standby.isEligible && !standby.takeover &&
     !standby.needsAdoption && promotionObstacle(standby, observed) === undefined;
   return {
@@ -54,14 +55,14 @@ function stateOf(standby: StandbyRecord, observed: StandbyObserved): StandbyView
 }
 
 function problemOf(
-  app: string,
+  record: AppRecord,
   standby: StandbyRecord,
   state: StandbyView["state"],
   observed: StandbyObserved,
 ): string | undefined {
   const { holder, member, volumes, needsAdoption, isEligible, migration } = standby;
   const { report } = observed;
-  const title = `${app}/${Object.keys(volumes)[0]}`;
+  const title = `${record.name}/${Object.keys(volumes)[0]}`;
   const adopt = `muster volume adopt ${title}`;
   if (state === "taking-over") return undefined;
   if (needsAdoption) {
@@ -83,7 +84,9 @@ function problemOf(
       `writes, run ${adopt} ${member?.name}${rescue}`;
   }
   if (state === "unplaced") {
-    return 'it needs another member that may vote, has --isolate, matches "on" and is not drained';
+    const live = releaseOf(record, record.live)?.application;
+    const flag = hasImageUsers(live) ? "--user-pool" : "--isolate";
+    return `it needs another member that may vote, has ${flag}, matches "on" and is not drained`;
   }
   if (state === "away") return `${member?.name} is down or silent`;
   return report?.failure?.message;
