@@ -108,6 +108,8 @@ Deno.test("volumes with real users and their standby stay on members with a pool
   assertRun(await world.run("volume", "move", "shop/db", "node1"), 1, "pool");
   await world.succeed("drain", "node2");
   await world.protects(3);
+  await restart(world, 2, FLAGS);
+  assertStringIncludes((await world.standbyView()).problem ?? "", "has --user-pool");
 
   assertRun(await deployImage(world, { ...file, standby: false }), 0);
   await restart(world, 3, FLAGS);

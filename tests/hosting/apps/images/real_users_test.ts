@@ -73,6 +73,7 @@ Deno.test("an image runs with its real users", {
       },
       migrate: "touch /data/migrated",
       programs: {
+        setup: { once: true, user: "www", command: ["sh", "-c", "echo I am $$ $(id -u)"] },
         db: daemon(),
         web: daemon({ user: "www" }),
         grouped: daemon({ user: "www:db" }),
@@ -82,6 +83,7 @@ Deno.test("an image runs with its real users", {
     await host.deploy("shop", shop);
 
     await t.step("users, groups, HOME and process 1 are as under Docker", async () => {
+      assertEquals(await reportOf("shop/setup"), "1 33");
       assertEquals(await reportOf("shop/db"), "1 70:71,50 /data /srv");
       assertEquals(await reportOf("shop/web"), "1 33:33,50 /var/www /srv");
       assertEquals(await reportOf("shop/grouped"), "1 33:71 /var/www /srv");
