@@ -1,0 +1,32 @@
+/** The files of an unprivileged node, in directories that belong to ids of its pool. */
+import { assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { SYSTEM_FILES } from "../../../../lib/base/io/disk/file_system.ts";
+import { testAsNode } from "../processes/image_node.ts";
+
+await testAsNode(import.meta, "a node handles a directory that it may not enter", async (node) => {
+  await node.inPool(`mkdir -p volumes/a/top/inner volumes/b/full/kept data/muster.isolation/roots
+    cd volumes/a/top; echo hello >file; ln -s file link; chown -hR 70:71 .; chmod 0 inner; chmod 700 .`);
+  const files = SYSTEM_FILES.forIsolation!(node.processes);
+  const top = `${node.folder}/volumes/a/top`;
+  const parent = `${node.folder}/volumes/b`;
+  assertThrows(() => files.info(`${top}/file`), Deno.errors.PermissionDenied);
+
+  assertEquals((await files.list(top)).sort(), ["file", "inner", "link"]);
+  const confined = files.confinedTo!(top);
+  const buffer = new Uint8Array(3);
+  assertEquals(await confined.readAt(`${top}/file`, 1, buffer), 3);
+  assertEquals(new TextDecoder().decode(buffer), "ell");
+  assertEquals(await confined.readAt(`${top}/link`, 0, buffer), 0);
+  assertEquals((await confined.snapshot(10)).info(`${top}/inner`)?.owner, 70);
+
+  await files.setMode(top, 0o2500);
+  await files.syncDirectory(top);
+  const before = files.info(top);
+  await assertRejects(() => files.rename(top, `${parent}/full`), Error, "not empty");
+  await files.rename(top, `${parent}/moved`);
+  const after = files.info(`${parent}/moved`);
+  assertEquals([after?.inode, after?.mode], [before?.inode, 0o2500]);
+
+  await files.remove(`${parent}/moved`);
+  assertEquals(await files.list(parent), ["full"]);
+});
