@@ -107,7 +107,7 @@ function checkUsers(
   const problem = (name: string) => `The volume ${name} is ${otherUsersText(application)}`;
   for (const [name, { kind, holder }] of unsuited) {
     if (kind !== "single") {
-      throw refusal(`${problem(name)}: with "${kind}", it cannot be converted, so declare another`);
+      throw refusal(`${problem(name)}: with "${kind}", it cannot be converted, so rename it`);
     }
     if (named(record.volumes, name) !== undefined) continue;
     throw refusal(
