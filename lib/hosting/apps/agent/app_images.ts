@@ -79,8 +79,8 @@ export class AppImages {
   }
 
   /**
-   * Inspects a release's unpacked images, and caches the results for `sandbox`, which is synchronous.
-   * Throws if an image cannot run on this member.
+   * Inspects a release's unpacked images, and caches the results for `sandbox`, which is
+   * synchronous. Throws if an image cannot run on this member.
    */
   async prepare(release: ReleaseContents, signal: AbortSignal): Promise<void> {
     const { image, application } = release;

@@ -92,8 +92,8 @@ export class UnpackedLayers {
   }
 
   /**
-   * The user id that an image gives to a directory. It throws `UNAVAILABLE` until the image has been
-   * unpacked for one user.
+   * The user id that an image gives to a directory. It throws `UNAVAILABLE` until the image has
+   * been unpacked for one user.
    */
   ownerOf(image: ReleaseImage, directory: string): number {
     const owners = this.layersOf(image).names.map((name) => {

@@ -24,8 +24,8 @@ import type { WrittenHeader } from "./tar_writer.ts";
 const WHITEOUT = ".wh.";
 const OPAQUE = ".wh..wh..opq";
 /**
- * The header of an implicit directory: one that appears in paths, but has no tar entry. As in Docker,
- * it is root's, whoever owns it in a lower layer.
+ * The header of an implicit directory: one that appears in paths, but has no tar entry. As in
+ * Docker, it is root's, whoever owns it in a lower layer.
  */
 const IMPLICIT: TarHeader = {
   path: ".",
