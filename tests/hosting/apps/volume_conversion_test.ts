@@ -1,4 +1,4 @@
-/** The master's side of volumes with an image's users. `images/volume_owners_test.ts` has the files. */
+/** The master's side of conversions. `images/volume_owners_test.ts` tests the files. */
 import { assertEquals } from "@std/assert";
 import type { VolumeList, VolumeView } from "../../../lib/hosting/apps/protocol/mod.ts";
 import { assertRun } from "./deploy_world.ts";

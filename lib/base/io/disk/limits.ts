@@ -39,3 +39,5 @@ export const PREFETCH_MS = 500;
 export const PREFETCH_BYTES = 262_144;
 /** Inodes that images leave free, or half of a disk with fewer: a release with its packages. */
 export const HEADROOM_INODES = 100_000;
+/** Bytes of a tree's snapshot: 4,000 of the longest usable paths. A program can make longer. */
+export const TREE_SNAPSHOT_BYTES = 16_777_216;

@@ -1,9 +1,8 @@
 /** Reads the top of a tree with `find`, for a node that may not look into it itself. */
 import { posix } from "node:path";
 import type { FileInfo, FileTree } from "../../core/mod.ts";
+import { TREE_SNAPSHOT_BYTES } from "./limits.ts";
 
-/** Bytes of a snapshot: thousands of long paths, but not the endless ones that a program can make. */
-const SNAPSHOT_BYTES = 16_777_216;
 /** The record that stands for a failure of `find`, whose exit code is lost in the pipeline. */
 const FAILED = "failed";
 /** Prints one level after the other, so that `head` ends the walk of a large tree early. */
@@ -11,7 +10,7 @@ const LEVELS = `for depth in $(seq 0 "$1"); do
   find . -ignore_readdir_race -mindepth $depth -maxdepth $depth \\
     -printf '%y %m %U %s %i %T@ %C@ %P\\0' || { printf '${FAILED}\\0'; exit; }
   [ -n "$(find . -mindepth $depth -printf x -quit)" ] || exit
-done | head -z -n "$1" | head -c ${SNAPSHOT_BYTES}`;
+done | head -z -n "$1" | head -c ${TREE_SNAPSHOT_BYTES}`;
 const KINDS: Readonly<Record<string, FileInfo["kind"]>> = { f: "file", d: "directory", l: "link" };
 
 /** The command that prints the working directory and its shallowest entries, `limit` in all. */

@@ -23,7 +23,7 @@ export function suitsUsers(volume: Owned | undefined, application: Application):
   return usersOf(volume) === usersOf(ownersFor(application));
 }
 
-/** Says how an application differs from volumes that do not suit it. It continues "The volume is". */
+/** Says why a volume does not suit an application. It continues "The volume is". */
 export function otherUsersText(application: Application): string {
   const [made, needed] = hasImageUsers(application) ? ["one", "image"] : ["image", "one"];
   return `for "users": "${made}", but the release has "${needed}"`;
