@@ -85,7 +85,15 @@ class Member {
       volumes: { data: volume },
       programs: { web: { mounts }, other: { mounts: others } },
     });
-    const config = { user: "", workingDir: "", env: {}, volumes: declared, ports: [] };
+    const config = {
+      entrypoint: [],
+      cmd: [],
+      user: "",
+      workingDir: "",
+      env: {},
+      volumes: declared,
+      ports: [],
+    };
     const release = { application, image: { config } } as unknown as ReleaseContents;
     const { signal } = new AbortController();
     await this.#images.prepare(release, signal);
