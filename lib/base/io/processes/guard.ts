@@ -110,7 +110,7 @@ export interface StopPolicy {
    * All others end with it, so `mark` is not searched for.
    */
   readonly isProcessOne?: boolean | undefined;
-  /** The words that enter the pool of user ids, for a program whose `/proc` files are closed to us. */
+  /** The words that enter the pool of user ids, where alone its users' variables can be read. */
   readonly pool?: readonly string[] | undefined;
 }
 

@@ -24,7 +24,6 @@
  * | a sandbox, and the shells around `bwrap`   | `sandbox.ts`, `sandbox_scripts.ts`         |
  * | what a sandbox sees of this machine        | `sandbox_host.ts`, `sandbox_mounts.ts`     |
  * | the links from `/etc` out of a sandbox     | `sandbox_links.ts`                         |
- * | the ids for images with several users      | `user_pool.ts`                             |
  * | a sandbox whose root is a container image  | `images/`                                  |
  * | telling its program from its own processes | `sandbox_processes.ts`                     |
  * | signalling only its first process          | `top_down_stop.ts`                         |

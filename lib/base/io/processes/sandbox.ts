@@ -7,13 +7,12 @@ import {
   utf8Bytes,
 } from "../../core/mod.ts";
 import { environmentOf } from "./environment.ts";
-import { ImageSandbox } from "./images/mod.ts";
+import { enterPool, ImageSandbox, TOOL_CAPABILITIES } from "./images/mod.ts";
 import { failureOf, type Launch } from "./launch.ts";
 import { type SandboxHost, surveyHost } from "./sandbox_host.ts";
 import { LinkedFiles } from "./sandbox_links.ts";
 import { checkWritable, CONFINEMENT, HOME, OWN_PROCESSES, sharedMounts } from "./sandbox_mounts.ts";
 import { CREATE, innerScript, OUTER, startScript } from "./sandbox_scripts.ts";
-import { enterPool, TOOL_CAPABILITIES } from "./user_pool.ts";
 
 const DROP_IN = "as isolate.conf in docs/deployment.md does";
 const OPEN_DESCRIPTORS = "The node has inherited open files, which isolated programs inherit " +

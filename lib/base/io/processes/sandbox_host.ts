@@ -63,7 +63,7 @@ export interface SandboxHost {
   readonly missing: readonly string[];
   /** The node's own files. */
   readonly hidden: ResolvedPaths;
-  /** The file of the node's pool of user ids: see `user_pool.ts`. */
+  /** The file of the node's pool of user ids: see `images/user_pool.ts`. */
   readonly userPool: string | undefined;
   /** The variables that programs inherit. */
   readonly env: Readonly<Record<string, string>>;

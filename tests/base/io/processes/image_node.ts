@@ -12,6 +12,7 @@ import type {
   ProcessHandler,
   ProgramEnd,
   ProgramStart,
+  RunningCommand,
   RunningProcess,
 } from "../../../../lib/base/core/mod.ts";
 import { SystemProcesses } from "../../../../lib/base/io/processes/mod.ts";
@@ -38,6 +39,12 @@ export interface SandboxOptions {
   readonly image?: Partial<ImageRoot>;
   readonly isolation?: Partial<Isolation>;
   readonly start?: Partial<ProgramStart>;
+}
+
+/** A command and its output. */
+interface WatchedCommand extends RunningCommand {
+  text(): string;
+  prints(part: string): Promise<unknown>;
 }
 
 /** A process and its output. */
@@ -112,7 +119,11 @@ export class ImageNode {
     return lines.map((line) => line.replaceAll(/\s+/g, " ").trim());
   }
 
-  async command(script: string, options?: SandboxOptions, more?: CommandOptions) {
+  async command(
+    script: string,
+    options?: SandboxOptions,
+    more?: CommandOptions,
+  ): Promise<WatchedCommand> {
     let text = "";
     const command = await this.processes.startCommand(this.startOf(script, options), {
       bytes: (_, bytes) => Promise.resolve(void (text += new TextDecoder().decode(bytes))),

@@ -18,7 +18,6 @@ import type { SandboxHost } from "../sandbox_host.ts";
 import { CONFINEMENT, HOME } from "../sandbox_mounts.ts";
 import { OUTER } from "../sandbox_scripts.ts";
 import { shellLine } from "../shell_words.ts";
-import { checkPool, enterPool } from "../user_pool.ts";
 import { Bridges, LOOPBACK } from "./bridges.ts";
 import { clientCommand, CREATE_FIFOS } from "./checker.ts";
 import { entryOf, NOT_FOUND } from "./entry.ts";
@@ -35,6 +34,7 @@ import {
 import { outerNamespace, PROCESS_ONE_OPTIONS } from "./process_one.ts";
 import { removeCommand, type Root, rootOf } from "./root.ts";
 import { oneUserFilter } from "./seccomp.ts";
+import { checkPool, enterPool } from "./user_pool.ts";
 import { OPEN_INNER_NAMESPACE } from "./users.ts";
 import { MEMORY_NOTE, MOUNT_MEMORY, WritableLayers } from "./writable_layers.ts";
 

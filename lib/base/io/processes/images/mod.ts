@@ -15,6 +15,7 @@
  * | running a `healthcheck` inside a worker            | `checker.ts`         |
  * | faking the success of `chown` and `setuid`         | `seccomp.ts`         |
  * | the image's real users instead                     | `users.ts`           |
+ * | the pool of ids that those users come from         | `user_pool.ts`       |
  * | a program that is process 1                        | `process_one.ts`     |
  * | a private network, through pasta                   | `network.ts`         |
  * | host names that lead to other programs             | `host_names.ts`      |
@@ -26,3 +27,4 @@
 export { SYSTEM_PATH } from "./host_tools.ts";
 export { ImageSandbox } from "./image_sandbox.ts";
 export { checkListening, listeningPorts } from "./listeners.ts";
+export { enterPool, TOOL_CAPABILITIES } from "./user_pool.ts";

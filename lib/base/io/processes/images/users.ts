@@ -9,10 +9,10 @@
 import { type ImageRoot, type ImageUser, shellQuoted } from "../../../core/mod.ts";
 import { startScript } from "../sandbox_scripts.ts";
 import { shellLine } from "../shell_words.ts";
-import { bwrapCapabilities } from "../user_pool.ts";
 import type { HostTools } from "./host_tools.ts";
+import { bwrapCapabilities } from "./user_pool.ts";
 
-/** Podman's default set. Docker's adds `audit_write`, `mknod` and `net_raw`, which need the host. */
+/** Podman's defaults. Docker adds `audit_write`, `mknod` and `net_raw`, which need the host. */
 const CAPABILITIES: readonly string[] = [
   ...["chown", "dac_override", "fowner", "fsetid", "kill", "net_bind_service"],
   ...["setfcap", "setgid", "setpcap", "setuid", "sys_chroot"],

@@ -6,8 +6,8 @@
  * The node owns the pool, so it can signal and measure the processes in it from outside. It must
  * enter the pool to open their files.
  */
-import { hostShell } from "./images/host_tools.ts";
-import type { SandboxHost } from "./sandbox_host.ts";
+import type { SandboxHost } from "../sandbox_host.ts";
+import { hostShell } from "./host_tools.ts";
 
 const FIX = "Run muster machine upgrade, or see docs/reference/deployment.md#the-user-pool";
 
