@@ -6,13 +6,17 @@
  *   write to their old files for some seconds after it wakes. Those writes are counted;
  * - every copy that is started passes each store's integrity check, and is from one moment;
  * - only a failover loses writes, none from before its `lostSince`, and the old holder keeps them;
- * - no program stays paused, and rounds go on without an operator.
+ * - no program stays paused or outlasts its node's lease, and rounds go on without an operator.
  *
  * Two controls run an edited bundle: `without-pause` must find a corrupt copy, and `without-lease`
  * two writers. A host that is killed loses the data that it has not synced.
  *
+ * With `--users`, the application is an image with `"users": "image"`, and each host has another
+ * range of ids. Its process 1 and all its children call `setsid`. Every copy that is started must
+ * also have its owners and modes, which the control `without-owners` breaks.
+ *
  *     deno run -A scripts/prove/standby.ts [--short | --only NAME,…] [--seed N] [--shard I/N]
- *       [--clusters N] [--list] [--verbose]
+ *       [--users] [--clusters N] [--list] [--verbose]
  *
  * Scenarios mostly wait, so two clusters run side by side unless `--clusters` says otherwise.
  *
@@ -22,6 +26,7 @@
  * tries.
  *
  * It needs root, and Debian's bubblewrap, rsync, restic, Git, Redis, MariaDB and PyMySQL.
+ * `--users` also needs passt, skopeo and a static BusyBox.
  *
  * @module
  */
@@ -30,7 +35,7 @@ import { parseArgs } from "@std/cli/parse-args";
 import { messageOf, SeededRandom, shuffle } from "../../lib/base/core/mod.ts";
 import { installedMain } from "../package/installed.ts";
 import { runChecked } from "./standby/checks.ts";
-import { CONTROLS, editedBundle } from "./standby/controls.ts";
+import { CONTROLS, editedBundle, OWNER_CONTROLS } from "./standby/controls.ts";
 import { NotHit } from "./standby/gates.ts";
 import { LAPTOP, type Scenario, StandbyLab } from "./standby/lab.ts";
 import { MATRIX, sampleMatrix } from "./standby/matrix.ts";
@@ -50,11 +55,13 @@ const SHORT = [
   "move-start-freeze-holder",
   "without-pause",
 ];
+const SHORT_WITH_USERS = ["node-crashes", "paused-node-hangs", "planned", "without-owners"];
 
 const flags = parseArgs(Deno.args, {
   string: ["only", "shard"],
-  boolean: ["short", "list", "verbose"],
+  boolean: ["short", "list", "users", "verbose"],
 });
+const controls = { ...CONTROLS, ...flags["users"] ? OWNER_CONTROLS : {} };
 const seed = flagNumber("seed", 1);
 const { shard, shards } = parseShard();
 const names = selectNames().filter((_, index) => index % shards === shard - 1);
@@ -95,13 +102,14 @@ async function attempt(name: string): Promise<Result> {
     );
     return result;
   };
-  const control = CONTROLS[name];
+  const control = controls[name];
   const scenario = ALL[control?.scenario ?? name] as Scenario;
   if (control) await closeLab();
   try {
     if (lab === undefined) {
       lab = new StandbyLab(network, control ? await editedBundle(main, control) : main);
       lab.isVerbose = Boolean(flags["verbose"]);
+      lab.hasImageUsers = Boolean(flags["users"]);
       await lab.create();
     }
     lab.log(`scenario ${name}`);
@@ -128,16 +136,16 @@ async function closeLab(): Promise<void> {
 }
 
 function selectNames(): string[] {
-  if (flags["short"]) return SHORT;
+  if (flags["short"]) return flags["users"] ? SHORT_WITH_USERS : SHORT;
   if (flags["only"] !== undefined) return String(flags["only"]).split(",").flatMap(namesLike);
   const random = new SeededRandom(seed);
   const sample = shuffle(random, [...Object.keys(SCENARIOS), ...sampleMatrix(random)]);
-  return [...sample, ...Object.keys(CONTROLS)];
+  return [...sample, ...Object.keys(controls)];
 }
 
 function namesLike(glob: string): string[] {
   const pattern = new RegExp(`^${glob.replaceAll("+", "\\+").replaceAll("*", ".*")}$`);
-  const found = Object.keys({ ...ALL, ...CONTROLS }).filter((name) => pattern.test(name));
+  const found = Object.keys({ ...ALL, ...controls }).filter((name) => pattern.test(name));
   assert(found.length > 0, `No scenario matches ${glob}`);
   return found;
 }
@@ -154,7 +162,7 @@ async function runSideBySide(): Promise<boolean> {
   const statuses = await Promise.all(Array.from({ length: clusters }, (_, cluster) => {
     const own = names.filter((_, index) => index % clusters === cluster);
     const args = ["run", "-A", Deno.mainModule, "--only", own.join(), "--clusters", "1"];
-    if (flags["verbose"]) args.push("--verbose");
+    for (const flag of ["users", "verbose"]) if (flags[flag]) args.push(`--${flag}`);
     return new Deno.Command(Deno.execPath(), { args }).spawn().status;
   }));
   return statuses.every(({ success }) => success);

@@ -28,6 +28,7 @@ const AIOSMTPD = "/usr/lib/python3/dist-packages/aiosmtpd";
 const BANK = [...LAB, "go", "postgresql", "mariadb-install-db", "SQL drivers"];
 const XATMI = [...BANK, "cc", "make", "pkg-config", "ecpg", "/usr/include/db.h"];
 const STORES = ["git", "redis-server", "/usr/sbin/mariadbd", "SQL drivers"];
+const STANDBY = [...LAB, ...STORES, "bwrap", "mkfs.ext4", "/usr/bin/restic", "/usr/bin/rsync"];
 const CLIENTS = ["curl", "openssl", "pgrep", "ssh-keygen"];
 const SERVERS = [
   ...LAB,
@@ -236,8 +237,14 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
   },
   standby: {
     script: "standby.ts",
-    needs: [...LAB, ...STORES, "bwrap", "mkfs.ext4", "/usr/bin/restic", "/usr/bin/rsync"],
+    needs: STANDBY,
     short: ["--short"],
+  },
+  "standby-users": {
+    script: "standby.ts",
+    needs: [...STANDBY, "pasta", "skopeo", "/bin/busybox"],
+    runs: ["--users --seed 2"],
+    short: ["--users --short"],
   },
   deploy: {
     script: "deploy.ts",

@@ -1,4 +1,8 @@
-/** The application of the standby proof: MariaDB, Redis and `writer.py`, in a sandbox each. */
+/**
+ * The application of the standby proof: MariaDB, Redis and `writer.py`, in a sandbox each. In an
+ * image, `init.py` starts them as different users instead.
+ */
+import { GATES_IN_IMAGE } from "./image.ts";
 
 export const APP = "ledger";
 /** Only `notes` is backed up and restored, so the stores in the others stay comparable. */
@@ -19,11 +23,33 @@ const REDIS = "exec redis-server --bind 127.0.0.1 --dir databases --save '' --ap
 const MIGRATE = `[ -e notes/note ] || printf ${FIRST_NOTE} > notes/note
   echo $SCHEMA > files/schema.new
   /usr/local/bin/gate migrate && sync -f files && mv files/schema.new files/schema && sync files`;
+/** Only the first migration sets owners, so that `init.py` notices if a copy has lost them. */
+const SET_OWNERS = `[ -e notes/note ] || {
+  mkdir -m 700 databases/mariadb; chown 101:101 databases/mariadb
+  chown 1000:101 databases; chown 1000:1000 files; chown 65535:1000 notes
+  chmod 750 databases notes; chmod 2750 files
+}`;
+
+/** The application's Python files. */
+export const SCRIPTS: Record<string, string> = Object.fromEntries(
+  ["init.py", "stores.py", "writer.py"]
+    .map((name) => [name, Deno.readTextFileSync(new URL(name, import.meta.url))]),
+);
+
+/** Where the laptop has the application's image, and the hosts its gates. */
+export interface ImagePaths {
+  readonly archive: string;
+  readonly gates: string;
+}
 
 /** The files of a release. Its writer refuses volumes that have not been migrated to `schema`. */
-export function releaseFiles(schema: number, migrates: boolean): Record<string, string> {
+export function releaseFiles(
+  schema: number,
+  migrates: boolean,
+  image?: ImagePaths,
+): Record<string, string> {
   const daemon = { protocol: "none", replace: "stop-first", minHealthyMs: 0 };
-  const source = (name: string): string => Deno.readTextFileSync(new URL(name, import.meta.url));
+  const parent = image ? "/app/" : "";
   const services = {
     name: APP,
     // On a busy machine, a third of `maxLossMs` is the time between rounds.
@@ -31,9 +57,9 @@ export function releaseFiles(schema: number, migrates: boolean): Record<string, 
     env: { SCHEMA: String(schema), BUILD: crypto.randomUUID() },
     ...migrates && { migrate: MIGRATE },
     volumes: {
-      databases: { path: "databases", backup: false },
-      files: { path: "files", backup: false },
-      notes: { path: "notes" },
+      databases: { path: `${parent}databases`, backup: false },
+      files: { path: `${parent}files`, backup: false },
+      notes: { path: `${parent}notes` },
     },
     programs: {
       mariadb: { ...daemon, command: MARIADB },
@@ -41,9 +67,13 @@ export function releaseFiles(schema: number, migrates: boolean): Record<string, 
       writer: { ...daemon, command: ["/usr/bin/python3", "-B", "writer.py"] },
     },
   };
-  return {
-    "services.json": JSON.stringify(services),
-    "stores.py": source("stores.py"),
-    "writer.py": source("writer.py"),
+  const inImage = image && {
+    image: { archive: image.archive },
+    users: "image",
+    env: { ...services.env, MARIADB, REDIS },
+    ...migrates && { migrate: ["sh", "-c", `${SET_OWNERS}\n${MIGRATE}`] },
+    volumes: { ...services.volumes, gates: { path: GATES_IN_IMAGE, source: image.gates } },
+    programs: { init: { ...daemon, command: ["/usr/bin/python3", "-B", "init.py"] } },
   };
+  return { "services.json": JSON.stringify({ ...services, ...inImage }), ...SCRIPTS };
 }

@@ -12,6 +12,20 @@ interface Control {
   readonly edits: readonly { readonly from: RegExp; readonly to: string }[];
 }
 
+const NO_DIGEST = {
+  from: /digest\d* !== expected\d*(?=\) \{\s*throw new Error\("the standby's)/,
+  to: "false",
+};
+
+/** The further controls of `--users`. */
+export const OWNER_CONTROLS: Record<string, Control> = {
+  "without-owners": {
+    scenario: "node-crashes",
+    finding: "A corrupt copy",
+    edits: [{ from: /"--owner",\s*"--group",/, to: "" }, NO_DIGEST],
+  },
+};
+
 export const CONTROLS: Record<string, Control> = {
   "without-pause": {
     scenario: "slow-copy",
@@ -21,7 +35,7 @@ export const CONTROLS: Record<string, Control> = {
       // These three checks notice files that change during the copy, and would discard the round.
       { from: /\[ ! -e \/tmp\/failed \]/, to: "true" },
       { from: /(?<=\breplaceFlags\(this\.#sandbox\), )\[\s*0\s*\]/, to: "[0, 23, 24]" },
-      { from: /digest\d* !== expected\d*(?=\) \{\s*throw new Error\("the standby's)/, to: "false" },
+      NO_DIGEST,
     ],
   },
   "without-lease": {

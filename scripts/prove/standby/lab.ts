@@ -1,4 +1,5 @@
 /** The cluster of the standby proof: three hosts with `--secure`, `--isolate` and a disk each. */
+import { dirname } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { outputOf } from "../../../tests/support/output_of.ts";
 import { installedCommand } from "../../package/installed.ts";
@@ -6,8 +7,9 @@ import { LoopDisk } from "../support/disks.ts";
 import { HostNodes, typeOn, until, untilHealthy } from "../support/host_nodes.ts";
 import { IsolatedHost } from "../support/isolated_host.ts";
 import { CLIENT_HOST, type Heal, MEMBER_HOSTS, type NetworkLab } from "../support/network_lab.ts";
-import { APP, releaseFiles } from "./application.ts";
-import { installGates, mountGates } from "./gates.ts";
+import { APP, type ImagePaths, releaseFiles, SCRIPTS } from "./application.ts";
+import { gatesOf, installGates, mountGates } from "./gates.ts";
+import { inPoolHost, writeImage } from "./image.ts";
 import { Observer } from "./observer.ts";
 import { freeze, processesOf } from "./processes.ts";
 import { Witness } from "./witness.ts";
@@ -33,6 +35,8 @@ export class StandbyLab implements AsyncDisposable {
   readonly remarks: string[] = [];
   /** Whether it prints its timeline. */
   isVerbose = false;
+  /** Whether the application is an image with its own users. Set it before `create`. */
+  hasImageUsers = false;
   observer!: Observer;
   readonly #network: NetworkLab;
   readonly #main: string;
@@ -41,6 +45,7 @@ export class StandbyLab implements AsyncDisposable {
   readonly #cleanup = new AsyncDisposableStack();
   readonly #disks = new Map<IsolatedHost, LoopDisk>();
   readonly #timeline: string[] = [];
+  #image: ImagePaths | undefined;
   #schema = 0;
   #hasBackup = false;
 
@@ -65,10 +70,11 @@ export class StandbyLab implements AsyncDisposable {
     }
     this.#cleanup.use(this.witness);
     this.#cleanup.use(this.nodes);
+    if (this.hasImageUsers) this.#image = await this.#prepareImage();
     // The `sleep` keeps a host's other processes alive when only its node is killed.
     const adapt = (node: string, host: IsolatedHost): string =>
       `${mountGates(host)}; PATH=/usr/local/bin:$PATH
-      ${IsolatedHost.unprivileged(`${node} --isolate`)} || sleep infinity`;
+      ${this.#unprivileged(`${node} --isolate`, host)} || sleep infinity`;
     await this.nodes.found(this.#laptop, this.hosts as [IsolatedHost], adapt);
     // The hosts' scripts and tokens must outlast a power cut.
     await outputOf(["sync", "-f", ...this.hosts.map(({ disk }) => disk)], "/");
@@ -103,7 +109,7 @@ export class StandbyLab implements AsyncDisposable {
   /** Writes the next release, and returns the command that deploys it. */
   newRelease({ migrates }: { migrates: boolean }): string {
     // The last migration may have failed, so a release without one relies only on the first.
-    this.#laptop.write(APP, releaseFiles(migrates ? ++this.#schema : 1, migrates));
+    this.#laptop.write(APP, releaseFiles(migrates ? ++this.#schema : 1, migrates, this.#image));
     return `muster deploy ${APP}`;
   }
 
@@ -118,6 +124,7 @@ export class StandbyLab implements AsyncDisposable {
     if (this.#hasBackup) return;
     const directory = await Deno.makeTempDir({ prefix: "muster-backups-" });
     this.#cleanup.defer(() => Deno.remove(directory, { recursive: true }));
+    Deno.chmodSync(directory, 0o777);
     await this.run(`muster backups setup ${directory}/repository; muster backups run`);
     this.#hasBackup = true;
   }
@@ -207,6 +214,24 @@ export class StandbyLab implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#cleanup.disposeAsync();
+  }
+
+  /** The hosts share the `source` volume with the gates, since it must have one marker. */
+  async #prepareImage(): Promise<ImagePaths> {
+    const gates = `${this.#directory}-gates`;
+    Deno.mkdirSync(`${gates}/own`, { recursive: true });
+    this.#cleanup.defer(() => Deno.remove(gates, { recursive: true }));
+    Deno.chmodSync(gates, 0o777);
+    Deno.chmodSync(dirname(this.#main), 0o755);
+    await writeImage(`${this.#laptop.disk}/home/image.tar`, SCRIPTS);
+    return { archive: "../image.tar", gates };
+  }
+
+  /** With an image, each host has a pool with a different range of ids. */
+  #unprivileged(node: string, host: IsolatedHost): string {
+    if (this.#image === undefined) return IsolatedHost.unprivileged(node);
+    return `mount --bind '${gatesOf(host)}' '${this.#image.gates}/own'
+      ${inPoolHost(node, 1_000_000 * (this.hosts.indexOf(host) + 1))}`;
   }
 
   #newHost(name: string, address: string): IsolatedHost {

@@ -19,7 +19,7 @@ const REQUEST_MS = 10_000;
 
 export class Observer implements AsyncDisposable {
   readonly apps: AppClient;
-  /** The last answer; empty if the last request failed. */
+  /** The default volumes in the last answer; empty if the last request failed. */
   volumes: readonly VolumeView[] = [];
   /** When that request was sent, in Unix milliseconds. */
   askedAt = 0;
@@ -62,7 +62,7 @@ export class Observer implements AsyncDisposable {
     for (let logged = ""; !signal.aborted; await delay(POLL_MS)) {
       const askedAt = Date.now();
       this.volumes = await this.apps.ask({ op: "volumes", app: APP }, REQUEST_MS, signal)
-        .then(({ volumes }) => volumes, () => []);
+        .then(({ volumes }) => volumes.filter(({ kind }) => kind !== "source"), () => []);
       this.askedAt = askedAt;
       const { failover, state, member, problem, pausedMs } = this.standby ?? {};
       if (failover) this.failovers.set(failover.at, failover);

@@ -3,7 +3,7 @@ import type { IsolatedHost } from "../support/isolated_host.ts";
 
 /** Match the command lines of a node, of the application's programs, and of a pause's shells. */
 export const NODE = /^\S*deno run .* --isolate/;
-export const PROGRAMS = /^(\S*mariadbd|redis-server|\S*python3 -B writer)/;
+export const PROGRAMS = /^(\S*mariadbd|redis-server|\S*python3 -B (writer|init)|sleep 424242)/;
 export const PAUSE_SHELLS = /MUSTER_PAUSE/;
 
 interface HostProcess {
@@ -12,13 +12,18 @@ interface HostProcess {
   readonly isStopped: boolean;
 }
 
-/** The processes in a host's network namespace whose command lines match. */
+/**
+ * The processes in a host's network namespace whose command lines match, and likewise their
+ * descendants, since an image has a network of its own.
+ */
 export function processesOf(host: IsolatedHost, pattern = /./): HostProcess[] {
   const network = `net:[${Deno.statSync(`/run/netns/${host.address}`).ino}]`;
+  const isOnHost = (pid: number): boolean =>
+    pid > 1 && (Deno.readLinkSync(`/proc/${pid}/ns/net`) === network || isOnHost(parentOf(pid)));
   return [...Deno.readDirSync("/proc")].map(({ name }) => Number(name)).filter(Boolean)
     .flatMap((pid) => {
       try {
-        if (Deno.readLinkSync(`/proc/${pid}/ns/net`) !== network) return [];
+        if (!isOnHost(pid)) return [];
         const command = Deno.readTextFileSync(`/proc/${pid}/cmdline`).replaceAll("\0", " ");
         const isStopped = Deno.readTextFileSync(`/proc/${pid}/stat`).includes(") T ");
         return pattern.test(command) ? [{ pid, command, isStopped }] : [];
@@ -27,6 +32,10 @@ export function processesOf(host: IsolatedHost, pattern = /./): HostProcess[] {
         return [];
       }
     });
+}
+
+function parentOf(pid: number): number {
+  return Number(/^PPid:\s*(\d+)/m.exec(Deno.readTextFileSync(`/proc/${pid}/status`))?.[1]);
 }
 
 /** Signals those of the processes that still exist. */

@@ -5,10 +5,10 @@ import { RESTART_GRACE_MS } from "../../../lib/hosting/apps/limits.ts";
 import { typeOn } from "../support/host_nodes.ts";
 import type { IsolatedHost } from "../support/isolated_host.ts";
 import { APP, PAUSE_MS } from "./application.ts";
-import { ABSENCE_MS, type Fault, inject, untilOutcome } from "./faults.ts";
+import { ABSENCE_MS, type Fault, inject, LEASE_MS, untilOutcome } from "./faults.ts";
 import { holdAt } from "./gates.ts";
 import type { Roles, Scenario, StandbyLab } from "./lab.ts";
-import { PAUSE_SHELLS, processesOf, signalAll } from "./processes.ts";
+import { PAUSE_SHELLS, processesOf, PROGRAMS, signalAll } from "./processes.ts";
 import { OPERATIONS, ROUND_STEPS } from "./steps.ts";
 import { UNSAVED } from "./unsaved.ts";
 
@@ -25,6 +25,9 @@ export const SCENARIOS: Record<string, Scenario> = {
   "slow-copy": slowCopy,
   "paused-node-crashes": orphanedPause("crash"),
   "paused-node-hangs": orphanedPause("hang"),
+  // Only the shell that stands for the machine may be left of a node that was killed.
+  "node-crashes": withoutSurvivors("crash", /^(?!sleep infinity|(unshare .*)?sh -ec exec)./),
+  "node-hangs": withoutSurvivors("hang", PROGRAMS),
 
   async "paused-shells-killed"(lab, roles) {
     const release = await ROUND_STEPS.pause(lab, roles);
@@ -137,6 +140,19 @@ function orphanedPause(fault: Fault): Scenario {
     await delay(PAUSE_MS + 2_000);
     assertEquals(stopped().filter(({ pid }) => paused.has(pid)), [], "Programs stay paused");
     await lab.untilWrite(roles.holder);
+    await undo();
+  };
+}
+
+/** Only the holder's node fails. None of these processes may outlast its lease. */
+function withoutSurvivors(fault: Fault, doomed: RegExp): Scenario {
+  return async (lab, { holder }) => {
+    const programs = processesOf(holder, PROGRAMS);
+    assert(programs.length >= (lab.hasImageUsers ? 5 : 3), "Some programs were not found");
+    const undo = await inject(lab, fault, holder);
+    await delay(LEASE_MS);
+    assertEquals(processesOf(holder, doomed), [], "Processes have survived their node");
+    await lab.untilWrite(holder);
     await undo();
   };
 }

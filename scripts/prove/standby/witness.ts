@@ -64,7 +64,9 @@ export class Witness implements Disposable {
 
   /** Hears a host's writers until it is disposed of. */
   async listen(host: IsolatedHost): Promise<void> {
-    const listener = Deno.listen({ transport: "unix", path: `${gatesOf(host)}/witness.sock` });
+    const path = `${gatesOf(host)}/witness.sock`;
+    const listener = Deno.listen({ transport: "unix", path });
+    Deno.chmodSync(path, 0o666);
     this.#listeners.push(listener);
     for await (const connection of listener) void this.#read(host, connection);
   }
