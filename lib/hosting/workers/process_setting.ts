@@ -1,4 +1,5 @@
-import type { Isolation, ProgramStart } from "../../base/core/mod.ts";
+import type { Isolation, ProgramStart, RunningProcess } from "../../base/core/mod.ts";
+import type { WorkerView } from "../../base/wire/mod.ts";
 
 /**
  * The environment that all of an application's processes share: workers, hooks, cron runs and
@@ -13,6 +14,14 @@ export interface ProcessSetting {
   readonly secrets: Readonly<Record<string, string>> | undefined;
   /** The sandbox; `undefined` on a node without `--isolate`. */
   readonly isolation: Isolation | undefined;
+}
+
+/** A worker that has a process, in whose setting a command may be able to run. */
+export interface RunningWorker extends Pick<WorkerView, "worker" | "state"> {
+  /** Whether it has the real users of an image. */
+  readonly hasImageUsers: boolean;
+  /** Absent unless it runs in an image. */
+  readonly startCommand: RunningProcess["startCommand"];
 }
 
 /** What differs between the processes of one setting. Its `env` is added to the setting's. */

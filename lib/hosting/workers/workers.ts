@@ -21,6 +21,7 @@ import type { CallingPart } from "./calling_part.ts";
 import type { DirectPath } from "./direct/mod.ts";
 import { LAST_GRACE_MS } from "./limits.ts";
 import type { ClientOffers } from "./offers/mod.ts";
+import type { RunningWorker } from "./process_setting.ts";
 import { recoveredProcesses } from "./processes.ts";
 import type {
   OneOffEnvironment,
@@ -210,6 +211,11 @@ export class Workers implements Part {
   /** The status of a program. It is `stopped` only if an operator has stopped it. */
   viewOf(name: string): ProgramView | undefined {
     return this.#programs?.viewOf(name);
+  }
+
+  /** The workers of a program that have a process, those of its current version first. */
+  workersOf(name: string): RunningWorker[] {
+    return this.#programs?.workersOf(name) ?? [];
   }
 
   /** Makes `/.muster/up` fail while this member is drained. */

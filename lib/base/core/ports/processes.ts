@@ -147,6 +147,8 @@ export interface ImageRoot {
   };
   /** The secrets that a project's deploy has stored. Some are only settings, and not masked. */
   readonly stagedSecrets?: () => readonly string[];
+  /** Enables {@linkcode RunningProcess.startCommand}, as `healthcheck` also does. */
+  readonly takesCommands?: boolean;
   /** What {@linkcode RunningProcess.startCheck} runs. A string is for the image's shell. */
   readonly healthcheck?: string | readonly string[];
   /** The words that precede such a string. Default: `sh -c`. */
@@ -284,6 +286,25 @@ export interface RunningProcess {
   kill(signal: "TERM" | "KILL"): void;
   /** Runs its image's `healthcheck` inside its sandbox, one at a time. Absent if there is none. */
   readonly startCheck?: (handler: ProcessHandler) => RunningProcess;
+  /**
+   * Starts a one-off command inside its sandbox, with its directory, its variables and no further
+   * rights. The command ends with it. Absent without {@linkcode ImageRoot.takesCommands}.
+   */
+  readonly startCommand?: (
+    start: Omit<ProgramStart, "cwd" | "secrets" | "isolation">,
+    output: CommandOutput,
+    options: InnerOptions,
+  ) => Promise<RunningCommand>;
+}
+
+/** How a command runs inside a running program's sandbox. */
+export interface InnerOptions {
+  /** Gives it a terminal of this size. */
+  readonly window?: TerminalWindow | undefined;
+  /** With `Isolation.hasImageUsers`: whom it runs as, in place of the program's user. */
+  readonly user?: ImageUser;
+  /** Whether the command is one script for the host's shell, which runs it as the image's root. */
+  readonly isScript?: boolean;
 }
 
 /** A terminal for a command. */

@@ -7,6 +7,7 @@ import {
   type ProgramStart,
   type RunningCommand,
 } from "../../core/mod.ts";
+import type { Launch } from "./launch.ts";
 import { LogLines } from "./log_lines.ts";
 import { atMost, LEFTOVER_MS, OutputPipe } from "./output_pipe.ts";
 import { PseudoTerminal } from "./pseudo_terminal.ts";
@@ -22,26 +23,40 @@ interface PipeReader {
   close(): void;
 }
 
-/** See `Processes.startCommand`. */
+/** The running worker that a command starts in. */
+export interface CommandHost {
+  /** The leader of its sandbox. */
+  readonly pid: number;
+  /** The host's process that stands for the command. */
+  launchOf(start: ProgramStart): Launch;
+}
+
+/** See `Processes.startCommand`, and with `worker`, `RunningProcess.startCommand`. */
 export async function startCommand(
   start: ProgramStart,
   output: CommandOutput,
   { window, lease }: CommandOptions = {},
   spawner: Spawner,
+  worker?: CommandHost,
 ): Promise<RunningCommand> {
   const terminal = window && await PseudoTerminal.prepare(start, window);
   // An image may lack the tools for a terminal, so its sandbox brings them.
-  const command = terminal && !start.isolation?.image ? terminal.command : start.command;
+  const command = terminal && !start.isolation?.image && !worker ? terminal.command : start.command;
   const { stopTimeoutMs = PROGRAM_GRACE_MS } = start;
-  const spawned = spawner.spawn({ ...start, command }, {
-    // Killing `script` hangs up its terminal, as when an SSH connection is lost. It blocks SIGHUP.
-    signal: window ? "SIGKILL" : start.stopSignal ?? "SIGTERM",
-    stopTimeoutMs,
-    mark: { MUSTER_EXEC_ID: crypto.randomUUID() },
-    lease,
-  }, window);
+  const spawned = spawner.spawn(
+    { ...start, command },
+    {
+      // Killing `script` hangs up its terminal, as when an SSH connection is lost. It blocks SIGHUP.
+      signal: window && !worker ? "SIGKILL" : start.stopSignal ?? "SIGTERM",
+      stopTimeoutMs,
+      mark: { MUSTER_EXEC_ID: crypto.randomUUID() },
+      lease,
+    },
+    window,
+    worker?.launchOf,
+  );
   const { child, guard } = spawned;
-  if (start.isolation !== undefined) terminal?.runsInSandbox(child.pid);
+  if (start.isolation ?? worker) terminal?.runsInSandbox(worker?.pid ?? child.pid);
   const input = await spawned.input;
   const renew = () => void guard?.renew();
   // The lease may have changed during the wait.
@@ -65,7 +80,8 @@ export async function startCommand(
     await guard?.stop();
     end();
     await Promise.all([drain(pipes, read), spawned.forget()]);
-    const note = windowsScriptNote(start, code, "line" in output && !start.isProbe);
+    const isLogged = "line" in output && !start.isProbe;
+    const note = worker ? undefined : windowsScriptNote(start, code, isLogged);
     if (note !== undefined) await printNote(output, masker.mask(note), terminal ? "\r\n" : "\n");
     return { code, signal };
   };

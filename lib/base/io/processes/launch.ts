@@ -1,17 +1,29 @@
+import type { InnerOptions, ProgramStart } from "../../core/mod.ts";
+
 /** What is spawned to run a program: the program itself, its gate or its sandbox. */
 export interface Launch {
   readonly command: readonly string[];
   readonly options: { cwd?: string; env: Record<string, string>; clearEnv?: true };
   /** The program runs only once this is written to its input, with a line break. */
   readonly preamble?: string;
-  /** The host's command that runs its `healthcheck`, given its process id. */
-  readonly checkCommand?: (pid: number) => readonly string[];
+  /** How to run more inside its sandbox, given its process id. */
+  readonly inner?: (pid: number) => InnerLaunches;
   /** See `StopPolicy.isProcessOne`. */
   readonly isProcessOne?: boolean;
   /** See `StopPolicy.pool`. */
   readonly pool?: readonly string[] | undefined;
   /** Frees what the node holds for it, once its group is gone. */
   readonly release?: () => Promise<void>;
+}
+
+/** The host's processes that stand for others inside a running worker. */
+export interface InnerLaunches {
+  /** Its `healthcheck`, if it has one. */
+  readonly check: Launch | undefined;
+  /** A one-off command. */
+  command(start: ProgramStart, options: InnerOptions): Launch;
+  /** Ends what waits for them in the sandbox. No further one can start. */
+  dismiss(): Promise<unknown>;
 }
 
 /** Spawns it with our pipes, in a session of its own. */

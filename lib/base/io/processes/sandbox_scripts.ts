@@ -98,9 +98,11 @@ exec ${[...wrapper, ...rename, ...command].map(shellQuoted).join(" ")}; }`;
  * Runs commands in a child of a terminal's first shell, which only waits and is never paused. If
  * the direct child of script(1) stops, script(1) stops itself too, and can miss that child's exit.
  * SIGHUP ends the shell, and so reaches the terminal's foreground processes.
+ *
+ * @param traps further commands for that shell.
  */
-export function behindShell(commands: string): string {
-  return `trap : INT QUIT TERM USR1 USR2; exec 3>&2 2>/dev/null
+export function behindShell(commands: string, traps = ":"): string {
+  return `trap : INT QUIT TERM USR1 USR2; ${traps}; exec 3>&2 2>/dev/null
 (exec 2>&3 3>&-; ${commands})
 exit`;
 }

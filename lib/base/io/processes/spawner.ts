@@ -6,7 +6,7 @@ import { Gate } from "./gate.ts";
 import { KILL_WAIT_MS } from "./group_exit.ts";
 import type { GroupRecord } from "./group_record.ts";
 import { Guard, ifShellRuns, type StopPolicy } from "./guard.ts";
-import { type Launch, spawnPiped } from "./launch.ts";
+import { type InnerLaunches, type Launch, spawnPiped } from "./launch.ts";
 import { cannotRun } from "./may_run.ts";
 import { atMost } from "./output_pipe.ts";
 import { Priorities } from "./priorities.ts";
@@ -25,8 +25,8 @@ export interface Spawned {
   readonly guard: Guard | undefined;
   /** Its input, once it is on record and may run. Never rejects. */
   readonly input: Promise<WritableStreamDefaultWriter<Uint8Array>>;
-  /** See `Launch.checkCommand`. */
-  readonly checkCommand: readonly string[] | undefined;
+  /** See `Launch.inner`. */
+  readonly inner: InnerLaunches | undefined;
   /** See `StopPolicy.isProcessOne`. */
   readonly isProcessOne: boolean;
   /** Takes it off the record, when its group is gone. */
@@ -53,8 +53,17 @@ export class Spawner {
   #priorities: Priorities | undefined;
   #signals: DefaultSignals | undefined;
 
-  /** Throws `CannotRun` if it cannot be started. */
-  spawn(start: ProgramStart, policy: StopPolicy, window?: TerminalWindow): Spawned {
+  /**
+   * Throws `CannotRun` if it cannot be started.
+   *
+   * @param launchOf replaces the gate or the new sandbox.
+   */
+  spawn(
+    start: ProgramStart,
+    policy: StopPolicy,
+    window?: TerminalWindow,
+    launchOf = (marked: ProgramStart) => this.#launchOf(marked, window),
+  ): Spawned {
     const { priority = "program" } = start;
     let fence: Fence | undefined;
     let guard: Guard | undefined;
@@ -64,7 +73,7 @@ export class Spawner {
       if (start.isolation?.fence !== undefined) fence = this.fences.leased(start.isolation.fence);
       policy = fence?.limit(policy) ?? policy;
       if (policy.lease?.leftMs === 0) throw new Error("its lease has ended");
-      launch = this.#launchOf({ ...start, env: { ...start.env, ...policy.mark } }, window);
+      launch = launchOf({ ...start, env: { ...start.env, ...policy.mark } });
       policy = { isProcessOne: launch.isProcessOne, pool: launch.pool, ...policy };
       if (launch.preamble !== undefined) {
         this.#signals ??= new DefaultSignals();
@@ -97,8 +106,7 @@ export class Spawner {
       ]);
     };
     const { isProcessOne = false } = launch;
-    const checkCommand = launch.checkCommand?.(child.pid);
-    return { child, guard, input, forget, checkCommand, isProcessOne };
+    return { child, guard, input, forget, inner: launch.inner?.(child.pid), isProcessOne };
   }
 
   #launchOf(start: ProgramStart, window?: TerminalWindow): Launch {

@@ -5,6 +5,7 @@ import {
   type IsolationOptions,
   maskedSecrets,
   Masker,
+  onAbort,
   type OwnNetwork,
   type Processes,
   type ProcessFence,
@@ -23,6 +24,7 @@ import { startCommand } from "./command_process.ts";
 import { environmentOf } from "./environment.ts";
 import { groupExit, KILL_WAIT_MS } from "./group_exit.ts";
 import { GroupRecord } from "./group_record.ts";
+import type { InnerLaunches, Launch } from "./launch.ts";
 import { LogLines } from "./log_lines.ts";
 import { LineSplitter } from "./line_splitter.ts";
 import { checkMayRun, mayStart, notPermitted } from "./may_run.ts";
@@ -126,26 +128,46 @@ export class SystemProcesses implements Processes {
     const unsubscribe = lease?.onRenewed.subscribe(() => void spawned.guard?.renew());
     const { pid } = spawned.child;
     if (start.isolation !== undefined) this.#sandboxes.add(pid);
+    const gone = new AbortController();
     const process = new SystemProcess(spawned, handler, start, () => {
+      gone.abort();
       this.#sandboxes.delete(pid);
       unsubscribe?.();
       return spawned.forget();
     });
-    const { checkCommand } = spawned;
-    if (checkCommand !== undefined) {
-      process.startCheck = (handler) => this.#startCheck(checkCommand, start, handler);
-    }
+    const { inner } = spawned;
+    const check = inner?.check;
+    if (check) process.startCheck = (handler) => this.#startCheck(check, start, handler);
+    if (inner) process.startCommand = this.#commandsIn(inner, pid, start, gone.signal);
     return process;
   }
 
-  /** The command runs on the host, so the worker's secrets mask its output but never reach it. */
+  /** A command dies with its worker. `gone` also ends one that was still waiting to start. */
+  #commandsIn(
+    inner: InnerLaunches,
+    pid: number,
+    worker: ProgramStart,
+    gone: AbortSignal,
+  ): NonNullable<RunningProcess["startCommand"]> {
+    return async (start, output, options) => {
+      const host = { pid, launchOf: (marked: ProgramStart) => inner.command(marked, options) };
+      const masked = { ...start, secrets: maskedSecrets(worker) };
+      const command = await startCommand(masked, output, options, this.#spawner, host);
+      if (gone.aborted) command.stop();
+      else void command.ended.finally(onAbort(gone, () => command.stop()));
+      return command;
+    };
+  }
+
+  /** The worker's secrets mask the check's output. */
   #startCheck(
-    command: readonly string[],
+    check: Launch,
     worker: ProgramStart,
     handler: ProcessHandler,
   ): RunningProcess {
-    const start = { command, isDaemon: true, isProbe: true };
-    const spawned = this.#spawner.spawn(start, { signal: "SIGKILL", stopTimeoutMs: 0 });
+    const start = { command: check.command, isDaemon: true, isProbe: true };
+    const policy = { signal: "SIGKILL", stopTimeoutMs: 0 } as const;
+    const spawned = this.#spawner.spawn(start, policy, undefined, () => check);
     const secrets = maskedSecrets(worker);
     return new SystemProcess(spawned, handler, { ...start, secrets }, spawned.forget);
   }
@@ -164,6 +186,7 @@ export class SystemProcesses implements Processes {
 
 class SystemProcess implements RunningProcess {
   startCheck?: (handler: ProcessHandler) => RunningProcess;
+  startCommand?: NonNullable<RunningProcess["startCommand"]>;
   readonly #child: Deno.ChildProcess;
   readonly #group: GroupSignals | undefined = groupSignals();
   readonly #input: InputPipe;
@@ -171,6 +194,9 @@ class SystemProcess implements RunningProcess {
   readonly #isIsolated: boolean;
   readonly #stopSignal: StopSignal | undefined;
   readonly #stopsTopDown: boolean;
+  /** Set for a process 1, which may wait for all its children, including the exec shell. */
+  readonly #dismissInner: InnerLaunches["dismiss"] | undefined;
+  #dismissing: Promise<unknown> | undefined;
   #topDown: TopDownStop | undefined;
   #startedAt = Infinity;
   #terminating: Promise<void> | undefined;
@@ -180,7 +206,7 @@ class SystemProcess implements RunningProcess {
   #killedAt = Infinity;
 
   constructor(
-    { child, input, isProcessOne }: Spawned,
+    { child, input, inner, isProcessOne }: Spawned,
     handler: ProcessHandler,
     start: ProgramStart,
     forget: () => Promise<void>,
@@ -190,6 +216,7 @@ class SystemProcess implements RunningProcess {
     this.#forget = forget;
     this.#stopSignal = stopSignal;
     this.#stopsTopDown = isProcessOne || isolation?.image?.stopsTopDown === true;
+    this.#dismissInner = isProcessOne ? inner?.dismiss : undefined;
     this.#isIsolated = isolation !== undefined;
     void input.then(() => this.#startedAt = performance.now());
     this.#input = new InputPipe(input, () => handler.writable());
@@ -243,6 +270,7 @@ class SystemProcess implements RunningProcess {
   }
 
   #stopTopDown(): void {
+    this.#dismissing = this.#dismissInner?.().catch(() => {});
     this.#topDown = new TopDownStop(this.pid, this.#stopSignal ?? "SIGTERM");
     this.#terminating = this.#topDown.begin().then(
       (hasProgram) => this.#send(hasProgram ? "SIGCONT" : "SIGKILL"),
@@ -299,7 +327,7 @@ class SystemProcess implements RunningProcess {
     await atMost(LEFTOVER_MS, read);
     for (const pipe of pipes) pipe.close();
     this.#input.end();
-    await Promise.all([read, forgotten, this.#terminating]);
+    await Promise.all([read, forgotten, this.#terminating, this.#dismissing]);
     return how;
   }
 }

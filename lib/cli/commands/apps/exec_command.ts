@@ -5,11 +5,12 @@ import {
   type ExecRequest,
   type ExecResult,
   type ExecStarted,
+  lacksWorkerExec,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { ClusterError, diskMessageOf, type Json, OUTCOME_UNKNOWN } from "../../../base/core/mod.ts";
 import { openStream, type Stream } from "../../../base/streams/mod.ts";
 import { withClient } from "../../access/with_client.ts";
-import { CLUSTER_FLAG, JSON_FLAG } from "../../arguments/flag_values.ts";
+import { CLUSTER_FLAG, integerOf, JSON_FLAG } from "../../arguments/flag_values.ts";
 import { hasFlag, type ParsedArguments } from "../../arguments/flags.ts";
 import type { Command } from "../../command.ts";
 import type { CommandContext } from "../../context.ts";
@@ -29,6 +30,7 @@ export const execCommand: Command = {
   summary: "run a command in an application's live release",
   usage: [
     "exec APP [--program PROGRAM] [--node NODE] [--tty] [--detach] -- CMD [ARGUMENTS]",
+    "exec APP --worker [--program PROGRAM] [--index N] [--user USER] -- CMD [ARGUMENTS]",
     "exec APP --node NODE --stop RUN",
   ],
   flags: [
@@ -36,6 +38,24 @@ export const execCommand: Command = {
       name: "program",
       value: "PROGRAM",
       summary: "use this program's directory, variables, secrets and rights",
+    },
+    {
+      name: "worker",
+      ignoresVariable: true,
+      summary: "run it inside a running worker of an image, as docker exec does",
+    },
+    {
+      name: "index",
+      value: "N",
+      ignoresVariable: true,
+      summary: "with --worker: the worker's number in muster ps",
+    },
+    {
+      name: "user",
+      aliases: ["u"],
+      value: "USER[:GROUP]",
+      ignoresVariable: true,
+      summary: "with --worker: run it as this user of the image",
     },
     { name: "node", value: "NODE", summary: "run it on this member, in the release that it runs" },
     { name: "tty", aliases: ["t", "it"], summary: "give it a terminal, for a shell or a prompt" },
@@ -47,12 +67,15 @@ export const execCommand: Command = {
   details: "Runs CMD once, on one member, with the application's variables, secrets, volumes and " +
     "rights. Standard input, output and error pass through unchanged, and the exit code is " +
     "CMD's. No shell is involved: use sh -c for pipes and variables.\n" +
+    "In an image, CMD starts from a fresh root. With --worker it shares a worker's files, " +
+    "processes, network and user instead, and ends with that worker.\n" +
     "CMD and its descendants are stopped if this command ends or loses its connection, unless " +
     "it is detached. A deploy does not interrupt it. The command line is logged. A secured " +
     "cluster needs the right deploy:APP.",
   examples: [
     ["muster exec shop -t -- python manage.py createsuperuser", "answer its prompts"],
     ["muster exec shop -- tar c -C storage . > backup.tar", "copy files out"],
+    ["muster exec db --worker -t -- psql -U postgres", "open a shell of the running database"],
     ["muster exec shop --detach -- ./reindex", "follow it with muster logs shop"],
   ],
   arguments: [1, Infinity],
@@ -61,6 +84,7 @@ export const execCommand: Command = {
     if (streams === undefined) throw new ClusterError("NOT_SUPPORTED", "No standard streams here");
     const request = requestOf(args, context, streams);
     return await withClient(args, context, async ({ client }) => {
+      if (request.worker && client.refusalOf("apps-0.8")) throw lacksWorkerExec(client.node.name);
       const call = { service: EXEC_SERVICE, body: request as unknown as Json };
       // A shell may be idle for hours. The connections notice a peer that has gone silent.
       const open = (options: object) => client.call({ ...call, ...options });
@@ -101,11 +125,19 @@ function requestOf(
     app,
     command,
     program: flag("program"),
+    ...workerOf(args),
     member,
     detach,
     user: user && sanitize(user).slice(0, 128),
     ...hasTerminal && { window: streams.window(), term },
   };
+}
+
+function workerOf(args: ParsedArguments): Pick<ExecRequest, "worker"> {
+  const worker = { number: integerOf(args, "index", 1), user: args.text("user") };
+  if (args.isOn("worker")) return { worker };
+  if ((worker.number ?? worker.user) === undefined) return {};
+  throw new UsageError("--index and --user apply only with --worker");
 }
 
 /** Connects the command to our standard streams until it ends, and returns its exit code. */

@@ -203,17 +203,19 @@ export async function acceptDeploys(
     log: (line) => logs.add(line),
   });
   const saved = await agent.load();
+  const applicationOf = (app: string) =>
+    agent.applications().find(({ application }) => application.name === app)?.application;
   const commands = new Commands(node, processes, {
     relayOf: (app, program, to) => agent.relaysOf(app).enter(program, to),
-    isDeployed: (app) => agent.applications().some(({ application }) => application.name === app),
+    applicationOf,
+    workersOf: (program) => workers.workersOf(program),
     command: (...wanted) => agent.command(...wanted),
     log: (line) => logs.add(line),
   });
   const databases = new UsageMeter({
     clock: node.ports.clock,
     processes,
-    application: (app) =>
-      agent.applications().find(({ application }) => application.name === app)?.application,
+    application: applicationOf,
     command: (app, signal) => agent.command(app, { isUpkeep: true }, signal),
   });
   const disk = new MemberDisk({

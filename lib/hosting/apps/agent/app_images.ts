@@ -142,7 +142,8 @@ export class AppImages {
     const { user, home } = this.#userOf(release, program);
     const layers = this.#dependencies.images.layersOf(image, application.users);
     const owner = program === undefined ? application.name : `${application.name}/${program}`;
-    const root: ImageRoot = { layers, user, owner, env: { HOME: home, ...config.env } };
+    const env = { HOME: home, ...config.env };
+    const root: ImageRoot = { layers, user, owner, env, takesCommands: isWorker };
     if (application.image === undefined) return { ...base, image: root };
     const cwd = posix.resolve("/", config.workingDir, entry.cwd ?? ".");
     const listens = isWorker && (entry.http ?? entry.tcp ?? entry.listen) !== undefined;

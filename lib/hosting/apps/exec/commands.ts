@@ -32,6 +32,7 @@ import {
 } from "./limits.ts";
 import type { CommandSource } from "./source.ts";
 import { Tunnels } from "./tunnels.ts";
+import { chooseWorker, onlyProgramOf, startInWorker } from "./worker_commands.ts";
 
 /** The commands that operators run on this member. */
 export class Commands {
@@ -91,12 +92,18 @@ export class Commands {
   }
 
   async #run(request: ExecRequest, call: ServedCall, detached: () => void): Promise<ExecResult> {
-    const { app, command, program, window, term, detach = false } = request;
+    const { app, command, window, term, detach = false } = request;
+    const program = this.#programOf(request);
     const { pipe } = call;
     if (pipe === undefined) throw new ClusterError("BAD_REQUEST", "A command needs a stream");
     const signal = AbortSignal.any([call.signal, this.#over.signal]);
     using live = await this.#source.command(app, { program }, signal);
     signal.throwIfAborted();
+    const worker = request.worker && chooseWorker(
+      this.#source.workersOf?.(`${app}/${program}`) ?? [],
+      request.worker,
+      `${app}/${program} on ${this.#node.self.name}`,
+    );
     const { release } = live;
     const run = this.#node.ports.ids.next().slice(-8);
     const line = (text: string) => this.#source.log({ app, release, source: "exec", run, text });
@@ -108,17 +115,20 @@ export class Commands {
         for (const piece of base64Pieces(bytes)) await writer.write({ [stream]: piece });
       },
     };
-    const start = startIn(live, {
+    const invocation = {
       command,
       env: term === undefined ? {} : { TERM: term },
       isDaemon: detach,
       stopTimeoutMs: COMMAND_GRACE_MS,
-    });
+    };
+    const start = startIn(live, invocation);
     const masker = new Masker(Object.values(maskedSecrets(start)));
-    note("info", describe(request, call.principal, masker));
+    note("info", describe({ ...request, program }, worker?.worker, call.principal, masker));
     let process: RunningCommand;
     try {
-      process = await this.#processes.startCommand(start, output, { window });
+      process = worker === undefined
+        ? await this.#processes.startCommand(start, output, { window })
+        : await startInWorker(worker.startCommand, request, invocation, output, signal);
     } catch (error) {
       note("warning", masker.mask(ClusterError.from(error).message));
       if (error instanceof CannotRun) return { code: error.exitCode, error: error.message };
@@ -158,10 +168,22 @@ export class Commands {
     return { code };
   }
 
+  /** The program whose environment or worker a command gets. */
+  #programOf({ app, program, worker }: ExecRequest): string | undefined {
+    if (worker === undefined) return program;
+    if (this.#source.workersOf === undefined) {
+      const reason = "muster dev runs its workers on this machine, in no sandbox";
+      throw new ClusterError("NOT_SUPPORTED", `${reason}: leave out --worker`);
+    }
+    const application = this.#source.applicationOf?.(app);
+    return program ?? (application && onlyProgramOf(application));
+  }
+
   /** After an undeploy, no further command could stop this one. */
   async #abortOnUndeploy(app: string, own: AbortController): Promise<void> {
     const { self, ports: { clock } } = this.#node;
-    while (!own.signal.aborted && this.#source.isDeployed?.(app) !== false) {
+    const isDeployed = () => !this.#source.applicationOf || this.#source.applicationOf(app);
+    while (!own.signal.aborted && isDeployed()) {
       await sleep(clock, COMMAND_CHECK_MS, own.signal);
     }
     own.abort(new ClusterError("APP_NOT_FOUND", `${self.name} no longer runs ${app}`));
@@ -192,12 +214,22 @@ function tarWarning(command: readonly string[], { cwd, links }: LiveCommand): { 
 }
 
 /** Says who runs what. The words are masked before quoting or cutting could disguise a secret. */
-function describe(request: ExecRequest, principal: string | undefined, masker: Masker): string {
+function describe(
+  request: ExecRequest,
+  worker: number | undefined,
+  principal: string | undefined,
+  masker: Masker,
+): string {
   const { command, program, user, detach } = request;
   const words = command.map((word) => masker.mask(word))
     .map((word) => /^[\w@%+=:,./*-]+$/.test(word) ? word : JSON.stringify(word)).join(" ");
   const who = `${principal ?? "anonymous"}${user === undefined ? "" : ` (${user})`}`;
-  const how = `${program === undefined ? "" : ` as ${program}`}${detach ? ", detached" : ""}`;
+  const how = [
+    program === undefined ? "" : ` as ${program}`,
+    worker === undefined ? "" : `, in worker ${worker}`,
+    request.worker?.user === undefined ? "" : `, as user ${request.worker.user}`,
+    detach ? ", detached" : "",
+  ].join("");
   const isCut = words.length > LOGGED_COMMAND_CHARACTERS;
   const shown = isCut ? `${words.slice(0, LOGGED_COMMAND_CHARACTERS).toWellFormed()}…` : words;
   return `${who} runs${how}: ${shown}`;

@@ -6,14 +6,15 @@
  * One stream runs through both hops, so its credit bounds the memory, and losing either connection
  * cancels the command. Only the first hop sees the operator's rights; the second is for voters.
  *
- * | owns                                       | file               |
- * |--------------------------------------------|--------------------|
- * | the first hop: authorization and routing   | `relay.ts`         |
- * | which member runs a command                | `choose_member.ts` |
- * | running commands, and logging who ran them | `commands.ts`      |
- * | the connections of `muster tunnel`         | `tunnels.ts`       |
- * | what both need of their node               | `source.ts`        |
- * | bounds                                     | `limits.ts`        |
+ * | owns                                       | file                 |
+ * |--------------------------------------------|----------------------|
+ * | the first hop: authorization and routing   | `relay.ts`           |
+ * | which member runs a command                | `choose_member.ts`   |
+ * | running commands, and logging who ran them | `commands.ts`        |
+ * | which worker and user `--worker` means     | `worker_commands.ts` |
+ * | the connections of `muster tunnel`         | `tunnels.ts`         |
+ * | what both need of their node               | `source.ts`          |
+ * | bounds                                     | `limits.ts`          |
  *
  * @module
  */

@@ -1,4 +1,10 @@
-import { ClusterError, type Json, lacksAdmin, type NodeId } from "../../../base/core/mod.ts";
+import {
+  capabilitiesIn,
+  ClusterError,
+  type Json,
+  lacksAdmin,
+  type NodeId,
+} from "../../../base/core/mod.ts";
 import type { HostNode } from "../../../base/part/mod.ts";
 import type { ServedCall } from "../../../base/rpc/mod.ts";
 import { STREAM_TIMEOUT_MS } from "../../../base/streams/mod.ts";
@@ -7,6 +13,7 @@ import {
   type AppView,
   checkVotersIsolate,
   EXEC_SERVICE,
+  lacksWorkerExec,
   parseExecRequest,
 } from "../protocol/mod.ts";
 import { COMMAND_SERVICE, ISOLATED_COMMAND_SERVICE } from "../sync.ts";
@@ -24,7 +31,7 @@ export async function relayCommand(
   body: Json,
   { rights, principal, pipe, signal }: ServedCall,
 ): Promise<Json> {
-  const { app, program, member, tunnel } = parseExecRequest(body);
+  const { app, program, member, tunnel, worker } = parseExecRequest(body);
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${EXEC_SERVICE} is a stream`);
   const isRestricted = lacksAdmin(rights);
   if (isRestricted && show !== undefined) checkMembers(await show(app));
@@ -35,6 +42,10 @@ export async function relayCommand(
     ? node.self
     : await chooseOnceReported(node.ports.clock, { program, self: node.id, signal }, () =>
       show(app));
+  if (worker !== undefined) {
+    const { tags, services } = membership.directory.findOnly(id);
+    if (!capabilitiesIn(tags, services).includes("apps-0.8")) throw lacksWorkerExec(name);
+  }
   // The other member logs the command line, but it may not be trusted to.
   const request = `${tunnel ? `tunnel ${app}/${program}` : `exec ${app}`} on ${name}`;
   node.events.emit({ event: "action", principal: principal ?? null, request, status: 202 });

@@ -1,4 +1,4 @@
-import type { TerminalWindow } from "../../../base/core/mod.ts";
+import { ClusterError, type TerminalWindow } from "../../../base/core/mod.ts";
 import {
   array,
   boolean,
@@ -21,6 +21,13 @@ export interface ExecRequest {
   readonly command: readonly string[];
   /** The program whose environment it gets; by default the application's. */
   readonly program?: string | undefined;
+  /**
+   * Runs it inside a running worker of `program`: by default any, and as the worker's own user.
+   * It needs the capability `apps-0.8`.
+   */
+  readonly worker?:
+    | { readonly number?: number | undefined; readonly user?: string | undefined }
+    | undefined;
   /** The name or id of the member to run it on. */
   readonly member?: string | undefined;
   /** Gives it a terminal of this size. */
@@ -84,6 +91,7 @@ const window = object({ columns: integer(1, 65_535), rows: integer(1, 65_535) })
 const words = array(text("a string without NUL", /^[^\0]*$/), EXEC_WORDS);
 const request = object({ app: name, command: words }, {
   program: name,
+  worker: object({}, { number: integer(1), user: name }),
   member: name,
   window,
   term: matching("the name of a terminal type", /^[\w.+-]{1,64}$/),
@@ -102,6 +110,11 @@ export function parseExecRequest(body: unknown): ExecRequest {
   if (tunnel !== undefined) program(target, "The program");
   else if (stop === undefined) program(command[0], "The command");
   return body as ExecRequest;
+}
+
+/** The error for a member that would refuse `ExecRequest.worker` as an unknown field. */
+export function lacksWorkerExec(member: string): ClusterError {
+  return new ClusterError("NOT_SUPPORTED", `${member} runs a version without --worker: upgrade it`);
 }
 
 /** Validates a chunk from the caller, or throws `BAD_REQUEST`. */

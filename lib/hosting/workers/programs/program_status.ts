@@ -1,6 +1,7 @@
 /** What a node reports about its programs. */
 import type { Metric, UsageOfGroups } from "../../../base/core/mod.ts";
 import { failingText, type ProgramView } from "../../../base/wire/mod.ts";
+import type { RunningWorker } from "../process_setting.ts";
 import { trafficMetrics, trafficView } from "./web_statistics.ts";
 import type { ProgramHost, RunningProgram } from "./running_program.ts";
 
@@ -42,6 +43,18 @@ export function fullView(
       ...program.web?.isFailing && { isFailing: true },
     };
   return { ...view, ...http && { http }, workers: [...view.workers, ...others] };
+}
+
+/** A program's workers that have a process. */
+export function runningWorkers(program: RunningProgram): RunningWorker[] {
+  const all = [...program.workers.all.values()];
+  const hasImageUsers = program.plan.isolation?.hasImageUsers === true;
+  return program.view().workers.flatMap(({ worker, state, pid }) => {
+    const running = all.find((each) => each.pid === pid);
+    return running === undefined
+      ? []
+      : { worker, state, hasImageUsers, startCommand: running.startCommand };
+  });
 }
 
 /** What is most wrong with these programs, if anything. */

@@ -36,7 +36,14 @@ import type { Maintenance, Move, WebProxy } from "../../web/mod.ts";
 import { programHandle } from "./program_handle.ts";
 import { ProgramSwitches } from "./program_switches.ts";
 import { ProgramVersions } from "./program_versions.ts";
-import { firstProblem, forOperators, fullView, programMetrics } from "./program_status.ts";
+import {
+  firstProblem,
+  forOperators,
+  fullView,
+  programMetrics,
+  runningWorkers,
+} from "./program_status.ts";
+import type { RunningWorker } from "../process_setting.ts";
 
 /** The programs that one node runs: it starts, finds, reports and stops them. */
 export class Programs implements OperatedPrograms {
@@ -227,6 +234,11 @@ export class Programs implements OperatedPrograms {
   viewOf(name: string): ProgramView | undefined {
     const program = this.#versions.current.get(name);
     return program && forOperators(program, program.view());
+  }
+
+  /** See `Workers.workersOf`. */
+  workersOf(name: string): RunningWorker[] {
+    return this.#host.versionsOf(name).flatMap(runningWorkers);
   }
 
   /** See `Workers.problemOf`. */

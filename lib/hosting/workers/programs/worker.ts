@@ -109,6 +109,11 @@ export class Worker implements ProcessHandler, Listener {
     return this.#process?.pid;
   }
 
+  /** See `RunningProcess.startCommand`. */
+  get startCommand(): RunningProcess["startCommand"] {
+    return this.#process?.startCommand;
+  }
+
   get codec(): Codec | undefined {
     return this.#codec;
   }

@@ -144,7 +144,7 @@ Deno.test(
         ));
 
       await t.step("a worker cannot replace the FIFOs that the host opens", () =>
-        assertPasses("cd /.muster/checks && ! rm output && ! chmod 0 output && ! ln -s a b"));
+        assertPasses("cd /.muster/checks && ! rm requests && ! chmod 0 requests && ! ln -s a b"));
 
       await t.step("a pause includes the check, which goes on afterwards", async () => {
         await using check = startCheck("echo waits; until [ -e /volume/go ]; do sleep 0.05; done");

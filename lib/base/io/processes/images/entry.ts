@@ -4,6 +4,7 @@
  */
 import {
   type ImageRoot,
+  type InnerOptions,
   type ProgramStart,
   shellQuoted,
   type TerminalWindow,
@@ -12,7 +13,7 @@ import {
 import { environmentOf } from "../environment.ts";
 import { behindShell, innerScript, startScript } from "../sandbox_scripts.ts";
 import { shellLine } from "../shell_words.ts";
-import { checkerScript, fifoMount, STOP_CHECKER } from "./checker.ts";
+import { execShellScript, fifoMount, type InnerScripts, STOP_EXEC_SHELL } from "./exec_shell.ts";
 import { type HostTools, type ToolName, TOOLS } from "./host_tools.ts";
 import { processOneScript } from "./process_one.ts";
 import { checkInvocation, withSubstitution } from "./substitution.ts";
@@ -23,11 +24,12 @@ export const NOT_FOUND = "muster: this program runs in an image, and has only th
   "that image. In a script, check the #! line for a missing interpreter or CRLF";
 /** Docker's default. */
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+const TERMINAL_TOOLS: readonly ToolName[] = ["script", "stty", "tty", "chmod", "rm"];
 /**
- * script(1), which provides the terminal, runs `$SHELL -c COMMAND`. The host's shell can only be
- * started through its dynamic loader, so `$SHELL` is this generated wrapper.
+ * After a hang-up, the shell of a terminal inside a worker waits for its command, and exits with 1.
+ * PostgreSQL as process 1 would take an orphan that ends in another way for a crash.
  */
-const TERMINAL_SHELL = `${TOOLS}/shell`;
+const OUTLAST_HANGUP = "trap 'exit 1' HUP TERM";
 
 /** The part of a launch that concerns the inside of the sandbox. */
 export interface Entry {
@@ -40,6 +42,8 @@ export interface Entry {
    * appear only here, so that they cannot affect the tools that build the sandbox.
    */
   readonly preamble: string;
+  /** Set if it has an exec shell. */
+  readonly inner?: InnerScripts;
 }
 
 /**
@@ -58,11 +62,11 @@ export function entryOf(
   const { env } = environmentOf(substituted, { PATH, ...image.env });
   const command = image.tools ? toolScript(start.command, image.tools, tools) : substituted.command;
   const hasUsers = start.isolation?.hasImageUsers === true;
-  const scriptFor = (words: readonly string[], variables: Readonly<Record<string, string>>) =>
+  const scriptFor = (given: Pick<ProgramStart, "command" | "env">, user = image.user) =>
     hasUsers
-      ? startAs(image.user, words, start.cwd, variables, tools)
-      : startScript(words, start.cwd, variables, tools.command("env"));
-  const run = scriptFor(command, env);
+      ? startAs(user, given.command, start.cwd, { ...env, ...given.env }, tools)
+      : startScript(given.command, start.cwd, { ...env, ...given.env }, tools.command("env"));
+  const run = scriptFor({ command });
   const accounts = accountScripts(image, tools);
   const pausable = start.isolation?.fence === undefined ? run : behindShell(run);
   const runProgram = window
@@ -74,24 +78,34 @@ export function entryOf(
     ? [`[ -e ${cwd} ] || ${shellLine(tools.command("mkdir"))} -p ${cwd}`]
     : [];
   const check = image.healthcheck && checkInvocation(image.healthcheck, start, image);
-  const runCheck = check && scriptFor(check.command, { ...env, ...check.env });
-  const checker = runCheck ? [checkerScript(runCheck, tools)] : [];
-  const preamble = `{ ${[...accounts, ...createCwd, ...checker, runProgram].join("\n")}; }`;
+  const hasExecShell = !start.isProbe && (image.takesCommands === true || check !== undefined);
+  const execShell = hasExecShell ? [execShellScript(tools)] : [];
+  const preamble = `{ ${[...accounts, ...createCwd, ...execShell, runProgram].join("\n")}; }`;
   const names: ToolName[] = ["sh", "dd", "env", "mkdir", ...image.tools ?? []];
-  if (check) names.push("setsid");
-  if (window) names.push("script", "stty", "tty", "chmod");
+  if (hasExecShell) names.push("setsid", ...TERMINAL_TOOLS.filter((name) => tools.has(name)));
+  if (window) names.push(...TERMINAL_TOOLS);
   if (hasUsers) names.push("setpriv", "chmod");
   // The shell first reads the preamble from stdin. `$1` is its size, with the final line break.
   const dd = shellLine(tools.command("dd"));
   const inner = [
     ...hasUsers ? [CLOSE_INNER_NAMESPACE] : [],
     image.isProcessOne ? processOneScript(dd) : innerScript(dd, NOT_FOUND),
-    ...check ? [STOP_CHECKER] : [],
+    ...hasExecShell ? [STOP_EXEC_SHELL] : [],
   ].join("\n");
   const shell = [...tools.command("sh"), "-c", inner, "sh", String(utf8Bytes(preamble) + 1)];
+  const commandScript = (given: ProgramStart, { window, user, isScript }: InnerOptions) => {
+    if (isScript) return `{ ${given.command[0]}; }`;
+    const script = scriptFor(given, user);
+    const mark = given.env?.["MUSTER_EXEC_ID"] ?? "";
+    return window
+      ? `{ ${inTerminal(behindShell(script, OUTLAST_HANGUP), mark, window, tools)}; }`
+      : script;
+  };
   return {
-    words: [...tools.mounts(names), ...check ? fifoMount(scratch) : [], ...shell],
+    words: [...tools.mounts(names), ...hasExecShell ? fifoMount(scratch) : [], ...shell],
     preamble,
+    ...hasExecShell &&
+      { inner: { check: check ? scriptFor(check) : undefined, command: commandScript } },
   };
 }
 
@@ -123,16 +137,19 @@ function toolScript(
  */
 function inTerminal(run: string, mark: string, window: TerminalWindow, tools: HostTools): string {
   const call = (name: ToolName) => shellLine(tools.command(name));
-  // A `#!` line takes only one argument, so the dynamic loader gets its library path from
-  // `LD_LIBRARY_PATH` instead of an option.
+  // script(1) runs `$SHELL -c COMMAND`, and the host's shell can only be started through its dynamic
+  // loader, so `$SHELL` is a generated wrapper. Its `#!` line takes only one argument, so the loader
+  // gets its library path from `LD_LIBRARY_PATH` instead of an option.
+  const path = `${TOOLS}/shell-$$`;
   const shell = `#!${tools.command("sh", []).join(" ")}
 unset LD_LIBRARY_PATH SHELL
+${call("rm")} -f "$0"
 ${call("stty")} iutf8 cols ${window.columns} rows ${window.rows}
 ${call("tty")} >&3
 exec 3>&-
 ${run}`;
-  return `printf '%s\\n' ${shellQuoted(shell)} >${TERMINAL_SHELL}
-${call("chmod")} 700 ${TERMINAL_SHELL}
-export LD_LIBRARY_PATH=${TOOLS} SHELL=${TERMINAL_SHELL} MUSTER_EXEC_ID=${shellQuoted(mark)}
+  return `(umask 077; printf '%s\\n' ${shellQuoted(shell)} >${path})
+${call("chmod")} 700 ${path}
+export LD_LIBRARY_PATH=${TOOLS} SHELL=${path} MUSTER_EXEC_ID=${shellQuoted(mark)}
 exec ${call("script")} -qefc : /dev/null 3>&2`;
 }

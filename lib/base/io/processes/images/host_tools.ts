@@ -18,6 +18,7 @@ const NAMES = [
   "tty",
   "chmod",
   "mkdir",
+  "rm",
   "setsid",
   "setpriv",
 ] as const;
@@ -53,6 +54,11 @@ export class HostTools {
       found.#tools.set(name, { files, loader });
     }
     return found;
+  }
+
+  /** Whether this host has a tool. */
+  has(name: ToolName): boolean {
+    return this.#tools.has(name);
   }
 
   /** The options of bubblewrap (`bwrap`) that mount these tools. */

@@ -19,8 +19,8 @@ import { CONFINEMENT, HOME } from "../sandbox_mounts.ts";
 import { OUTER } from "../sandbox_scripts.ts";
 import { shellLine } from "../shell_words.ts";
 import { Bridges, LOOPBACK } from "./bridges.ts";
-import { clientCommand, CREATE_FIFOS } from "./checker.ts";
 import { entryOf, NOT_FOUND } from "./entry.ts";
+import { CREATE_FIFOS, innerLaunches } from "./exec_shell.ts";
 import { hostsScript, translationScript } from "./host_names.ts";
 import { hostShell, HostTools, SYSTEM_PATH } from "./host_tools.ts";
 import {
@@ -136,13 +136,13 @@ export class ImageSandbox {
     const env = { ...TZ && { TZ }, ...image.env, ...isRuntime && { HOME } };
     const inside = { ...start, cwd, env: withNodeAddress(start.env, network) };
     const decided = { ...image, env, isProcessOne };
-    const { words, preamble } = entryOf(inside, decided, this.#tools, window, scratch);
+    const { words, preamble, inner } = entryOf(inside, decided, this.#tools, window, scratch);
     const bridges = new Bridges();
     // With a terminal, stderr is reserved for telling the node the terminal's device name.
     const note = window ? "" : `echo ${shellQuoted(MEMORY_NOTE)} >&2`;
     const prepare = [
       ...layer.isInMemory ? [MOUNT_MEMORY, note] : [],
-      ...image.healthcheck ? [CREATE_FIFOS] : [],
+      ...inner ? [CREATE_FIFOS] : [],
       root.prepare,
     ].join("\n");
     const forwards = openForwards(network, bridges);
@@ -169,7 +169,6 @@ export class ImageSandbox {
       bridges.close();
       return this.layers.release(layer);
     };
-    const checkCommand = (pid: number) => clientCommand(pid, scratch);
     return {
       command,
       options,
@@ -177,7 +176,7 @@ export class ImageSandbox {
       release,
       isProcessOne,
       pool,
-      ...image.healthcheck && { checkCommand },
+      ...inner && { inner: (leader) => innerLaunches(inner, { leader, scratch, pool }) },
     };
   }
 

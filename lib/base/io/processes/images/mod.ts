@@ -12,7 +12,7 @@
  * | the host's shell and tools inside an image         | `host_tools.ts`      |
  * | the variables, the terminal and the command        | `entry.ts`           |
  * | secrets in arguments and variables                 | `substitution.ts`    |
- * | running a `healthcheck` inside a worker            | `checker.ts`         |
+ * | checks and commands inside a running worker        | `exec_shell.ts`      |
  * | faking the success of `chown` and `setuid`         | `seccomp.ts`         |
  * | the image's real users instead                     | `users.ts`           |
  * | the pool of ids that those users come from         | `user_pool.ts`       |
