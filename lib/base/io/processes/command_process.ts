@@ -43,18 +43,15 @@ export async function startCommand(
   // An image may lack the tools for a terminal, so its sandbox brings them.
   const command = terminal && !start.isolation?.image && !worker ? terminal.command : start.command;
   const { stopTimeoutMs = PROGRAM_GRACE_MS } = start;
-  const spawned = spawner.spawn(
-    { ...start, command },
-    {
-      // Killing `script` hangs up its terminal, as when an SSH connection is lost. It blocks SIGHUP.
-      signal: window && !worker ? "SIGKILL" : start.stopSignal ?? "SIGTERM",
-      stopTimeoutMs,
-      mark: { MUSTER_EXEC_ID: crypto.randomUUID() },
-      lease,
-    },
-    window,
-    worker?.launchOf,
-  );
+  const policy = {
+    // Killing `script` hangs up its terminal, as when an SSH connection is lost. It blocks SIGHUP.
+    // In a worker, the exec shell kills it.
+    signal: window && !worker ? "SIGKILL" : start.stopSignal ?? "SIGTERM",
+    stopTimeoutMs,
+    mark: { MUSTER_EXEC_ID: crypto.randomUUID() },
+    lease,
+  } as const;
+  const spawned = spawner.spawn({ ...start, command }, policy, window, worker?.launchOf);
   const { child, guard } = spawned;
   if (start.isolation ?? worker) terminal?.runsInSandbox(worker?.pid ?? child.pid);
   const input = await spawned.input;

@@ -34,3 +34,4 @@ export type { DeployReadiness } from "./agent.ts";
 export { type Hook, runHook } from "./hook.ts";
 export type { MemberStandbys, StandbyDependencies } from "../standby/member/mod.ts";
 export { type CommandWanted, type LiveCommand, liveCommand } from "../live_command.ts";
+export { resolveUser } from "./image_user.ts";

@@ -8,7 +8,7 @@ import {
   type RunningCommand,
 } from "../../../base/core/mod.ts";
 import type { Invocation, RunningWorker } from "../../workers/mod.ts";
-import { resolveUser } from "../agent/image_user.ts";
+import { resolveUser } from "../agent/mod.ts";
 import { type Application, isSupervised, programsOf } from "../config/mod.ts";
 import { ACCOUNT_FILE_BYTES } from "../limits.ts";
 import type { ExecRequest } from "../protocol/mod.ts";

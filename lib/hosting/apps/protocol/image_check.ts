@@ -32,7 +32,7 @@ export function lacksCheckRecord({ hasHealthcheck, healthcheck }: ImageConfig): 
   return hasHealthcheck && healthcheck === undefined;
 }
 
-/** The check in effect: each setting is the program's own, or else the image's, or else Docker's. */
+/** Each setting is the program's own, or else the image's, or else Docker's. */
 export function mergedCheck(
   own: ImageCheck,
   { healthcheck }: ImageConfig,

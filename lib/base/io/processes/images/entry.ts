@@ -137,9 +137,9 @@ function toolScript(
  */
 function inTerminal(run: string, mark: string, window: TerminalWindow, tools: HostTools): string {
   const call = (name: ToolName) => shellLine(tools.command(name));
-  // script(1) runs `$SHELL -c COMMAND`, and the host's shell can only be started through its dynamic
-  // loader, so `$SHELL` is a generated wrapper. Its `#!` line takes only one argument, so the loader
-  // gets its library path from `LD_LIBRARY_PATH` instead of an option.
+  // script(1) runs `$SHELL -c COMMAND`, and the host's shell can only be started through its
+  // dynamic loader, so `$SHELL` is a generated wrapper. Its `#!` line takes only one argument, so
+  // the loader gets its library path from `LD_LIBRARY_PATH` instead of an option.
   const path = `${TOOLS}/shell-$$`;
   const shell = `#!${tools.command("sh", []).join(" ")}
 unset LD_LIBRARY_PATH SHELL
