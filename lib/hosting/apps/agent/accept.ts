@@ -31,6 +31,7 @@ import { MemberStandbys } from "../standby/member/mod.ts";
 import { UsageMeter } from "../database_usage/mod.ts";
 import { MemberDisk } from "../disk_usage/mod.ts";
 import { Commands } from "../exec/mod.ts";
+import { resolveUser } from "./image_user.ts";
 import { ProxyPeers, type ProxyPortOptions } from "../peers/mod.ts";
 import { USER_POOL_TAG } from "../placement/mod.ts";
 import { MemberVolumes, VolumeDisk, VolumeService } from "../volumes/mod.ts";
@@ -208,7 +209,10 @@ export async function acceptDeploys(
   const commands = new Commands(node, processes, {
     relayOf: (app, program, to) => agent.relaysOf(app).enter(program, to),
     applicationOf,
-    workersOf: (program) => workers.workersOf(program),
+    workers: {
+      of: (program) => workers.workersOf(program),
+      resolveUser: (files, wanted) => resolveUser({ ...files, user: "" }, wanted),
+    },
     command: (...wanted) => agent.command(...wanted),
     log: (line) => logs.add(line),
   });

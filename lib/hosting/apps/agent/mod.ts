@@ -34,4 +34,3 @@ export type { DeployReadiness } from "./agent.ts";
 export { type Hook, runHook } from "./hook.ts";
 export type { MemberStandbys, StandbyDependencies } from "../standby/member/mod.ts";
 export { type CommandWanted, type LiveCommand, liveCommand } from "../live_command.ts";
-export { resolveUser } from "./image_user.ts";

@@ -32,7 +32,7 @@ import {
 } from "./limits.ts";
 import type { CommandSource } from "./source.ts";
 import { Tunnels } from "./tunnels.ts";
-import { chooseWorker, onlyProgramOf, startInWorker } from "./worker_commands.ts";
+import { ChosenWorker, onlyProgramOf } from "./worker_commands.ts";
 
 /** The commands that operators run on this member. */
 export class Commands {
@@ -99,11 +99,9 @@ export class Commands {
     const signal = AbortSignal.any([call.signal, this.#over.signal]);
     using live = await this.#source.command(app, { program }, signal);
     signal.throwIfAborted();
-    const worker = request.worker && chooseWorker(
-      this.#source.workersOf?.(`${app}/${program}`) ?? [],
-      request.worker,
-      `${app}/${program} on ${this.#node.self.name}`,
-    );
+    const { workers } = this.#source;
+    const worker = request.worker && workers &&
+      new ChosenWorker(workers, `${app}/${program}`, request.worker, this.#node.self.name);
     const { release } = live;
     const run = this.#node.ports.ids.next().slice(-8);
     const line = (text: string) => this.#source.log({ app, release, source: "exec", run, text });
@@ -123,12 +121,12 @@ export class Commands {
     };
     const start = startIn(live, invocation);
     const masker = new Masker(Object.values(maskedSecrets(start)));
-    note("info", describe({ ...request, program }, worker?.worker, call.principal, masker));
+    note("info", describe({ ...request, program }, worker?.number, call.principal, masker));
     let process: RunningCommand;
     try {
       process = worker === undefined
         ? await this.#processes.startCommand(start, output, { window })
-        : await startInWorker(worker.startCommand, request, invocation, output, signal);
+        : await worker.start(invocation, output, window, signal);
     } catch (error) {
       note("warning", masker.mask(ClusterError.from(error).message));
       if (error instanceof CannotRun) return { code: error.exitCode, error: error.message };
@@ -171,7 +169,7 @@ export class Commands {
   /** The program whose environment or worker a command gets. */
   #programOf({ app, program, worker }: ExecRequest): string | undefined {
     if (worker === undefined) return program;
-    if (this.#source.workersOf === undefined) {
+    if (this.#source.workers === undefined) {
       const reason = "muster dev runs its workers on this machine, in no sandbox";
       throw new ClusterError("NOT_SUPPORTED", `${reason}: leave out --worker`);
     }

@@ -20,4 +20,4 @@
  */
 export { Commands } from "./commands.ts";
 export { relayCommand } from "./relay.ts";
-export type { CommandSource } from "./source.ts";
+export type { CommandSource, WorkerSource } from "./source.ts";

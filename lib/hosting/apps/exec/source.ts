@@ -1,8 +1,20 @@
+import type { ImageUser } from "../../../base/core/mod.ts";
 import type { NewLine } from "../../logs/store/mod.ts";
 import type { RunningWorker } from "../../workers/mod.ts";
 import type { Application } from "../config/mod.ts";
 import type { TunnelEntrance } from "../protocol/mod.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
+
+/** What `exec --worker` needs of its node. */
+export interface WorkerSource {
+  /** The workers of a program, given as `APP/NAME`. */
+  of(program: string): readonly RunningWorker[];
+  /** Looks `USER` or `USER:GROUP` up in the contents of an image's files, or throws. */
+  resolveUser(
+    files: { passwd: string; group: string },
+    wanted: string,
+  ): { user: ImageUser; home: string };
+}
 
 /** Where a node's applications are: with its deploy agent, or with `muster dev`. */
 export interface CommandSource {
@@ -10,8 +22,8 @@ export interface CommandSource {
   command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<LiveCommand>;
   /** An application that runs here. Without this method, every application always does. */
   applicationOf?(app: string): Application | undefined;
-  /** The workers of a program, given as `APP/NAME`. Absent under `muster dev`. */
-  workersOf?(program: string): readonly RunningWorker[];
+  /** Absent under `muster dev`, whose workers have no sandbox. */
+  readonly workers?: WorkerSource;
   /** Where this member relays to a program, given as `APP/NAME`, or throws why it does not. */
   relayOf?(app: string, program: string, to?: number): Promise<TunnelEntrance>;
   /** Adds a line to its application's log. */

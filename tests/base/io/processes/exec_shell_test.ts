@@ -4,15 +4,9 @@ import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import type { InnerOptions, RunningCommand } from "../../../../lib/base/core/mod.ts";
 import { eventually } from "../../../support/eventually.ts";
-import {
-  HOUR_MS,
-  type ImageNode,
-  type SandboxOptions,
-  testAsNode,
-  Watched,
-  WWW,
-} from "./image_node.ts";
+import { type ImageNode, type SandboxOptions, testAsNode, Watched, WWW } from "./image_node.ts";
 
+const HOUR_MS = 3_600_000;
 const PATIENCE_MS = 60_000;
 const WINDOW = { columns: 91, rows: 27 };
 /** Prints what a process may do, and what it sees. */
