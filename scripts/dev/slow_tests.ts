@@ -83,6 +83,7 @@ export const SLOW_TESTS: readonly string[] = [
   "hosting/apps/volume_users_test.ts",
   "hosting/apps/volumes_test.ts",
   "hosting/backups/archive_test.ts",
+  "hosting/backups/image_users_test.ts",
   "hosting/backups/owners_test.ts",
   "hosting/backups/processes_test.ts",
   "hosting/backups/repository_faults_test.ts",
