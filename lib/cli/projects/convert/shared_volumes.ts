@@ -44,8 +44,13 @@ export function groupVolumes(
     return { main: mainOf(volumes), volumes: withoutRepeats(volumes, drafts) };
   }
   const main = mainOf(drafts.flatMap((draft) => draft.volumes));
+  // A volume that one service mounts by itself cannot become part of an outer one in another.
+  const alone = drafts.flatMap(({ volumes }) =>
+    volumes.filter(({ path }) => !volumes.some((outer) => path.startsWith(`${outer.path}/`)))
+  );
+  const separate = new Set(alone.map(({ identity }) => identity));
   const ownVolumes = new Map([main, ...drafts].map((draft) => {
-    return [draft, outermost([draft]).map((use) => withOwnName(use, draft === main))];
+    return [draft, outermost([draft], separate).map((use) => withOwnName(use, draft === main))];
   }));
   checkSharing(drafts, (draft) => ownVolumes.get(draft) ?? []);
   return { main, volumes: withoutRepeats([...ownVolumes.values()].flat(), drafts), ownVolumes };
@@ -66,15 +71,17 @@ function canShareAll(drafts: readonly Draft[]): boolean {
     !uses.some((one) => uses.some((other) => clash(one, other))) && !stores.some(hasOwnData);
 }
 
-/** The volumes of some services that are inside no other, each path once. */
-function outermost(drafts: readonly Draft[]): VolumeUse[] {
+/** The volumes of some services, each path once. One inside another must be `separate` to stay. */
+function outermost(drafts: readonly Draft[], separate?: ReadonlySet<string>): VolumeUse[] {
   const uses = drafts.flatMap(({ volumes }) => volumes).sort((one, other) => {
     if (one.path === other.path) return Number(isUnnamed(one)) - Number(isUnnamed(other));
     return one.path < other.path ? -1 : 1;
   });
   const merged = new Map<string, VolumeUse>();
   for (const use of uses) {
-    const outer = [...merged.values()].find(({ path }) => isWithin(use.path, path));
+    const outer = separate?.has(use.identity)
+      ? undefined
+      : [...merged.values()].findLast(({ path }) => isWithin(use.path, path));
     const isNested = outer !== undefined && outer.path !== use.path;
     if (isNested) reportNested(use, outer, drafts);
     merged.set(
@@ -127,7 +134,7 @@ function checkSharing(
   volumesOf: (draft: Draft) => readonly VolumeUse[],
 ): void {
   const placeOf = (draft: Draft, use: VolumeUse) => {
-    const outer = volumesOf(draft).find(({ path }) => isWithin(use.path, path)) ?? use;
+    const outer = volumesOf(draft).findLast(({ path }) => isWithin(use.path, path)) ?? use;
     return `${outer.identity}\0${use.path.slice(outer.path.length)}`;
   };
   for (const draft of drafts) {
@@ -137,9 +144,7 @@ function checkSharing(
         const rest = inner.identity.slice(outer.identity.length);
         if (rest !== "" && mounts(other, inner.identity)) continue;
         if (placeOf(draft, inner) === placeOf(other, outer) + rest) continue;
-        const why = rest === ""
-          ? "inside another volume in only one"
-          : `as part of ${outer.source}`;
+        const why = rest === "" ? "but inside different volumes" : `as part of ${outer.source}`;
         const text = `it shares ${inner.source} with ${other.service.name}, ${why}`;
         // Version 0.7.0 accepted some files in which both services mount the outer directory.
         const kind = rest !== "" && mounts(draft, outer.identity) ? "note" : "refused";

@@ -8,7 +8,7 @@ import type { MountSource, ProgramEntry, SecretMount } from "../../workers/confi
 import type { VolumeOptions } from "./fields.ts";
 import { hasImageUsers } from "./image_source.ts";
 import { imageFor, imagePrograms, type ProgramImageFields } from "./program_images.ts";
-import { overlaps, releasePathOrRoot } from "./release_paths.ts";
+import { releasePathOrRoot } from "./release_paths.ts";
 import { pathInImage } from "./volume_rules.ts";
 
 /** The fields of an application that concern its mounts. */
@@ -122,8 +122,7 @@ function checkProgramVolumes(
     const { name, path } = parseVolumeMount(entry);
     if (!Object.hasOwn(volumes, name)) throw wrong(`the top-level "volumes" lacks ${name}`);
     pathInImage(path, wrong);
-    const taken = earlier.find((other) => overlaps(path, other));
-    if (taken !== undefined) throw wrong(`it overlaps the volume at ${taken}`);
+    if (earlier.includes(path)) throw wrong("another volume has that path");
     earlier.push(path);
   }
 }

@@ -208,12 +208,20 @@ testRows([
     },
   },
   {
-    name: "a volume inside another is shared only with a service that mounts both alike",
+    name: "a volume inside another stays a volume if a second service mounts only that",
     services: {
       proxy: { image: "nginx", volumes: [volume("uploads", "/srv")] },
       web: { volumes: [volume("media", "/media"), volume("uploads", "/media/uploads")] },
     },
-    refused: /shares uploads with web, inside another volume in only one/,
+    fields: { "web.volumes": ["media:/media", "uploads:/media/uploads"] },
+  },
+  {
+    name: "a volume cannot be part of two others",
+    services: {
+      proxy: { image: "nginx", volumes: [volume("pages", "/srv"), volume("uploads", "/srv/up")] },
+      web: { volumes: [volume("media", "/media"), volume("uploads", "/media/uploads")] },
+    },
+    refused: /shares uploads with web, but inside different volumes/,
   },
   {
     name: "two builds of one application agree on their hidden arguments",

@@ -30,7 +30,7 @@ Deno.test("a program's image and volumes are validated, and need every member up
     { web: {}, top: { programs: nine }, error: "9 different images" },
     { web: { volumes: ["sight:/srv"] }, error: 'the top-level "volumes" lacks sight' },
     { web: { volumes: ["./site:/srv:z"] }, error: 'like ["site:/srv"' },
-    { web: { volumes: ["site:/srv", "site:/srv/a"] }, error: "overlaps the volume at /srv" },
+    { web: { volumes: ["site:/srv", "site:/srv/"] }, error: "another volume has that path" },
     { web: { volumes: ["site:/proc"] }, error: "the sandbox needs that directory" },
     { web: { volumes: ["site:/srv"], mounts: { "/srv": "a" } }, error: "a volume has that path" },
     { web: { userGroups: ["audio"] }, error: 'only with "users": "image"' },
@@ -93,7 +93,12 @@ Deno.test("programs with different images share a volume", {
           userGroups: ["root", "50"],
           mounts: { "/key": { secret: "KEY", uid: 33, gid: 50, mode: "0550" } },
         },
-        job: { image: { archive: "job.tar" }, volumes: [], once: true, command: "cat /name" },
+        job: {
+          image: { archive: "job.tar" },
+          volumes: ["site:/a", "cache:/a/b"],
+          once: true,
+          command: "sh -c 'cp /name /a/b; cat /name'",
+        },
       },
     };
     const deploy = async (...flags: string[]) =>
@@ -132,6 +137,10 @@ Deno.test("programs with different images share a volume", {
         await host.shell("shop --program nginx", script),
         /^codepagerobots.*Read-only.*No such/s,
       );
+    });
+
+    await t.step("a volume inside another keeps its own files", async () => {
+      assertEquals(await host.shell("shop --program php", "cat /cache/name; ls /code/b"), "job");
     });
 
     await t.step("a program has its further groups, and its secret's owner and mode", async () => {

@@ -71,10 +71,13 @@ export function rootOf(
     ? [{ from: CREATE + home, to: HOME }, ...appMounts, ...mounts]
     : mounts;
   const targets = writable.map(({ to }) => to);
-  checkTargets(targets);
+  if (isRuntime) checkTargets(targets);
   const { files = [] } = image;
-  for (const { to } of files) checkTargets([to]);
-  const tree = files.length > 0
+  for (const { to } of [...writable, ...files]) checkTargets([to]);
+  const areNested = targets.some((one, at) =>
+    targets.toSpliced(at, 1).some((other) => isWithin(one, other))
+  );
+  const tree = files.length > 0 || areNested
     ? mountTreeOf(writable, files, secrets, scratch, hasImageUsers)
     : flat(writable);
   // The host's paths that the program may read. `host.visible` maps each `--isolate-path` to its
