@@ -200,6 +200,7 @@ Deno.test("a name stays its project's while it has releases, volumes or secrets"
     name: "shop",
     isDeployed: false,
     volumes: [{ name: "files", path: "var/storage", isDeclared: false }],
+    choices: { hasImageUsers: false, imageChecks: {} },
   });
   const { volumes } = await admin.call<VolumeList>("apps", { op: "volumes" });
   assertEquals(volumes.map(({ project }) => project), ["mall", "mall"]);

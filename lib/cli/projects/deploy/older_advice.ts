@@ -21,7 +21,7 @@ const ERRORS: Patterns = {
 };
 
 const REMARKS: Patterns = {
-  HEALTH_PATH_MISSING: /^\S+ has no "health" path.*/,
+  HEALTH_PATH_MISSING: /^[^/]+\/(?<program>\S+) has no "health" path.*/,
   HEALTHCHECK_IGNORED: /^(?<program>\S+) counts as ready once it (?<readyOnceIt>\w+), since.*/,
   CELERY_STOP_SIGNAL: /^(?<app>[^/]+)\/(?<program>\S+) loses its running Celery tasks.*/,
   VOLUME_FROM_IMAGE:

@@ -130,21 +130,21 @@ export function planLines({ services, findings, notes, warnings, advice }: PlanR
   return paragraphs.flatMap((lines) => lines.length === 0 ? [] : [...lines, ""]);
 }
 
-/** Services with the same remark share a line. */
+/** Services with the same remark share a line. A remark on one program names only that. */
 function remarks(
   apps: readonly PlannedApp[],
   remarksOn: (app: PlannedApp) => readonly Remark[],
 ): string[] {
   const all = apps.flatMap((app) =>
     remarksOn(app).map((each) => ({
-      app,
+      services: typeof each === "object" && "program" in each ? [each.program] : app.services,
       text: remarkInComposeTerms(each, app.services[0] as string),
     }))
   ).filter(({ text }) => text !== "");
   return Array.from(
     Map.groupBy(all, ({ text }) => text),
     ([text, alike]) =>
-      `${[...new Set(alike.flatMap(({ app }) => app.services))].join(", ")}: ${text}`,
+      `${[...new Set(alike.flatMap(({ services }) => services))].join(", ")}: ${text}`,
   );
 }
 

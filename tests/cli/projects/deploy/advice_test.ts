@@ -90,6 +90,7 @@ const REMARKS: readonly Row[] = [
   {
     advice: {
       code: "HEALTH_PATH_MISSING",
+      program: "db",
       text: 'shop-db/db has no "health" path in "http", so it goes live once its port is open, ' +
         "even if every request fails",
     },

@@ -130,6 +130,7 @@ export function healthNotes(
   )
     .map(({ plan }) => ({
       code: "HEALTH_PATH_MISSING",
+      program: plan.name,
       text: `${application.name}/${plan.name} has no "health" path in "http", so it goes live ` +
         "once its port is open, even if every request fails",
     }));
