@@ -2,13 +2,13 @@
  * Decides whether a group of services gets its images' real users, and their `HEALTHCHECK`s. Both
  * are the defaults for a new application. Any other keeps what it has, unless `x-muster` says.
  */
-import { isEligible, type Tags } from "../../../hosting/apps/placement/mod.ts";
 import {
   isAnyChosen,
+  type ProjectHost,
   type StoredChoices,
   userPoolAdvice,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { objectOf } from "../model/mod.ts";
+import { entriesOf } from "../model/mod.ts";
 import type { Draft } from "./drafts.ts";
 import type { Group } from "./groups.ts";
 import type { Stack } from "./stack.ts";
@@ -54,9 +54,9 @@ function hadImageCheck(service: string, { imageChecks, hasImageUsers }: StoredCh
 function canHaveImageUsers({ drafts, volumes }: Group, { hosts }: Stack): boolean {
   // The files on a network file system have the owners that other machines expect.
   if (volumes.some(({ fields }) => fields.source)) return false;
-  const mayRunOn = (tags: Tags) =>
+  const mayRunOn = (tags: ProjectHost["tags"]) =>
     drafts.some(({ service }) =>
-      isEligible({ on: objectOf(service.options.programFields.on) as Tags }, tags)
+      entriesOf(service.options.programFields.on).every(([key, value]) => tags[key] === value)
     );
   const lacking = hosts?.filter(({ hasUserPool, tags }) => !hasUserPool && mayRunOn(tags));
   if (lacking?.length === 0) return true;

@@ -52,7 +52,7 @@ function placementOf(service: Service, group: Group): JsonObject {
   return isSingleton ? { singleton: true } : { replicas };
 }
 
-/** With `fromImage`, the image supplies what the file leaves out. Otherwise Docker's defaults do. */
+/** With `fromImage`, the image supplies what the file omits. Otherwise Docker's defaults do. */
 function healthcheckOf(
   service: Service,
   values: SecretValues,
