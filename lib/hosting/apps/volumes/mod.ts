@@ -38,6 +38,7 @@ export * from "./first_start.ts";
 export { KEPT_VOLUMES, PREVIOUS_COPIES, VOLUME_VIEW_MS } from "./limits.ts";
 export { MemberVolumes, UnusableVolume } from "./member_volumes.ts";
 export type {
+  ConvertFields,
   Copy,
   ListRequest,
   PreviousCopy,

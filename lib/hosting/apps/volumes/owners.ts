@@ -9,7 +9,7 @@ import type { Marker } from "./rules.ts";
 type Owned = Pick<Marker, "hasImageUsers">;
 
 /** The `users` that a volume's files are for. */
-export function usersOf(volume: Owned | undefined): "image" | "one" {
+export function usersOf(volume: Pick<Marker, "hasImageUsers"> | undefined): "image" | "one" {
   return volume?.hasImageUsers ? "image" : "one";
 }
 
