@@ -25,7 +25,7 @@ interface Wanted {
 export const convertCommand: Command = {
   name: "volume convert",
   summary: 'prepare volumes for a release with another "users"',
-  usage: ["volume convert VOLUME... --users image|one [FLAGS]"],
+  usage: ["volume convert VOLUME… --users image|one [FLAGS]"],
   flags: [
     { name: "users", value: "KIND", summary: 'the "users" of the next release: image or one' },
     {
