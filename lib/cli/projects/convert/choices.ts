@@ -8,7 +8,7 @@ import {
   type StoredChoices,
   userPoolAdvice,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { entriesOf } from "../model/mod.ts";
+import { objectOf } from "../model/mod.ts";
 import type { Draft } from "./drafts.ts";
 import type { Group } from "./groups.ts";
 import type { Stack } from "./stack.ts";
@@ -56,7 +56,9 @@ function canHaveImageUsers({ drafts, volumes }: Group, { hosts }: Stack): boolea
   if (volumes.some(({ fields }) => fields.source)) return false;
   const mayRunOn = (tags: ProjectHost["tags"]) =>
     drafts.some(({ service }) =>
-      entriesOf(service.options.programFields.on).every(([key, value]) => tags[key] === value)
+      Object.entries(objectOf(service.options.programFields.on)).every(([key, value]) =>
+        tags[key] === value
+      )
     );
   const lacking = hosts?.filter(({ hasUserPool, tags }) => !hasUserPool && mayRunOn(tags));
   if (lacking?.length === 0) return true;
