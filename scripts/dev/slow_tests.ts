@@ -57,6 +57,7 @@ export const SLOW_TESTS: readonly string[] = [
   "hosting/apps/images/unpack_test.ts",
   "hosting/apps/images/running_test.ts",
   "hosting/apps/images/real_users_test.ts",
+  "hosting/apps/images/program_images_test.ts",
   "hosting/apps/images/sources_test.ts",
   "hosting/apps/isolation_test.ts",
   "hosting/apps/maintenance_test.ts",

@@ -175,13 +175,13 @@ const FREE: Record<string, string> = {
     ephemeral project formerProject users volumes.*.seed volumes.*.backupProgram`,
   "image.": "args context target",
   "runtime.": "args context target",
-  "programs.*.healthcheck.": "command intervalMs retries timeoutMs",
+  "programs.*.healthcheck.": "command fromImage intervalMs retries timeoutMs",
   "volumes.*.archive.": "path flush replay",
   "programs.*.": `command workers concurrency queue protocol env maxMemory startTimeoutMs
     drainTimeoutMs stopTimeoutMs hungAfterMs minHealthyMs replace after group fenced perService
     stopSignal check checkRestartMs singleton replicas etcd tcp.primary listen user
     static static.directory static.fallback static.notFound static.headers
-    entrypoint healthcheck mounts once setPort stopGroup substitute userGroups volumes
+    entrypoint healthcheck mounts once processOne setPort stopGroup substitute userGroups volumes
     secrets watch cron timeZone timeoutMs sendAhead ${FREE_FEATURES}`,
   "programs.*.perService.*.": FREE_FEATURES,
   "programs.*.http.": `health tls.certSecret tls.keySecret assets accessLog
