@@ -24,7 +24,7 @@
  * @module
  */
 export { type ArchivedImage, openArchive } from "./archive.ts";
-export { LAYER_DIRECTORIES } from "./directories.ts";
+export { LAYER_DIRECTORIES, type Users } from "./directories.ts";
 export { HIGHEST_IMAGE_ID } from "./limits.ts";
 export { type ImageDependencies, PullService } from "./pull_service.ts";
 export { relayImageRequest } from "./relay.ts";
