@@ -47,6 +47,12 @@ await test("an image has its own users, groups and devices, as under Podman", as
   ]);
 });
 
+await test("an account whose name is a number does not replace that id", async (node) => {
+  await node.inPool(`cd layers/base/etc
+    echo 33:x:0:0::/:/bin/sh >>passwd; printf '%s\\n' 33:x:0: 50:x:7: >>group`);
+  assertEquals(await node.lines("id -u; id -G", { image: { user: WWW } }), ["33", "33 50"]);
+});
+
 await test("mounts keep the owners of their parents, and any user reads a secret", async (node) => {
   await node.inPool(`mkdir -p layers/base/var/www layers/top/var/www/html layers/base/srv
     chown 33:50 layers/top/var/www; chmod 2750 layers/top/var/www; chmod 711 layers/base/srv

@@ -50,11 +50,12 @@ export function startAs(
   env: Readonly<Record<string, string>>,
   tools: HostTools,
 ): string {
+  // Without a `+`, `setpriv` would prefer an account of the image whose name is that number.
   const setpriv = [
     ...tools.command("setpriv"),
-    `--reuid=${uid}`,
-    `--regid=${gid}`,
-    `--groups=${[...new Set([gid, ...groups])].join(",")}`,
+    `--reuid=+${uid}`,
+    `--regid=+${gid}`,
+    `--groups=+${[...new Set([gid, ...groups])].join(",+")}`,
     `--bounding-set=-all,+${CAPABILITIES.join(",+")}`,
     ...["--inh-caps=-all", "--ambient-caps=-all", "--"],
   ];
