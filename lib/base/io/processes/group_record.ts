@@ -7,11 +7,22 @@ import {
   type StopSignal,
 } from "../../core/mod.ts";
 import { endGroup } from "./group_exit.ts";
-import { groupSignals } from "./process_group.ts";
+import { type GroupSignals, groupSignals } from "./process_group.ts";
 import { processTable } from "./process_table.ts";
+import { TopDownStop } from "./top_down_stop.ts";
 
 /** Milliseconds after a start at which the record is written again: wrappers fork late. */
 const REFRESH_MS: readonly Millis[] = [250, 2_000, 10_000, 60_000];
+
+/** A running process group, and how to stop it. */
+interface RunningGroup {
+  readonly stopTimeoutMs: Millis;
+  /** The process id of its guard. */
+  readonly guard: number | undefined;
+  readonly signal: StopSignal | undefined;
+  /** See `StopPolicy.isProcessOne`. */
+  readonly isProcessOne: boolean | undefined;
+}
 
 /** A process group, as the file has it. */
 interface RecordedGroup {
@@ -19,6 +30,7 @@ interface RecordedGroup {
   readonly stopTimeoutMs: Millis;
   /** Its `stopSignal`, if it has one. */
   readonly signal?: unknown;
+  readonly isProcessOne?: unknown;
   /** The identity of the node's process. */
   readonly owner: unknown;
   /** The identity of its guard. Absent without `sh`, and before version 0.5.0. */
@@ -38,10 +50,7 @@ export class GroupRecord {
   readonly #path: string;
   readonly #warn: (message: string) => void;
   /** The running groups, by leader. */
-  readonly #groups = new Map<
-    number,
-    { stopTimeoutMs: Millis; guard: number | undefined; signal: StopSignal | undefined }
-  >();
+  readonly #groups = new Map<number, RunningGroup>();
   #timers: ReturnType<typeof setTimeout>[] = [];
   #saved: Promise<boolean> = Promise.resolve(true);
   #isSaveQueued = false;
@@ -68,12 +77,12 @@ export class GroupRecord {
           group === leader && (running.has(guard) || members.includes(identity))
         )
       );
-      await Promise.all(orphans.map(async ({ leader, stopTimeoutMs, guard, signal }) => {
+      await Promise.all(orphans.map(async (orphan) => {
+        const { leader, stopTimeoutMs, guard } = orphan;
         const signals = groupSignals();
         if (signals === undefined) throw new Error("that needs the permission --allow-run=kill");
         this.#warn(`Stopping process group ${leader}, left over from this node's previous run`);
-        const first = STOP_SIGNALS.find((each) => each === signal) ?? "SIGTERM";
-        if (!running.has(guard)) await signals.send(leader, first);
+        if (!running.has(guard)) await sendStopSignal(signals, orphan);
         await endGroup(signals, leader, true, stopTimeoutMs);
       }));
       await this.#save();
@@ -84,13 +93,8 @@ export class GroupRecord {
   }
 
   /** Records a group. Resolves to whether the file has it. */
-  add(
-    leader: number,
-    stopTimeoutMs: Millis,
-    guard: number | undefined,
-    signal?: StopSignal,
-  ): Promise<boolean> {
-    this.#groups.set(leader, { stopTimeoutMs, guard, signal });
+  add(leader: number, group: RunningGroup): Promise<boolean> {
+    this.#groups.set(leader, group);
     for (const timer of this.#timers) clearTimeout(timer);
     this.#timers = REFRESH_MS.map((ms) => setTimeout(() => this.#save(), ms));
     return this.#save();
@@ -128,6 +132,14 @@ export class GroupRecord {
     await Deno.writeTextFile(`${this.#path}.new`, JSON.stringify(groups), { mode: 0o600 });
     await Deno.rename(`${this.#path}.new`, this.#path);
   }
+}
+
+/** A signal to the group of a process 1 would end its sandbox, and so kill it at once. */
+async function sendStopSignal(signals: GroupSignals, group: RecordedGroup): Promise<void> {
+  const signal = STOP_SIGNALS.find((each) => each === group.signal) ?? "SIGTERM";
+  const isSent = group.isProcessOne === true &&
+    await new TopDownStop(group.leader, signal).begin().catch(() => false);
+  if (!isSent) await signals.send(group.leader, signal);
 }
 
 function isRecordedGroup(value: unknown): value is RecordedGroup {

@@ -124,16 +124,19 @@ export class Spawner {
     { pid, stdin }: Deno.ChildProcess,
     guard: Guard | undefined,
     { stopSignal, isProbe }: ProgramStart,
-    { delayMs = 0, stopTimeoutMs, mark, lease }: StopPolicy,
+    { delayMs = 0, stopTimeoutMs, mark, lease, isProcessOne }: StopPolicy,
     preamble: string | undefined,
     fence: Fence | undefined,
   ): Spawned["input"] {
     const input = stdin.getWriter();
     // Ignore a broken pipe: the program's exit is reported separately.
     input.closed.catch(() => {});
-    const recorded = isProbe
-      ? undefined
-      : this.record?.add(pid, delayMs + stopTimeoutMs, guard?.pid, stopSignal);
+    const recorded = isProbe ? undefined : this.record?.add(pid, {
+      stopTimeoutMs: delayMs + stopTimeoutMs,
+      guard: guard?.pid,
+      signal: stopSignal,
+      isProcessOne,
+    });
     await guard?.watch(-pid);
     // A full or slow disk must not keep a program from starting. But a restarted node cannot wait
     // for a process that was never recorded, so until then the guard would kill it without a grace

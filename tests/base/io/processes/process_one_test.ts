@@ -1,6 +1,7 @@
 /** Tests programs that are process 1, with one user and with an image's real users. */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import { STOP_SIGNALS } from "../../../../lib/base/core/mod.ts";
+import { GroupRecord } from "../../../../lib/base/io/processes/mod.ts";
 import { programIn } from "../../../../lib/base/io/processes/sandbox_processes.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { namesIn } from "../../../support/in_folder.ts";
@@ -98,6 +99,18 @@ for (const { kind, image, hasImageUsers } of KINDS) {
     assert(fence.isEmpty);
     assertEquals(await writersIn(node.folder), 0);
     assert(namesIn("volume").includes("saved"));
+  });
+
+  await test(`a process 1 without node and guard gets time to stop: ${kind}`, async (node) => {
+    await new Promise<void>((done) => node.processes.recover("data", () => {}, done));
+    const script = `trap 'sleep 0.3; echo saved; exit' TERM; echo up; ${IDLE}`;
+    await using worker = node.spawn(script, options);
+    await worker.printed("up");
+    // In a copy of the record, the node and the guard have ended.
+    const [group] = JSON.parse(Deno.readTextFileSync("data/muster.pids"));
+    Deno.writeTextFileSync("muster.pids", JSON.stringify([{ ...group, owner: 0, guard: 0 }]));
+    await new GroupRecord(".", () => {}).endOrphans();
+    assertEquals([(await worker.ended).code, worker.lines], [0, ["up", "saved"]]);
   });
 
   for (const signal of ["SIGKILL", "SIGSTOP"] as const) {
