@@ -147,7 +147,8 @@ function refusal(why: string): ClusterError {
 
 /**
  * The words that close the node's inherited descriptors: an open directory would lead out of the
- * sandbox. Only bash can name a descriptor above 9, and it exports two variables of its own.
+ * sandbox. Only bash can name a descriptor above 9. `--posix` keeps it from reading `~/.bashrc`,
+ * and `env` removes the variables that it adds. A launch must start with a plain shell.
  */
 function closingDescriptors({ descriptors, facts: { bash } }: SandboxHost): string[] {
   if (descriptors.length === 0 || bash === undefined) return [];
