@@ -35,6 +35,7 @@ export function programOf(draft: Draft, group: ChosenGroup, values: SecretValues
       ?.map(({ name, path, isReadOnly }) => `${name}:${path}${isReadOnly ? ":ro" : ""}`),
     cwd: service.workingDir || undefined,
     ...group.hasImageUsers ? realUserFields(service) : oneUserFields(draft),
+    hostname: hostnameOf(service, group),
     setPort: false,
     mounts: Object.fromEntries(mounts),
     after: after.map((other) => other.service.name),
@@ -85,6 +86,14 @@ function jobFields(draft: Draft): JsonObject {
   }
   if (replicas > 1) report("note", "deploy.replicas", "only one instance runs to completion");
   return { ...draft.runs === "once" && { once: true }, maxMemory: memoryLimitOf(draft) };
+}
+
+/** With one user, a service keeps its application's name, since its data may be named after it. */
+function hostnameOf({ hostname, report }: Service, group: ChosenGroup): string | undefined {
+  if (hostname === "") return undefined;
+  if (group.hasImageUsers && /^\w[\w.-]{0,63}$/.test(hostname)) return hostname;
+  report("note", "hostname", "the name resolves, but the process's host name is its application's");
+  return undefined;
 }
 
 function realUserFields({ user, groupAdd, hasInit }: Service): JsonObject {

@@ -161,7 +161,7 @@ export class AppImages {
       return from === undefined ? [] : { from, to, ...isReadOnly && { isReadOnly } };
     });
     // The host name is the same on every member, since some programs name their data after it.
-    const hostname = application.name.replaceAll("_", "-");
+    const hostname = entry.hostname ?? application.name.replaceAll("_", "-");
     const options = processOptionsOf(application, config, { program, isWorker, listen });
     const isProcessOne = this.#isProcessOne(release, program, isWorker);
     return {

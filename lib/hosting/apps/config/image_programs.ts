@@ -108,8 +108,9 @@ export function checkImageFields(
   if (user !== undefined && (image ?? runtime) === undefined) {
     throw fields.wrong("user", 'it applies only with "image" or "runtime"');
   }
-  if (fields.given.userGroups !== undefined && users !== "image") {
-    throw fields.wrong("userGroups", 'it applies only with "users": "image"');
+  for (const name of ["userGroups", "hostname"] as const) {
+    if (fields.given[name] === undefined || users === "image") continue;
+    throw fields.wrong(name, 'it applies only with "users": "image"');
   }
   if (listen !== undefined && image === undefined) {
     throw fields.wrong("listen", 'it applies only with "image"; other programs listen on $PORT');

@@ -131,6 +131,8 @@ export interface ProgramEntry extends Omit<ProgramOptions, "command"> {
   user?: string | number;
   /** With `"users": "image"`: further groups of that user, by name or id. */
   userGroups?: readonly string[];
+  /** With `"users": "image"`: its host name. */
+  hostname?: string;
   /** With `image`: replaces `ENTRYPOINT`, and drops `CMD`. */
   entrypoint?: string | readonly string[];
   /** With `image`: the secrets that replace `${NAME}` in its commands and variables. */
@@ -951,6 +953,14 @@ export const PROGRAM_FIELDS: FieldTable<ProgramEntry> = {
     }),
     description: 'With `"users": "image"`: further groups of its user.',
     default: [],
+    isApplicationOnly: true,
+    since: "0.8.0",
+  },
+  hostname: {
+    schema: { type: "string", pattern: "^\\w[\\w.-]{0,63}$" },
+    expected: 'a host name of at most 64 characters, like "mail.example.com"',
+    description: 'With `"users": "image"`: the host name that it sees as its own.',
+    whenAbsent: "the application's name",
     isApplicationOnly: true,
     since: "0.8.0",
   },

@@ -1,5 +1,6 @@
 /** Tests sandboxes with an image's real users. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import { entryPorts } from "../../../../lib/base/io/processes/images/network.ts";
 import { eventually } from "../../../support/eventually.ts";
 import { namesIn } from "../../../support/in_folder.ts";
 import { poll } from "../../../support/polling.ts";
@@ -51,6 +52,33 @@ await test("an account whose name is a number does not replace that id", async (
   await node.inPool(`cd layers/base/etc
     echo 33:x:0:0::/:/bin/sh >>passwd; printf '%s\\n' 33:x:0: 50:x:7: >>group`);
   assertEquals(await node.lines("id -u; id -G", { image: { user: WWW } }), ["33", "33 50"]);
+});
+
+await test("a program that listens at its HOSTNAME is reached", async (node) => {
+  await node.processes.enableImages("names");
+  await node.inPool("echo page >volume/index.html");
+  const hosts = () => [{ names: ["web"], isOwn: true, ports: [] }];
+  const network = { reachable: () => [], hosts, listen: 80, published: 8_000 };
+  const image = { hostname: "box", network };
+  // Older versions of pasta connect to the loopback address, as this does.
+  const script = `name=$(env | sed -n s/^HOSTNAME=//p); httpd -p $(hostname -i):80 -h /volume
+    echo $name $(wget -qO- http://127.0.0.1:${entryPorts(network).get(80)}); sleep 600`;
+  await using worker = node.spawn(script, { image });
+  await eventually("a line", () => worker.lines.length > 0, [], 60_000);
+  assertEquals(worker.lines, ["box page"]);
+  assertEquals(await (await fetch("http://127.0.0.1:8000")).text(), "page\n");
+
+  const unset = [
+    {
+      image: { hostname: "box", network: { reachable: () => [], hosts } },
+      isolation: { hasImageUsers: false },
+    },
+    { image: { hostname: "box" } },
+  ];
+  for (const options of unset) {
+    const lines = await node.lines("", { ...options, start: { command: ["env"] } });
+    assertEquals(lines.filter((line) => line.startsWith("HOSTNAME")), []);
+  }
 });
 
 await test("mounts keep the owners of their parents, and any user reads a secret", async (node) => {

@@ -17,6 +17,7 @@ const ACCOUNT = {
   user: "root",
   group_add: ["audio", 1001],
   init: true,
+  hostname: "mail.example.com",
   secrets: [{ source: "key", uid: "33", mode: 288 }],
   configs: [{ source: "start", gid: "50", mode: "0755" }],
 };
@@ -128,6 +129,7 @@ testRows([
       "web.user": "root",
       "web.userGroups": ["audio", "1001"],
       "web.processOne": false,
+      "web.hostname": "mail.example.com",
       "web.mounts./run/secrets/key.mode": "0440",
       "web.mounts./run/secrets/key.uid": 33,
       "web.mounts./start.mode": "0755",
@@ -143,9 +145,17 @@ testRows([
     fields: {
       "web.user": undefined,
       "web.userGroups": undefined,
+      "web.hostname": undefined,
       "web.mounts./start.mode": undefined,
     },
     noted: /Ignored: group_add, init.*\(mode\).*ordinary user/s,
+  },
+  {
+    name: "a host name that Linux cannot have is reported",
+    services: { web: { hostname: `${"a".repeat(60)}.example.com` } },
+    hosts: [ADA],
+    fields: { "web.hostname": undefined },
+    noted: /host name is its application's/,
   },
 ]);
 

@@ -34,6 +34,8 @@ Deno.test("a program's image and volumes are validated, and need every member up
     { web: { volumes: ["site:/proc"] }, error: "the sandbox needs that directory" },
     { web: { volumes: ["site:/srv"], mounts: { "/srv": "a" } }, error: "a volume has that path" },
     { web: { userGroups: ["audio"] }, error: 'only with "users": "image"' },
+    { web: { hostname: "box" }, error: 'only with "users": "image"' },
+    { web: { hostname: "a b" }, top: { users: "image" }, error: "a host name of at most 64" },
     { web: secret({ uid: 33 }), error: 'only with "users": "image"' },
     { web: secret({ mode: 440 }), top: { users: "image" }, error: 'a "mode" like "0440"' },
   ];

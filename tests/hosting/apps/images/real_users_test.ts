@@ -75,7 +75,7 @@ Deno.test("an image runs with its real users", {
       programs: {
         setup: { once: true, user: "www", command: ["sh", "-c", "echo I am $$ $(id -u)"] },
         db: daemon(),
-        web: daemon({ user: "www" }),
+        web: daemon({ user: "www", hostname: "www.example.com" }),
         grouped: daemon({ user: "www:db" }),
         stranger: daemon({ user: 1234, processOne: false }),
       },
@@ -88,6 +88,7 @@ Deno.test("an image runs with its real users", {
       assertEquals(await reportOf("shop/web"), "1 33:33,50 /var/www /srv");
       assertEquals(await reportOf("shop/grouped"), "1 33:71 /var/www /srv");
       assertMatch(await reportOf("shop/stranger"), /^(?!1 )\d+ 1234:0 \/ \/srv$/);
+      assertEquals((await host.shell("shop --program web", "hostname")).trim(), "www.example.com");
     });
 
     await t.step("volumes start with the image's owners, even if they are empty", async () => {

@@ -9,7 +9,7 @@
  * nftables also translates incoming connections. Older versions of pasta make them from 127.0.0.1,
  * which images trust, and only the program's own connections may come from there:
  *
- *     relay ── pasta ── 127.0.0.1:61100 ── nftables ── port 5432, from 10.254.253.2
+ *     relay ── pasta ── 127.0.0.1:61100 ── nftables ── 10.254.253.2:5432, from that address
  */
 import { type NamedHost, type OwnNetwork, shellQuoted } from "../../../core/mod.ts";
 import { shellLine } from "../shell_words.ts";
@@ -62,7 +62,7 @@ function rulesOf(hosts: readonly NamedHost[], entries: ReadonlyMap<number, numbe
     )
   );
   const incoming = [...entries].map(([port, entry]) =>
-    `ip daddr { ${LOOPBACK}, ${OWN_ADDRESS} } tcp dport ${entry} dnat to :${port}`
+    `ip daddr { ${LOOPBACK}, ${OWN_ADDRESS} } tcp dport ${entry} dnat to ${OWN_ADDRESS}:${port}`
   );
   return `table ip muster {
   chain destination {

@@ -133,7 +133,15 @@ export class ImageSandbox {
     // `image.cwd` is unset if the application has "runtime" instead of "image" in `services.json`.
     // The image then supplies only the system, and the code comes from the release.
     const isRuntime = image.cwd === undefined;
-    const env = { ...TZ && { TZ }, ...image.env, ...isRuntime && { HOME } };
+    // Some servers listen only at `HOSTNAME`. Older versions of pasta reach that address only
+    // through the translation that comes with host names.
+    const HOSTNAME = pool && network?.hosts?.().length ? hostname : undefined;
+    const env = {
+      ...TZ && { TZ },
+      ...HOSTNAME && { HOSTNAME },
+      ...image.env,
+      ...isRuntime && { HOME },
+    };
     const inside = { ...start, cwd, env: withNodeAddress(start.env, network) };
     const decided = { ...image, env, isProcessOne };
     const { words, preamble, inner } = entryOf(inside, decided, this.#tools, window, scratch);
