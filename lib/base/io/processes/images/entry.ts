@@ -49,7 +49,7 @@ export interface Entry {
 /**
  * How a sandbox starts its program. With `window`, the program gets a terminal of that size.
  *
- * @param image its `isProcessOne` has been decided, and is not a wish.
+ * @param image the caller has applied the default of its `isProcessOne`.
  */
 export function entryOf(
   start: ProgramStart & { readonly cwd: string },
