@@ -1,3 +1,4 @@
+# These services have one user, as those of earlier releases do. The other stacks get real users.
 x-muster:
-  web: { http: { port: 8081, bind: 0.0.0.0 }, standby: true }
-  db: { standby: true }
+  web: { http: { port: 8081, bind: 0.0.0.0 }, standby: true, users: one }
+  db: { standby: true, users: one }
