@@ -14,15 +14,30 @@ import {
 import type { NoteStack } from "./stacks.ts";
 import { Visitor } from "./visitor.ts";
 
+type Fault = "goes silent" | "loses power";
+
+/** How a proof varies the loss of hosts. */
+export interface HostLossOptions {
+  /** What happens to each of the three hosts. */
+  readonly faults?: readonly [Fault, Fault, Fault];
+  /** Gets the first servers once they are set up, and later the restored ones. */
+  readonly inspect?: (servers: readonly Machine[]) => Promise<unknown>;
+}
+
 /**
  * Proves that stacks with standbys survive the loss of each host in turn, and that a backup brings
  * them back on new hosts. The registry is unreachable in both. A host is lost only once the
  * standbys have every note, so no note may be missing.
  */
-export async function proveHostLoss(fleet: Fleet, stacks: readonly NoteStack[]): Promise<void> {
+export async function proveHostLoss(
+  fleet: Fleet,
+  stacks: readonly NoteStack[],
+  { faults = ["goes silent", "loses power", "loses power"], inspect }: HostLossOptions = {},
+): Promise<void> {
   const { lab } = fleet;
   const visitors = stacks.map(({ site }) => new Visitor(site));
   const servers = await setUpServers(fleet);
+  await inspect?.(servers);
   for (const stack of stacks) await installStack(fleet, stack);
   await checkSites(servers);
   lab.passed(`each server accepts notes for ${stacks.map(({ name }) => name).join(" and ")}`);
@@ -32,6 +47,7 @@ export async function proveHostLoss(fleet: Fleet, stacks: readonly NoteStack[]):
   try {
     await loseEachHost();
     restored = await fleet.recoverAs(...servers.map(({ name }) => name));
+    await inspect?.(restored);
     await checkSites(restored);
     await awaitRounds(fleet.laptop);
     lab.passed("three new hosts have every note and ready standbys, from a backup alone");
@@ -52,7 +68,7 @@ export async function proveHostLoss(fleet: Fleet, stacks: readonly NoteStack[]):
   /** Takes holders first, so that as many losses as possible need a failover. */
   async function loseEachHost(): Promise<void> {
     let remaining: Machine[] = servers;
-    for (const fault of ["goes silent", "loses power", "loses power"] as const) {
+    for (const fault of faults) {
       const volumes = await awaitRounds(fleet.laptop);
       const heldBy = (server: Machine): string[] =>
         volumes.map(({ app }) => app).filter((app) => holderOf(servers, volumes, app) === server);
@@ -67,7 +83,7 @@ export async function proveHostLoss(fleet: Fleet, stacks: readonly NoteStack[]):
   }
 
   /** Loses a host and brings it back. Returns the seconds until both others had accepted notes. */
-  async function lose(lost: Machine, fault: "goes silent" | "loses power"): Promise<number> {
+  async function lose(lost: Machine, fault: Fault): Promise<number> {
     // Cut the network first, or the kernel would send TCP resets, unlike in a real power failure.
     const heal = lab.network.cut(lost.address);
     const lostAt = performance.now();

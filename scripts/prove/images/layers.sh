@@ -45,6 +45,9 @@ layer php 'apache2 libapache2-mod-php' '
   ln -sf /dev/stdout /var/log/apache2/access.log
   ln -sf /dev/stderr /var/log/apache2/error.log
   chown www-data: /var/www/html'
+layer fpm 'php-fpm php-pgsql busybox' ''
+layer s6 's6 execline busybox' ''
+layer podman 'podman catatonit crun uidmap passt' ''
 layer postgres 'postgresql-common gosu libnss-wrapper' '
   echo "create_main_cluster = false" >>/etc/postgresql-common/createcluster.conf
   apt-get install -y --no-install-recommends postgresql-17

@@ -10,15 +10,18 @@ const SCRIPT = "scripts/prove/images/layers.sh";
 const LAYERS = cachePath("layers", SCRIPT);
 
 type LayerName =
+  | "fpm"
   | "mariadb"
   | "nginx"
   | "node22"
   | "node24"
   | "php"
+  | "podman"
   | "postgres"
   | "python"
   | "rails"
-  | "redis";
+  | "redis"
+  | "s6";
 
 /** Builds the layers, unless they are in the cache. */
 export async function buildLayers(): Promise<void> {
@@ -33,5 +36,10 @@ export function debian(): Uint8Array {
 
 /** The Debian base layer and the layer that adds `name`, as tar archives. */
 export function debianWith(name: LayerName): Uint8Array[] {
-  return [debian(), Deno.readFileSync(`${LAYERS}/${name}.tar`)];
+  return [debian(), Deno.readFileSync(layerFile(name))];
+}
+
+/** The path of the tar archive that adds `name`. */
+export function layerFile(name: LayerName): string {
+  return `${LAYERS}/${name}.tar`;
 }

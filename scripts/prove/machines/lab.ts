@@ -6,7 +6,8 @@ import { Machine } from "./machine.ts";
 import { sh } from "./shell.ts";
 
 const CGROUP = "MUSTER_PROVE_CGROUP";
-const KEY_FILE = "/run/id_ed25519";
+/** The private SSH key that the servers accept. */
+export const KEY_FILE = "/run/id_ed25519";
 const PUBLIC_PORTS = [22, 80, 443];
 
 /** Starts this script again inside a network of its own. Only that copy returns. */

@@ -181,6 +181,11 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     needs: [...SERVERS, "docker-registry", "docker-compose", "pebble", "g++", "make", "micromamba"],
     short: ["changes"],
   },
+  users: {
+    script: "users.ts",
+    needs: [...SERVERS, "docker-registry", "docker-compose", "/bin/busybox"],
+    short: ["services"],
+  },
   workflows: {
     script: "workflows.ts",
     needs: [...LAB, "python3", "postgresql"],

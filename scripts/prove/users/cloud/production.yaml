@@ -1,0 +1,3 @@
+x-muster:
+  web: { http: { port: 8080, bind: 0.0.0.0 }, standby: true }
+  db: { standby: true }

@@ -1,0 +1,3 @@
+x-muster:
+  media: { http: { port: 8081, bind: 0.0.0.0 } }
+  shell: { publish: ["2222:22"] }
