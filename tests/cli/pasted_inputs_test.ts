@@ -150,13 +150,22 @@ Deno.test("malformed registry logins are refused, and an image pull can parse al
     "ann:hunter2@https://index.docker.io/v1/": "scheme",
     "ann:hunter2@ghcr.io/acme": "path",
     '_json_key:{\n"a": "b@c.test/d"\n}@gcr.io': "",
+    "ann:a@ghcr.io\n\nbob:b@docker.io\n": "",
+    // Read as one login, each of these would send a password to the last line's registry.
+    "ann:hunter2@ghcr.io/acme\nbob:b@docker.io": "path",
+    "ann:hunter2\nbob:b@docker.io": "number 1",
+    "ann:hunter2@ghcr.io\ntoken@docker.io": "its user",
+    '_json_key:{\n"a": "hunter2"\n}@gcr.io\nbob:b@docker.io': "one line",
   });
   const user = fc.constantFrom("ann", "a@b.test", "robot$shop+ci");
   const host = fc.constantFrom("ghcr.io", "localhost", "nas:5000", "[::1]:5000");
   const noise = fc.string({ unit: fc.constantFrom(...'a:@/."{ \n'), minLength: 1 });
   fc.assert(
     fc.property(user, noise, host, (user, password, host) => {
-      assertEquals(registryLoginFault(`${user}:${password}@${host}\r\n`), undefined);
+      // One line of such a password may be a login by itself.
+      const isAmbiguous = /\n.*:|@.*\n/s.test(password);
+      const fault = registryLoginFault(`${user}:${password}@${host}\r\n`);
+      if (!isAmbiguous) assertEquals(fault, undefined);
       const withoutHost = `${user}:${password}`;
       if (registryLoginFault(withoutHost) === undefined) parseLogin(withoutHost);
     }),

@@ -20,15 +20,23 @@ const MISTAKES: readonly Mistake[] = [
 
 /**
  * The logins in the secret's value, one a line. A password may have several lines itself, as the
- * JSON key of a service account does, so the value is split only if every line is a login.
+ * JSON key of a service account does, so the value is split only if a line is a login. If such a
+ * value were taken whole, that line would be sent to the last line's registry.
  */
 export function loginsIn(value: string): string[] {
   const lines = value.trim().split(/\s*\n\s*/);
-  return lines.every((line) => registryLoginFault(line) === undefined) ? lines : [value];
+  return lines.some((line) => faultOf(line) === undefined) ? lines : [value];
 }
 
-/** Says what is wrong with a login, without quoting it; `undefined` if it is well-formed. */
+/** Says what is wrong with the logins, without quoting them; `undefined` if all are well-formed. */
 export function registryLoginFault(value: string): string | undefined {
+  const faults = loginsIn(value).map(faultOf);
+  const at = faults.findIndex((fault) => fault !== undefined);
+  if (at < 0 || faults.length === 1) return faults[at];
+  return `each of several logins takes one line, and number ${at + 1} is wrong: ${faults[at]}`;
+}
+
+function faultOf(value: string): string | undefined {
   const login = value.trim();
   const advice = adviceFor(login, MISTAKES);
   if (advice !== undefined) return advice;
