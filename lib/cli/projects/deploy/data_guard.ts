@@ -163,11 +163,13 @@ function movedPaths(app: WantedApp, before: ProjectApp): Reason[] {
 /** A volume that stays in the application, but moves or disappears for one of its services. */
 function movedOwnVolumes(app: WantedApp, before: ProjectApp): Reason[] {
   return continuedPrograms(app, before).flatMap(({ old, now }) => {
-    // Without its own `volumes`, a program also had those that only other services mount.
     const hadOwn = "volumes" in objectOf(objectOf(old.file["programs"])[old.name]);
     return old.volumes.filter(({ isReadOnly }) => !isReadOnly).flatMap(({ name, path }) => {
       const paths = now.volumes.filter((each) => each.name === name).map((each) => each.path);
-      if (paths.includes(path) || (paths.length === 0 && !hadOwn)) return [];
+      const isReplaced = now.volumes.some((each) => each.path === path);
+      // Without its own `volumes`, a program also had those that only other services mount.
+      const wasUnused = !hadOwn && paths.length === 0 && !isReplaced;
+      if (paths.includes(path) || wasUnused) return [];
       return allowable(`${now.name} would no longer have ${name} at ${path}`, "Mount it there");
     });
   });

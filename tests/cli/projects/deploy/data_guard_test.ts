@@ -100,6 +100,16 @@ const CASES: readonly {
   { edit: "a service replaced with an unrelated one", after: [CACHE] },
   { edit: "a rename that keeps the application", after: [{ services: ["pg"], name: "shop-db" }] },
   { edit: "a service that joins the volume", after: [{ services: ["db", "cron"] }] },
+  {
+    edit: "another volume for a service that has been sharing one",
+    before: [live({ services: ["db", "cron"] })],
+    after: [{
+      services: ["db", "cron"],
+      volumes: { data: "/pg", "cron-data": "/pg" },
+      fields: { programs: { db: { volumes: ["data:/pg"] }, cron: { volumes: ["cron-data:/pg"] } } },
+    }],
+    hazard: /cron would no longer have data at \/pg/,
+  },
   { edit: "a deploy after an undeploy", before: [UNDEPLOYED], after: [{}] },
   {
     edit: "a deploy after a restore",
