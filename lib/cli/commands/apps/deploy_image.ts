@@ -96,11 +96,9 @@ export async function prepareImage(
   const live = program === undefined ? plan.live?.image : plan.live?.programImages?.[program];
   const version = digest === live?.digest ? "unchanged" : digest;
   const fact = { source: image.source, digest, bytes };
+  const others = session.facts["programImages"] as object | undefined;
   if (program === undefined) session.facts["image"] = fact;
-  else {session.facts["programImages"] = {
-      ...session.facts["programImages"] as object,
-      [program]: fact,
-    };}
+  else session.facts["programImages"] = { ...others, [program]: fact };
   session.sayDetail(
     `Image ${image.source}: ${counted(layers.length, "layer")}, ${formatBytes(bytes)}, ${version}`,
   );

@@ -20,8 +20,8 @@ import { writeProject } from "./write_project.ts";
 
 const IMAGES_NOTE = "The images were not read. A deploy asks for any VOLUME that is missing, but " +
   'not for a port that only an image exposes: check "ports" and "names"';
-const USERS_NOTE = '"users": "image" needs the user pool that muster machine sets up. Without ' +
-  "that, add users: one to each service in x-muster, and convert again";
+const USERS_NOTE = "For an image's own users and HEALTHCHECK, add users: image and " +
+  "imageHealthcheck: true to its service in x-muster, and convert again";
 
 /**
  * Writes `APP.services.json` for each application, and `APP.env` with its secrets. They go beside
@@ -41,7 +41,7 @@ export async function initFromCompose(
     lines.forEach((line) => context.output.out(sanitize(line)));
   const fail = (why: string) => new UsageError(sanitize(`Cannot convert ${path}: ${why}`));
   const project = await readProject(projectOptionsOf([path], args), context);
-  const known = { images: {}, existingVolumes: [], hosts: [], canStoreSecrets: true };
+  const known = { images: {}, existingVolumes: [], canStoreSecrets: true };
   const { applications, findings } = convertProject(project, known);
   print([...(project.notes ?? []).map((note) => `Note: ${note}`), ...reportLines(findings)]);
   if (findings.some(({ kind }) => kind === "refused")) {
@@ -58,7 +58,7 @@ export async function initFromCompose(
   const hasSecrets = applications.some(({ secrets }) => Object.keys(secrets).length > 0);
   print([
     `Note: ${IMAGES_NOTE}`,
-    ...applications.some(({ file }) => file["users"] === "image") ? [`Note: ${USERS_NOTE}`] : [],
+    ...applications.some(({ file }) => file["users"] === undefined) ? [`Note: ${USERS_NOTE}`] : [],
     `Wrote ${Object.keys(files).join(", ")}`,
     ...hasSecrets ? ["The .env files contain secrets: delete them after the import"] : [],
     `To deploy, run these in ${directory}:`,

@@ -8,7 +8,7 @@ import {
   type StoredChoices,
   userPoolAdvice,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { objectOf } from "../model/mod.ts";
+import { objectOf, optionLine } from "../model/mod.ts";
 import type { Draft } from "./drafts.ts";
 import type { Group } from "./groups.ts";
 import type { Stack } from "./stack.ts";
@@ -16,6 +16,7 @@ import { fieldOf } from "./values.ts";
 
 const ONE_USER = "it will run as one user who owns every file, so cron daemons, sshd and some " +
   "entrypoints fail, and later deploys keep that. The reason is that";
+const NO_CHOICES: StoredChoices = { hasImageUsers: false, imageChecks: {} };
 
 /** A group with its choices. */
 export interface ChosenGroup extends Group {
@@ -29,42 +30,60 @@ export interface ChosenGroup extends Group {
 
 /** Makes a group's choices. */
 export function withChoices(group: Group, stack: Stack): ChosenGroup {
-  const stored = fieldOf(stack.choices ?? {}, group.name);
+  const stored = stack.choices ? fieldOf(stack.choices, group.name) : NO_CHOICES;
   const written = group.drafts.map(({ service }) => service.options.applicationFields.users)
     .find((users) => users !== undefined);
   const hasImageUsers = written === undefined
     ? stored?.hasImageUsers ?? canHaveImageUsers(group, stack)
     : written === "image";
-  const imageChecks = group.drafts.filter(({ service }) =>
-    service.options.imageHealthcheck ??
-      (stored ? hadImageCheck(service.name, stored) : stack.hosts !== undefined)
+  const imageChecks = group.drafts.filter(({ service: { name, options } }) =>
+    options.imageHealthcheck ?? fieldOf(stored?.imageChecks ?? {}, name) ??
+      earlierChoicesOf(name, stack)?.imageChecks[name] ?? isNewServiceChecked(stored, stack)
   );
   const hasStoredChoices = stored !== undefined && isAnyChosen(stored);
   return { ...group, hasImageUsers, imageChecks: new Set(imageChecks), hasStoredChoices };
 }
 
-/** A service that has been added or renamed follows the others, or else the volumes' kind. */
-function hadImageCheck(service: string, { imageChecks, hasImageUsers }: StoredChoices): boolean {
-  const others = Object.values(imageChecks);
-  return fieldOf(imageChecks, service) ??
-    (others.length > 0 ? others.includes(true) : hasImageUsers);
+/** The choices of the application in which a service has been running, which it may now leave. */
+function earlierChoicesOf(service: string, { choices = {} }: Stack): StoredChoices | undefined {
+  return Object.values(choices).find(({ imageChecks }) => Object.hasOwn(imageChecks, service));
 }
 
-/** The default for a new application. If any of its hosts lacks the pool, it notes that. */
-function canHaveImageUsers({ drafts, volumes }: Group, { hosts }: Stack): boolean {
+/** In an existing application, it follows the other services, or else the volumes' kind. */
+function isNewServiceChecked(stored: StoredChoices | undefined, { hosts }: Stack): boolean {
+  if (stored === undefined) return hosts !== undefined;
+  const others = Object.values(stored.imageChecks);
+  return others.length > 0 ? others.includes(true) : stored.hasImageUsers;
+}
+
+/** The default for a new application. It notes why the services get only one user. */
+function canHaveImageUsers({ drafts, volumes }: Group, stack: Stack): boolean {
   // The files on a network file system have the owners that other machines expect.
   if (volumes.some(({ fields }) => fields.source)) return false;
+  const obstacle = obstacleToImageUsers(drafts, stack);
+  if (obstacle === undefined) return true;
+  for (const { service } of drafts) service.report("note", "user", `${ONE_USER} ${obstacle}`);
+  return false;
+}
+
+function obstacleToImageUsers(drafts: readonly Draft[], stack: Stack): string | undefined {
+  const { hosts } = stack;
+  if (hosts === undefined) {
+    return "the image's users and HEALTHCHECK need version 0.8.0 on every member";
+  }
+  const earlier = drafts.map(({ service }) => service.name)
+    .find((name) => earlierChoicesOf(name, stack)?.hasImageUsers === false);
+  if (earlier !== undefined) {
+    return `${earlier} has been running so. To change it, add ${
+      optionLine(earlier, "users: image")
+    }`;
+  }
   const mayRunOn = (tags: ProjectHost["tags"]) =>
     drafts.some(({ service }) =>
       Object.entries(objectOf(service.options.programFields.on)).every(([key, value]) =>
         tags[key] === value
       )
     );
-  const lacking = hosts?.filter(({ hasUserPool, tags }) => !hasUserPool && mayRunOn(tags));
-  if (lacking?.length === 0) return true;
-  const advice = lacking
-    ? userPoolAdvice(lacking.map(({ name }) => name))
-    : "the image's users and HEALTHCHECK need version 0.8.0 on every member";
-  for (const { service } of drafts) service.report("note", "user", `${ONE_USER} ${advice}`);
-  return false;
+  const lacking = hosts.filter(({ hasUserPool, tags }) => !hasUserPool && mayRunOn(tags));
+  return lacking.length === 0 ? undefined : userPoolAdvice(lacking.map(({ name }) => name));
 }

@@ -15,7 +15,10 @@ export interface ConvertOptions {
   readonly existingVolumes: readonly ExistingVolume[];
   /** The services that the live releases keep running. */
   readonly running?: readonly string[];
-  /** What each application that is not new has been running with. */
+  /**
+   * What each application that is not new has been running with. If that is unknown, no service
+   * counts as new.
+   */
   readonly choices?: Readonly<Record<string, StoredChoices>>;
   /**
    * The members that can get a new application; empty if they are unknown. It is absent if the

@@ -90,12 +90,20 @@ const GUARDS = {
   "allow-change": "a change could break a running service",
 } as const;
 
+/** The cluster that a project is converted for. */
+interface Target {
+  readonly view: ProjectView;
+  /** The members that `--approve` names. */
+  readonly approve: readonly string[];
+}
+
 /** Converts a project. A `UsageError` lists all that is refused. */
 export function convertOrRefuse(
   project: ComposeProject,
-  view?: ProjectView,
+  target?: Target,
   images: Readonly<Record<string, ImageConfig>> = {},
 ): Conversion {
+  const view = target?.view;
   const existingVolumes = (view?.apps ?? [])
     .flatMap((app) => app.volumes.map(({ name }) => ({ application: app.name, name })));
   const canStoreSecrets = view?.canStoreSecrets ?? true;
@@ -103,20 +111,30 @@ export function convertOrRefuse(
     .flatMap(({ live }) => Object.entries(objectOf(live?.application?.["programs"])))
     .filter(([, program]) => !objectOf(program)["once"] && !objectOf(program)["cron"])
     .map(([name]) => name);
-  const known = { images, existingVolumes, running, canStoreSecrets, ...choiceOptionsOf(view) };
+  const known = { images, existingVolumes, running, canStoreSecrets, ...choiceOptionsOf(target) };
   const conversion = convertProject(project, known);
   const refused = conversion.findings.filter(({ kind }) => kind === "refused");
   if (refused.length === 0) return conversion;
   throw new UsageError([`Cannot deploy ${project.name}:`, ...reportLines(refused)].join("\n"));
 }
 
-function choiceOptionsOf(view?: ProjectView): Pick<ConvertOptions, "choices" | "hosts"> {
-  if (view === undefined) return { hosts: [] };
+function choiceOptionsOf(target?: Target): Pick<ConvertOptions, "choices" | "hosts"> {
+  if (target === undefined) return { choices: {}, hosts: [] };
+  const { view } = target;
   // A master before 0.8.0 sends no choices, and none of its applications has made any.
   const stored = view.apps.filter(({ live, volumes }) => live || volumes.length > 0)
     .map(({ name, choices }) => [name, choices ?? { hasImageUsers: false, imageChecks: {} }]);
-  const hosts = view.isUpgrading ? undefined : view.hosts?.filter(({ isTrusted }) => isTrusted);
-  return { choices: Object.fromEntries(stored), hosts };
+  return { choices: Object.fromEntries(stored), hosts: hostsOf(target) };
+}
+
+/** See `ConvertOptions.hosts`. */
+function hostsOf({ view: { hosts, isUpgrading }, approve }: Target): ConvertOptions["hosts"] {
+  // `--approve` also takes an id, which could be any host's.
+  const hasId = approve.some((text) => !hosts?.some(({ name }) => name === text));
+  const admitted = hosts?.filter(({ name, isTrusted }) =>
+    isTrusted || hasId || approve.includes(name)
+  );
+  return isUpgrading || admitted?.some(({ isOlder }) => isOlder) ? undefined : admitted;
 }
 
 /** Plans every application of a project. It changes nothing in the cluster. */
@@ -125,8 +143,9 @@ export async function planProject(
   view: ProjectView,
   images: ProjectImages,
 ): Promise<ProjectPlan> {
-  const { project } = deployment;
-  const draft = convertOrRefuse(project, view, liveImages(project, view));
+  const { args, project } = deployment;
+  const target = { view, approve: args.texts("approve") };
+  const draft = convertOrRefuse(project, target, liveImages(project, target));
   checkAllowedNames(deployment, draft);
   checkRoom(draft, view);
   // The master would refuse these too when the images are looked up, but with less advice.
@@ -138,7 +157,7 @@ export async function planProject(
   const configs = await images.resolve(draft.applications).catch((error) => {
     throw withRenameAdvice(error, orphansOf(project, draft, view));
   });
-  const conversion = convertOrRefuse(project, view, configs);
+  const conversion = convertOrRefuse(project, target, configs);
   const compared = await compareSecrets(deployment, conversion);
   const wanted = compared.map((app) => ({ ...app, ...images.imagesOf(app).fields }));
   const hazards = findHazards(wanted, view.apps);
@@ -167,11 +186,11 @@ export async function planProject(
  * The settings of each service's live image. With them, the draft has the volumes that only the
  * image declares, so that such a service also keeps its image when the tag moves.
  */
-function liveImages(project: ComposeProject, view: ProjectView): Record<string, ImageConfig> {
+function liveImages(project: ComposeProject, target: Target): Record<string, ImageConfig> {
   return Object.fromEntries(
-    convertOrRefuse(project, view).applications.flatMap((app) => {
-      const { image, programImages = {} } = view.apps.find(({ name }) => name === app.name)?.live ??
-        {};
+    convertOrRefuse(project, target).applications.flatMap((app) => {
+      const before = target.view.apps.find(({ name }) => name === app.name);
+      const { image, programImages = {} } = before?.live ?? {};
       return imagesOf(applicationOf(app)).flatMap(({ source, programs }) => {
         const live = [image, ...Object.values(programImages)]
           .find((each) => each?.source === imageSourceName(source));

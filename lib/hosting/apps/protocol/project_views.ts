@@ -55,6 +55,8 @@ export interface ProjectHost {
   readonly isTrusted: boolean;
   /** Whether it has `--user-pool`, and so can run an application with `"users": "image"`. */
   readonly hasUserPool: boolean;
+  /** Set if it is older than 0.8.0. */
+  readonly isOlder?: true;
 }
 
 /** What the cluster has of a project. */

@@ -36,7 +36,9 @@ Deno.test("init writes a project's applications, with their secrets apart", {
     assertEquals(parseEnvFile(read("shop-db.env")), { PASSWORD });
     assertEquals(Number(Deno.statSync(`${folder}/shop-db.env`).mode) & 0o777, 0o600);
     assert(!(out + read("shop-db.services.json")).includes("hunter2"));
-    const { names } = readApplication(JSON.parse(read("shop-web.services.json")));
+    const { names, users, programs } = readApplication(JSON.parse(read("shop-web.services.json")));
+    // Its services may be running already, or on hosts without the user pool.
+    assertEquals([users, programs["web"]?.["healthcheck"]], [undefined, undefined]);
     assertEquals(names?.["db"], { program: "shop-db/db", ports: [5432] });
     assertMatch((await init()).err, /already has shop-db.services.json/);
 

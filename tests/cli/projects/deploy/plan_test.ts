@@ -1,7 +1,8 @@
 /** What the live releases change in a project's conversion. */
 import { assertEquals } from "@std/assert";
 import { convertOrRefuse } from "../../../../lib/cli/projects/deploy/plan.ts";
-import { convert, type Example, projectOf } from "../convert/examples.ts";
+import type { ProjectView } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { convert, type Example, projectOf, volume } from "../convert/examples.ts";
 
 const SEEDED: Example = {
   services: { seeder: { command: ["share"], depends_on: { tracker: {} } }, tracker: {} },
@@ -13,11 +14,43 @@ function runsOnceAfter(once: boolean): boolean | undefined {
     { name: app.name, isDeployed: true, volumes: [], live: { release: 1, application: app.file } }
   ));
   const view = { apps, canStoreSecrets: true, freeApps: 1 };
-  const { services } = convertOrRefuse(projectOf(SEEDED), view);
+  const { services } = convertOrRefuse(projectOf(SEEDED), { view, approve: [] });
   return services.find(({ name }) => name === "seeder")?.runsOnce;
 }
 
 Deno.test("a deployed service that keeps running is not taken for a one-time seed", () => {
   assertEquals(runsOnceAfter(false), false);
   assertEquals(runsOnceAfter(true), true);
+});
+
+const ADA = { name: "ada", tags: {}, isTrusted: true, hasUserPool: true };
+const EMPTY: ProjectView = { apps: [], hosts: [ADA], canStoreSecrets: true, freeApps: 9 };
+
+/** The `users` of an example's only application, and the services with their image's check. */
+function defaultsOf(example: Example, view: ProjectView, approve: string[] = []): unknown[] {
+  const { file } = convertOrRefuse(projectOf(example), { view, approve }).applications[0]!;
+  const checked = Object.entries(file["programs"]!).filter(([, { healthcheck }]) => healthcheck);
+  return [file["users"], ...checked.map(([name]) => name)];
+}
+
+Deno.test("a new service gets no default that an approved member could not run", () => {
+  const example = { services: { web: {} } };
+  const edge = { name: "edge", tags: {}, isTrusted: false, hasUserPool: false };
+  const view = { ...EMPTY, hosts: [ADA, edge] };
+  assertEquals(defaultsOf(example, view), ["image", "web"]);
+  assertEquals(defaultsOf(example, view, ["edge"]), [undefined, "web"]);
+  const upgrading = { ...EMPTY, hosts: [ADA, { ...edge, isOlder: true as const }] };
+  assertEquals(defaultsOf(example, upgrading), ["image", "web"]);
+  assertEquals(defaultsOf(example, upgrading, ["edge"]), [undefined]);
+});
+
+Deno.test("a running service keeps its choices in another application", () => {
+  const choices = { hasImageUsers: false, imageChecks: { web: false } };
+  const web = { name: "shop-web", isDeployed: true, volumes: [], live: { release: 1 }, choices };
+  const volumes = [volume("site", "/site")];
+  const example = {
+    services: { php: { volumes }, web: { volumes, image: "nginx" } },
+    options: { php: { application: "shop-site" } },
+  };
+  assertEquals(defaultsOf(example, { ...EMPTY, apps: [web] }), [undefined, "php"]);
 });

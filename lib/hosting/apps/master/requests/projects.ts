@@ -31,6 +31,7 @@ export async function projectView(
   apps: Records,
   secrets: AppSecrets | undefined,
   hosts: readonly Host[],
+  versions: MemberVersions,
 ): Promise<ProjectView> {
   await secrets?.refresh();
   // A first deploy that was interrupted may have left secrets, but no record.
@@ -43,17 +44,20 @@ export async function projectView(
     !isDeployed(record) && !hasVolumes(record) && !secrets?.origins(record.name).length;
   const formerApps = [...apps.values()].filter((each) => each.project === project && isEmpty(each))
     .map(({ name }) => name).sort();
+  const older = versions.lacking("apps-0.8", hosts);
   return {
     apps: own.map(projectApp),
     ...formerApps.length > 0 && { formerApps },
-    hosts: hosts.map(projectHost),
+    hosts: hosts.map((host) => projectHost(host, older.includes(host.name))),
+    ...versions.lacking("apps-0.8").length > 0 && { isUpgrading: true },
     canStoreSecrets: secrets !== undefined,
     freeApps: Math.max(0, APPS - [...apps.values()].filter(countsTowardLimit).length),
   };
 }
 
-function projectHost({ name, tags, isTrusted }: Host): ProjectHost {
-  return { name, tags: writtenTags(tags), isTrusted, hasUserPool: USER_POOL_TAG in tags };
+function projectHost({ name, tags, isTrusted }: Host, isOlder: boolean): ProjectHost {
+  const hasUserPool = USER_POOL_TAG in tags;
+  return { name, tags: writtenTags(tags), isTrusted, hasUserPool, ...isOlder && { isOlder } };
 }
 
 function projectApp(record: AppRecord): ProjectApp {

@@ -155,9 +155,8 @@ export class OperatorRequest {
       }
       case "project": {
         const { secrets } = this.#dependencies;
-        const found = await projectView(request.project, apps, secrets, roster.hosts());
-        const isUpgrading = this.#versions.lacking("apps-0.8").length > 0;
-        const view = { ...found, ...isUpgrading && { isUpgrading } };
+        const hosts = roster.hosts();
+        const view = await projectView(request.project, apps, secrets, hosts, this.#versions);
         return withFilesOf(view, () => this.#operator.isViaVoter === true);
       }
       case "resume": {
