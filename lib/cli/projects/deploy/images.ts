@@ -11,7 +11,11 @@ import {
   registryLoginFault,
   registryNamed,
 } from "../../../hosting/apps/config/mod.ts";
-import { type ImageConfig, usesImageCheck } from "../../../hosting/apps/protocol/mod.ts";
+import {
+  type ImageConfig,
+  usesImageCheck,
+  withoutCheck,
+} from "../../../hosting/apps/protocol/mod.ts";
 import type { PreparedImage, PreparedImages } from "../../commands/apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { UsageError } from "../../exit_code.ts";
@@ -70,13 +74,22 @@ export class ProjectImages implements AsyncDisposable {
     await this.#alignTags(apps.flatMap(pulledBy));
     const built = apps.flatMap(usesOf).filter(({ source }) => typeof source !== "string");
     // Builds run one at a time, because the builder prints to the terminal.
-    for (const alike of Map.groupBy(built, buildKeyOf).values()) {
-      const services = alike.flatMap((use) => use.services);
-      await forEachApp(alike.slice(0, 1), (use) => this.#choose({ ...use, services }));
-    }
+    for (const alike of Map.groupBy(built, buildKeyOf).values()) await this.#build(alike);
     return Object.fromEntries(
       Array.from(this.#byService, ([service, { image }]) => [service, image.config]),
     );
+  }
+
+  /** Builds one image for all of these. Its record has its `HEALTHCHECK` for those that ask. */
+  async #build(alike: readonly ImageUse[]): Promise<void> {
+    const asking = alike.filter(({ file }) => usesImageCheck(file));
+    const first = (asking[0] ?? alike[0]) as ImageUse;
+    await forEachApp([first], (use) => this.#choose(use));
+    const built = this.#chosenFor(first);
+    for (const use of alike) {
+      const image = asking.includes(use) ? built.image : withoutCheck(built.image);
+      for (const service of use.services) this.#byService.set(service, { ...built, image });
+    }
   }
 
   /** The image that `resolve` has chosen for a service. */
@@ -204,9 +217,7 @@ function pulledBy(app: ConvertedApplication): ImageUse[] {
 function buildKeyOf(use: ImageUse): string {
   const { source, buildVariables, services: [service = ""] } = use;
   const names = typeof source === "string" ? [] : Object.keys(source.args ?? {});
-  const application = applicationOf(use);
-  const { on } = application.programs[service] ?? {};
+  const { on } = applicationOf(use).programs[service] ?? {};
   const values = names.map((name) => buildVariables[name]);
-  // An image's record has its `HEALTHCHECK` only if the application asks for that.
-  return JSON.stringify([source, values, on, usesImageCheck(application)]);
+  return JSON.stringify([source, values, on]);
 }
