@@ -128,6 +128,8 @@ export interface ImageRoot {
   readonly owner?: string;
   /** Its read-only files. They may be inside the directories in `mounts`, or contain them. */
   readonly files?: readonly ImageFile[];
+  /** With `hasImageUsers`: real paths that the image lacks, which become directories like `/tmp`. */
+  readonly temporaryPaths?: readonly string[];
   /** Its host name. Default: the host's. */
   readonly hostname?: string;
   /** Its own network. Default: the host's. */

@@ -34,7 +34,7 @@ import { onlyPortOf, type ReleaseImage, stopSignalOf, throughEntrypoint } from "
 import type { ReleaseContents } from "../records.ts";
 import type { AppRelays } from "./app_relays.ts";
 import type { AgentDependencies } from "./dependencies.ts";
-import { inspectImage, type Inspection, resolveInImage } from "./image_files.ts";
+import { inspectImage, type Inspection, missingFromImage, resolveInImage } from "./image_files.ts";
 import { layoutOf, mountTargetsOf, type RealPaths } from "./image_mounts.ts";
 import { processOptionsOf, withImageCheck } from "./image_process.ts";
 import { chooseUser, type ImageAccounts, resolveUser } from "./image_user.ts";
@@ -46,6 +46,8 @@ interface InspectedImage extends ImageAccounts, Inspection {
   readonly realPaths: RealPaths;
   /** The commands that must be process 1. */
   readonly initSystems: readonly string[];
+  /** See `ImageRoot.temporaryPaths`. */
+  readonly temporaryPaths: readonly string[];
 }
 
 /** The paths in an image that its inspection examines. */
@@ -58,6 +60,8 @@ interface InspectedPaths {
   readonly targets: readonly string[];
   /** The commands that may be init systems. */
   readonly commands: readonly string[];
+  /** The `ephemeral` paths to create. One user can create them itself, as it owns every parent. */
+  readonly ephemeral: readonly string[];
 }
 
 /** Puts one application's processes into the images of their releases. */
@@ -106,7 +110,7 @@ export class AppImages {
     const { user, volumes, workingDir } = image.config;
     const layers = images.layersOf(image, release.application.users);
     const files = { processes, layers, hasImageUsers: hasImageUsers(release.application), signal };
-    const { mounted, persistent, targets, commands } = inspectedPathsOf(release, used);
+    const { mounted, persistent, targets, commands, ephemeral } = inspectedPathsOf(release, used);
     const found = await inspectImage(files, [...mounted, ...persistent]);
     const resolved = found.resolved.slice(0, mounted.length);
     // Each `VOLUME` must lie inside a mounted volume, or its data would be lost. The master has
@@ -120,7 +124,8 @@ export class AppImages {
     const realPaths = await resolveInImage(files, targets);
     for (const [at, path] of mounted.entries()) realPaths.set(path, resolved[at] ?? path);
     const initSystems = await findInitSystems(files, commands);
-    return { ...found, image, resolved, realPaths, user, owner, initSystems };
+    const temporaryPaths = await missingFromImage(files, ephemeral);
+    return { ...found, image, resolved, realPaths, user, owner, initSystems, temporaryPaths };
   }
 
   /**
@@ -137,13 +142,14 @@ export class AppImages {
   ): Isolation {
     const { application } = release;
     if ((application.image ?? application.runtime) === undefined) return base;
-    const { image, image: { config }, realPaths } = this.#inspectedFor(release, program);
+    const { image, realPaths, temporaryPaths } = this.#inspectedFor(release, program);
+    const { config } = image;
     const entry = entryOf(release, program);
     const { user, home } = this.#userOf(release, program);
     const layers = this.#dependencies.images.layersOf(image, application.users);
     const owner = program === undefined ? application.name : `${application.name}/${program}`;
     const env = { HOME: home, ...config.env };
-    const root: ImageRoot = { layers, user, owner, env, takesCommands: isWorker };
+    const root: ImageRoot = { layers, user, owner, env, temporaryPaths, takesCommands: isWorker };
     if (application.image === undefined) return { ...base, image: root };
     const cwd = posix.resolve("/", config.workingDir, entry.cwd ?? ".");
     const listens = isWorker && (entry.http ?? entry.tcp ?? entry.listen) !== undefined;
@@ -287,7 +293,7 @@ function inspectedPathsOf(
   { image, programs }: UsedImage<ReleaseImage>,
 ): InspectedPaths {
   if (application.image === undefined) {
-    return { mounted: [], persistent: [], targets: [], commands: [] };
+    return { mounted: [], persistent: [], targets: [], commands: [], ephemeral: [] };
   }
   // Only hooks and commands run in an image that has no programs.
   const processes = programs.length > 0 ? programs : [undefined];
@@ -295,11 +301,14 @@ function inspectedPathsOf(
   const kept = processes.flatMap((name) => keptPathsOf(application, name, image.config.volumes));
   const commands = [...programs, undefined]
     .flatMap((name) => possibleInitOf(application, image.config, name) ?? []);
+  const targets = mountTargetsOf(application, programs);
+  const ephemeral = hasImageUsers(application) ? application.ephemeral ?? [] : [];
   return {
     mounted: [...new Set(mounted.map(({ path }) => path))],
     persistent: [...new Set(kept)],
-    targets: mountTargetsOf(application, programs),
+    targets,
     commands: [...new Set(commands)],
+    ephemeral: ephemeral.filter((path) => !targets.some((target) => isWithin(path, target))),
   };
 }
 

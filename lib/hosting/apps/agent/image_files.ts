@@ -96,6 +96,17 @@ export async function copyFromRelease(
   ]);
 }
 
+/** The real paths of those of these paths that the image lacks. */
+export async function missingFromImage(
+  image: ImageFiles,
+  paths: readonly string[],
+): Promise<string[]> {
+  if (paths.length === 0) return [];
+  const script = 'for path do [ -e "$path" ] || realpath -mz -- "$path"; done';
+  const parts = (await runScript(image, [script, ...paths])).split("\0").slice(0, -1);
+  return parts.map((path) => posix.resolve("/", path));
+}
+
 /** Follows the image's symbolic links on paths, which need not exist. */
 export async function resolveInImage(
   image: ImageFiles,

@@ -6,7 +6,13 @@ import { Host } from "../../../hosting/apps/host.ts";
 import { succeeds } from "../../../hosting/apps/images/needs.ts";
 import { giveOwnTun, NEEDS_OWN_TUN } from "../../../hosting/apps/images/own_tun.ts";
 import { freePort } from "../../../support/free_ports.ts";
-import { busyboxLayer, hasCommands, layer, type TestImage } from "../../../support/images.ts";
+import {
+  busyboxLayer,
+  hasCommands,
+  layer,
+  ociArchive,
+  type TestImage,
+} from "../../../support/images.ts";
 import { inFolder } from "../../../support/in_folder.ts";
 import { secondsUntil } from "../../../support/polling.ts";
 import { LOGIN, Registry } from "../../../support/registry.ts";
@@ -317,11 +323,15 @@ services:
   back:
     image: REGISTRY/back:1
     volumes: ["site:/code"]
+    tmpfs: [/spool/new, /bin]
 volumes: { site: {} }
 x-muster:
   back: { minHealthyMs: 0 }
   front: { minHealthyMs: 0, http: { port: PORT, bind: 127.0.0.1, shutdownDelayMs: 0 } }
 `;
+
+/** Stands in for Docker: it logs each command, and saves the archive that lies beside it. */
+const BUILDER = '#!/bin/sh\necho $1 >>"$0.log"; [ $1 != save ] || cp "$0.tar" "$3"';
 
 /** It starts as root, and writes its page as www. Only its HEALTHCHECK tells when that is done. */
 function backImage(version: string): TestImage {
@@ -394,6 +404,25 @@ Deno.test("two images share a volume, and only new services get real users", {
         { hasImageUsers: false, imageChecks: { early: true } },
         { hasImageUsers: true, imageChecks: { front: true, back: true } },
       ]);
+    });
+
+    await t.step("a service's own image is built, once for all that share the build", async () => {
+      const builder = `${host.folder}/builder`;
+      Deno.writeTextFileSync(builder, BUILDER, { mode: 0o755 });
+      Deno.writeFileSync(`${builder}.tar`, ociArchive(backImage("three")));
+      host.write("shop/Dockerfile", "FROM scratch");
+      registry.push("front:1", { layers: [busyboxLayer()], config });
+      shop.file = shop.file.replace("image: REGISTRY/back:2", "build: .")
+        .replace("services:", "services:\n  job: { build: ., command: 'true' }")
+        .replace("x-muster:", "x-muster:\n  job: { once: true }");
+      await shop.deploy(0, "--pull", "--builder", builder);
+      assertEquals(await shop.page(), "three 33");
+      assertEquals(Deno.readTextFileSync(`${builder}.log`), "build\nsave\nrmi\n");
+    });
+
+    await t.step("a user can write to a tmpfs at a path that the image lacks", async () => {
+      const script = "stat -c %a /spool/new /bin; su www -c 'touch /spool/new/file'";
+      assertEquals(await host.shell("shop-front --program back", script), "1777\n755\n");
     });
   });
 });

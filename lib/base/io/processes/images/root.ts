@@ -72,7 +72,7 @@ export function rootOf(
     : mounts;
   const targets = writable.map(({ to }) => to);
   if (isRuntime) checkTargets(targets);
-  const { files = [] } = image;
+  const { files = [], temporaryPaths = [] } = image;
   for (const { to } of [...writable, ...files]) checkTargets([to]);
   const areNested = targets.some((one, at) =>
     targets.toSpliced(at, 1).some((other) => isWithin(one, other))
@@ -99,11 +99,13 @@ export function rootOf(
   const deviceMounts = ["--dev", "/dev", "--ro-bind-try", "/sys", "/sys"];
   const layersDirectory = shellQuoted(image.layers.directory);
   const mounted = [...RESOLVER_FILES, ...targets, ...visible, ...files.map(({ to }) => to)];
-  const parents = [...new Set(mounted.flatMap(parentsOf))];
+  const parents = [...new Set([...mounted, ...temporaryPaths].flatMap(parentsOf))];
+  // `mkdir` gives its mode to no parent, so an outer directory comes first.
+  const temporary = ["/tmp", ...temporaryPaths].sort().map((path) => `upper${path}`);
   const hostname = image.hostname && `echo ${shellQuoted(image.hostname)} >upper/etc/hostname`;
   const forUsers = [hostname ?? "", copyOwnersScript(parents, image.layers)];
   return {
-    prepare: `mkdir -p -m 1777 upper/tmp
+    prepare: `mkdir -p -m 1777 ${shellLine(temporary)}
 mkdir -p root work ${shellLine(inUpper)}
 ${image.tools ? NO_PRELOAD : ""}
 for path in ${shellLine(visible)}; do
