@@ -128,7 +128,7 @@ export interface ImageRoot {
   readonly owner?: string;
   /** Its read-only files. They may be inside the directories in `mounts`, or contain them. */
   readonly files?: readonly ImageFile[];
-  /** With `hasImageUsers`: real paths that the image lacks, which become directories like `/tmp`. */
+  /** Real paths that the image lacks, and that become directories with the mode of `/tmp`. */
   readonly temporaryPaths?: readonly string[];
   /** Its host name. Default: the host's. */
   readonly hostname?: string;
