@@ -8,7 +8,7 @@ export const DIFFERENCES: Readonly<Record<string, string>> = {
   "/dev/shm size": "Size of `/dev/shm`",
   "exec: groups": "Further groups of `exec --worker`",
   "has an account": "A user ID without an account",
-  "host name": "Host name",
+  "host name": "Host name, without `hostname`",
   "listen on port 80": "Ports below 1024",
   "no new privileges": "Setuid programs",
   "owner /": "Mode of `/`",
