@@ -289,6 +289,13 @@ Deno.test("within its grant, a file may change, move and drop things", () => {
   checkGrant(shop, file, [shop, blog]);
 });
 
+Deno.test("a token may change users in both directions, although that changes the members", () => {
+  const one = changed({}, IN_IMAGE);
+  const image = changed({ users: "image" }, IN_IMAGE);
+  checkGrant(recordOf(one), image, []);
+  checkGrant(recordOf(image), one, []);
+});
+
 Deno.test("a token keeps a granted standby in either form, but cannot let it lose more", () => {
   const record = recordOf(changed({ standby: true }));
   checkGrant(record, changed({ standby: { maxLossMs: 300_000 } }), []);

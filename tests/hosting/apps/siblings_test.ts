@@ -82,7 +82,10 @@ Deno.test("two applications share a name exactly if both use it for the same kin
       withTaxProgram({ http: { domain: "a.test", redirectFrom: ["b.test"] } }),
       withTaxProgram({ http: { port: 80, hosts: ["B.test"], path: "/api" } }),
     ],
-    port: [withTaxProgram({ http: { port: 80 } })],
+    port: [
+      withTaxProgram({ http: { port: 80 } }),
+      shopWith({ image: "tax", users: "image", programs: { tax: { http: { port: 80 } } } }),
+    ],
     portOnTaggedMembers: [withTaxProgram({ http: { port: 80 }, on: { role: "staging" } })],
   };
   const all = Object.values(groups).flat();

@@ -6,6 +6,7 @@
 import { posix } from "node:path";
 import { siteHosts } from "../../routes/mod.ts";
 import { isSystemService } from "../../../base/rpc/mod.ts";
+import { writtenTags } from "../placement/mod.ts";
 import type { Application } from "./application.ts";
 import { type AppProgram, programsOf } from "./app_programs.ts";
 
@@ -97,7 +98,7 @@ function* programUses({ plan, on }: AppProgram): Generator<Use> {
   if (http.hosts !== undefined || http.port === 0) return;
   // A program without `hosts` takes its whole port. That is a certain collision only with the same
   // address and the same member tags (`on`). The members detect the other cases at run time.
-  const place = JSON.stringify([http.port, http.bind, on]);
+  const place = JSON.stringify([http.port, http.bind, writtenTags(on)]);
   yield { ...named("port", place), text: `every host name at port ${http.port}` };
 }
 

@@ -15,6 +15,7 @@ import {
   withLoginRoute,
 } from "../../config/mod.ts";
 import { NAMED_CLAIMS, OUTPUT_LINE_CHARACTERS } from "../../limits.ts";
+import { writtenTags } from "../../placement/mod.ts";
 import { webPrograms } from "./forwarders.ts";
 
 /** One thing that a file claims. */
@@ -52,7 +53,7 @@ export function* claimsOf(
     }
     const sites = plan.http ? [...sitesOf(withLoginRoute(application, plan.http))] : [];
     for (const claim of [{ text: "a program" }, ...sites, ...pathsOf(plan)]) {
-      yield { ...claim, on };
+      yield { ...claim, on: writtenTags(on) };
     }
     for (const { text, wasFree = false } of plan.http?.forward ? sites : []) {
       yield { text: `"forward" with ${text}`, wasFree };
