@@ -87,6 +87,14 @@ Deno.test("programs and migrate with real users run only on members with a pool"
   assertEquals(world.ran("migrate", "v1"), [...migrations, 3]);
   assertStringIncludes(await world.succeed("why", "shop/app"), "lacks --user-pool");
 
+  {
+    // A member that installed the release and then lost its pool must still forward to the others.
+    const noPool = () => Promise.reject(new Error("no pool"));
+    using _lost = inject(UnpackedLayers.prototype, "unpack", () => noPool);
+    await restart(world, 1, FLAGS);
+    assertEquals((await world.view()).members.map(({ release }) => release), [2, 2, 2]);
+  }
+
   await world.succeed("rollback", "shop");
   await world.runs("1:v1 2:v1 3:v1");
   await restart(world, 3, FLAGS);

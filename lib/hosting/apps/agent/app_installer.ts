@@ -7,12 +7,14 @@ import {
   type AppProgram,
   assetDirectories,
   hookOf,
+  impliedTags,
   needsIsolation,
   outputsOf,
   programsOf,
 } from "../config/mod.ts";
 import { maintenancePages, staticDirectories, type StoredRelease } from "../files/mod.ts";
 import { DEPLOY_RETRY_MS, HOOK_MS, KEPT_INSTALLS, TRANSIENT_MS } from "../limits.ts";
+import { isEligible } from "../placement/mod.ts";
 import { notIsolated } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import { type Built, type Deployment, type OnceRun, onceRuns } from "../rollout/mod.ts";
@@ -150,7 +152,10 @@ export class AppInstaller {
     options: InstallOptions = {},
   ): Promise<string> {
     const { release } = deployment;
-    if (this.#plans.eligible(release).length > 0 || this.#isInstalled(release)) {
+    // A member that has lost its user pool can no longer use what it has installed.
+    const isUsable = this.#isInstalled(release) &&
+      isEligible({ on: impliedTags(release.application) }, this.#dependencies.tags);
+    if (this.#plans.eligible(release).length > 0 || isUsable) {
       return await this.install(deployment, signal, options);
     }
     this.#checkIsolation(release);
