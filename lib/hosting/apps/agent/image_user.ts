@@ -50,7 +50,7 @@ export function resolveUser(
   }
   // A group that is named explicitly replaces all those that list the user.
   const listed = groupName || !login ? [] : groupsListing(accounts.group, login);
-  const added = further.map((group) => lookUp(accounts.group, group, "group").id);
+  const added = further.map((group) => lookUp(accounts.group, group, "group", "userGroups").id);
   if (added.some((id) => id > HIGHEST_IMAGE_ID)) {
     throw new Error(`its "userGroups" has an id above ${HIGHEST_IMAGE_ID}`);
   }
@@ -111,18 +111,22 @@ function overlapsVolume({ resolved }: ImageAccounts, directory = "/"): boolean {
 /**
  * Finds a name or numeric id in the contents of `/etc/passwd` or `/etc/group`. Both files have the
  * name in their first field, and the id in their third. A numeric id or `root` needs no row.
+ *
+ * @param field the field of `services.json` that can replace an unknown name.
  */
 function lookUp(
   file: string,
   key: string,
   noun: string,
+  field = "user",
 ): { id: number; row: string[] | undefined } {
   const row = rowsOf(file).find(([name, , id]) =>
     isId(key) ? Number(id) === Number(key) : name === key
   );
   if (row !== undefined || isId(key)) return { id: Number(row?.[2] ?? key), row };
   if (key === "root") return { id: 0, row };
-  throw new Error(`the image has no ${noun} "${key}": set "user" to a name that it has, or an id`);
+  const advice = `set "${field}" to a name that it has, or an id`;
+  throw new Error(`the image has no ${noun} "${key}": ${advice}`);
 }
 
 function rowsOf(file: string): string[][] {

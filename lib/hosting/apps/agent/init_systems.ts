@@ -1,6 +1,7 @@
 /** Recognizes the programs in an image that refuse to run unless they are process 1. */
 import { posix } from "node:path";
-import { type Application, programsOf } from "../config/mod.ts";
+import { isWithin } from "../../../base/core/mod.ts";
+import { type Application, mountsOf, programsOf } from "../config/mod.ts";
 import { INIT_SCRIPT_BYTES } from "../limits.ts";
 import { type ImageConfig, throughEntrypoint } from "../protocol/mod.ts";
 import { type ImageFiles, readStart, resolveInImage } from "./image_files.ts";
@@ -14,7 +15,7 @@ const S6_OVERLAY = "s6-overlay-suexec";
 
 /**
  * The absolute path with which a program, or else `migrate`, starts, if an init system could have
- * that name.
+ * that name. A mounted file is the user's own, and hides whatever the image has there.
  */
 export function possibleInitOf(
   application: Application,
@@ -25,7 +26,8 @@ export function possibleInitOf(
   const command = plan?.command ?? application.migrate;
   if (command === undefined) return undefined;
   const [first = ""] = throughEntrypoint(config, command, plan?.entrypoint);
-  return INIT_PATH.test(first) ? first : undefined;
+  const isMounted = mountsOf(application, program).some(({ target }) => isWithin(first, target));
+  return INIT_PATH.test(first) && !isMounted ? first : undefined;
 }
 
 /**

@@ -190,6 +190,7 @@ Deno.test(
         { entry: { command: "/sbin/init" }, expected: true },
         { entry: { entrypoint: "/s6-init", command: "serve" }, expected: true },
         { entry: { command: "/s6-init", processOne: false }, expected: false },
+        { entry: { command: "/s6-init", mounts: { "/s6-init": "start.sh" } }, expected: false },
         { entry: { command: "/opt/init" }, expected: false },
         { entry: { command: "/missing/init" }, expected: false },
         { entry: { command: "/sh" }, expected: false },

@@ -177,6 +177,8 @@ Deno.test("with the image's users, USER and groups are resolved as in Docker", (
     assertEquals(`${uid}:${gid} ${groups} ${home}`, expected);
   }
   assertThrows(() => resolveUser({ ...files, user: "www" }), Error, 'no user "www"');
+  const inVideo = () => resolveUser({ ...files, user: "db" }, undefined, ["video"]);
+  assertThrows(inVideo, Error, 'no group "video": set "userGroups"');
   for (const user of ["big", "db:big", "65536"]) {
     assertThrows(() => resolveUser({ ...files, user }), Error, "ids end at 65535");
   }
