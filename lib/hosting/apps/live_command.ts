@@ -9,6 +9,8 @@ export interface CommandWanted {
    * volume waits for it instead of being refused, and a deletion ignores it.
    */
   readonly isUpkeep?: boolean;
+  /** Set for the program's own command, as in a cron run. No other command can be process 1. */
+  readonly isProgram?: boolean;
 }
 
 /** Where and how a one-off process runs. Its release is kept until it is disposed of. */

@@ -38,3 +38,16 @@ export function startIn(setting: ProcessSetting, invocation: Invocation): Progra
     ...isolation && { isolation },
   };
 }
+
+/**
+ * A program's setting for a command other than its own, such as a check or an operator's. As
+ * process 1, that command would ignore each signal that it does not handle.
+ */
+export function withoutProcessOne<Setting extends Pick<ProgramStart, "isolation">>(
+  setting: Setting,
+): Setting {
+  const { isolation } = setting;
+  if (isolation?.image === undefined) return setting;
+  const image = { ...isolation.image, isProcessOne: false };
+  return { ...setting, isolation: { ...isolation, image } };
+}

@@ -24,6 +24,7 @@ import { startCommand } from "./command_process.ts";
 import { environmentOf } from "./environment.ts";
 import { groupExit, KILL_WAIT_MS } from "./group_exit.ts";
 import { GroupRecord } from "./group_record.ts";
+import { processOneNote } from "./init_complaints.ts";
 import type { InnerLaunches, Launch } from "./launch.ts";
 import { LogLines } from "./log_lines.ts";
 import { LineSplitter } from "./line_splitter.ts";
@@ -221,14 +222,14 @@ class SystemProcess implements RunningProcess {
     void input.then(() => this.#startedAt = performance.now());
     this.#input = new InputPipe(input, () => handler.writable());
     const masker = new Masker(Object.values(maskedSecrets(start)));
-    const network = isolation?.image?.network;
-    let portNote: string | undefined;
+    const image = isolation?.image;
+    let hint: string | undefined;
     const logTo = (stream: "line" | "errorLine") =>
       new LogLines((text) => {
         handler[stream](text);
-        if (network === undefined || portNote !== undefined) return;
-        portNote = takenPortNote(text, network);
-        if (portNote !== undefined) handler.errorLine(portNote);
+        if (image?.network === undefined || hint !== undefined) return;
+        hint = takenPortNote(text, image.network) ?? processOneNote(text, image);
+        if (hint !== undefined) handler.errorLine(hint);
       }, masker);
     const output = isDaemon ? logTo("line") : messageLines(handler, masker);
     void this.#follow(handler, [

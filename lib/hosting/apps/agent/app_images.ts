@@ -41,6 +41,9 @@ import { chooseUser, type ImageAccounts, resolveUser } from "./image_user.ts";
 import { findInitSystems, possibleInitOf } from "./init_systems.ts";
 import { VolumeSeeds } from "./volume_seeds.ts";
 
+/** The fields of programs that can also apply to hooks and commands. */
+const SHARED_FIELDS = ["user", "userGroups", "processOne"] as const;
+
 interface InspectedImage extends ImageAccounts, Inspection {
   readonly image: ReleaseImage;
   readonly realPaths: RealPaths;
@@ -169,7 +172,7 @@ export class AppImages {
     // The host name is the same on every member, since some programs name their data after it.
     const hostname = entry.hostname ?? application.name.replaceAll("_", "-");
     const options = processOptionsOf(application, config, { program, isWorker, listen });
-    const isProcessOne = this.#isProcessOne(release, program, isWorker);
+    const isProcessOne = this.#isProcessOne(release, program);
     return {
       ...base,
       mounts,
@@ -244,16 +247,14 @@ export class AppImages {
   }
 
   /**
-   * Process 1 ignores the signals that it does not handle. So a command that an operator or a check
-   * runs in a program's sandbox is not process 1, and released programs only become that if they
-   * could not run otherwise.
+   * Whether the program's own command, or else `migrate`, is process 1. That ignores the signals
+   * that it does not handle, so with one user, the default is only for what cannot run otherwise.
    */
-  #isProcessOne(release: ReleaseContents, program: string | undefined, isWorker: boolean): boolean {
+  #isProcessOne(release: ReleaseContents, program: string | undefined): boolean {
     const { application } = release;
-    const { cron, once, processOne } = entryOf(release, program);
-    if (program !== undefined && !isWorker && !cron && !once) return false;
+    const { processOne } = entryOf(release, program);
     if (processOne !== undefined) return processOne;
-    if (program !== undefined && hasImageUsers(application)) return true;
+    if (hasImageUsers(application)) return true;
     const { image, initSystems } = this.#inspectedFor(release, program);
     return initSystems.includes(possibleInitOf(application, image.config, program) ?? "");
   }
@@ -279,13 +280,16 @@ export function withImageConfig(release: ReleaseContents, plan: ProgramPlan): Pr
 
 /**
  * A program's entry in `services.json`. A hook or command without a program gets an entry with only
- * `user`, provided that all programs in the application's image agree on the user.
+ * those of `SHARED_FIELDS` on which all programs in the application's image agree.
  */
 function entryOf({ application }: ReleaseContents, program: string | undefined): ProgramEntry {
   if (program !== undefined) return application.programs[program] as ProgramEntry;
-  const entries = imageFor(application)?.programs.map((name) => application.programs[name]);
-  const [user, ...others] = new Set((entries as ProgramEntry[]).map(({ user }) => user));
-  return user === undefined || others.length > 0 ? {} : { user };
+  const [first, ...others] = (imageFor(application)?.programs ?? [])
+    .map((name) => application.programs[name] as ProgramEntry);
+  const agreed = SHARED_FIELDS.filter((field) =>
+    others.every((other) => JSON.stringify(other[field]) === JSON.stringify(first?.[field]))
+  );
+  return Object.fromEntries(agreed.map((field) => [field, first?.[field]]));
 }
 
 function inspectedPathsOf(

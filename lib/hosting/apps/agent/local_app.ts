@@ -1,4 +1,5 @@
 import { ClusterError, diskMessageOf, firstWords, type NodeId } from "../../../base/core/mod.ts";
+import { withoutProcessOne } from "../../workers/mod.ts";
 import { type AppProgram, isSupervised } from "../config/mod.ts";
 import { OUTPUT_LINE_CHARACTERS } from "../limits.ts";
 import { entryOf, type ProgramReport } from "../placement/mod.ts";
@@ -304,7 +305,7 @@ export class LocalApp {
    * @param released called when the release is no longer held.
    */
   async command(
-    { program: name, isUpkeep = false }: CommandWanted,
+    { program: name, isUpkeep = false, isProgram = false }: CommandWanted,
     signal: AbortSignal,
     released: () => void,
   ): Promise<LiveCommand> {
@@ -334,7 +335,8 @@ export class LocalApp {
         throw new ClusterError("UNAVAILABLE", reason, { cause });
       });
       relays = await this.relays.hold(release);
-      return await this.#plans.command(program, deployment, directory, signal, dispose);
+      const command = await this.#plans.command(program, deployment, directory, signal, dispose);
+      return isProgram ? command : withoutProcessOne(command);
     } catch (error) {
       dispose();
       throw error;

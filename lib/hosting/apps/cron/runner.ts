@@ -13,6 +13,7 @@ import {
   type QueueEngine,
 } from "../../../messaging/queues/protocol/mod.ts";
 import type { Application } from "../config/mod.ts";
+import type { CommandWanted } from "../live_command.ts";
 import { FAILURE_CHARACTERS } from "../limits.ts";
 import { type Ending, runGuarded } from "./guarded_run.ts";
 import { Lease } from "./lease.ts";
@@ -62,7 +63,7 @@ export interface CronDependencies {
     runs(program: string): boolean;
   }[];
   /** Prepares a run. It throws if this member must not take one. */
-  command(app: string, wanted: { program: string }, signal: AbortSignal): Promise<CronCommand>;
+  command(app: string, wanted: CommandWanted, signal: AbortSignal): Promise<CronCommand>;
   /** Adds a line to an application's log. */
   log(line: CronLine): void;
 }
@@ -226,7 +227,8 @@ export class CronRunner {
     this.#review();
     if (retired.signal.aborted) return undefined;
     const { timeoutMs } = consuming.program;
-    using command = await this.#dependencies.command(app, { program }, retired.signal);
+    const wanted = { program, isProgram: true };
+    using command = await this.#dependencies.command(app, wanted, retired.signal);
     const { release, plan } = command;
     const startedAt = Math.floor(clock.wallTime());
     const checkpoint = { state: "running", member, release, startedAt } as const;

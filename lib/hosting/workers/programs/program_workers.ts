@@ -17,6 +17,7 @@ import {
   type ServiceRegistry,
   streamInTransaction,
 } from "../../../base/rpc/mod.ts";
+import { withoutProcessOne } from "../process_setting.ts";
 import type { ProgramPlan, StartVariables } from "../program_options.ts";
 import type { CallNumber, ProgramInput, WorkerNumber } from "../supervision/mod.ts";
 import { CheckCommand } from "./check_command.ts";
@@ -228,7 +229,8 @@ export class ProgramWorkers implements WorkerHandler {
         return withPort(published, plan.env, own, this.#owner.ports?.variables);
       };
       const process = processes.spawn(running(plan.command), worker, this.#owner.lease());
-      const check = plan.check && withNetwork(running(plan.check), { sharedWith: process.pid });
+      const check = plan.check &&
+        withNetwork(withoutProcessOne(running(plan.check)), { sharedWith: process.pid });
       const log = (line: string) => worker.log(line);
       const report = (failure?: string) => this.input({ type: "health", worker: number, failure });
       worker.check = check

@@ -200,12 +200,11 @@ Deno.test(
       const release = { ...releaseWith("/unused"), application };
       await images.prepare(release, new AbortController().signal);
       const base = { release: folder, home: folder, volumes: [] };
-      const isProcessOne = (name: string, isWorker: boolean) =>
-        images.sandbox(release, base, name, isWorker).image?.isProcessOne;
+      const isProcessOne = (name: string) =>
+        images.sandbox(release, base, name, true).image?.isProcessOne;
       assertEquals(
-        Object.keys(programs).map((name) => isProcessOne(name, true)),
+        Object.keys(programs).map(isProcessOne),
         cases.map(({ expected }) => expected),
       );
-      assertEquals(isProcessOne("p0", false), false, "an operator's command must get its signals");
     }),
 );

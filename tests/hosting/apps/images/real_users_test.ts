@@ -24,7 +24,13 @@ while sleep 0.1; do :; done`;
 /** The last line of s6-overlay's `/init` names the program that insists on being process 1. */
 const S6_INIT = "#!/bin/sh\nexec report s6-overlay-suexec";
 
+/** A script in front of an init system, which complains as s6-overlay does. */
+const WRAPPER = `#!/bin/sh
+[ $$ = 1 ] || { echo "s6-overlay-suexec: fatal: can only run as pid 1" >&2; exit 100; }
+exec "$@"`;
+
 const FILES: readonly Entry[] = [
+  { path: "bin/wrapper", contents: WRAPPER },
   { path: "bin/entry", contents: ENTRY },
   { path: "bin/report", contents: REPORT },
   { path: "bin/setuidgid", contents: '#!/bin/sh\nu=$1; shift; exec su $u -c "exec $*"' },
@@ -152,6 +158,40 @@ Deno.test("an image runs with its real users", {
       assertEquals(await host.shell("plain", "stat -c %u /data/key"), "1000\n");
     });
 
+    const wrapped = {
+      image: writeImage(host, "wrapped", FILES, { Entrypoint: ["wrapper"], Cmd: ["report"] }),
+      migrate: ["sh", "-c", "echo migrated as $(id -G)"],
+    };
+    await t.step("a wrapped init system fails with advice, which also fixes migrate", async () => {
+      const deploy = (fields: object, more = {}) =>
+        host.deploy("wrapped", { ...wrapped, programs: { web: daemon(fields) }, ...more });
+      const failing = { migrate: undefined };
+      await assertRejects(() => deploy({ minHealthyMs: 5_000 }, failing), Error, '"processOne"');
+      await assertRejects(() => deploy({}), Error, '"processOne": true');
+      await deploy({ processOne: true });
+    });
+
+    await t.step(
+      "migrate runs like the programs, and other commands are not process 1",
+      async () => {
+        const www = { user: "www", userGroups: ["db"] };
+        await host.deploy("wrapped", {
+          ...wrapped,
+          users: "image",
+          programs: {
+            web: daemon({ ...www, check: "[ $$ != 1 ]", startTimeoutMs: 15_000 }),
+            job: { ...www, cron: "0 0 29 2 *" },
+          },
+        });
+        await host.shown("logs wrapped", /(migrated as 33 50 71)/);
+        for (const target of ["wrapped", "wrapped --program job"]) {
+          assertMatch(await host.shell(target, "echo $$"), /^(?!1\n)\d+\n$/);
+        }
+        await host.muster("schedule run wrapped/job");
+        assertMatch(await reportOf("wrapped/job"), /^1 /);
+      },
+    );
+
     await t.step("an id that the pool lacks fails the deploy", async () => {
       const image = writeImage(host, "big", [{ path: "app/", uid: 100_000 }], config);
       const big = { image, users: "image", programs: { web: daemon() } };
@@ -159,7 +199,9 @@ Deno.test("an image runs with its real users", {
     });
 
     await t.step("an undeploy deletes the layers, and leaves those of one user", async () => {
-      for (const app of ["shop", "wiki", "big"]) await host.muster(`undeploy ${app}`);
+      for (const app of ["shop", "wiki", "wrapped", "big"]) {
+        await host.muster(`undeploy ${app}`);
+      }
       const entriesOf = (path: string) => readdirSync(`${host.folder}/data/apps/${path}`);
       const left = () => [".pool-layers", ".pool-layers/users", ".tmp"].flatMap(entriesOf);
       await untilPasses(() => assertEquals(left(), ["users"]));

@@ -1,0 +1,14 @@
+/**
+ * Explains the failure of an init system that a script of the image has started. Muster recognizes
+ * one beforehand only if it is the program's own command.
+ */
+import type { ImageRoot } from "../../core/mod.ts";
+
+/** What s6-overlay, BusyBox and runit print. */
+const COMPLAINT = /\b(?:can only run|must be run) as (?:pid|process no) 1\b/i;
+
+/** A hint for the program's log, if this line of its output is such a complaint. */
+export function processOneNote(line: string, { isProcessOne }: ImageRoot): string | undefined {
+  if (isProcessOne || !COMPLAINT.test(line)) return undefined;
+  return 'muster: this image must be process 1. Set "processOne": true in its programs';
+}
