@@ -9,6 +9,7 @@
  * node's user, with the right to use the files of the pool's other ids too. So no caller has to
  * know whose files a directory has.
  */
+import { Buffer } from "node:buffer";
 import { constants } from "node:fs";
 import { lstat, open } from "node:fs/promises";
 import { posix } from "node:path";
@@ -27,9 +28,9 @@ import { parseSnapshot, snapshotCommand } from "./tree_snapshot.ts";
 const TOOL_MS = 600_000;
 /** Characters of a tool's errors that are kept: a path and a reason. */
 const REASON_CHARACTERS = 200;
-/** Prints `$3` bytes from position `$2` of `$1` in base64, if that is a regular file. */
-const READ = '[ -f "$1" ] || exit 0; dd "if=$1" "skip=$2" "count=$3" status=none ' +
-  "iflag=nofollow,nonblock,skip_bytes,count_bytes | base64 -w 0";
+/** Prints `$3` bytes from position `$2` of `$1`, if that is a regular file. */
+const READ = '[ -L "$1" ] || [ ! -f "$1" ] || dd "if=$1" "skip=$2" "count=$3" status=none ' +
+  "iflag=nofollow,nonblock,skip_bytes,count_bytes";
 
 type Contents = Parameters<FileSystem["create"]>[2];
 
@@ -49,7 +50,8 @@ export function forIsolation(files: FileSystem, processes: Processes): FileSyste
     list: (directory) =>
       orInPool(processes, files.list(directory), async () => {
         const command = ["find", ".", "-mindepth", "1", "-maxdepth", "1", "-printf", "%f\\0"];
-        return (await run(processes, [directory], command)).split("\0").slice(0, -1);
+        const printed = await run(processes, [directory], command);
+        return printed.toString().split("\0").slice(0, -1);
       }),
     // Between two mounts of a sandbox, `mv` would copy. So it gets one that has both paths.
     rename: (from, to) =>
@@ -77,7 +79,7 @@ function confinedTo(files: FileSystem, processes: Processes, top: string): Confi
       orInPool(processes, readAt(path, position, into), async () => {
         const args = [path, String(position), String(into.length)];
         const printed = await run(processes, [top], ["sh", "-c", READ, "sh", ...args]);
-        return into.setFromBase64(printed).written;
+        return printed.copy(into);
       }),
     async create(path, mode, contents) {
       const script = 'dd "of=$1" conv=excl,fsync status=none && chmod "$2" "$1"';
@@ -93,7 +95,7 @@ function confinedTo(files: FileSystem, processes: Processes, top: string): Confi
       await run(processes, [top, to], command);
     },
     snapshot: async (limit) =>
-      parseSnapshot(top, await run(processes, [top], snapshotCommand(limit))),
+      parseSnapshot(top, (await run(processes, [top], snapshotCommand(limit))).toString()),
     realPath: () => Deno.realPath(top),
   };
 }
@@ -147,16 +149,15 @@ async function run(
   [cwd, ...volumes]: readonly [string, ...string[]],
   command: readonly string[],
   input: Contents = [],
-): Promise<string> {
-  const decoder = new TextDecoder();
-  let printed = "";
+): Promise<Buffer> {
+  const printed: Uint8Array[] = [];
   let said = "";
   const hasImageUsers = await hasUserPool(processes);
   const isolation = { release: cwd, home: cwd, volumes, hasImageUsers };
   const start = { command, cwd, env: { PATH: "/usr/bin:/bin" }, isolation };
   const process = await processes.startCommand(start, {
     bytes(stream, bytes) {
-      if (stream === "out") printed += decoder.decode(bytes, { stream: true });
+      if (stream === "out") printed.push(Buffer.from(bytes));
       else said = lastWords(said + new TextDecoder().decode(bytes), REASON_CHARACTERS);
       return Promise.resolve();
     },
@@ -170,6 +171,6 @@ async function run(
     clearTimeout(limit);
   }
   const { code } = await process.ended;
-  if (code === 0) return printed;
+  if (code === 0) return Buffer.concat(printed);
   throw new Error(said.trim() || `${command[0]} exited with status ${code}`);
 }

@@ -1,6 +1,7 @@
 /** The files of an unprivileged node, in directories that belong to ids of its pool. */
 import { assertEquals, assertRejects, assertThrows } from "@std/assert";
 import { SYSTEM_FILES } from "../../../../lib/base/io/disk/file_system.ts";
+import { eventually } from "../../../support/eventually.ts";
 import { testAsNode } from "../processes/image_node.ts";
 
 await testAsNode(import.meta, "a node handles a directory that it may not enter", async (node) => {
@@ -30,3 +31,22 @@ await testAsNode(import.meta, "a node handles a directory that it may not enter"
   await files.remove(`${parent}/moved`);
   assertEquals(await files.list(parent), ["full"]);
 });
+
+await testAsNode(
+  import.meta,
+  "a file that not even the pool may read is not empty",
+  async (node) => {
+    await node.inPool("mkdir -p data/muster.isolation/roots");
+    const path = `${node.folder}/source/marker`;
+    await eventually("root's file", () => SYSTEM_FILES.info(path)?.size === 1);
+    const confined = SYSTEM_FILES.forIsolation!(node.processes).confinedTo!(
+      `${node.folder}/source`,
+    );
+    await assertRejects(() => confined.readAt(path, 0, new Uint8Array(1)), Error, "denied");
+  },
+  async (node, folder) => {
+    Deno.mkdirSync(`${folder}/source`, { mode: 0o755 });
+    Deno.writeTextFileSync(`${folder}/source/marker`, "x", { mode: 0o600 });
+    assertEquals((await node.status).code, 0);
+  },
+);
