@@ -1,7 +1,9 @@
 /** The master's side of conversions. `images/volume_owners_test.ts` tests the files. */
 import { assertEquals } from "@std/assert";
 import type { VolumeList, VolumeView } from "../../../lib/hosting/apps/protocol/mod.ts";
-import { assertRun } from "./deploy_world.ts";
+import { AppTable } from "../../../lib/hosting/apps/app_table.ts";
+import { assertRun, inject } from "./deploy_world.ts";
+import { FLAGS, STANDBY_FILE, StandbyWorld } from "./standby/standby_world.ts";
 import { COPY_MS, fileOn, tagged, VolumeWorld } from "./volume_world.ts";
 
 const V1 = { version: "v1" };
@@ -40,7 +42,7 @@ Deno.test("a converted volume is kept from programs with one user until it is co
   for (const machine of [2, 3]) await world.boot(machine);
   await world.machines.pass(10_000);
 
-  await world.succeed(...TO_IMAGE);
+  assertRun(await world.run(...TO_IMAGE), 0, "--owner changed nothing");
   assertEquals((await volumesOf(world))[0]?.previousCopies?.length, 1, "a repeat changes nothing");
   await world.succeed(...TO_ONE);
   await world.counts("1:v2");
@@ -79,11 +81,92 @@ Deno.test("a conversion that cannot succeed is refused while the programs run", 
   await world.counts("1:v1");
 });
 
+Deno.test("no volume is converted unless the disk has room for the copies of all", async () => {
+  const volumes = { files: { path: "var/storage" }, more: { path: "more" } };
+  using world = await deployedOn(1, fileOn(1, { volumes }));
+  world.machines.fileSystem(1).freeBytes = 2 ** 30;
+  world.kibibytes = 600_000;
+  assertRun(await world.run(...TO_IMAGE, "shop/more"), 1, "no room");
+  await world.counts("1:v1");
+  await world.succeed(...TO_IMAGE, "shop/files");
+});
+
+Deno.test("a disk that fills up during a conversion leaves the volume in use", async () => {
+  using world = await deployedOn(1);
+  const command = world.start(TO_IMAGE);
+  await world.until(() => world.record?.volumes?.["files"]?.movingTo !== undefined, () => "starts");
+  world.machines.fileSystem(1).freeBytes = 0;
+  assertRun(await world.machines.until(command.done), 1, "is unchanged", "its disk is full");
+  await world.counts("1:v1");
+});
+
+Deno.test("a conversion does not choose between a holder and its standby", async () => {
+  using world = await StandbyWorld.start();
+  await world.reboot(1, [...FLAGS, "--user-pool", "/run/pool"]);
+  await world.machines.pass(10_000);
+  assertRun(await world.deploy(V1, STANDBY_FILE, "--volume-on", "node1"), 0);
+  await world.protects(1, 2);
+  using _wentBack = inject(
+    AppTable.prototype,
+    "apply",
+    (apply) =>
+      function (this: AppTable, command) {
+        if (command.type === "apps-drain") this.advanced();
+        return apply.call(this, command);
+      },
+  );
+  await world.run("drain", "node3");
+  await world.machines.pass(45_000);
+  const run = await world.run(...TO_IMAGE);
+  assertEquals((await world.standbyView()).state, "undecided");
+  assertRun(run, 1, "Cannot convert", "muster volume adopt");
+});
+
+Deno.test("files that are put back from before a conversion must be adopted", async () => {
+  using world = await deployedOn(1);
+  await world.succeed(...TO_IMAGE);
+  const disk = world.machines.fileSystem(1);
+  const home = "/data1/volumes/shop/files";
+  const [{ previousCopies: [previous] = [] } = {}] = await volumesOf(world);
+  await disk.rename(home, "/data1/aside");
+  await disk.rename(`${home}.previous-${previous?.id}`, home);
+  await world.machines.pass(30_000);
+  await world.counts("");
+  assertRun(await world.run("volume", "list"), 0, "muster volume adopt shop/files");
+  await world.succeed("volume", "adopt", "shop/files", "node1");
+  assertEquals((await volumesOf(world))[0]?.hasImageUsers, undefined);
+  await world.counts("1:v1");
+});
+
+Deno.test("another member's copy is adopted only with a pool, and keeps the kind", async () => {
+  using world = await deployedOn(1);
+  await world.succeed(...TO_IMAGE);
+  // As an operator unpacks files, without a marker.
+  for (const machine of [2, 3]) {
+    world.machines.fileSystem(machine).put(`/data${machine}/volumes/shop/files/data/count`, "0");
+  }
+  const adopt = (node: string) => world.run("volume", "adopt", "shop/files", node, "--previous");
+  assertRun(await adopt("node3"), 1, "no pool of user ids on node3");
+  await adopt("node2");
+  assertEquals(world.record?.volumes?.["files"]?.holder?.name, "node2");
+  assertEquals((await volumesOf(world))[0]?.hasImageUsers, true);
+});
+
+Deno.test("a converted volume moves back to a member with an unconverted old copy", async () => {
+  using world = await deployedOn(1);
+  await world.run("volume", "move", "shop/files", "node2");
+  await world.succeed(...TO_IMAGE);
+  await world.succeed("volume", "move", "shop/files", "node1");
+  await world.succeed(...TO_ONE);
+  await world.counts("1:v1");
+});
+
 Deno.test("a canceled conversion leaves the volume as it was", async () => {
   using world = await deployedOn(1);
   const command = world.start(TO_IMAGE);
   await world.until(() => world.record?.volumes?.["files"]?.movingTo !== undefined, () => "starts");
   await world.machines.pass(COPY_MS / 2);
+  assertRun(await world.run("volume", "delete", "shop/files"), 1, "is being converted");
   await world.run("volume", "move", "shop/files", "node1");
   assertRun(await world.machines.until(command.done), 1, "is unchanged: it was canceled");
   await world.counts("1:v1");

@@ -25,6 +25,8 @@ export class VolumeWorld extends DeployWorld {
   count = 0;
   /** Each time that a program found an empty or outdated copy. */
   readonly violations: string[] = [];
+  /** What `du` prints for every directory. */
+  kibibytes: number | undefined;
   /** Each run of the command `report`. */
   readonly reports: { machine: number; secrets: unknown }[] = [];
 
@@ -91,7 +93,8 @@ export class VolumeWorld extends DeployWorld {
           if (flags?.startsWith("-x")) return await input.promise;
           const archive = Buffer.from(files.text(`${cwd}/count`) ?? "0");
           if (tool === "tar" && "bytes" in output) await output.bytes("out", archive);
-          if (tool !== "du") await pause();
+          if (tool !== "du") return await pause();
+          if ("bytes" in output) await output.bytes("out", Buffer.from(`${this.kibibytes}\t.`));
         };
         void run().then(() => 0, () => 1).then(ended.resolve);
         return Promise.resolve({

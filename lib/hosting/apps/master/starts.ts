@@ -39,9 +39,11 @@ export function checkIdle(record: AppRecord, after = Infinity): void {
   }
   const [name, { holder, movingTo } = {}] = movingVolume(record) ?? handedOverVolume(record) ?? [];
   if (name !== undefined) {
+    const isConverted = record.volumes?.[name]?.replacement?.conversion !== undefined;
+    const change = isConverted ? "converted" : `moved to ${movingTo?.name}`;
     throw new ClusterError(
       "ROLLOUT_CONFLICT",
-      `The volume ${name} is being moved to ${movingTo?.name}; try again when that has ended, or ` +
+      `The volume ${name} is being ${change}; try again when that has ended, or ` +
         `stop it with muster volume move ${record.name}/${name} ${holder?.name}`,
     );
   }

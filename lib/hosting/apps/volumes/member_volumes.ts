@@ -134,6 +134,7 @@ export class MemberVolumes {
   async #checkHeld(place: VolumePlace, record: VolumeRecord): Promise<Marker> {
     const { id, epoch, holder, movingTo } = record;
     const unusable = (why: string) => new UnusableVolume(place.name, why);
+    if (record.replacement?.conversion !== undefined) throw unusable("is being converted");
     if (record.replacement !== undefined) throw unusable("is being restored");
     if (movingTo !== undefined) throw unusable(`is being moved to ${movingTo.name}`);
     if (record.copies?.needsAdoption) throw unusable("waits for muster volume adopt");

@@ -76,8 +76,8 @@ export interface ListRequest {
  * waits for the programs to stop, and `replace` answers whether the copy is now in place: with
  * `"image"` instead of `true` if that copy has an image's users.
  * A conversion has the stream `convert` instead of `release`: it also makes the copy, and sends a
- * chunk for each piece. Before that, `plan-conversion` checks that there is room, and is answered
- * with the `UID:GID` that each of the volume's programs gets as its one user.
+ * chunk for each piece. Before that, `plan-conversion` checks that there is room for `bytes`, and
+ * is answered with the `UID:GID` that each of the volume's programs gets as its one user.
  * `renew` is `create` for one of several `copies`, and sets an earlier directory aside.
  * `setup` is answered with a `SetupState`, and `has-rounds` with whether a standby's files are
  * left.
@@ -90,7 +90,8 @@ export type VolumeRequest =
   }
   | VolumePlace & { readonly op: "replace"; readonly marker: Marker; readonly copy: string }
   | VolumePlace & ConvertFields
-  | VolumePlace & { readonly op: "setup" | "plan-conversion" }
+  | VolumePlace & { readonly op: "plan-conversion"; readonly bytes: number }
+  | VolumePlace & { readonly op: "setup" }
   | { readonly op: "has-rounds"; readonly app: string }
   | VolumePlace & { readonly op: "delete-previous"; readonly id?: string | undefined }
   | VolumePlace & { readonly op: "delete"; readonly marker?: Marker | undefined };
@@ -129,7 +130,7 @@ const request = tagged("op", {
   release: object({ ...place, marker }),
   replace: object({ ...place, marker, copy: id }),
   convert: object({ ...place, marker, copy: id, users: oneOf("image", "one"), owner }),
-  "plan-conversion": object(place),
+  "plan-conversion": object({ ...place, bytes: integer(0) }),
   setup: object(place),
   "has-rounds": object({ app: name }),
   "delete-previous": object(place, { id }),

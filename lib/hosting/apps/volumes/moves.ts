@@ -172,7 +172,9 @@ export class Moves {
         MOVE_IDLE_MS,
       );
     }
-    const request = { op: "replace", app, name, copy, marker: { id, epoch: epoch + 1 } };
+    // An operator's own files have no marker, and are for the volume's `users`, as in an adoption.
+    const marker = { ...copy === "own" && markerOf(volume), id, epoch: epoch + 1 };
+    const request = { op: "replace", app, name, copy, marker };
     // After an error, either copy may be in place.
     const shouldRetry = (error: unknown) => {
       attempt.problem = shortened(messageOf(error));

@@ -34,9 +34,15 @@ export function named<Value>(
 
 /**
  * Whether a directory is the volume that a record describes. One from a later epoch has been sent
- * to another member, of which an outdated record knows nothing.
+ * to another member, of which an outdated record knows nothing. One for the other `users` has been
+ * replaced, as by a conversion.
  */
 export function isCopyOf(record: VolumeRecord, marker: Marker | undefined): boolean {
+  return wasCopyOf(record, marker) && marker?.hasImageUsers === record.hasImageUsers;
+}
+
+/** Whether a directory is that volume, or has been at some time. */
+export function wasCopyOf(record: VolumeRecord, marker: Marker | undefined): boolean {
   return marker?.id === record.id && marker.epoch <= record.epoch;
 }
 

@@ -129,7 +129,7 @@ export class VolumeService {
       case "setup":
         return await setupStateOf(disk, request);
       case "plan-conversion":
-        return await this.#planConversion(request, signal);
+        return await this.#planConversion(request, request.bytes, signal);
       case "has-rounds":
         return (await disk.appsWithRounds()).includes(request.app);
       case "renew":
@@ -362,12 +362,11 @@ export class VolumeService {
     });
   }
 
-  /** Finds out before the programs stop whether a second copy fits, by the volume's last size. */
-  async #planConversion(place: VolumePlace, signal: AbortSignal): Promise<string[]> {
+  /** Finds out before the programs stop whether the converted copies fit. */
+  async #planConversion(place: VolumePlace, bytes: number, signal: AbortSignal): Promise<string[]> {
     const { disk } = this.#volumes;
-    const bytes = this.#sizes.get(disk.directoryOf(place))?.bytes ?? 0;
     if (bytes > (disk.files.room(disk.homeOf(place)) ?? Infinity)) {
-      throw new Error("its disk has no room for a second copy");
+      throw new Error("its disk has no room for a second copy of each volume to convert");
     }
     await this.#processes.enableImages?.("users");
     // The operator can name the owner instead.

@@ -49,11 +49,15 @@ export const convertCommand: Command = {
     const { app, volumes, users } = wanted;
     await using session = await AppSession.open(args, context);
     const run = { session, args, context, endAt: deadlineOf(args, context) };
-    // The member checks its free space against the sizes that it measures now.
+    // The free space is checked against the sizes that are measured now.
     const before = await session.ask({ op: "volumes", app, sizes: true });
     const stopsPrograms = before.volumes.some(({ name, path, hasImageUsers }) =>
       volumes.includes(name) && path !== null && (users === "image") !== Boolean(hasImageUsers)
     );
+    for (const { name, hasImageUsers } of before.volumes) {
+      if (wanted.owner === undefined || !hasImageUsers || !volumes.includes(name)) continue;
+      session.warn([`${app}/${name} already has its own owners, so --owner changed nothing`]);
+    }
     if (stopsPrograms) {
       await confirm(args, context, `stop ${app} until it has a release with "users": "${users}"`);
     }
@@ -100,6 +104,10 @@ async function convertAll(run: VolumeRun, wanted: Wanted): Promise<VolumeList> {
     session.say(`Converting a copy of ${title}, whose files go to ${receiver}`);
     const { volumes } = await afterMove(run, started, volume);
     const failure = volumes.find(({ name }) => name === volume)?.moveFailure;
-    if (failure) throw new ClusterError("FAILED", `${title} is unchanged: ${failure}`);
+    if (!failure) continue;
+    const stopped = volumes.some(({ problem }) => problem)
+      ? `. ${wanted.app} stays stopped: repeat the command, or see muster volume list`
+      : "";
+    throw new ClusterError("FAILED", `${title} is unchanged: ${failure}${stopped}`);
   }
 }

@@ -8,6 +8,7 @@ import type { AppRequest } from "../../protocol/mod.ts";
 import type { AppRecord, Conversion, VolumeRecord } from "../../records.ts";
 import {
   askMember,
+  copyOn,
   movingVolume,
   named,
   parseOwners,
@@ -47,19 +48,27 @@ export async function convertNext(
   if (replacement?.conversion?.users === users && request.volumes.includes(moving)) {
     return { volume: moving, owner: replacement.conversion.owner };
   }
-  const pending = request.volumes.map((name) => [name, convertible(record, name)] as const)
+  const names = [...new Set(request.volumes)];
+  const pending = names.map((name) => [name, convertible(record, name)] as const)
     .filter(([, volume]) => usersOf(volume) !== users);
   // A conversion the other way would make the answer wrong as soon as it ends.
   if (pending.length > 0 || replacement !== undefined) checkQuiet(record);
   const [next] = pending;
   if (next === undefined) return undefined;
 
+  // The new epoch would declare the holder's files current, although the standby's may be newer.
+  const { state, isPromotable, problem } = driver.standbys.view(record) ?? {};
+  if (state === "undecided" || isPromotable) throw refusal(app, next[0], `${problem}`);
+
   const hosts = await requests.survey([]);
   const owners: string[] = [];
+  // Every unconverted copy stays. With room for only some, no release could use all the volumes.
+  let bytes = 0;
   for (const [name, volume] of pending) {
     const refuse = (why: string) => refusal(app, name, why);
     const holder = await requests.checkCopyable(record, name, volume, hosts, refuse);
-    owners.push(await planOn(dependencies, holder, name, request));
+    bytes += copyOn(holder, { app, name })?.bytes ?? 0;
+    owners.push(await planOn(dependencies, holder, { name, bytes }, request));
   }
   const [name, volume] = next;
   const conversion = { users, owner: owners[0] as string };
@@ -79,7 +88,7 @@ function convertible(record: AppRecord, name: string): VolumeRecord {
 async function planOn(
   { rpc }: MasterDependencies,
   holder: VolumeHost,
-  name: string,
+  { name, bytes }: { readonly name: string; readonly bytes: number },
   { app, users, owner }: ConvertRequest,
 ): Promise<string> {
   checkUserPool(holder, { app, name }, { hasImageUsers: true });
@@ -87,7 +96,8 @@ async function planOn(
   if (owner?.split(":").some((id) => Number(id) > HIGHEST_IMAGE_ID)) {
     throw refusal(app, name, `the ids of --owner end at ${HIGHEST_IMAGE_ID}`);
   }
-  const answer = await askMember(rpc.client, holder.id, { op: "plan-conversion", app, name });
+  const plan = { op: "plan-conversion", app, name, bytes } as const;
+  const answer = await askMember(rpc.client, holder.id, plan);
   if (users === "one") return NODE_USER;
   const guessed = parseOwners(answer);
   const chosen = owner ?? (guessed.length === 1 ? guessed[0] : undefined);

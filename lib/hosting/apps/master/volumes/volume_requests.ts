@@ -37,6 +37,7 @@ import {
   type VolumePlace,
   type VolumePlan,
   volumeViews,
+  wasCopyOf,
   withVolume,
 } from "../../volumes/mod.ts";
 import { movedCopy, movesWithFiles } from "./copy_requests.ts";
@@ -469,7 +470,7 @@ function checkExistingCopy(
 ): void {
   const existing = copyOn(target, { app, name });
   if (existing === undefined) return;
-  if (!isCopyOf(volume, existing.marker)) {
+  if (!wasCopyOf(volume, existing.marker)) {
     const command = `muster volume delete ${app}/${name} --node ${target.name}`;
     throw refuse(`${target.name} has another copy, which ${command} deletes`);
   }
