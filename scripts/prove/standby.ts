@@ -13,7 +13,8 @@
  *
  * With `--users`, the application is an image with `"users": "image"`, and each host has another
  * range of ids. Its process 1 and all its children call `setsid`. Every copy that is started must
- * also have its owners and modes, which the control `without-owners` breaks.
+ * also have its owners and modes, which the control `without-owners` breaks. By default it then
+ * runs only `FULL_WITH_USERS`, since the protocol is the same. `--only` can name any other.
  *
  *     deno run -A scripts/prove/standby.ts [--short | --only NAME,…] [--seed N] [--shard I/N]
  *       [--users] [--clusters N] [--list] [--verbose]
@@ -56,6 +57,15 @@ const SHORT = [
   "without-pause",
 ];
 const SHORT_WITH_USERS = ["node-crashes", "paused-node-hangs", "planned", "without-owners"];
+/** What an image's users change: how files are copied and moved, and how programs are stopped. */
+const FULL_WITH_USERS = [
+  ...["planned", "restart-holder-standby", "slow-copy", "half-round-promoted"],
+  ...["unsynced-upload", "emptied-volume", "node-*", "paused-*"],
+  ...["round-*-kill-holder", "round-send-kill-standby", "round-commit-kill-standby"],
+  ...["round-pause-freeze-holder", "round-send-cut-holder+master"],
+  ...["promotion-rename-kill-standby", "move-commit-kill-holder", "restore-stop-kill-holder"],
+  "without-*",
+];
 
 const flags = parseArgs(Deno.args, {
   string: ["only", "shard"],
@@ -138,6 +148,7 @@ async function closeLab(): Promise<void> {
 function selectNames(): string[] {
   if (flags["short"]) return flags["users"] ? SHORT_WITH_USERS : SHORT;
   if (flags["only"] !== undefined) return String(flags["only"]).split(",").flatMap(namesLike);
+  if (flags["users"]) return FULL_WITH_USERS.flatMap(namesLike);
   const random = new SeededRandom(seed);
   const sample = shuffle(random, [...Object.keys(SCENARIOS), ...sampleMatrix(random)]);
   return [...sample, ...Object.keys(controls)];

@@ -248,7 +248,7 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
   "standby-users": {
     script: "standby.ts",
     needs: [...STANDBY, "pasta", "skopeo", "/bin/busybox"],
-    runs: ["--users --seed 2"],
+    runs: ["--users"],
     short: ["--users --short"],
   },
   deploy: {
