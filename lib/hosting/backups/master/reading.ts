@@ -11,7 +11,7 @@ import {
   chainsOf,
   coverOf,
   historyOf,
-  IMAGE_USERS_TAG,
+  kindOf,
   lineReader,
   readManifest,
   reasonOf,
@@ -19,7 +19,6 @@ import {
   runsOf,
   runView,
   selectRun,
-  type Snapshot,
   STATE_FILE,
   tagged,
   taggedNumber,
@@ -103,14 +102,9 @@ export async function restoreVolume(
   const selection = selectRun(history, choice, part);
   const snapshot = selection?.run.parts.get(part);
   if (!selection || !snapshot) throw noBackup(` of ${app}/${name}`, choice, skipped);
-  const source = { app, name, snapshot: snapshot.id, bytes: taggedNumber(snapshot, "bytes") };
-  const warnings = await replaceVolume(
-    session,
-    source,
-    target,
-    snapshot,
-    tagged(snapshot, "volume")[0],
-  );
+  const bytes = taggedNumber(snapshot, "bytes");
+  const source = { app, name, snapshot: snapshot.id, bytes, ...kindOf(snapshot) };
+  const warnings = await replaceVolume(session, source, target, tagged(snapshot, "volume")[0]);
   warnings.push(...selection.warnings);
   if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
   const release = taggedNumber(snapshot, "release");
@@ -129,15 +123,14 @@ export async function restoreVolume(
  */
 export async function replaceVolume(
   session: Session,
-  { app, name, snapshot, bytes }: VolumeCopy,
+  { app, name, snapshot, bytes, hasImageUsers }: VolumeCopy,
   target: VolumeHost,
-  { tags }: Pick<Snapshot, "tags">,
   volumeId?: string,
 ): Promise<string[]> {
   const { dependencies: { apps, archives, node }, task } = session;
-  const kind = tags.includes(IMAGE_USERS_TAG) && { hasImageUsers: true } as const;
-  // Versions before 0.8.0 lack the tag too. They would ignore the job's field, and drop the owners.
-  if (kind && !(USER_POOL_TAG in target.tags)) {
+  const kind = hasImageUsers && { hasImageUsers };
+  // This also refuses a member before 0.8.0, which would ignore that field and drop the owners.
+  if (hasImageUsers && !(USER_POOL_TAG in target.tags)) {
     const advice = userPoolAdvice([target.name]);
     const reason = `The backup of ${app}/${name} is for "users": "image", but ${advice}`;
     throw new ClusterError("NOT_SUPPORTED", reason);

@@ -164,10 +164,7 @@ export class Recovery {
             `${member} to use them, or ${restore} ${member}`,
         );
       }
-      const session = await Session.open(this.#dependencies, task);
-      const snapshot = (await session.restic.snapshots()).find(({ id }) => id === source.snapshot);
-      if (snapshot === undefined) throw new Error("the repository does not list its snapshot");
-      await replaceVolume(session, source, target, snapshot);
+      await replaceVolume(await Session.open(this.#dependencies, task), source, target);
     };
     const problem = !host &&
       `no member ${member} that may vote is up with --deploys: add it, or run ${restore} NODE`;

@@ -12,6 +12,7 @@ import { type BackupRequest, exactTime, type TaskResults } from "../protocol/mod
 import {
   type ArchiveHistory,
   historyOf,
+  kindOf,
   lastCopy,
   type Listing,
   periodsOf,
@@ -108,8 +109,10 @@ async function replayOnHolder(
   const history = (await listHistories(session, recorded)).find((each) => each.id === id);
   const plan = history && planReplay(history, at);
   if (plan === undefined) throw failure("the repository no longer has that time");
-  const { holder } = recorded.volume;
+  const { holder, hasImageUsers } = recorded.volume;
   if (holder === undefined) throw failure("it has no primary");
+  const kind = kindOf(plan.base.snapshot);
+  if (kind.hasImageUsers !== hasImageUsers) throw failure('it had other "users" at that time');
   const job = {
     op: "replay",
     app,
@@ -120,6 +123,7 @@ async function replayOnHolder(
     bytes: taggedNumber(plan.base.snapshot, "bytes"),
     archives: plan.snapshots.map(({ id }) => id),
     command: [...recorded.command, ...args],
+    ...kind,
   } as const;
   const replayed = await session.ask(holder, job, "fetching the backup", onReplay).catch(
     (error) => {

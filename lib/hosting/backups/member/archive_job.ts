@@ -33,6 +33,7 @@ export class ArchiveJob {
   /** The flush comes first, so that times stay recoverable while the repository is away. */
   async save(restic: Restic): Promise<SavedArchive> {
     await this.#checkGeneration();
+    await this.#member.held.disk.admit(this.#job.volume);
     const report = parseFlushReport(await this.#flush());
     if ("off" in report) return report;
     // This path is the same each time, so restic finds its last snapshot, and skips those files.
@@ -42,6 +43,7 @@ export class ArchiveJob {
     const source = {
       directory: scratch.path,
       isIsolated: this.#member.isolates,
+      hasImageUsers: this.#job.volume.hasImageUsers,
       paths: [ARCHIVE_DIRECTORY],
       ignoresChangeTime: true,
     };
@@ -103,9 +105,11 @@ export class ArchiveJob {
     const { processes } = this.#host;
     const source = `${disk.directoryOf(this.#job)}/${this.#job.path}`;
     const target = `${scratch}/${ARCHIVE_DIRECTORY}`;
-    await disk.files.createDirectory(target, 0o700);
+    const { hasImageUsers } = this.#job.volume;
+    // The `replay` command may run as any of an image's users.
+    await disk.files.createDirectory(target, hasImageUsers ? 0o755 : 0o700);
     const directory = posix.dirname(scratch);
-    const setting = { processes, isIsolated, directory, signal: this.#signal };
+    const setting = { processes, isIsolated, hasImageUsers, directory, signal: this.#signal };
     await linkFiles(setting, names.map((name) => `${source}/${name}`), target);
     const odd = names.find((name) => disk.files.info(`${target}/${name}`)?.kind !== "file");
     if (odd !== undefined) throw new Error(`${odd} in its archive is not a regular file`);

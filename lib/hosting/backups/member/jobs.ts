@@ -67,6 +67,7 @@ export interface Jobs {
       command: readonly string[];
       at: number;
       last: string;
+      hasImageUsers?: true;
     },
     { path: string; output: string },
   ];

@@ -65,6 +65,13 @@ export interface VolumeCopy {
   readonly snapshot: string;
   /** Their size. */
   readonly bytes: number;
+  /** Set if they have their own owners. */
+  readonly hasImageUsers?: true;
+}
+
+/** Whether the files in a volume's snapshot have their own owners. */
+export function kindOf({ tags }: Snapshot): Pick<VolumeCopy, "hasImageUsers"> {
+  return tags.includes(IMAGE_USERS_TAG) ? { hasImageUsers: true } : {};
 }
 
 /** The name of a volume's part. */

@@ -3,6 +3,7 @@ import type { RestorePlan } from "../protocol/mod.ts";
 import {
   historyOf,
   isChecked,
+  kindOf,
   lastCopy,
   releasePart,
   type Run,
@@ -56,6 +57,7 @@ export function recoveryOf(
       name,
       snapshot: snapshot.id,
       bytes: taggedNumber(snapshot, "bytes"),
+      ...kindOf(snapshot),
       holder: holder.id,
       member: mapping.get(holder.name) ?? holder.name,
     })),
