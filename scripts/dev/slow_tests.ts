@@ -36,6 +36,7 @@ export const SLOW_TESTS: readonly string[] = [
   "hosting/apps/patroni_store/deployed_test.ts",
   "hosting/apps/patroni_store/gateway_test.ts",
   "hosting/apps/images/names_test.ts",
+  "hosting/apps/standby/conversion_test.ts",
   "hosting/apps/standby/deployed_test.ts",
   "hosting/apps/exec_test.ts",
   "hosting/apps/standby/operations_test.ts",
