@@ -4,10 +4,12 @@ import { Buffer } from "node:buffer";
 import { randomBytes } from "node:crypto";
 import type { InnerOptions, RunningCommand } from "../../../../lib/base/core/mod.ts";
 import { eventually } from "../../../support/eventually.ts";
+import { outputOf } from "../../../support/output_of.ts";
 import { type ImageNode, type SandboxOptions, testAsNode, Watched, WWW } from "./image_node.ts";
 
 const HOUR_MS = 3_600_000;
 const PATIENCE_MS = 60_000;
+const ROOT = { uid: 0, gid: 0 };
 const WINDOW = { columns: 91, rows: 27 };
 /** Prints what a process may do, and what it sees. */
 const RIGHTS = `grep -E '^(Uid|Gid|Groups|Cap|Seccomp|NoNewPrivs)' /proc/self/status
@@ -18,11 +20,18 @@ const WORKER = `{ ${RIGHTS}; } | cat >/tmp/rights; echo up; exec sleep 999`;
 const SAME_RIGHTS = `{ ${RIGHTS}; } | diff /tmp/rights -`;
 const CHILDREN = "cat /proc/1/task/1/children | wc -w";
 
+const WITH_BASH = "bash as the host's sh";
 const KINDS: Record<string, SandboxOptions> = {
   "one user": { isolation: { hasImageUsers: false } },
   "one user, as process 1": { isolation: { hasImageUsers: false }, image: { isProcessOne: true } },
   "real users": { image: { user: WWW } },
+  [WITH_BASH]: { image: { user: WWW } },
 };
+
+// The test's node is still root here, and has its own mount namespace.
+if (Deno.env.get("MUSTER_TEST_NODE")?.startsWith(WITH_BASH)) {
+  await outputOf(["mount", "--bind", "/bin/bash", "/bin/sh"], "/");
+}
 
 /** A command in a worker, and its output. */
 class Inner {
@@ -163,13 +172,21 @@ for (const [name, kind] of Object.entries(KINDS)) {
 
 await testAsNode(
   import.meta,
-  "only an operator can run a command as another user",
+  "only an operator can become another user, or read that user's terminal",
   async (node) => {
     await using worker = await startWorker(node, KINDS["real users"]!);
     assertEquals(await outputIn(worker, "id -u; id -G"), "33\n33 50");
-    assertEquals(await outputIn(worker, "id -u", { user: { uid: 0, gid: 0 } }), "0");
+    assertEquals(await outputIn(worker, "id -u", { user: ROOT }), "0");
     await outputIn(worker, "! echo stop >/.muster/checks/requests && ! touch /.muster/muster-exec");
-    await outputIn(worker, "! mount -o remount,rw /.muster/checks", { user: { uid: 0, gid: 0 } });
+    await outputIn(worker, "! mount -o remount,rw /.muster/checks", { user: ROOT });
+
+    const root = await Inner.start(worker, "echo waits; read _", { user: ROOT, window: WINDOW });
+    await root.prints("waits");
+    await outputIn(worker, "[ -c /dev/pts/0 ] && ! (: </dev/pts/0) && ! (: >/dev/pts/0)");
+    const reopens = "echo said >/dev/stderr && : </dev/stdin";
+    assertEquals(await outputIn(worker, reopens, { window: WINDOW }), "said");
+    await root.type("\n");
+    assertEquals(await root.code(), 0);
   },
 );
 
@@ -197,3 +214,26 @@ await testAsNode(
     assertMatch(String(inner.bytes("err")), /muster-exec does not run/);
   },
 );
+
+await testAsNode(import.meta, "a check whose script is lost does not pass", async (node) => {
+  // While the exec shell is stopped, the program takes the script out of the check's input.
+  const script = `read shell _ </proc/1/task/1/children; kill -STOP $shell; echo up
+  cd /.muster/checks; until [ -p *.alive ]; do sleep 0.05; done; id=$(basename *.alive .alive)
+  exec 8<$id.in 4>$id.status 5>$id.out 6>$id.err; cat <&8 >/dev/null
+  exec 7>requests; kill -CONT $shell; exec sleep 999 5>&- 6>&-`;
+  await using worker = await startWorker(node, { image: { healthcheck: "true" } }, script);
+  const check = new Watched(worker.process.startCheck!);
+  check.process.end();
+  assertEquals((await check.ended).code, 126);
+});
+
+await testAsNode(import.meta, "a worker that fills our FIFO still stops", async (node) => {
+  const script = `kill -STOP -1; trap 'exit 9' TERM
+  cat /dev/zero >/.muster/checks/requests & until grep -q pipe_w /proc/$!/wchan; do :; done
+  echo up; while :; do sleep 0.05; done`;
+  const worker = await startWorker(node, {}, script);
+  let code: number | null | undefined;
+  void worker.ended.then((how) => code = how.code);
+  worker.process.kill("TERM");
+  await eventually("its end", () => code === 9, [], PATIENCE_MS / 4);
+});

@@ -17,7 +17,7 @@ import { execShellScript, fifoMount, type InnerScripts, STOP_EXEC_SHELL } from "
 import { type HostTools, type ToolName, TOOLS } from "./host_tools.ts";
 import { processOneScript } from "./process_one.ts";
 import { checkInvocation, withSubstitution } from "./substitution.ts";
-import { CLOSE_INNER_NAMESPACE, startAs } from "./users.ts";
+import { CLOSE_INNER_NAMESPACE, grantTerminal, shareStreams, startAs } from "./users.ts";
 
 /** The advice after an exit with status 127. */
 export const NOT_FOUND = "muster: this program runs in an image, and has only the commands of " +
@@ -62,10 +62,15 @@ export function entryOf(
   const { env } = environmentOf(substituted, { PATH, ...image.env });
   const command = image.tools ? toolScript(start.command, image.tools, tools) : substituted.command;
   const hasUsers = start.isolation?.hasImageUsers === true;
-  const scriptFor = (given: Pick<ProgramStart, "command" | "env">, user = image.user) =>
-    hasUsers
-      ? startAs(user, given.command, start.cwd, { ...env, ...given.env }, tools)
-      : startScript(given.command, start.cwd, { ...env, ...given.env }, tools.command("env"));
+  const scriptFor = (
+    given: Pick<ProgramStart, "command" | "env">,
+    { user = image.user, window: innerWindow }: InnerOptions = {},
+  ) => {
+    const variables = { ...env, ...given.env };
+    if (!hasUsers) return startScript(given.command, start.cwd, variables, tools.command("env"));
+    const access = innerWindow ? grantTerminal(user, tools) : shareStreams(tools);
+    return `{ ${access}\n${startAs(user, given.command, start.cwd, variables, tools)}; }`;
+  };
   const run = scriptFor({ command });
   const accounts = accountScripts(image, tools);
   const pausable = start.isolation?.fence === undefined ? run : behindShell(run);
@@ -84,7 +89,7 @@ export function entryOf(
   const names: ToolName[] = ["sh", "dd", "env", "mkdir", ...image.tools ?? []];
   if (hasExecShell) names.push("setsid", ...TERMINAL_TOOLS.filter((name) => tools.has(name)));
   if (window) names.push(...TERMINAL_TOOLS);
-  if (hasUsers) names.push("setpriv", "chmod");
+  if (hasUsers) names.push("setpriv", "chmod", "chgrp");
   // The shell first reads the preamble from stdin. `$1` is its size, with the final line break.
   const dd = shellLine(tools.command("dd"));
   const inner = [
@@ -93,9 +98,10 @@ export function entryOf(
     ...hasExecShell ? [STOP_EXEC_SHELL] : [],
   ].join("\n");
   const shell = [...tools.command("sh"), "-c", inner, "sh", String(utf8Bytes(preamble) + 1)];
-  const commandScript = (given: ProgramStart, { window, user, isScript }: InnerOptions) => {
+  const commandScript = (given: ProgramStart, options: InnerOptions) => {
+    const { window, isScript } = options;
     if (isScript) return `{ ${given.command[0]}; }`;
-    const script = scriptFor(given, user);
+    const script = scriptFor(given, options);
     const mark = given.env?.["MUSTER_EXEC_ID"] ?? "";
     return window
       ? `{ ${inTerminal(behindShell(script, OUTLAST_HANGUP), mark, window, tools)}; }`

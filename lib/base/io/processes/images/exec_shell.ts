@@ -36,6 +36,9 @@ mkfifo checks/requests`;
 /** Ends the exec shell after its program. Otherwise it would keep the sandbox alive. */
 export const STOP_EXEC_SHELL = `echo stop 2>/dev/null 1<>${FIFOS}/requests`;
 
+/** Does the same from the host. It must not wait, since the worker may have filled the FIFO. */
+const DISMISS = 'echo stop | dd of="$1/requests" oflag=nonblock conv=nocreat';
+
 const ENTER_DIRECTORY = `PATH=${SYSTEM_PATH}
 until [ -p "$1/requests" ]; do sleep 0.1; done
 cd "$1" || exit`;
@@ -57,7 +60,9 @@ done`;
  * user reopen `/dev/stdout`, while their directory is closed to all but root.
  */
 const REQUEST = `stale=
-for fifo in *.in; do kill -0 "\${fifo%.in}" 2>/dev/null || stale="$stale \${fifo%.in}.*"; done
+for fifo in *.in; do
+  [ ! -p "$fifo" ] || kill -0 "\${fifo%.in}" 2>/dev/null || stale="$stale \${fifo%.in}.*"
+done
 rm -f -- $stale $$.*
 mkfifo -m 666 $$.in $$.out $$.err $$.status $$.alive || exit 126
 exec 3<>$$.alive 4<>requests 5<>$$.in 9<&0
@@ -127,7 +132,7 @@ export function innerLaunches(
     check: check === undefined ? undefined : client("check", `{ exec 2>&1; ${check}; }`),
     command: (start, options) =>
       client(options.window ? "terminal" : "command", command(start, options)),
-    dismiss: () => hostShell('echo stop 1<>"$1/requests"', [fifos]),
+    dismiss: () => hostShell(DISMISS, [fifos]),
   };
 }
 
@@ -140,14 +145,16 @@ export function innerLaunches(
  */
 export function execShellScript(tools: HostTools): string {
   const call = (name: "setsid" | "sh" | "dd" | "env") => shellLine(tools.command(name));
-  const start = `${readScript(call("dd"))}; eval "$script"`;
+  // An empty script would succeed, and so pass a check that has not run.
+  const start = `${readScript(call("dd"))}; eval "\${script:-exit 126}"`;
   // A FIFO is first opened in both directions, so that no open waits for a client that has died.
   const open = (redirection: string, name: string) =>
     `8<>"$id.${name}" ${redirection}"$id.${name}"`;
   const fifos = [open("3<", "alive"), open("5<", "in"), open("6>", "out"), open("7>", "err")];
   // A shell's background jobs ignore SIGINT and SIGQUIT. Only GNU's `env` can undo that, and checks
   // must work without it. Input passes through `dd`, since opening `/dev/stdin` would block on a
-  // FIFO without a writer.
+  // FIFO without a writer. `exec` opens the FIFOs: after any other redirection, bash keeps a copy
+  // of each descriptor that it has replaced, and the input would never end.
   const script = `supervise() {
   exec 5<&0 </dev/null
   [ "$kind" = check ] || set -- ${call("env")} --default-signal
@@ -161,14 +168,16 @@ export function execShellScript(tools: HostTools): string {
   kill -KILL $! "-$command"
   wait
 }
-run() { ${call("dd")} bs=65536 <&5 3<&- 4>&- 6>&- 7>&- | supervise & }
 trap 'exit 0' TERM
 cd ${FIFOS}
 while :; do
   while read -r id size kind; do
     [ "$id" != stop ] || exit 0
     jobs
-    run 9<>requests ${fifos.join(" ")} 8>&- 4<>"$id.status"
+    if command exec 9<>requests ${fifos.join(" ")} 8>&- 4<>"$id.status"; then
+      ${call("dd")} bs=65536 <&5 3<&- 4>&- 6>&- 7>&- | supervise &
+    fi
+    exec 3<&- 4>&- 5<&- 6>&- 7<&0 8>&- 9>&-
   done <requests || exit
   wait
 done`;

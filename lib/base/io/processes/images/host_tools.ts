@@ -17,6 +17,7 @@ const NAMES = [
   "stty",
   "tty",
   "chmod",
+  "chgrp",
   "mkdir",
   "rm",
   "setsid",

@@ -39,10 +39,26 @@ export const USERS_OPTIONS: readonly string[] = [
   ...["--perms", "1777", "--tmpfs", "/dev/shm", "--mqueue", "/dev/mqueue"],
 ];
 
+/** Lets every user open the standard streams, as programs do that log to `/dev/stdout`. */
+export function shareStreams(tools: HostTools): string {
+  // Standard error is copied to descriptor 8, so that the messages of `chmod` can be dropped.
+  const streams = [0, 1, 8].map((descriptor) => `/proc/self/fd/${descriptor}`).join(" ");
+  return `${shellLine(tools.command("chmod"))} 666 ${streams} 8>&2 2>/dev/null`;
+}
+
 /**
- * A `startScript` that the image's root runs, and whose command runs as `user`. Every user may then
- * open the standard streams, as programs do that log to `/dev/stdout`.
+ * Lets only root and a user's group open the terminal. Inside a worker, any other user could
+ * otherwise read what the operator types. Root stays its owner, so that the node can resize it.
  */
+export function grantTerminal({ uid, gid }: ImageUser, tools: HostTools): string {
+  const change = (tool: "chgrp" | "chmod", to: string) =>
+    shellLine([...tools.command(tool), to, "/proc/self/fd/0"]);
+  return uid === 0
+    ? change("chmod", "600")
+    : `${change("chgrp", `+${gid}`)} && ${change("chmod", "660")}`;
+}
+
+/** A `startScript` that the image's root runs, and whose command runs as `user`. */
 export function startAs(
   { uid, gid, groups = [] }: ImageUser,
   command: readonly string[],
@@ -59,10 +75,7 @@ export function startAs(
     `--bounding-set=-all,+${CAPABILITIES.join(",+")}`,
     ...["--inh-caps=-all", "--ambient-caps=-all", "--"],
   ];
-  // Standard error is copied to descriptor 8, so that the messages of `chmod` can be dropped.
-  const streams = [0, 1, 8].map((descriptor) => `/proc/self/fd/${descriptor}`).join(" ");
-  return `{ ${shellLine(tools.command("chmod"))} 666 ${streams} 8>&2 2>/dev/null
-${startScript(command, cwd, env, tools.command("env"), setpriv)}; }`;
+  return startScript(command, cwd, env, tools.command("env"), setpriv);
 }
 
 /**
