@@ -34,6 +34,7 @@
  * | reading and validating `services.json`      | `config/`                         |
  * | the files of releases                       | `files/`                          |
  * | container images and their layers           | `images/`                         |
+ * | the start period of an image's own check    | `image_start_time.ts`             |
  * | which program or hook gets which secret     | `secret_scope.ts`                 |
  * | which names need a certificate, and where   | `certificate_users.ts`            |
  * | which member may have which secret          | `secret_users.ts`                 |

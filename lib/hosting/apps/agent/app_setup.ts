@@ -104,7 +104,8 @@ export class AppSetup {
     { name, supervision }: ProgramPlan,
   ): ProgramPlan["supervision"] {
     const isFirst = id === this.#setupReleaseId && maySetUp(application, name);
-    return isFirst ? { ...supervision, startTimeoutMs: FIRST_START_MS } : supervision;
+    const startTimeoutMs = Math.max(supervision.startTimeoutMs, FIRST_START_MS);
+    return isFirst ? { ...supervision, startTimeoutMs } : supervision;
   }
 
   /**

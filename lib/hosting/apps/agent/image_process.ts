@@ -1,12 +1,9 @@
 /** Translates a program's `substitute`, `healthcheck` and `stopGroup` for its image's sandbox. */
 import type { ImageRoot } from "../../../base/core/mod.ts";
-import {
-  type HealthcheckEntry,
-  PROGRAM_FIELDS,
-  type ProgramEntry,
-} from "../../workers/configuration/mod.ts";
+import type { HealthcheckEntry, ProgramEntry } from "../../workers/configuration/mod.ts";
 import { indirectSecrets, type ProgramPlan } from "../../workers/mod.ts";
 import { type Application, programsOf } from "../config/mod.ts";
+import { imageStartMs } from "../image_start_time.ts";
 import { asksForImageCheck, type ImageConfig, mergedCheck } from "../protocol/mod.ts";
 import { isSharedSecret } from "../secret_scope.ts";
 
@@ -56,10 +53,7 @@ export function processOptionsOf(
   };
 }
 
-/**
- * Completes the plan of a program that asks for its image's check. Unless it has `startTimeoutMs`,
- * it may take as long to start as Docker would let it before calling it unhealthy.
- */
+/** Completes the plan of a program that asks for its image's check. */
 export function withImageCheck(
   { programs }: Application,
   config: ImageConfig,
@@ -68,18 +62,13 @@ export function withImageCheck(
   const entry = programs[plan.name] ?? {};
   if (healthcheck === undefined) return plan;
   if (!asksForImageCheck(entry)) return { ...plan, healthcheck };
-  const { command, intervalMs, timeoutMs, retries, startPeriodMs } = mergedCheck(
+  const { command, intervalMs, timeoutMs, retries } = mergedCheck(
     entry["healthcheck"] as HealthcheckEntry,
     config,
   );
   const { hasCheckCommand: _hasCheckCommand, ...unchecked } = plan.supervision;
   if (command === undefined) return { ...plan, supervision: unchecked };
-  const longest = Number(PROGRAM_FIELDS.startTimeoutMs.schema.maximum);
-  const dockerMs = Math.min(longest, startPeriodMs + retries * intervalMs);
-  const startTimeoutMs = Math.max(
-    unchecked.startTimeoutMs,
-    "startTimeoutMs" in entry ? 0 : dockerMs,
-  );
+  const startTimeoutMs = Math.max(unchecked.startTimeoutMs, imageStartMs(entry, config));
   return {
     ...plan,
     healthcheck: { ...healthcheck, command, intervalMs, timeoutMs, retries },

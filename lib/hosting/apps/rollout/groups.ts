@@ -7,6 +7,7 @@
 import { firstWords, type Millis, type NodeId } from "../../../base/core/mod.ts";
 import type { ProgramView } from "../../../base/wire/mod.ts";
 import { type AppProgram, programsOf } from "../config/mod.ts";
+import { inheritedStartMs } from "../image_start_time.ts";
 import {
   GROUP_LOCK_MS,
   GROUP_TRIAL_MS,
@@ -15,7 +16,7 @@ import {
   SINGLETON_LOCK_MS,
 } from "../limits.ts";
 import type { RolloutMember } from "../protocol/mod.ts";
-import { type AppRecord, placementOf, releaseOf, type Rollout } from "../records.ts";
+import { type AppRecord, placementOf, type Release, releaseOf, type Rollout } from "../records.ts";
 import { getsSecret } from "../secret_scope.ts";
 import { isPlaced, type Placement } from "../placement/mod.ts";
 
@@ -74,8 +75,9 @@ export function groupObstacle(
   if (!rollout.members.some(({ state }) => state === "switched")) return undefined;
   const groups = Map.groupBy(groupedPrograms(record, rollout), ({ plan }) => `${plan.group}`);
   const placement = placementOf(record, rollout.to);
+  const shared = { app: record.name, release: releaseOf(record, rollout.to), placement };
   const obstacles = [...groups].flatMap(([group, programs]) =>
-    obstacleOf({ app: record.name, group, programs, placement }, rollout, observed, isLast) ?? []
+    obstacleOf({ ...shared, group, programs }, rollout, observed, isLast) ?? []
   );
   return obstacles.find(({ type }) => type !== "wait") ?? obstacles[0];
 }
@@ -107,6 +109,7 @@ export function namingUntried(
 
 interface Group {
   readonly app: string;
+  readonly release: Release | undefined;
   readonly group: string;
   readonly programs: readonly AppProgram[];
   readonly placement: Placement | undefined;
@@ -115,7 +118,7 @@ interface Group {
 const WAIT: GroupObstacle = { type: "wait" };
 
 function obstacleOf(
-  { app, group, programs, placement }: Group,
+  { app, release, group, programs, placement }: Group,
   { kind, members }: Rollout,
   { grouped, waitedMs, member: statusOf }: GroupsObserved,
   isLast: boolean,
@@ -164,10 +167,10 @@ function obstacleOf(
   }
   // Twice, since the lock may move once.
   const lockMs = programs[0]?.plan.isSingleton ? SINGLETON_LOCK_MS : GROUP_LOCK_MS;
-  const limitMs = lockMs + 2 * programs.reduce(
-        (sum, program) => sum + program.plan.supervision.startTimeoutMs + trialOf(program),
-        0,
-      );
+  const startMs = ({ plan }: AppProgram) =>
+    Math.max(plan.supervision.startTimeoutMs, inheritedStartMs(release, plan.name));
+  const limitMs = lockMs +
+    2 * programs.reduce((sum, program) => sum + startMs(program) + trialOf(program), 0);
   if (waitedMs < limitMs) return WAIT;
   return unproven(`no member has kept it running within ${Math.round(limitMs / 1_000)} s`);
 }

@@ -6,6 +6,7 @@ import {
   programsOf,
   usedImagesOf,
 } from "../config/mod.ts";
+import { inheritedStartMs } from "../image_start_time.ts";
 import {
   FAILURE_CHARACTERS,
   HOOK_MS,
@@ -227,12 +228,14 @@ function collect(record: AppRecord, rollout: Rollout, observed: Observed): Rollo
     const advice = step === "migrate" ? ": check the data before you deploy again" : "";
     return fail(rollout, `The rollout was canceled by ${who} at the step ${step}${advice}`);
   }
-  const application = releaseOf(record, rollout.to)?.application;
+  const release = releaseOf(record, rollout.to);
+  const application = release?.application;
   const { hookTimeoutMs = HOOK_MS, programs = {} } = application ?? {};
   const trialMs = Object.values(programs)
     .reduce((sum, { minHealthyMs }) => sum + Number(minHealthyMs ?? 0), 0);
-  const startMs = Object.values(programs)
-    .reduce((sum, { startTimeoutMs }) => sum + Number(startTimeoutMs ?? 0), 0);
+  const startMs = Object.entries(programs)
+    .map(([name, { startTimeoutMs }]) => Number(startTimeoutMs ?? inheritedStartMs(release, name)))
+    .reduce((sum, ms) => sum + ms, 0);
   const hooksMs = application && step === "migrate" ? migrationMs(application) : hookTimeoutMs;
   const workMs = step === "switch" ? Math.max(startMs, hooksMs) : hooksMs;
   let failed: { name: string; message: string; output?: readonly string[] | undefined } | undefined;

@@ -1,6 +1,7 @@
 /** What replicas mean for a rollout: most members may switch without running any new program. */
 import type { Millis, NodeId } from "../../../base/core/mod.ts";
 import { type AppProgram, programsOf } from "../config/mod.ts";
+import { inheritedStartMs } from "../image_start_time.ts";
 import { RESCHEDULE_MS, RESTART_GRACE_MS } from "../limits.ts";
 import {
   entryOf,
@@ -104,7 +105,8 @@ export function replicaObstacle(
     if (!entryOf(placement, program).members?.length) return unproven("no member can take one");
     const failing = placed.find(({ report }) => report?.problem !== undefined);
     if (failing !== undefined) return unproven(`on ${failing.name}, ${failing.report?.problem}`);
-    const limitMs = RESTART_GRACE_MS + RESCHEDULE_MS + startTimeoutMs + minHealthyMs;
+    const startMs = Math.max(startTimeoutMs, inheritedStartMs(release, name));
+    const limitMs = RESTART_GRACE_MS + RESCHEDULE_MS + startMs + minHealthyMs;
     if (observed.waitedMs < limitMs) return { type: "wait" };
     return unproven(`waited ${Math.round(limitMs / 1_000)} s`);
   }

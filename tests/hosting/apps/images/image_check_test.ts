@@ -10,6 +10,7 @@ import { capabilitiesFor } from "../../../../lib/hosting/apps/master/checks/capa
 import { checkRequestedImages } from "../../../../lib/hosting/apps/master/requests/release_image.ts";
 import { healthNotes } from "../../../../lib/hosting/apps/master/status/warnings.ts";
 import { type AppRequest, withoutCheck } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { replicaObstacle } from "../../../../lib/hosting/apps/rollout/replicas.ts";
 
 const SECOND = 1e9;
 const ASKS = { healthcheck: { fromImage: true } };
@@ -97,4 +98,18 @@ Deno.test("a site whose image turns out to have no check is noted as unchecked",
   const application = applicationWith({ ...ASKS, http: { port: 80 }, listen: 80 });
   assertEquals(healthNotes(application, { image: imageWith({}) }).length, 1);
   assertEquals(healthNotes(application, { image: imageWith({ Healthcheck: TIMED }) }), []);
+});
+
+Deno.test("a deploy waits for a replica through its image's start period", () => {
+  const application = applicationWith({ ...ASKS, replicas: 1 });
+  const release = { number: 1, application, image: imageWith({ Healthcheck: TIMED }) };
+  const placements = { 1: { main: { members: [{ id: "ada" }] } } };
+  const members = [{ id: "ada", state: "switched", isTrusted: true }];
+  const obstacleAfter = (waitedMs: number) =>
+    replicaObstacle(
+      { rollouts: [], releases: [release], placements } as never,
+      { kind: "deploy", to: { release: 1 }, members } as never,
+      { waitedMs, member: () => ({ tags: {}, isPresent: true, report: undefined }) },
+    )?.type;
+  assertEquals([350_000, 500_000].map(obstacleAfter), ["wait", "unproven"]);
 });
