@@ -55,8 +55,8 @@ const START_SSHD = `#!/bin/sh -e
 ssh-keygen -A
 mkdir -p /run/sshd
 useradd --uid 1500 --groups staff --create-home --password '*' ada
-install -d -o ada -g ada -m 700 /home/ada/.ssh
-install -o ada -g ada -m 600 /etc/ssh/key.pub /home/ada/.ssh/authorized_keys
+install -d -o ada -g ada -m 700 ~ada/.ssh
+install -o ada -g ada -m 600 /etc/ssh/key.pub ~ada/.ssh/authorized_keys
 exec /usr/sbin/sshd -D -e
 `;
 

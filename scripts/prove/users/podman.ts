@@ -23,7 +23,7 @@ interface Runtime {
 }
 
 /** The lab's hosts have no session manager, and their root is an overlay already. */
-const PODMAN = "setpriv --reuid guest --regid guest --init-groups env -C /tmp HOME=/home/guest " +
+const PODMAN = "setpriv --reuid guest --regid guest --init-groups --reset-env env -C /tmp " +
   "podman --storage-driver vfs --cgroup-manager cgroupfs --events-backend none";
 
 /** Proves that exactly the facts in `DIFFERENCES` differ, and that the manual has each of them. */
