@@ -31,7 +31,7 @@ const PSEUDO_HEADERS: ReadonlyMap<string, { bit: number; syntax: RegExp }> = new
 /** The urgency of a request without a `priority` header (RFC 9218, 4.1). */
 export const DEFAULT_URGENCY = 3;
 
-/** What the machine needs from valid fields. */
+/** What a message's `content-length` and `priority` (RFC 9218) headers say. */
 export interface FieldSummary {
   contentLength: number | undefined;
   urgency: number;
@@ -66,9 +66,9 @@ export function screenResponse(fields: string[]): FieldSummary | string {
 }
 
 /**
- * Checks the regular fields from `start` on (8.2). As in HTTP/1, it trims their values and removes
- * a repeated length. A response also loses the fields that are forbidden or have a forbidden
- * character. Returns a reason if the fields make the message malformed.
+ * Checks the regular fields from `start` on (8.2), as alternating names and values. As in HTTP/1,
+ * it trims their values and removes a repeated length, in place. A response also loses the fields
+ * that are forbidden or have a forbidden character. Returns a reason if the message is malformed.
  */
 export function screenFields(
   fields: string[],

@@ -5,8 +5,8 @@ import { HTTP2_FIRST_OUTPUT_BYTES } from "./limits.ts";
 const EMPTY: Buffer = Buffer.alloc(0);
 
 /**
- * The output that the driver has yet to take, in its final order. It has no buffer while empty. A
- * position counts bytes from the start of the connection.
+ * The output that the socket's owner has yet to `take`, in its final order. It has no buffer while
+ * empty. A position counts bytes from the start of the connection.
  */
 export class FrameWriter {
   #buffer = EMPTY;
@@ -53,7 +53,7 @@ export class FrameWriter {
     this.#length += bytes.length;
   }
 
-  /** In Deno, one `Buffer.write` costs as much as this loop does for 200 characters. */
+  /** A loop, since in Deno one `Buffer.write` costs as much as looping over 200 characters. */
   latin1(text: string): void {
     for (let at = 0; at < text.length; at++) this.byte(text.charCodeAt(at));
   }

@@ -58,7 +58,7 @@ export interface FrameHead {
   stream: number;
 }
 
-/** Input that ends the connection. The machine catches it, and sends its message in GOAWAY. */
+/** Input that ends the connection. `Receiver` catches it, and sends its message in GOAWAY. */
 export class ConnectionError extends Error {
   readonly code: number;
 

@@ -6,7 +6,7 @@ import { HTTP2_BLOCK_LITERALS, HTTP2_FIELD_WORK } from "./limits.ts";
 
 /** Decodes the header blocks of one connection, in order (RFC 7541). */
 export class HpackDecoder {
-  /** The CPU cost of the last block, for `Receiver`'s budget. It counts the decoded size. */
+  /** The CPU cost of the last block, in units of one parsed byte. `Receiver` limits the sum. */
   work = 0;
   readonly #table = new HpackTable();
   readonly #maxFields: number;
@@ -37,7 +37,7 @@ export class HpackDecoder {
       if (count > this.#maxFields || bytes > this.#maxBytes) fields = undefined;
       fields?.push(name, value);
     }
-    // Checking a byte is several times faster than decoding it.
+    // The caller validates each returned byte, which costs about a quarter of parsing one.
     this.work = count * HTTP2_FIELD_WORK + (fields === undefined ? 0 : bytes >> 2);
     return fields;
   }

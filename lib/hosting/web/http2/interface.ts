@@ -3,7 +3,10 @@ import type { Buffer } from "node:buffer";
 /** Our side of the connection. */
 export type Http2Role = "server" | "client";
 
-/** What has happened on a stream. In fields and trailers, names and values alternate. */
+/**
+ * What `Http2Machine` reports about a stream to its *driver*, the code that owns the socket. In
+ * fields and trailers, names and values alternate.
+ */
 export type Http2Event =
   /** A valid request or response, including 1xx. Pseudo-headers come first. */
   | { type: "head"; stream: number; fields: string[]; isEnd: boolean }

@@ -24,11 +24,11 @@ export const HTTP2_UNCOPIED_PIECES = 4;
 export const HTTP2_PRIORITY_BYTES = 262_144;
 /** DATA frames that a stream lets pass for each step of urgency: 1 MiB over all the steps. */
 export const HTTP2_URGENCY_FRAMES = 8;
-/** Milliseconds of a download that may be queued ahead of a short response: above most jitter. */
+/** Milliseconds of a *download* (long response) queued ahead of a short one: above most jitter. */
 export const HTTP2_QUEUE_MS = 200;
 /** Bytes of downloads that may always be in flight: two writes, so that the line never idles. */
 export const HTTP2_LEAST_FLIGHT_BYTES = 131_072;
-/** PINGs among the bytes that may be in flight: about 20 a second, at any speed. */
+/** PINGs, which measure that queue, among the bytes that may be in flight: about 20 a second. */
 export const HTTP2_PROBES_PER_FLIGHT = 4;
 /** PINGs that may be unanswered: twice the above, since the limit on bytes in flight can fall. */
 export const HTTP2_PROBES = 8;

@@ -11,8 +11,8 @@ import { sendPreface } from "./settings.ts";
 const NO_EVENTS: readonly Http2Event[] = [];
 
 /**
- * One HTTP/2 connection. Any call may queue events and output, which the driver then takes.
- * Commands for a closed stream do nothing.
+ * One HTTP/2 connection, without I/O. Any call may queue events and output, which the *driver* (the
+ * code that owns the socket) then takes. Commands for a closed stream do nothing.
  *
  * Fields are Latin-1 strings, with names and values alternating. Heads are sent as given, so they
  * must be valid: pseudo-headers first, names in lower case, and no connection-specific fields.

@@ -44,6 +44,7 @@ export function admitData(connection: Connection, head: FrameHead, bodyBytes: nu
     const missingBytes = stream.receiveBody(bodyBytes);
     if (missingBytes < 0) malformed(connection, stream, "the body is too long");
   }
+  // Padding and discarded bytes reach no reader, so their share of the window is returned now.
   const deliveredBytes = stream.incoming === "body" ? bodyBytes : 0;
   creditStream(connection, stream, head.length - deliveredBytes);
 }

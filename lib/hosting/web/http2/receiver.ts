@@ -104,7 +104,7 @@ export class Receiver implements FrameHandler {
         return checkPriority(head, bytes, at);
       case FRAME.settings:
         if (head.flags & FLAG.ack) return connection.downloads.receiveSettingsAck();
-        // Rescheduling a stream costs about as much as a field.
+        // SETTINGS reschedules every open stream, and each costs about as much as a header field.
         this.#work += connection.streams.size * HTTP2_FIELD_WORK;
         return receiveSettings(connection, bytes.subarray(at, end));
       case FRAME.ping:
@@ -146,7 +146,7 @@ export class Receiver implements FrameHandler {
     this.#decode(stream, block.flags, joined, 0, joined.length);
   }
 
-  /** The blocks of closed and refused streams are decoded too, because they change the table. */
+  /** Blocks of closed and refused streams are decoded too, since they change the HPACK table. */
   #decode(stream: number, flags: number, bytes: Buffer, start: number, end: number): void {
     const fields = this.#decoder.decode(bytes, start, end);
     this.#work += this.#decoder.work;

@@ -1,7 +1,7 @@
 import { HTTP2_URGENCY_FRAMES } from "./limits.ts";
 import type { Stream } from "./stream.ts";
 
-/** Below the least urgency that a client can ask for. */
+/** The urgency of a *download* (a long response). Clients can ask for 0, the most urgent, to 7. */
 const DOWNLOAD_URGENCY = 8;
 
 /**

@@ -4,12 +4,12 @@ import { allowedTrailers, isInterim } from "./fields.ts";
 import { FLAG, FRAME, HEAD_BYTES, PAYLOAD_BYTES } from "./frames.ts";
 import type { Stream } from "./stream.ts";
 
-/** The payload of our PINGs. */
+/** The payload of our PINGs, whose round trips show how much of long responses is still queued. */
 const PROBE = new Uint8Array(8);
 
 /**
  * Turns our messages into frames. Heads are written at once, like control frames. Bodies wait until
- * the driver takes output, so that they never delay those, and a reset can still drop them.
+ * the socket's owner calls `takeOutput`, so they never delay those, and a reset can drop them.
  */
 export class Sender {
   readonly #connection: Connection;

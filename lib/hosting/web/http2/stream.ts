@@ -10,7 +10,7 @@ import { Turn } from "./turn.ts";
  */
 export type Incoming = "head" | "body" | "oversized" | "malformed" | "ended";
 
-/** What we send next. It is `ending` until the driver has taken END_STREAM. */
+/** What we send next. It is `ending` until the *driver* (the socket's owner) takes END_STREAM. */
 export type Outgoing = "head" | "body" | "ending" | "ended";
 
 /**

@@ -4,7 +4,7 @@ import { DEFAULT_URGENCY } from "./fields.ts";
 export class Turn {
   /** From 0, the most urgent, to 7. */
   urgency = DEFAULT_URGENCY;
-  /** Whether the client has said that it can use only the whole response, as of a script. */
+  /** Whether the client has said that it can use the response only whole, like a script. */
   isSequential = false;
   /** When its next DATA is due, as a count of the connection's DATA frames. */
   dueFrame = 0;

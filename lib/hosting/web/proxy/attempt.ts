@@ -24,7 +24,7 @@ export class Attempt {
   isReused = false;
   /** Whether any of the request may have reached a worker, which makes a retry unsafe. */
   wasSent = false;
-  /** The response's head. It is held back until its body begins, or the next sweep. */
+  /** The response's head. It is held back until its body begins, or a timer sends it. */
   incoming: ResponseHead | undefined;
   /** Where the response's body comes from: the worker, or a file that is served in its place. */
   source: BodySource | undefined;
@@ -75,6 +75,7 @@ export class Attempt {
       return false;
     }
     const isForMember = this.upstream.peer !== undefined;
+    // With `waitsForBody`, another member's worker gets nothing until the body begins.
     this.wasSent = !isForMember || !this.#head.waitsForBody;
     if (!this.#head.hasBody) worker.end();
     else if (isForMember) worker.flushHead();

@@ -66,7 +66,10 @@ export interface ExchangeContext {
  * A request goes to another worker only if it was not sent, or if it is a GET or HEAD without a
  * body and the client has none of the response. Nothing is sent until a connection is established,
  * so "not sent" is certain. No connection is chosen until the body begins, because workers wait
- * only a few seconds for it. Another member can take the place of a worker: see `hop.ts`.
+ * only a few seconds for it.
+ *
+ * Another member can take the place of a worker (see `hop.ts`). `upstream.peer` is set on the
+ * member that forwards the request, and `client.hop` on the one that receives it.
  */
 export class Exchange implements InFlight, ResponseListener, Applicant, WaitingUpload {
   readonly request: ProxyRequest;
@@ -279,7 +282,8 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     // A member to which we forward asks for the body with a 102. No other 1xx precedes the upload.
     if (this.#head.hasBody && attempt.upload === undefined) this.#sendBody(attempt);
     else if (incoming.status === 100) this.#continue();
-    // Some HTTP/1 clients take any other 1xx for the final response. A forwarding member filters.
+    // Some HTTP/1 clients take any other 1xx for the final response, so they get none. A member
+    // that forwards gets all, and decides for its own client.
     else if (this.#client.http2 ?? this.#client.hop) this.#writer.inform(incoming);
   }
 
@@ -363,10 +367,12 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
     this.#writer.refuse();
   }
 
-  // Files in the place of a worker's response.
+  // Files in the place of a worker's response: a static site's, or an *asset*: a static file of
+  // another release, which open pages still ask for during a deploy, and which the worker lacks.
 
   #serveAsset(attempt: Attempt, asset: Asset, { headers }: ResponseHead): void {
-    // Static file servers such as WhiteNoise add CORS headers only to the files that they have.
+    // Static file servers such as WhiteNoise add CORS headers only to the files that they have. So
+    // get them from a HEAD for a *sibling*: a file under the same prefix that the worker does have.
     const lacksCors = this.request.headers["origin"] && !headers["access-control-allow-origin"];
     const path = lacksCors && !this.#probe && this.#head.isRepeatable && asset.sibling();
     if (path) {
@@ -497,8 +503,9 @@ export class Exchange implements InFlight, ResponseListener, Applicant, WaitingU
   }
 
   /**
-   * Whether this is a WebSocket or an event stream of a worker that stops for a handover. It would
-   * last until the drain timeout, while all other requests wait. Such clients reconnect.
+   * Whether this is a WebSocket or an event stream of a worker that stops so that its application
+   * can move to another member (a *handover*). It would last until the drain timeout, while all
+   * other requests wait. Such clients reconnect.
    */
   #delaysHandover(now: number): boolean {
     const { route } = this.#choice;

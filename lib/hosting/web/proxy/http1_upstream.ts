@@ -177,6 +177,7 @@ export class Http1WorkerConnection implements WorkerConnection, ChannelListener 
     const listener = this.#listener;
     this.destroy();
     if (listener !== undefined) listener.onFailure(failure, reason);
+    // It failed while idle but still reusable, so this worker's idle connections are unreliable.
     else if (performance.now() - this.usedAt < REUSE_MS) this.#pool.distrust();
   }
 }

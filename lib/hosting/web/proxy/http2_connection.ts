@@ -18,7 +18,7 @@ interface Stream {
   readonly body: BodyBuffer;
   /** Set if the request has a body. */
   readonly window: UploadWindow | undefined;
-  /** These two are set once it is admitted. It then has a place in `Http2Streams`. */
+  /** These two are set once it is admitted, and so counts against the limit on all streams. */
   response: Http2Response | undefined;
   exchange: InFlight | undefined;
   isMalformed: boolean;

@@ -3,7 +3,7 @@ import type { HeaderMap, ProxyRequest } from "./message_types.ts";
 
 /**
  * Presents a stream as the HTTP/1.1 request that it stands for (RFC 9113, 8.2 and 8.3), which then
- * passes the same checks as any other. The machine has validated the fields.
+ * passes the same checks as any other. `Http2Machine` has validated the fields.
  *
  * @returns the status of a refusal, if it cannot be passed on in HTTP/1.1.
  */

@@ -23,6 +23,7 @@ export class Http2Response implements ProxyResponse {
     this.#isForHead = method === "HEAD";
   }
 
+  /** Whether it only waits its turn on a busy connection, so that it must not time out. */
   get isQueued(): boolean {
     const { channel, machine } = this.#transport;
     return this.#hasAdvanced || (channel.writingSince !== undefined && machine.hasOutput);
@@ -58,7 +59,7 @@ export class Http2Response implements ProxyResponse {
       fields.push(name, value);
     }
     if (!hasDate) fields.push("date", new Date().toUTCString());
-    // gRPC reads a status only from the frame that ends the stream.
+    // An empty response ends with its head, since gRPC reads `grpc-status` only from a last frame.
     const isEmpty = status === 204 || status === 304 || this.#isForHead || this.#missingBytes === 0;
     this.status = status;
     this.isEnded = isEmpty;

@@ -1,4 +1,4 @@
-/** The connections to the login service of `forwardAuth`, and one question to it. */
+/** The client of a `forwardAuth` login service, which approves or denies each request to a site. */
 import { Buffer } from "node:buffer";
 import { hash } from "node:crypto";
 import { isIP, Socket } from "node:net";
@@ -17,7 +17,7 @@ import type {
 import type { RelayServer } from "./relay_server.ts";
 import { type Dial, Upstream } from "./upstream.ts";
 
-/** The hosts that stand for this member's private ports, whatever its `--tcp-host` is. */
+/** URL hosts that may mean a *private port*: one that this member relays to a program's workers. */
 const PRIVATE_HOSTS = ["127.0.0.1", "localhost"];
 
 /** One route's login service. */
@@ -78,7 +78,7 @@ export class LoginService extends Upstream {
     if (route === undefined && !PRIVATE_HOSTS.includes(host)) return { host, port };
     const relay = this.#relays.addressOf(route ?? port);
     if (relay !== undefined) return relay;
-    // A project's host name (from `names`) must not fall back to DNS, where others may own it.
+    // The host is a deployed program's name. It must not fall back to DNS, where others may own it.
     if (route !== undefined) throw new Error(`${host} has no relay on this member`);
     return { host, port };
   }

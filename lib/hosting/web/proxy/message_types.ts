@@ -1,5 +1,5 @@
 /**
- * What an exchange needs from the client's side and from the worker's, in HTTP/1 and HTTP/2 alike.
+ * The client's and the worker's side of a proxied request, in HTTP/1 and HTTP/2 alike.
  * Strings have one character for each byte. Lists of fields alternate names and values.
  */
 import type { Socket } from "node:net";
@@ -93,5 +93,6 @@ export interface ConnectionPool {
   /** Set if the worker is another member. */
   readonly peer: object | undefined;
   keep(connection: WorkerConnection): void;
+  /** Reports that the worker has dropped an idle connection without notice. */
   distrust(): void;
 }

@@ -8,7 +8,7 @@ import {
 } from "../limits.ts";
 import { LocalEnd, type RelayEnd } from "./splice.ts";
 
-/** Bounds the outside clients of published ports, so that programs still reach each other. */
+/** Limits the TCP clients from outside the cluster, to leave room for those of its own programs. */
 export class PublicClients {
   /** The peers that are being dialed, each with how many clients dial it or wait to. */
   readonly #dials = new Map<NodeId, { readonly turns: Semaphore; clients: number }>();

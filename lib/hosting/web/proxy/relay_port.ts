@@ -56,12 +56,15 @@ export class RelayPort {
     return this.#address;
   }
 
-  /** Whether it leads to a program, or to a `portRoute`. */
+  /** Whether it leads to a route: a program's name, or a `portRoute` (a port inside its image). */
   leadsTo(route: string): boolean {
     return this.#programs.includes(route);
   }
 
-  /** Applies the configured relays for this address. Private clients survive a change of `bind`. */
+  /**
+   * Applies the configured relays for this address. One with `bind` publishes the port. Private
+   * clients stay connected when that changes.
+   */
   async follow(relays: readonly Relay[]): Promise<void> {
     const published = relays.filter(({ bind }) => bind !== undefined);
     this.#programs = [...new Set(relays.map(({ program }) => program))];
@@ -76,7 +79,7 @@ export class RelayPort {
     if (wildcard === undefined) this.#dropOutsiders(() => true);
   }
 
-  /** Binds it if necessary, tries again for the clients that wait, and closes the late ones. */
+  /** Binds it if necessary, retries waiting clients, and drops late ones. `moves` extend a wait. */
   retry(now: number, moves: readonly Move[]): void {
     this.#listener ??= this.#bind();
     if (this.#listener !== undefined) {
@@ -103,6 +106,7 @@ export class RelayPort {
     await this.#accepting;
   }
 
+  /** Clients stop waiting if the program's hosts are down, or it has been unready for too long. */
   #reviewOutage(now: number, isMoving: boolean): void {
     const outages = this.#programs.map((program) => this.#instances.outageOf(program));
     const isUnready = !isMoving && outages.every((outage) => outage === "unready");
@@ -178,8 +182,8 @@ export class RelayPort {
   }
 
   async #relay(client: LocalEnd, since: number): Promise<void> {
-    // A member that is catching up may have two applications on one port. It then relays to
-    // neither.
+    // While this member catches up with deploys, an old and a new application may both have this
+    // port. A client could then reach the wrong one, so it is relayed to neither.
     const owners = new Set(this.#programs.map((program) => program.split("/")[0]));
     const outsiders = client instanceof PublicClient ? this.#publicClients : undefined;
     const programs = outsiders ? this.#published : this.#programs;
@@ -190,7 +194,8 @@ export class RelayPort {
       this.#instances.primaries.release(server);
       return this.#drop(client);
     }
-    // Clients of one specific copy do not wait: a failover queries each, and must skip dead ones.
+    // A route may lead to one specific copy (replica) of a replicated program. Its clients do not
+    // wait: a failover queries each copy, and must skip dead ones.
     const isForOneCopy = this.#programs.some((each) =>
       each !== programOfRoute(each) && !isPortRoute(each)
     );

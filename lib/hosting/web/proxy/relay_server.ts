@@ -27,7 +27,8 @@ export class RelayServer {
   }
 
   /**
-   * The address of the private port with this number, or that leads to this route.
+   * The local address of the relayed port with this number, or that leads to this route (a program,
+   * or a port inside its image).
    *
    * @throws {Error} if it is not bound: another process on the port must not pass as the program.
    */
@@ -59,12 +60,12 @@ export class RelayServer {
     this.retry();
   }
 
-  /** See `WorkerConnections.drain`. */
+  /** Resolves when the workers on these ports have no relayed request in flight. */
   drain(ports: readonly number[]): Promise<void> {
     return this.#instances.connections.drain(ports);
   }
 
-  /** See `RelayPort.retry`. */
+  /** Called periodically: closes outdated connections, binds ports and retries waiting clients. */
   retry(now: number = performance.now()): void {
     this.#instances.primaries.review();
     this.#instances.connections.sweep(now, (route) => this.#instances.isReady(route));

@@ -46,6 +46,7 @@ export class RelayedHttpTracker {
    * `Connection: close`, unless the client is still sending, which that header would cut short.
    */
   fromServer(bytes: Uint8Array, shouldClose: boolean): Uint8Array {
+    // A server that speaks first does not speak HTTP.
     if (this.#requested === 0) this.#readers = undefined;
     const beginsLastResponse = this.#isBetweenMessages && this.#answered === this.#requested - 1;
     this.#follow("responses", bytes);

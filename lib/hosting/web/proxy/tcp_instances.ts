@@ -14,7 +14,13 @@ import type { PublicClients } from "./public_clients.ts";
 import { LocalEnd, type RelayEnd, splice } from "./splice.ts";
 import { WorkerConnections } from "./worker_connections.ts";
 
-/** Connects TCP clients to a ready *instance* of a program: a worker here, or on another member. */
+/**
+ * Connects TCP clients to a ready *instance* of a program: a worker here, or on another member.
+ *
+ * Clients ask for a *route* (often named `program` here): a program's name, a *port route* (a port
+ * inside its image), or a port of one *copy* (replica) of a replicated program. A copy that is
+ * ready under the program's plain name thereby *claims* to be the primary.
+ */
 export class TcpInstances implements StreamService {
   /** The ready workers on this member. */
   workers: readonly TcpWorker[] = [];
@@ -33,10 +39,12 @@ export class TcpInstances implements StreamService {
     peers.serve("tcp", this);
   }
 
+  /** The routes that this member announces to its peers. */
   ready(): Iterable<readonly [string, JsonObject]> {
     const isStale = this.#isStale;
     const ready = new Map<string, JsonObject>();
     for (const { program, copy } of this.workers) ready.set(program, copy ? { copy, isStale } : {});
+    // An announcement has a size limit, so the port routes beyond `ANNOUNCED_PORTS` are left out.
     for (const route of [...ready.keys()].filter(isPortRoute).slice(ANNOUNCED_PORTS)) {
       ready.delete(route);
     }
@@ -62,6 +70,7 @@ export class TcpInstances implements StreamService {
    * @param outsiders given for an outside client, which waits for its turn to dial a peer.
    */
   async connect(program: string, outsiders?: PublicClients): Promise<RelayEnd | undefined> {
+    // A replicated program's clients must reach its primary, and no other instance.
     if (this.#claimsOf(program).length > 0) return await this.primaries.connect(program);
     return await this.#connectHere(program) ?? await firstOf(
       this.#peers.instancesOf("tcp", program),
@@ -97,11 +106,13 @@ export class TcpInstances implements StreamService {
       this.#peers.instancesOf("tcp", expectationOf(program)).length > 0;
   }
 
+  /** Whether the node may be hung, and so unable to withdraw a claim. Fresh claims then win. */
   get #isStale(): boolean {
     return performance.now() - this.confirmedAt > PRIMARY_CLAIM_MS;
   }
 
   #claimsOf(program: string): Claim[] {
+    // A route to a specific port or copy does not follow the primary.
     if (program !== programOfRoute(program)) return [];
     const own = this.workers.flatMap((worker) => {
       if (worker.program !== program || worker.copy === undefined) return [];
@@ -122,6 +133,7 @@ export class TcpInstances implements StreamService {
   async #connectHere(program: string): Promise<RelayEnd | undefined> {
     const workers = this.workers.filter((each) => each.program === program);
     if (!isPortRoute(program)) return await firstOf(workers, connectWorker);
+    // A standby belongs to a replaced version, and serves only if the new one cannot.
     const open = (worker: TcpWorker) => this.#connectWatched(worker);
     return await firstOf(workers.filter(({ isStandby }) => !isStandby), open) ??
       await firstOf(workers.filter(({ isStandby }) => isStandby), open);

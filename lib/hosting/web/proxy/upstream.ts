@@ -17,7 +17,7 @@ export interface Dial {
  * A server may close an idle connection at any time (RFC 9112, 9.5), and nothing then shows whether
  * it has executed a request that was on its way. uWSGI does so after every response, and gunicorn
  * when it recycles a process. So a request that cannot be repeated gets a new connection, unless
- * the worker's record says that it keeps them open.
+ * the worker's earlier responses suggest that it keeps them open.
  */
 export class Upstream implements ConnectionPool {
   readonly port: number;

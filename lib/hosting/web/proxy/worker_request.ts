@@ -27,12 +27,14 @@ export function workerRequest(
   choice: WorkerChoice,
 ): WorkerRequest {
   const route = choice.route as ProxyRoute;
+  // A member that forwards a request (`hop`) has already written the headers for the worker.
   const received = client.hop === undefined
     ? requestHeaders(request, head, client, client.isTrustedBy(route))
     : forwardedHeaders(request);
   const headers = choice.admission?.requestHeaders(received, route) ?? received;
   if (request.tunnel !== undefined) headers.push(...upgradeHeaders(request, head));
   let { path } = head;
+  // Only the worker's member rewrites the path: a route with `forwarding` leads to another member.
   if (route.prefix !== "" && route.forwarding === undefined) {
     path = workerTarget(path, route.prefix, route.options.stripPath === true);
     if (route.options.stripPath) addForwardedPrefix(headers, route.prefix);

@@ -1,6 +1,6 @@
 /**
- * Works around the faults of Deno's TLS socket on its native handles. A duplex of ours below the
- * socket would avoid some of them, but would about double the CPU time of each message.
+ * Works around the faults of Deno's TLS socket by patching its native handles. Our own `Duplex`
+ * between TCP and TLS would avoid some of them, but about double the CPU time of each message.
  */
 import type { Socket } from "node:net";
 import { setImmediate } from "node:timers";

@@ -52,7 +52,7 @@ export class GzipBody implements Pick<ProxyResponse, "write" | "end" | "cut"> {
   #trailers: string[] | undefined;
   #isClosed = false;
 
-  /** `onRoom` takes the place of `InFlight.onClientDrained` for the writer. */
+  /** `onRoom` is called when the caller may go on after `write` has returned false. */
   constructor(response: ProxyResponse, head: HeldHead, threads: GzipThreads, onRoom: () => void) {
     this.#response = response;
     this.#head = head;

@@ -68,8 +68,8 @@ export class GzipThreads {
   }
 
   /**
-   * Starts the threads, unless they run or have failed. This must not wait for visitors: they may
-   * take every file descriptor, and Deno aborts the process if a new thread gets none.
+   * Starts the threads, unless they run or have failed. Call it before the first request: visitors
+   * may take every file descriptor, and Deno aborts the process if a new thread gets none.
    */
   start(): void {
     while (this.#threads.length < GZIP_THREADS && !this.#hasFailed) this.#startThread();

@@ -1,5 +1,5 @@
 /**
- * The field `compress`. The proxy loads this module for the first route that has it.
+ * Gzips responses. The proxy loads this module for the first route with the option `compress`.
  *
  *     Exchange ─► Compression ─► GzipBody ─► ProxyResponse
  *                                   ⇅
