@@ -18,7 +18,7 @@ export interface ProcessSetting {
 
 /** A worker that has a process, in whose setting a command may be able to run. */
 export interface RunningWorker extends Pick<WorkerView, "worker" | "state"> {
-  /** Whether it has the real users of an image. */
+  /** Whether its image's users have separate user IDs on the host, instead of sharing one. */
   readonly hasImageUsers: boolean;
   /** Absent unless it runs in an image. */
   readonly startCommand: RunningProcess["startCommand"];
@@ -40,8 +40,8 @@ export function startIn(setting: ProcessSetting, invocation: Invocation): Progra
 }
 
 /**
- * A program's setting for a command other than its own, such as a check or an operator's. As
- * process 1, that command would ignore each signal that it does not handle.
+ * A program's setting for a command other than its own, such as a check or an operator's. That must
+ * not be PID 1 of its sandbox, or it would ignore each signal that it does not handle.
  */
 export function withoutProcessOne<Setting extends Pick<ProgramStart, "isolation">>(
   setting: Setting,

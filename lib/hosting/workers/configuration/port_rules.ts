@@ -16,7 +16,10 @@ export function checkPortFields(fields: FieldReader<ProgramEntry>): void {
   }
 }
 
-/** The ports inside a program's image that get routes, if it has any. */
+/**
+ * The ports inside a program's image to which the proxy relays connections, if it has any. `listen`
+ * is the main one, and a `bind` address other than loopback publishes a port to outside clients.
+ */
 export function portsPlanOf({ tcp, ports, listen }: ProgramEntry): PortsPlan | undefined {
   if (ports === undefined && (!tcp || (listen ?? tcp.bind) === undefined)) return undefined;
   const listed = (ports ?? []).map((port) => typeof port === "number" ? port : port.listen);

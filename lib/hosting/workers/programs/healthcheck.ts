@@ -34,11 +34,12 @@ export function healthcheckOf(
 }
 
 /**
- * Answers each of the supervision machine's checks. After the first pass, the command runs in the
- * background at its own interval, so that it delays no check of the worker's port.
+ * Answers each of the supervisor's periodic checks of a worker. After the first pass, the command
+ * runs in the background at its own interval, so that it delays no check of the worker's port.
  *
- * Unless it is enforced, later failures are only reported, as in Docker. Such checks often test
- * other services too, so one database's failover would otherwise take all its clients down.
+ * Unless it is *enforced* (the program has `checkRestartMs`), later failures are only reported, as
+ * in Docker. Such checks often test other services too, so one database's failover would otherwise
+ * take all its clients down.
  */
 export class Healthcheck implements WorkerCheck {
   readonly #clock: Pick<Clock, "now">;

@@ -5,7 +5,7 @@ import type { HttpOptions } from "../../web/mod.ts";
 import { Http2Transport } from "../../web/transport/mod.ts";
 import { CHECK_TIMEOUT_MS } from "../limits.ts";
 
-/** As `checkWorker`, for the `health` path of a worker that speaks HTTP/2. */
+/** Requests a worker's `health` path once over HTTP/2. Resolves with the reason if that fails. */
 export function checkHttp2Worker(
   clock: Clock,
   port: number,

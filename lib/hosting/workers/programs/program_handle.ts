@@ -36,11 +36,12 @@ export function programHandle(
       await owner.resume(stoppedBy);
     } else {
       await owner.replace(order);
-      // If the old workers had filled the disk, the new ones got a small writable layer in
+      // If the old workers had filled the disk, the new ones got a small writable image layer in
       // memory. Now that the disk has room again, a second replacement gives them a normal one.
       if (processes.leftInMemory?.().has(name)) await owner.replace(order);
     }
-    // Workers and groups log their own starts, and nothing happens while a group runs elsewhere.
+    // Workers and groups log their own starts. A program is `waiting` while its group, which runs
+    // on only one member at a time, is elsewhere, and the order has then done nothing here.
     if (order !== "start" && idle !== "waiting") node.events.emit(doneEvent(name, order));
   };
   return {

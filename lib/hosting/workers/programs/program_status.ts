@@ -18,7 +18,7 @@ function isUnready({ state, reason, workers }: ProgramView): boolean {
     );
 }
 
-/** Keeps `stopped` for an operator's stop. A node that leaves stops its programs too. */
+/** Shows `stopped` only after an operator's stop, not when a leaving node stops the program. */
 export function forOperators({ idle }: RunningProgram, view: ProgramView): ProgramView {
   if (idle === "stopped") return { ...view, state: "stopped" };
   return view.state === "stopped" ? { ...view, state: "waiting", reason: "stopping" } : view;

@@ -42,8 +42,9 @@ export class ProgramSwitches {
     const { plan, plan: { app, replace, http, group, supervision } } = program;
     const isReload = order === "reload";
     const isUp = ["running", "crash-looping"].includes(program.view().state);
-    // `isWhole` means a new version with a trial. Development has none, since a trial could overlap
-    // with `becomeAtOnce`, which does not wait for earlier switches.
+    // `isWhole` means a new version with a trial: for a program with `replace` (stop the old one
+    // first), or a server outside a group. Development has none, since a trial could overlap with
+    // `becomeAtOnce`, which does not wait for earlier switches.
     const isServer = http !== undefined || isRelayedServer(program);
     const isWhole = (replace ?? (group === undefined && isServer)) && !supervision.isDevelopment;
     if (isWhole && !hasTurn) {
@@ -55,6 +56,7 @@ export class ProgramSwitches {
     }
     await program.web?.route?.reloadTls();
     program.plan = { ...program.plan, fileEnv: reread.fileEnv };
+    // With `slots`, the workers are replaced one at a time; without, they all restart at once.
     const slots = isReload && !(isUp && replace) ? program.supervision.slotIds : undefined;
     const outcome = await runSwitch(this.#host.node.ports.clock, rolling(program, slots));
     if (outcome.result === "switched") return;
@@ -99,7 +101,7 @@ export class ProgramSwitches {
     });
   }
 
-  /** See `Workers.becomeAtOnce`. */
+  /** Like `become`, for development: it has no trial, and does not wait for earlier switches. */
   async becomeAtOnce(app: string, given: readonly ProgramPlan[]): Promise<ProgramView[]> {
     const { plans, renewed } = this.#compare(app, given);
     checkConflicts(plans, this.#plansOfOthers(app));
@@ -126,7 +128,10 @@ export class ProgramSwitches {
     return done;
   }
 
-  /** Switches from `old` to `plans`, of which the `renewed` get new versions. */
+  /**
+   * Switches from `old` to `plans`, of which the `renewed` get new versions. By `policy`, those
+   * must stay healthy, only start, or prove nothing. `immediate` is for `becomeAtOnce`.
+   */
   async #switch(
     old: RunningProgram[],
     plans: readonly ProgramPlan[],

@@ -5,8 +5,9 @@ import { type AcquireLock, ProgramGroup } from "./program_group.ts";
 import { type ProgramHost, RunningProgram } from "./running_program.ts";
 
 /**
- * The versions of a node's programs, and their singleton groups. A version is one `RunningProgram`.
- * Each program has one current version, and more only while it is being replaced.
+ * The versions of a node's programs, and their *groups*. A version is one `RunningProgram`. Each
+ * program has one current version, and more only while it is being replaced. A group of programs
+ * runs only on the member that holds its lock, and each member *claims* (tries to acquire) that.
  */
 export class ProgramVersions {
   /** The current version of each program by its name, in dependency order. */
@@ -64,7 +65,8 @@ export class ProgramVersions {
   /** The group that a plan names, which is created when first needed. */
   groupOf({ group, isSingleton }: ProgramPlan): ProgramGroup | undefined {
     if (group === undefined) return undefined;
-    // A group that becomes a singleton keeps its lock's name, but needs another lease.
+    // A *singleton* is a group of one program that is killed when its lock expires. A group that
+    // becomes one keeps its lock's name, but needs another lease.
     const key = `${isSingleton} ${group}`;
     const known = this.#groups.get(key) ??
       new ProgramGroup(group, this.#host.node, this.#lock, this.leaving, isSingleton);

@@ -54,7 +54,7 @@ export class Programs implements OperatedPrograms {
   /** Resolves when a program's first start has succeeded or failed. */
   readonly #started = new Map<string, Promise<void>>();
 
-  /** Starts without programs. `lock` acquires the locks of groups. */
+  /** `lock` acquires the lock of a *group*: programs that run on only one member at a time. */
   constructor(
     node: HostNode,
     processes: Processes,
@@ -89,17 +89,20 @@ export class Programs implements OperatedPrograms {
     this.#switches = new ProgramSwitches(this.#host, this.#versions, this.#sites);
   }
 
-  /** See `ServiceRegistry.isExpected`. */
+  /** Whether a service belongs to a program that is not stopped, or is moving between members. */
   isExpected(service: string): boolean {
     if (this.#isMoving(service)) return true;
     return this.#offering(service).some((program) => program.view().state !== "stopped");
   }
 
-  /** A worker that has crashed may do so again, so waiting for it would only delay the error. */
+  /**
+   * Whether a service's worker is about to start. One that has crashed may do so again, so waiting
+   * for it would only delay the error.
+   */
   isStarting(service: string): boolean {
     if (this.#isMoving(service)) return true;
     return this.#offering(service).some((program) =>
-      // A version that fails its trial is followed by the previous one.
+      // `onFailure` is set while a deploy tests a version. If that fails, the old one comes back.
       program.isPending || (program.onFailure !== undefined && program.idle === undefined) ||
       program.view().workers.some(({ state, restarts }) => state === "starting" && restarts === 0)
     );
@@ -343,7 +346,8 @@ export class Programs implements OperatedPrograms {
       return this.#host.node.ports.clock.setTimer(afterMs, () => program.kill("KILL"));
     });
     const { node, web: { proxy } } = this.#host;
-    // Relays outlast all processes. A node that leaves calls this again after its hooks have ended.
+    // The proxy's TCP relays must outlast every process that may use them. A node that leaves still
+    // runs its hooks, and calls this again after those have ended.
     const hasRelays = proxy?.relays.isNeeded === true;
     await Promise.all([gone, hasRelays || proxy?.stop()]);
     if (hasRelays && node.phase !== "leaving") await proxy.stop();

@@ -1,6 +1,6 @@
 /**
  * The ports inside the image of a program with `ports`. Each worker gets a port of the host for
- * each of them, to which the proxy relays the connections of the matching `portRoute`.
+ * each of them. The proxy relays connections to it by a *route*, which names the program and port.
  */
 import { type Clock, type OwnNetwork, sleep } from "../../../base/core/mod.ts";
 import { portRoute, publishedRoute } from "../../routes/mod.ts";
@@ -119,7 +119,7 @@ export class RelayedWorkers {
     this.#workers.delete(number);
   }
 
-  /** A program in a group may move to another member, so clients wait while it stops or starts. */
+  /** A group's programs move between members, so clients wait while one stops or starts. */
   #expectIfGrouped(worker: RelayedWorker): void {
     if (this.#program.plan.group !== undefined && !worker.routing) {
       worker.expectation ??= this.hold();

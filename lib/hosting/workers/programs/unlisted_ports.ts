@@ -18,6 +18,7 @@ export async function warnOfUnlistedPorts(
   worker: Pick<Worker, "killed" | "exited" | "log">,
   listeningPorts: () => Promise<ReadonlySet<number> | undefined>,
 ): Promise<void> {
+  // Only applications whose programs find others by host name, as in Compose, are checked.
   if (plan.namedPrograms === undefined) return;
   const known = new Set([networkOf(plan)?.listen, ...plan.ports?.numbers ?? []]);
   const over = AbortSignal.any([worker.killed, worker.exited]);
