@@ -29,6 +29,7 @@ export function serveClient(
     checkNotCron({ op: "commit", effects });
     return roles.load().then(({ host }) => host.stage(tx, { ...effects, principal }));
   }
+  // A tenth of the time is kept back, so that the reply can reach the caller before its deadline.
   const timeoutMs = Math.max(1, 0.9 * (deadline - clock.now()));
   return coordination.sendTraced({ request, principal }, timeoutMs, traceparent).catch(
     (error) => {

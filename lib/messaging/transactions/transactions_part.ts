@@ -134,6 +134,7 @@ export class Transactions implements Part, TransactionAccess {
     return this.#members.jobDatabase(resource);
   }
 
+  /** One for each of this node's databases (*resources*), by name. */
   get #keepers(): ReadonlyMap<string, ResourceKeeper> {
     return this.#madeKeepers ??= new Map(Array.from(
       this.#settings()?.resources ?? [],
@@ -156,6 +157,7 @@ export class Transactions implements Part, TransactionAccess {
       return this.#node.fail(new ClusterError("TOO_LARGE", message));
     }
     membership.step({ type: "describe", tags });
+    // A cluster restored from a backup is *held* (paused), and recovers nothing until it resumes.
     void this.#below.hold.whenOver(this.#stopped.signal, () => {
       for (const keeper of this.#keepers.values()) {
         void keeper.recover(this.#askMaster, this.#stopped.signal);
@@ -190,7 +192,7 @@ export class Transactions implements Part, TransactionAccess {
     return offerHandler(dependencies, service, handler, options);
   }
 
-  /** Resolves when this node's participants have no open branch; `undefined` if they have none. */
+  /** Resolves when this node's open *branches* (its shares of transactions), if any, have ended. */
   drain(): Promise<void> | undefined {
     this.#coordination.master?.flush();
     return this.#roles.loaded?.host.drain();

@@ -3,7 +3,7 @@ import type { HostNode, Part, SystemServices } from "../../base/part/mod.ts";
 import type { Mark } from "./mark.ts";
 import type { HistorySources, Recorder } from "./recording/mod.ts";
 
-/** The service that returns a member's steps or marks, or `null` if it records no history. */
+/** Returns a member's metrics over time, or its *marks* (events on charts); `null` if not kept. */
 export const HISTORY_SERVICE = "muster.history";
 /** The service through which a voter gives the others a mark that only it knows of. */
 const MARK_SERVICE = "muster.history-mark";

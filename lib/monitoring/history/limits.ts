@@ -1,14 +1,17 @@
-/** The bounds of the stored history, each with its unit and reason. */
+/**
+ * The bounds of the history behind the console's charts. Its file has fixed-size *slots*, each for
+ * a *row* (all metrics of one interval) or a *mark* (an event, such as a deploy).
+ */
 
 /** Bytes of one row's slot: about 300 applications, programs and queues, and 13 MB for all rows. */
 export const HISTORY_ROW_BYTES = 16_384;
 /** Bytes of one mark's slot: the longest line of an alert fits, if it is ASCII. */
 export const MARK_BYTES = 512;
-/** Marks kept of each kind: all of them fit one frame, and a flapping member evicts no deploy. */
+/** Marks kept of each kind, so a flapping member evicts no deploy. All of them fit one reply. */
 export const MARKS_PER_KIND = 384;
 /** Milliseconds within which equal marks count as one event: a crash is dated to the minute. */
 export const SAME_MARK_MS = 90_000;
-/** Milliseconds between checks for outages. Two in a row must see one, so an election is none. */
+/** Milliseconds between outage checks. Two in a row must see one, which rules out an election. */
 export const OUTAGE_CHECK_MS = 5_000;
 /** Milliseconds that a program may be unready without a crash: it may wait for a slow database. */
 export const UNREADY_GRACE_MS = 120_000;

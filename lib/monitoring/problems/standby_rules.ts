@@ -71,7 +71,7 @@ function isFailing({ state, problem, ageMs }: StandbyView): boolean {
   return state !== "taking-over";
 }
 
-/** Points to the files that holders have kept from before failovers, until they are deleted. */
+/** Points to the files that former holders set aside after a failover, until they are deleted. */
 export function* returnedCopyAdvice({ volumes = [] }: AppView): Iterable<Fault> {
   for (const volume of volumes) {
     const sentences = keptFilesSentences(volume);
@@ -95,7 +95,8 @@ function keptFilesSentences(volume: VolumeView): string[] {
     const flags = ["--node", returned.member.name, "--copy", returned.id];
     sentences.push(`Then run ${command("volume", "delete", name, ...flags)} to free the space`);
   }
-  // Only the last failover is on record, and a copy does not say why it was set aside.
+  // Other directories that were set aside before the last failover, the only one on record. Their
+  // ids give no cause, unlike those of rounds that the standby kept, which another rule reports.
   const earlier = previousCopies.filter(({ id, member }) =>
     keptCauseOf(id) === undefined && timeOfCopyId(id) < (standby?.failover?.at ?? 0) &&
     !(id === returned?.id && member.id === returned.member.id)

@@ -15,7 +15,7 @@
  * | the programs that members run        | `cluster_programs.ts`                    |
  * | operations on those programs         | `member_operations.ts`                   |
  * | waiting until they run               | `awaited_start.ts`                       |
- * | when a copy may be stopped           | `copy_states.ts`                         |
+ * | when a replica may be stopped        | `copy_states.ts`                         |
  * | member and queue statistics          | `cluster_numbers.ts`, `queue_numbers.ts` |
  * | the traffic of web programs          | `web_numbers.ts`                         |
  * | CPU and memory of hosts and programs | `usage_numbers.ts`                       |

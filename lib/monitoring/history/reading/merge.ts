@@ -56,7 +56,7 @@ export function mergeMarks(marks: readonly { member: string; mark: Mark }[]): Se
     event.byMember.set(member, mark);
   }
   return events.map((byMember) => {
-    // The earliest may be a crashed member's own estimate, so the median dates the event.
+    // A crashed member dates its own crash too early, by its last record, so the median is used.
     const median = [...byMember.values()][Math.floor(byMember.size / 2)] as Mark;
     return { ...median, seenBy: [...byMember.keys()].sort() };
   }).sort((a, b) => a.time - b.time);

@@ -24,7 +24,7 @@ export interface StoredPoints extends Coverage {
   readonly points: Point[];
 }
 
-/** What has happened in the cluster. */
+/** What has happened in the cluster: the *marks* (events, such as deploys) on its charts. */
 export interface StoredMarks extends Coverage {
   /** Oldest first. */
   readonly marks: SeenMark[];
@@ -64,6 +64,7 @@ async function askAll(access: SurveyAccess, body: Json, list: string): Promise<A
     const reply = await access.client.call({ service: HISTORY_SERVICE, node, body, timeoutMs });
     return isJsonObject(reply) && Array.isArray(reply[list]) ? reply[list] : undefined;
   });
+  // A voter that left is expected back, unless it was removed or its name reused (`superseded`).
   const down = view.members.filter(({ state, role, removed, superseded }) =>
     !removed && !superseded && (state === "dead" || (state === "left" && role === "voter"))
   );

@@ -34,9 +34,10 @@ interface Row {
 const RANGE_NAMES = Object.keys(RANGES) as Range[];
 
 /**
- * A member's history: a ring of marks for each kind, and a ring of rows for each range. A row's
- * time decides its slot, as in RRDtool. So the file cannot outgrow its layout, nothing is ever
- * deleted, and a jump of the clock costs only the rows that are overwritten meanwhile.
+ * A member's history: a ring of *marks* (events on the charts) for each kind, and a ring of rows
+ * for each *range* (time span, such as 24 hours). A row's time decides its slot, as in RRDtool. So
+ * the file cannot outgrow its layout, nothing is ever deleted, and a jump of the clock costs only
+ * the rows that are overwritten meanwhile.
  *
  * Writes happen in the background. One that fails leaves a gap.
  */
@@ -156,6 +157,7 @@ export class HistoryFile {
 }
 
 function markSlots(kind: MarkKind): Slots {
+  // The file begins with an unused slot, because a write at offset 0 would create it again.
   const at = HISTORY_ROW_BYTES + MARK_KINDS.indexOf(kind) * MARKS_PER_KIND * MARK_BYTES;
   return { at, count: MARKS_PER_KIND, slotBytes: MARK_BYTES };
 }

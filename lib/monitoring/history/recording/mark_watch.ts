@@ -99,7 +99,7 @@ export class MarkWatch {
     if (event.event !== "member" || event.previous === undefined) return;
     const { name, state, role } = event.member;
     if (name === this.#member || isLive(state) === isLive(event.previous)) return;
-    // Programs that embed a node may join and leave all day.
+    // Programs that embed a node may join and leave all day, so their leaving gets no mark.
     if (state === "left" && role === "member") return;
     const change = isLive(state) ? "back" : state === "dead" ? "down" : "stopped";
     this.#add(memberMark(name, change, time));
