@@ -1,4 +1,6 @@
-/** What every stage of the conversion reads: the project, its images and the cluster's state. */
+/**
+ * What every stage of converting a Compose project reads: it, its images and the cluster's state.
+ */
 import type { ImageConfig } from "../../../hosting/apps/protocol/mod.ts";
 import { type ComposeService, type Finding, type Report, reporter } from "../model/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
@@ -9,7 +11,7 @@ import { fieldOf } from "./values.ts";
 export interface Service extends ComposeService {
   /** Its image's settings, if they are known. */
   readonly config: ImageConfig | undefined;
-  /** Records a finding about it. */
+  /** Records a finding: that one of its settings is ignored, needs a note, or is refused. */
   readonly report: Report;
 }
 

@@ -117,7 +117,10 @@ function noteHiddenData({ service, label, target, isReadOnly }: Entry, storage: 
   service.report("note", "volumes", text);
 }
 
-/** Drops each implied secret at a path where the Compose file mounts something itself. */
+/**
+ * A file with secrets in a mounted directory gets a secret mount of its own (`isImplied`). This
+ * drops those at a path where the Compose file mounts something itself.
+ */
 function withoutReplaced(mounts: readonly Mount[]): Mount[] {
   const written = mounts.filter((mount) => !("isImplied" in mount));
   return mounts.filter((mount) =>
@@ -240,7 +243,7 @@ function convertDirectory(entry: Entry, hasWriter: boolean, stack: Stack): (Volu
   return [];
 }
 
-/** A directory that `x-muster` makes a volume. */
+/** A directory that `x-muster`, the Compose file's section for Muster, makes a volume. */
 function requestedVolume(
   entry: Entry,
   options: VolumeOptions,
@@ -281,7 +284,7 @@ function readOnlyMounts(entry: Entry, stack: Stack): Mount[] {
   return mounts;
 }
 
-/** An unreadable directory counts, since it usually belongs to the user of a database container. */
+/** An unreadable directory counts as a database: a database container's user usually owns it. */
 function holdsDatabase({ service, source, target }: Entry, { kind, files }: LocalPath): boolean {
   if (kind === "file") return DATABASE_FILE.test(source);
   if (kind !== "directory") return kind === "unreadable";

@@ -1,4 +1,8 @@
-/** Converts the settings that say how a service is placed, checked, reached and stopped. */
+/**
+ * Converts the settings that say how a Compose service is placed, checked, reached and stopped into
+ * fields of a program in `services.json`. A *draft* is a service with its image, storage and ports.
+ * A *group* is the services that become one application.
+ */
 import type { JsonObject } from "../../../base/core/mod.ts";
 import { DOCKER_CHECK, type ImageCheck } from "../../../hosting/apps/protocol/mod.ts";
 import { isSet, optionLine } from "../model/mod.ts";
@@ -27,7 +31,7 @@ export function supervisedFields(
     healthcheck,
     startTimeoutMs: startTimeoutOf(draft, group, inherited),
     maxMemory: memoryLimitOf(draft),
-    // Docker signals only the first process, but a shell would not pass the signal on.
+    // As in Docker, only the first process is signalled, unless a shell would keep the signal.
     ...!staysInShell(service) && { stopGroup: false },
   };
 }
@@ -89,7 +93,8 @@ function startTimeoutOf(
   const { startPeriodMs, intervalMs, retries } = timing;
   const dockerMs = Math.min(startPeriodMs + retries * intervalMs, LONGEST_MS);
   if (volumes.length === 0) return Math.max(dockerMs, SERVICE_START_MS);
-  // The master watches for a half-initialized database only if the program sets no time limit.
+  // A database gets no time limit if it can do without: the master watches for a half-initialized
+  // one only if the program sets none.
   if (isDataStore && dockerMs <= VOLUME_START_MS) return undefined;
   return Math.max(dockerMs, VOLUME_START_MS);
 }

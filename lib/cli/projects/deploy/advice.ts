@@ -1,6 +1,6 @@
 /**
- * Words the master's advice for the author of a Compose file. The master knows nothing of Compose,
- * so its own words name fields of `services.json`.
+ * Rephrases the master's advice for the author of a Compose file. The master knows nothing of
+ * Compose, so its own words name fields of `services.json`.
  */
 import { type ClusterError, REGISTRY_LOGIN } from "../../../base/core/mod.ts";
 import {

@@ -17,7 +17,7 @@ export interface WantedApp
   extends Pick<ConvertedApplication, "name" | "services" | "file" | "secrets"> {
   /** Its image, once that is known. */
   readonly image?: KnownImage;
-  /** See `ReleaseImages.programImages`. */
+  /** The images that programs name themselves, each under the name of its first program. */
   readonly programImages?: Readonly<Record<string, KnownImage>>;
   /** The secrets whose values differ from the live ones, once that is known. */
   readonly changedSecrets?: readonly string[];
@@ -28,7 +28,7 @@ export interface ProgramSettings {
   readonly variables: ReadonlyMap<string, string>;
   readonly command: string;
   readonly workingDir: string;
-  /** The ports that the new image exposes. */
+  /** The ports that the new image exposes. The old release gets them too, to compare alike. */
   readonly ports: readonly number[];
   /** The contents of mounted secrets, by path. */
   readonly secretFiles: ReadonlyMap<string, string>;
@@ -73,7 +73,7 @@ function versionOf(
 
 /**
  * The names of the settings that differ from the live release's, among those that `select` returns.
- * It is empty unless that release has a volume.
+ * It is empty unless that release has a volume, since callers look for conflicts with stored data.
  */
 export function changedSettings(
   app: WantedApp,

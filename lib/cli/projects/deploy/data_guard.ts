@@ -175,7 +175,7 @@ function movedOwnVolumes(app: WantedApp, before: ProjectApp): Reason[] {
   });
 }
 
-/** The files of a volume inside another stay at their path, so it may only change its name. */
+/** A volume inside another keeps its files in the outer one, so its path must not change. */
 function movedNestedVolumes({ file }: WantedApp, { live }: ProjectApp): Reason[] {
   const nested = nestedVolumesOf(file);
   return nestedVolumesOf(live?.application).flatMap(({ source, path }) => {

@@ -38,7 +38,7 @@ export async function deployProject(
   let report: PlanReport | undefined;
   let rollouts: ProjectRollouts | undefined;
   const code = await session.attempt(async () => {
-    // This read explains what a cluster or token lacks, which an error about the lock would not.
+    // The result is unused: an old cluster or weak token fails more clearly here than at the lock.
     await readView(deployment);
     await using _lock = isDryRun ? undefined : await lockProject(deployment);
     const view = await readIdleProject(deployment);
@@ -69,7 +69,7 @@ function projectOptionsIn(args: ParsedArguments): ProjectOptions {
   return projectOptionsOf(args.positionals, args);
 }
 
-/** The file's own faults need no cluster, and neither does most of a dry run. */
+/** If no cluster can be reached, still reports the file's faults, and prints most of a dry run. */
 function withoutCluster(
   args: ParsedArguments,
   { output }: CommandContext,
@@ -82,7 +82,7 @@ function withoutCluster(
   if (args.isOn("json")) {
     output.out(jsonLine({ project: project.name, ...report, applications: [] }));
   } else for (const line of [...planLines(report), last]) output.out(legibleLine(line));
-  // A script that names its cluster must not take this for a complete check.
+  // With `--clusterip`, the command fails, so that no script takes this for a complete check.
   if (args.texts("clusterip").length > 0) throw failure;
   return EXIT.done;
 }

@@ -37,8 +37,9 @@ export function requestFor(
 }
 
 /**
- * Lets a `plan` request name the secrets that are stored only just before the rollout, and tells
- * the master that a change of the application's stored choices is intended.
+ * Extra fields of a `plan` request. `assumedSecrets` are stored only just before the rollout, so
+ * the master must not miss them. `knowsChoices` says that this CLI has read whether the application
+ * uses its image's users and `HEALTHCHECK`, so a change of those is intended.
  */
 export function assumptionsOf(
   { secrets, hasStoredChoices }: ConvertedApplication,
@@ -51,7 +52,7 @@ export function applicationOf({ file }: ConvertedApplication, image?: string): A
   return readApplication({ ...file, ...image && { image } });
 }
 
-/** Sends an application's secrets to the master. Without any, it returns `undefined`. */
+/** Has the master `compare` an application's secrets, if any, or `stage` them for a rollout. */
 export async function sendSecrets(
   { args, session: { client, signal }, project }: Deployment,
   { name: app, secrets: values }: ConvertedApplication,

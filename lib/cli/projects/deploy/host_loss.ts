@@ -5,7 +5,7 @@
 import type { ConvertedService } from "../convert/mod.ts";
 import type { PlannedApp, ProjectPlan } from "./plan.ts";
 
-/** From the worst down. `waits`: it stops for now, but its standby is being filled. */
+/** From the worst down. `waits`: it stops, until its standby (a copy of its volumes) is filled. */
 const EFFECTS = ["stops", "waits", "pauses"] as const;
 
 /** What the worst loss of one host would do to a service, or to a program in `uses`. */
@@ -69,7 +69,7 @@ function ownLosses(service: ConvertedService, plan: ProjectPlan): Loss[] {
     }));
 }
 
-/** Inside the project, the master only guesses from `names` what a service needs. */
+/** Risks from other projects only: inside one, the master just guesses what a service needs. */
 function outsideLosses(service: ConvertedService, plan: ProjectPlan): Loss[] {
   return (appOf(service, plan).release.plan.hostLoss?.risks ?? [])
     .flatMap(({ effect, uses }) => uses.map((name) => ({ name, effect })))

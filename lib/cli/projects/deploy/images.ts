@@ -37,13 +37,13 @@ type ImageUse = ConvertedApplication & NamedImage;
 
 /** How a member is to download an image. */
 interface Download {
-  /** See `ImageRequest.sameAs`. */
+  /** The applications that have just pulled the same image, whose layers the member can reuse. */
   readonly sameAs: readonly string[];
   /** The members that may do it; by default any that may hold the application. */
   readonly holders?: PreparedImage["holders"];
 }
 
-/** Reads the logins, one a line, and keeps them from the parser and the builder. */
+/** Reads the logins, one a line, and hides them from Docker's parser and image builder. */
 export function takeLogins(context: CommandContext): Logins {
   const value = context.takeSecret?.(REGISTRY_LOGIN) ?? context.environment(REGISTRY_LOGIN) ?? "";
   const logins = value.split("\n").map((line) => line.trim()).filter(Boolean);
@@ -80,7 +80,7 @@ export class ProjectImages implements AsyncDisposable {
     );
   }
 
-  /** Builds one image for all of these. Its record has its `HEALTHCHECK` for those that ask. */
+  /** Builds one image for all of these. Only those that use its `HEALTHCHECK` get that setting. */
   async #build(alike: readonly ImageUse[]): Promise<void> {
     const asking = alike.filter(({ file }) => usesImageCheck(file));
     const first = (asking[0] ?? alike[0]) as ImageUse;
@@ -174,7 +174,8 @@ export class ProjectImages implements AsyncDisposable {
     const { source } = use;
     const request = { ...requestFor(this.#deployment, application), ...assumptionsOf(use) };
     const plan = await session.ask({ op: "plan", ...request });
-    // If the tag's new image brings the first volume, a member would otherwise keep the live one.
+    // A member keeps the live image of an application with volumes, unless told to refresh. If the
+    // plan chose the tag's new image, whose `VOLUME` may be the first, the pull must get that too.
     const followsTag = !isDryRun && plan.live !== null && !this.#chosenFor(use).isKept;
     const prepared = await steps.prepareImage(source, {
       session,

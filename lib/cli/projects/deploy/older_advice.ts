@@ -44,7 +44,7 @@ const ABOUT_CLUSTER = /^(The quorum|Programs need)\b/;
 const NAMES_A_RIVAL =
   /cannot have port|which is used by|would both serve| share |^The application /;
 
-/** The remarks of a plan that has none. Such a master does not say whom its advice concerns. */
+/** Builds the `remarks` that an older plan lacks. Advice not about the cluster goes to `app`. */
 export function remarksInOlderPlan(plan: DeployPlan): PlanRemarks {
   const { app, notes, warnings = [], hostLoss } = plan;
   const advice = hostLoss?.advice ?? [];

@@ -43,7 +43,7 @@ function lostOptions({ file }: WantedApp, { live }: ProjectApp): Outage[] {
   }];
 }
 
-/** Describes what `x-muster` gives an application, as far as others rely on it. */
+/** The options from the Compose file's `x-muster` that others rely on, in words for a message. */
 function optionsOf(file: JsonObject): Set<string> {
   const sites = Object.values(objectOf(file["programs"]))
     .flatMap((program) => objectOf(program)["http"] ?? []).map(objectOf);

@@ -121,13 +121,14 @@ export function convertOrRefuse(
 function choiceOptionsOf(target?: Target): Pick<ConvertOptions, "choices" | "hosts"> {
   if (target === undefined) return { choices: {}, hosts: [] };
   const { view } = target;
-  // A master before 0.8.0 sends no choices, and none of its applications has made any.
+  // `choices` say whether an application uses its images' users and `HEALTHCHECK`s. A master before
+  // 0.8.0 sends none, and its applications use neither.
   const stored = view.apps.filter(({ live, volumes }) => live || volumes.length > 0)
     .map(({ name, choices }) => [name, choices ?? { hasImageUsers: false, imageChecks: {} }]);
   return { choices: Object.fromEntries(stored), hosts: hostsOf(target) };
 }
 
-/** See `ConvertOptions.hosts`. */
+/** The members that can get a new application; `undefined` if any is older than 0.8.0. */
 function hostsOf({ view: { hosts, isUpgrading }, approve }: Target): ConvertOptions["hosts"] {
   // `--approve` also takes an id, which could be any host's.
   const hasId = approve.some((text) => !hosts?.some(({ name }) => name === text));
@@ -162,7 +163,7 @@ export async function planProject(
   const wanted = compared.map((app) => ({ ...app, ...images.imagesOf(app).fields }));
   const hazards = findHazards(wanted, view.apps);
   const outages = findOutages(wanted, view.apps);
-  // A forgotten flag may cause both kinds, and only the first message suggests that cause.
+  // Outages come first: a forgotten `-f` may cause both, and only their message suggests that.
   checkHazards(deployment, "allow-change", outages);
   checkHazards(deployment, "allow-empty", hazards);
   const apps: PlannedApp[] = [];
@@ -183,8 +184,9 @@ export async function planProject(
 }
 
 /**
- * The settings of each service's live image. With them, the draft has the volumes that only the
- * image declares, so that such a service also keeps its image when the tag moves.
+ * The settings of each service's live image. With them, the first conversion already has the
+ * volumes that only the image declares, so that such a service also keeps its image when the tag
+ * moves.
  */
 function liveImages(project: ComposeProject, target: Target): Record<string, ImageConfig> {
   return Object.fromEntries(
@@ -284,7 +286,8 @@ async function planApp(
     ...assumptionsOf(app),
     ...prepared.fields,
   });
-  // The data guard has judged `before`. From here on, the master detects a rival by `plan.after`.
+  // The hazards were checked against `before`, so that release must still be live. From here on,
+  // the master detects a concurrent deploy itself, by the rollout number in `plan.after`.
   if (plan.live?.number !== before?.live?.release) {
     throw new ClusterError("ROLLOUT_CONFLICT", `${app.name} has changed meanwhile: deploy again`);
   }

@@ -67,7 +67,8 @@ export function planReport(
     flags.isDryRun || changes.some((each) => each !== "runs again")
   );
   const quiet = apps.filter((app) => !shown.includes(app)).flatMap(({ services }) => services);
-  // A standby is of little use to a service whose data store has none.
+  // Advice on host loss is for new services, and for those with a standby (a copy of their volumes
+  // on another member): that is of little use if a database that they depend on has none.
   const advised = shown.filter(({ changes, file }) =>
     flags.isDryRun || changes.includes("new") || file["standby"]
   );
@@ -169,7 +170,7 @@ function adviceOn(apps: readonly PlannedApp[], plan: ProjectPlan): string[] {
   ];
 }
 
-/** The Compose file does not show what ties such a service to its host. */
+/** Advice for a service whose only volumes come from its image, and so are not in the file. */
 function imageVolumeAdvice(app: PlannedApp, { conversion }: ProjectPlan): string[] {
   const [service] = conversion.services.filter(({ application }) => application === app.name);
   if (service === undefined || service.volumes.length === 0 || app.file["standby"]) return [];
@@ -211,9 +212,7 @@ function orphanNote({ name, volumes }: ProjectApp, prunes: boolean): string {
   return `${name} has left the file, and ${fate}${volumes.length > 0 ? "; its volumes stay" : ""}`;
 }
 
-/**
- * No live release says with which settings these volumes were used, so the guards cannot compare.
- */
+/** Warns of volumes that return into use: no live release has their settings to compare with. */
 function uncheckedVolumes({ file, before }: PlannedApp): string[] {
   return returningVolumes(file, before).map(({ name }) =>
     `The volume ${name} is used again, as an earlier deploy left it. Edits since then are not ` +

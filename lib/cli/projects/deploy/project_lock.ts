@@ -12,7 +12,7 @@ import { PROJECT_LOCK_MS } from "./limits.ts";
 export async function lockProject(
   { context, project, session }: Deployment,
 ): Promise<AsyncDisposable | undefined> {
-  // A script may hold a lock such as `deploy/shop` around this command.
+  // The prefix avoids a lock such as `deploy/shop`, which a script may hold around this command.
   const name = `muster-project/${project.name}`;
   const engine = new ClientEngine(context.ports().clock, session.client);
   const warning = `This deploy has lost the lock ${name}. If another one runs meanwhile, deploy ` +

@@ -73,7 +73,8 @@ export class ProjectRollouts {
     const { context, steps } = this.#deployment;
     const session = this.#branch(app.name, labelOf(app));
     if (app.changes.length === 0) {
-      // This deletes the staged values of an edit that has failed, and has been undone since.
+      // Secrets are *staged*: stored for the next rollout. Staging the unchanged values deletes
+      // those that a failed deploy has left, if its edit has been undone since.
       await sendSecrets(this.#deployment, app, { op: "stage" });
       return await session.sayOverrides(app.name);
     }
@@ -124,8 +125,8 @@ export class ProjectRollouts {
 }
 
 /**
- * Docker restarts a program until the services that it needs are up. Here its failure holds them
- * back, so repeating the deploy would not help.
+ * Advice for a service that may have failed for want of a `depends_on`. Docker would restart it
+ * until the others are up. Here its failure keeps them from starting, however often one deploys.
  */
 export function orderAdvice(results: readonly AppResult[]): string | undefined {
   const [failed] = results.find(({ outcome }) => outcome === "failed")?.services ?? [];

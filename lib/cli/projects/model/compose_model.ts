@@ -1,4 +1,4 @@
-/** Builds the model of a whole project, and decides which of its services are deployed. */
+/** Builds the model of a Compose project. `x-muster` is the file's section for Muster. */
 import { isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { type Finding, optionLine, type Report, reporter } from "./findings.ts";
@@ -92,7 +92,7 @@ function parseService(name: string, parsed: ParsedProject, report: Report): Comp
   const written = objectOf(entry);
   const settings = parseSettings(written, json);
   const extension = fieldOf(json["x-muster"], name);
-  // A variable and YAML's `!override` both give a string.
+  // `false` arrives as a string if it comes from a variable or has YAML's `!override`.
   const isLeftOut = stringOf(extension) === "false";
   const options = parseOptions(isLeftOut ? {} : extension, report);
   if (parsed.misplacedOptions.includes(name) || "x-muster" in written) {

@@ -18,7 +18,7 @@ const NO_DEVICES = refused("a sandbox has no access to the host's devices");
 const NO_LIMIT = note("this limit is not enforced");
 const UNKNOWN = refused("Muster does not know this setting: remove it");
 
-/** What these capabilities allow works with real users. With one, it succeeds and does nothing. */
+/** A sandbox with the image's users has what these allow. With a single user, it is faked. */
 const NEEDLESS_CAPABILITY = /^(CHOWN|DAC_\w+|FOWNER|FSETID|KILL|NET_BIND_SERVICE|SET[UG]ID)$/;
 const HOST_CAPABILITY = /^(ALL|BPF|NET_ADMIN|SYS_(ADMIN|BOOT|MODULE|RAWIO|TIME))$/;
 

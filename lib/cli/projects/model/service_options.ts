@@ -1,5 +1,6 @@
 /**
- * Reads a service's entry in `x-muster`. Fields of `services.json` are validated with that file.
+ * Reads a service's entry in `x-muster`, a Compose file's section for Muster. Options that are
+ * copied into the generated `services.json` are validated later, with that file.
  */
 import { isInteger, isJsonObject, type JsonObject } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";

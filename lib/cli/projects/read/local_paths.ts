@@ -24,7 +24,10 @@ export function localPathsOf(model: ComposeModel, files: ProjectFiles): Record<s
   return Object.fromEntries(entries);
 }
 
-/** The parser makes every path absolute, so only the text tells `../data` from `/srv/data`. */
+/**
+ * Whether the Compose file names a path beside the project, like `../data`. Docker's parser makes
+ * every path absolute, so only the file's text tells that from `/srv/data`.
+ */
 function isSibling(path: string, { directory, text }: ProjectFiles): boolean {
   const steps = relative(directory, resolve(directory, path)).replaceAll(sep, "/");
   return /^\.\.\/[^.]/.test(steps) && text.includes(steps);

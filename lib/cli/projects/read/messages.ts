@@ -1,4 +1,4 @@
-/** Turns the parser's warnings and errors into messages that contain no secret. */
+/** Turns the warnings and errors of `docker compose config` into messages without secrets. */
 import { type JsonObject, Masker } from "../../../base/core/mod.ts";
 import { objectOf } from "../model/mod.ts";
 import { sectionOf } from "./parser_output.ts";
@@ -24,7 +24,7 @@ export function failureText(stderr: string, values: readonly string[]): string {
   }
   // After this advice, the parser quotes the whole value, which may be a password with a `$`.
   const unquoted = text.replace(/(?<=escape any \$ with another \$)[^]*/, "");
-  // The parser splits a port or a volume at its colons before it complains of one part.
+  // Parts are masked too: the parser splits a port or volume at its colons, and quotes one part.
   const parts = values.flatMap((value) => [value, ...value.split(":")]);
   return new Masker(parts).mask(unquoted).replaceAll(/\s*\n\s*/g, " ") ||
     "Docker Compose has failed";

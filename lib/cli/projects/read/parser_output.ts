@@ -1,4 +1,4 @@
-/** Looks into the parser's JSON before there is a model, or where it is not interpolated. */
+/** Reads the JSON that `docker compose config` prints, before it becomes a typed model. */
 import type { JsonObject } from "../../../base/core/mod.ts";
 import { objectOf } from "../model/mod.ts";
 

@@ -75,7 +75,7 @@ export function variableUseOf(service: JsonObject, raw: JsonObject | string): Va
     buildArgs: names(({ build }) => objectOf(build)["args"]),
     command: words(({ command }) => command),
     entrypoint: words(({ entrypoint }) => entrypoint),
-    // The parser adds the first word to a test that is a string.
+    // Word 0 is no secret: it is `CMD` or `CMD-SHELL`, which the parser may have added itself.
     healthcheck: words(({ healthcheck }) => objectOf(healthcheck)["test"]).filter((at) => at > 0),
   };
 }
