@@ -57,7 +57,7 @@ function featureOf({ name, value, labels }: MetricSample): string | false {
     case "muster_backup_interval_seconds":
       return "backups";
     case "muster_program_crash_looping":
-      // Every program has this gauge. Those named `APP/PROGRAM` are on their application's page.
+      // Every program has this gauge. A deployed one, named `APP/PROGRAM`, counts under "apps".
       return !labels["program"]?.includes("/") && "services";
     case "muster_queue_jobs":
       return !isCronName(labels["queue"]) && "queues";

@@ -18,7 +18,8 @@ import { USAGE_KINDS } from "./usage_series.ts";
 /**
  * Adds the routes of the charts. With `?range=` they read what the members have stored, and
  * otherwise the `recent` samples. Those were taken with the node's own rights, so each route first
- * calls `info` to check that the caller has `see`.
+ * calls `info` to check that the caller has the permission `see`. *Marks* are the events shown on a
+ * chart, such as deploys.
  */
 export function addHistoryRoutes(app: Hono<WithCaller>, recent: History, now: () => number): void {
   app.get("/api/v1/history", taking("queue", "app", "range"), async ({ req, var: { caller } }) => {

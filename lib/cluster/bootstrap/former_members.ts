@@ -67,7 +67,9 @@ export class FormerMembers implements JoinAnswerSection {
     return former === undefined ? {} : { former };
   }
 
-  /** A secured cluster takes removals only from its master, since any member could invent some. */
+  /**
+   * Reads that record. A secured cluster ignores its removals, since any member could invent some.
+   */
   readJoinAnswer({ former }: Readonly<Record<string, unknown>>): void {
     this.#read(former, !this.#membership.isSecured);
   }
@@ -87,7 +89,7 @@ export class FormerMembers implements JoinAnswerSection {
   #note({ member: { id, name, address, state, removed, tags } }: MemberEvent): void {
     if (removed) return this.#noteRemoved(id);
     if (this.#removed.has(id)) return this.#membership.step({ type: "remove", node: id });
-    // A node without a data directory returns with a new id.
+    // A node without a data directory never counts as absent, since it returns with a new id.
     if (isLive(state) || keepsNothing(tags) === true) this.#absent.delete(id);
     else setNewest(this.#absent, id, { id, name, address }, ABSENT_MEMBERS);
   }

@@ -1,4 +1,4 @@
-/** How long an image's own `HEALTHCHECK` lets a program start. Members and rollouts must agree. */
+/** The start timeout that an image's `HEALTHCHECK` implies. Members and the master both use it. */
 import type { JsonObject, Millis } from "../../base/core/mod.ts";
 import { PROGRAM_FIELDS } from "../workers/configuration/mod.ts";
 import { usedImageFor } from "./config/mod.ts";

@@ -5,7 +5,8 @@
  * `services.json` can name an image in two ways. With `image`, the image is the whole application.
  * With `runtime`, it only replaces the host's system directories. `release.image` describes the
  * image in both cases, while `application.image` is set only in the first. In that case, a program
- * may also name an image of its own.
+ * may also name an image of its own. With `"users": "image"`, processes and files have the image's
+ * real users. Otherwise *one user* runs every process and owns every file.
  */
 import { posix } from "node:path";
 import {
@@ -49,7 +50,7 @@ interface InspectedImage extends ImageAccounts, Inspection {
   readonly realPaths: RealPaths;
   /** The commands that must be process 1. */
   readonly initSystems: readonly string[];
-  /** See `ImageRoot.temporaryPaths`. */
+  /** The real paths of the `ephemeral` directories that the image lacks, for the sandbox to add. */
   readonly temporaryPaths: readonly string[];
 }
 
@@ -63,7 +64,7 @@ interface InspectedPaths {
   readonly targets: readonly string[];
   /** The commands that may be init systems. */
   readonly commands: readonly string[];
-  /** The `ephemeral` paths to create. One user can create them itself, as it owns every parent. */
+  /** The `ephemeral` paths to create. None with one user, who owns every parent and can do that. */
   readonly ephemeral: readonly string[];
 }
 
@@ -122,6 +123,7 @@ export class AppImages {
       if (resolved.some((top) => isWithin(target, top))) continue;
       throw new Error(`its VOLUME ${persistent[at]} is a link to ${target}, which needs a volume`);
     }
+    // With one user, the owner of a `VOLUME` or the `WORKDIR` suggests who that user should be.
     const hints = files.hasImageUsers ? [] : [...volumes, workingDir || "/"];
     const owner = hints.map((path) => images.ownerOf(image, path)).find((uid) => uid !== 0);
     const realPaths = await resolveInImage(files, targets);
@@ -247,8 +249,9 @@ export class AppImages {
   }
 
   /**
-   * Whether the program's own command, or else `migrate`, is process 1. That ignores the signals
-   * that it does not handle, so with one user, the default is only for what cannot run otherwise.
+   * Whether the program's own command, or else `migrate`, is process 1. Process 1 ignores the
+   * signals that it does not handle. So with one user, only init systems, which cannot run
+   * otherwise, are process 1 by default.
    */
   #isProcessOne(release: ReleaseContents, program: string | undefined): boolean {
     const { application } = release;

@@ -106,8 +106,8 @@ export class AppInstaller {
     // Browsers may therefore ask this member for the new assets while its hooks still run.
     await this.#indexAssets(release).catch(() => {});
     await this.#unpack(release, signal, options.source);
-    // A build with `outputs` has already run on one member. `release.built` says so too, but a
-    // master of version 0.3.0 omits that field.
+    // A build with `outputs` has already run on one member. This does not test `release.built`,
+    // which a master of version 0.3.0 omits.
     const shouldBuild = outputsOf(release.application).length === 0;
     const programs = this.#plans.eligible(release);
     const directory = await this.#prepareDirectory(deployment, programs, signal, {
@@ -152,7 +152,7 @@ export class AppInstaller {
     options: InstallOptions = {},
   ): Promise<string> {
     const { release } = deployment;
-    // A member that has lost its user pool can no longer use what it has installed.
+    // An installed release may need a user pool (subordinate user IDs) that the member has lost.
     const isUsable = this.#isInstalled(release) &&
       isEligible({ on: impliedTags(release.application) }, this.#dependencies.tags);
     if (this.#plans.eligible(release).length > 0 || isUsable) {

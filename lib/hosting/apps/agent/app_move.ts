@@ -1,6 +1,7 @@
 /**
- * Makes an application's clients on this member wait while its programs move to the standby: HTTP
- * requests, new connections to its private ports, and calls of its services.
+ * Makes an application's clients on this member wait while its programs move to the standby, the
+ * member with a copy of its volumes. A planned move is a *handover*. The clients are HTTP requests,
+ * new connections to its private ports, and calls of its services.
  *
  * Every member does so by itself, from what the master tells it. One that hears of a handover late
  * loses nothing, because clients always wait a few seconds for a worker.
@@ -42,7 +43,7 @@ export class AppMove {
     const hasMoved = before !== undefined && before !== this.#holder;
     if (isStopping === wasStopping && !hasMoved) return;
     const plans = programsOf(run.release.application).filter(isSupervised).map(({ plan }) => plan);
-    // A handover that fails has the second stage too: its programs start on the old holder.
+    // "starting" also follows a failed handover, whose programs start again where they were.
     this.#enter(isStopping ? "stopping" : "starting", plans);
   }
 

@@ -38,7 +38,7 @@ export class AppRelays {
   constructor(state: SavedPorts, dependencies: AgentDependencies) {
     this.#state = state;
     this.#dependencies = dependencies;
-    // At boot, another application's names must not take these ports first.
+    // `nameRelays` picks free ports for host names (`names`). At boot, it must not pick these.
     const release = state.running?.release;
     if (release === undefined) return;
     dependencies.nameRelays.reserve([
@@ -58,6 +58,7 @@ export class AppRelays {
    */
   record(ports: readonly PrivatePort[] = []): void {
     const { running, usedPorts = [] } = this.#state;
+    // The running release keeps the ports that it uses, even if the master no longer lists them.
     const kept = usedPorts.filter(({ program }) =>
       running?.release.application.uses?.includes(program) &&
       !ports.some((each) => each.program === program)
@@ -95,7 +96,7 @@ export class AppRelays {
   }
 
   /**
-   * Holds a relay to one of the running release's own programs, given as `APP/NAME`.
+   * For a tunnel, holds a relay to one of the running release's own programs, given as `APP/NAME`.
    *
    * @param inside a port in its image. The default is its `tcp` port, or else its first.
    */
@@ -124,8 +125,8 @@ export class AppRelays {
   }
 
   /**
-   * A port inside an image has no fixed relay, so a tunnel gets a temporary one, as an entry of
-   * `names` does.
+   * A port inside an image has no fixed relay, so a tunnel gets a temporary one, through a made-up
+   * entry of `names`.
    */
   async #enterImage(
     release: ReleaseContents,
@@ -149,7 +150,7 @@ export class AppRelays {
       .map((port) => ({ ...port, host: this.#dependencies.tcpHost }));
   }
 
-  /** Adds the ports that this member publishes. */
+  /** The ports from `of`, plus the published ones, which may also accept outside clients. */
   #withPublished(release: ReleaseContents): Relay[] {
     const host = this.#dependencies.tcpHost;
     const relays = this.of(release);

@@ -129,6 +129,7 @@ async function runScript(
 ): Promise<string> {
   // The shell and these tools come from the host, so the image need not have them.
   const tools = ["cp", "head", "realpath"] as const;
+  // Root can read the files of all the image's users. Otherwise one user, of any id, owns them all.
   const id = hasImageUsers ? 0 : 1;
   const image = { layers, user: { uid: id, gid: id }, env: {}, cwd: "/", tools };
   // `release` and `home` are placeholders: the sandbox mounts neither if the image has a `cwd`.

@@ -1,4 +1,7 @@
-/** Translates a program's `substitute`, `healthcheck` and `stopGroup` for its image's sandbox. */
+/**
+ * Translates three fields of a program for its image's sandbox: `substitute` (the secrets that
+ * replace `${NAME}`), `healthcheck`, and `stopGroup` (whether a stop signals all its processes).
+ */
 import type { ImageRoot } from "../../../base/core/mod.ts";
 import type { HealthcheckEntry, ProgramEntry } from "../../workers/configuration/mod.ts";
 import { indirectSecrets, type ProgramPlan } from "../../workers/mod.ts";
@@ -53,7 +56,7 @@ export function processOptionsOf(
   };
 }
 
-/** Completes the plan of a program that asks for its image's check. */
+/** Merges the image's `HEALTHCHECK` into a plan that asks for it. Without a command, none runs. */
 export function withImageCheck(
   { programs }: Application,
   config: ImageConfig,

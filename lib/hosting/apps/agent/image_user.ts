@@ -1,4 +1,8 @@
-/** Chooses the user, group and home directory of a process that runs in a container image. */
+/**
+ * Chooses the user, group and home directory of a process that runs in a container image. With
+ * `"users": "image"`, the image's real users are mapped to the *pool*, the host's range of
+ * subordinate user IDs. Otherwise the sandbox has *one user*, who owns every file.
+ */
 import { posix } from "node:path";
 import { type ImageUser, isWithin } from "../../../base/core/mod.ts";
 import { HIGHEST_IMAGE_ID } from "../images/mod.ts";

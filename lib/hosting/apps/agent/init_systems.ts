@@ -15,7 +15,7 @@ const S6_OVERLAY = "s6-overlay-suexec";
 
 /**
  * The absolute path with which a program, or else `migrate`, starts, if an init system could have
- * that name. A mounted file is the user's own, and hides whatever the image has there.
+ * that name. A mounted file does not count: it hides whatever the image has there.
  */
 export function possibleInitOf(
   application: Application,

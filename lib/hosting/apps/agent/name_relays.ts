@@ -1,7 +1,7 @@
 /**
  * The field `names` lets a program in a container image reach another by a host name, like
- * `db:5432`. Each such route needs a *relay*: a port of 127.0.0.1 that the proxy forwards, and
- * keeps open while something *holds* it.
+ * `db:5432`. Each such *route*, a port of a program, needs a *relay*: a port of 127.0.0.1 that the
+ * proxy forwards, and keeps open while something *holds* it.
  *
  * This file has a member's relays for `names`. Only its own sandboxes connect to them, so it picks
  * their ports itself, and the cluster stores none. All applications share one relay for each route.
@@ -41,7 +41,7 @@ export class NameRelays {
   /** @param open holds relays in the proxy. */
   constructor(random: Random, open: (relays: readonly Relay[]) => Promise<RelayHold>) {
     this.#open = open;
-    // Several nodes may share a machine, and the sandboxes of a killed node outlive it briefly.
+    // A random start avoids the ports of other nodes here, and of a killed node's last sandboxes.
     this.#cursor = randomBelow(random, NAME_PORT_RANGE);
   }
 
@@ -50,7 +50,7 @@ export class NameRelays {
     for (const { port } of ports) this.#reserved.add(port);
   }
 
-  /** Holds the relays of an application's names, together with its `fixed` ones. */
+  /** Holds the relays of an application's names, and the `fixed` ones, whose ports it has set. */
   hold(application: Application, fixed: readonly Relay[]): Promise<RelayHold> {
     const routes = namedPrograms(application).flatMap(({ program, ports }) =>
       ports.map((port) => portRoute(program, application.project, port))

@@ -1,4 +1,4 @@
-/** Gives a new volume its first files: those of its `seed`, or of an image, as Docker does. */
+/** Gives a new volume its first files: its `seed` directory's, or else an image's, as in Docker. */
 import { posix } from "node:path";
 import { type ImageUser, Semaphore, sleep } from "../../../base/core/mod.ts";
 import { hasImageUsers, programsOf, volumeMountsOf, type VolumeOptions } from "../config/mod.ts";
@@ -9,7 +9,7 @@ import { changeOwner, removeMountPoints, syncFiles, type ToolSetting } from "../
 import type { AgentDependencies } from "./dependencies.ts";
 import { copyFromImage, copyFromRelease, type ImageFiles, type Inspection } from "./image_files.ts";
 
-/** What is known about the image of a program, or without one about the application's. */
+/** What is known about a program's image. Without `program`, it is the application's image. */
 export interface PreparedImages {
   prepare(release: ReleaseContents, signal: AbortSignal): Promise<void>;
   inspectedFor(
@@ -37,7 +37,9 @@ export class VolumeSeeds {
     this.#images = images;
   }
 
-  /** See `AppImages.seed`. This is for the volume with this name. */
+  /**
+   * Fills a volume if it is new. That replaces its directory, so it throws if `running` uses it.
+   */
   async seed(
     release: ReleaseContents,
     name: string,
@@ -69,7 +71,7 @@ export class VolumeSeeds {
         signal,
       };
       await this.#copy(copier, { ...tools, layers, directory });
-      // The copy can replace only a directory that has no entries at all.
+      // The copy can replace only an empty directory, so the mount points of earlier sandboxes go.
       const volume = volumes.disk.directoryOf(place);
       if ((await volumes.disk.files.list(volume)).length === 0) return;
       await removeMountPoints({ ...tools, directory: volume });
@@ -103,8 +105,9 @@ export class VolumeSeeds {
   }
 
   /**
-   * As in Docker, the first program to start whose image has files at the volume's path wins. With
-   * the image's users, an empty directory still has an owner and a mode, and the last one counts.
+   * As in Docker, the first program to start whose image has files at the volume's path wins. If
+   * none has any, and the application has `"users": "image"`, the last image with an empty
+   * directory there gives the volume its owner and mode.
    */
   #imageCopierOf(release: ReleaseContents, name: string): SeedCopier | undefined {
     const sources = usesOf(release, name)
@@ -118,7 +121,9 @@ export class VolumeSeeds {
     return { image, copy: (files, directory) => copyFromImage(files, path, directory) };
   }
 
-  /** A release's files have no owners, so they go to the first of their users who is not root. */
+  /**
+   * A release's files have no owners, so a seed goes to the volume's first user other than root.
+   */
   #seedOwnerOf(release: ReleaseContents, name: string): ImageUser | undefined {
     if (!hasImageUsers(release.application)) return undefined;
     return usesOf(release, name).map(({ program }) => this.#images.userOf(release, program))

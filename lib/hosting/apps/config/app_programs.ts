@@ -52,7 +52,8 @@ export function programsOf(application: Application): AppProgram[] {
   const completed = image ? withImageCommands(programs) : programs;
   const entries = Object.entries(marked(completed, [])).map(([name, entry]) => {
     if (!isJsonObject(entry)) return [name, entry];
-    // A program that runs to completion takes no calls, and a database locks its files.
+    // Defaults: a program that runs to completion takes no calls. One that may be a database could
+    // lock its files, so it stops before its replacement starts.
     if ("cron" in entry || entry["once"]) return [name, { protocol: "none", ...entry }];
     const mayLock = "tcp" in entry || (image !== undefined && !("static" in entry));
     return [name, {
@@ -64,7 +65,7 @@ export function programsOf(application: Application): AppProgram[] {
   const file = { programs: Object.fromEntries(entries), groups, env };
   return readServices(file, true).map((read) => {
     const entry = programs[read.name] as unknown as ProgramEntry;
-    // The `cwd` of an image's program is not one on the host.
+    // An image's `cwd` is no path on the host. Without a `command`, its `CMD` applies later.
     const plan = image
       ? { ...read, cwd: undefined, command: entry.command ? read.command : [] }
       : read;
@@ -83,7 +84,7 @@ export function programsOf(application: Application): AppProgram[] {
   });
 }
 
-/** The tags that a member needs for any process of an application, whatever its `on`. */
+/** Tags needed besides `on`: an image's real users need a user pool (subordinate user IDs). */
 export function impliedTags(application: Application): Tags {
   return hasImageUsers(application) ? { [USER_POOL_TAG]: "true" } : {};
 }
@@ -115,7 +116,7 @@ export function isSupervised({ cron, isOnce }: AppProgram): boolean {
   return cron === undefined && !isOnce;
 }
 
-/** An absolute path names something on each member, and is the user's choice. */
+/** Rejects a relative `cwd` or `envFile` that leaves the release. Absolute paths are allowed. */
 function checkPaths(fields: FieldReader<ProgramEntry>, cwd = "."): void {
   const { envFile = "." } = fields.given;
   for (const [field, path] of [["cwd", cwd], ["envFile", posix.join(cwd, envFile)]] as const) {

@@ -26,7 +26,7 @@ export interface Application extends ImageFields {
   readonly names?: Names;
   /** The volumes by name; absent if there are none. */
   readonly volumes?: Readonly<Record<string, VolumeOptions>>;
-  /** Absent without a standby: see `standbyOptionsOf`. */
+  /** Set if another member keeps a copy of the volumes, to take over: see `standbyOptionsOf`. */
   readonly standby?: true | Partial<StandbyOptions>;
   /** The paths of `VOLUME` that need no volume; absent if there are none. */
   readonly ephemeral?: readonly string[];

@@ -40,7 +40,8 @@ function expanded(hosts: string[], given: Partial<HttpOptions>, place: string): 
 
 /**
  * Makes `forward` the default of each site that any member could serve. Without it, the site's
- * address would change whenever the application moves to its standby.
+ * address would change whenever the application moves to its standby, the member with a copy of its
+ * volumes.
  */
 export function withForwarding(programs: Programs): Programs {
   const entries = Object.entries(programs).map(([name, program]) => {

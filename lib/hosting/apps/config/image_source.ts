@@ -134,7 +134,7 @@ export function imageSourceOf({ image, runtime }: ImageFields): ImageSource | un
   return image ?? runtime;
 }
 
-/** Whether its processes and files have the image's real users, which needs the user pool. */
+/** Whether processes and files have the image's real users, mapped to a range of host IDs. */
 export function hasImageUsers(application: ImageFields | undefined): boolean {
   return application?.users === "image";
 }

@@ -152,7 +152,7 @@ function checkProgramMounts(
   }
 }
 
-/** The table of fields allows the same values for all four keys. */
+/** Checks the type of each key, since the schema allows the same values for all four. */
 function checkSecretMount(
   { secret, ...access }: SecretMount,
   hasUsers: boolean,

@@ -84,7 +84,7 @@ export function namedPrograms({ names = {} }: NameFields): NamedProgram[] {
   }));
 }
 
-/** A program's `http`, with the route to its login service if `names` has that service's host. */
+/** A program's `http`, plus where its `forwardAuth.url` leads if that host is in `names`. */
 export function withLoginRoute(application: NameFields, http: HttpOptions): HttpOptions {
   if (http.forwardAuth === undefined) return http;
   const target = loginTargetOf(application, http.forwardAuth.url);
@@ -106,7 +106,7 @@ function loginTargetOf(
   return target && { ...target, port: Number(port) || (protocol === "https:" ? 443 : 80) };
 }
 
-/** Validates what the table of fields cannot. */
+/** Validates the rules that span several names or fields, which `NAMES_FIELD` cannot express. */
 export function checkNames(application: NameFields): void {
   const { names, image, project } = application;
   if (names === undefined) return;

@@ -28,7 +28,7 @@ export interface NamedImage {
   readonly programs: readonly string[];
 }
 
-/** An application with a record of each image, as in a release. */
+/** An application with a record of each image, such as its digest and layers in a release. */
 export interface WithImages<Image> {
   /** The file that names them. */
   readonly application: ProgramImageFields;

@@ -2,7 +2,7 @@ import { isJsonObject } from "../../../base/core/mod.ts";
 import type { SharedProgram } from "../../web/mod.ts";
 import type { Application } from "./application.ts";
 
-/** The programs that other members reach through the proxy port. */
+/** The programs that other members' proxies reach. `hasCopies` marks a replicated one. */
 export function proxiedPrograms(
   { name: app, programs }: Application,
 ): (Pick<SharedProgram, "kind" | "program"> & { hasCopies?: true })[] {

@@ -57,6 +57,7 @@ export function readApplication(given: unknown): Application {
   checkFile(file);
   const top = new FieldReader(APPLICATION_FIELDS, file, inFile);
   const { name, hookTimeoutMs } = file;
+  // A *mark* is a field added to every program, so that a version without a feature refuses it.
   const used = (Object.keys(MARKS) as (keyof typeof MARKS)[]).filter((field) => isUsed(top, field));
   const marks: string[] = used.map((field) => MARKS[field]);
   if (Object.values(file.volumes ?? {}).some(({ seed }) => seed)) marks.push(SEED_MARK);
@@ -140,7 +141,7 @@ function isUsed(top: FieldReader<ApplicationFile>, field: keyof typeof MARKS): b
   return Object.keys(top.value(field) ?? {}).length > 0;
 }
 
-/** Keeps a pasted key out of the release, and out of the error about a file of that name. */
+/** Rejects PEM pasted as a path. The key would be stored in the release, and quoted in an error. */
 function checkTlsPaths({ given, placeOf }: FieldReader<ProgramEntry>): void {
   if (!JSON.stringify(given.http?.tls ?? null).includes("-----BEGIN ")) return;
   throw new TypeError(
@@ -213,7 +214,7 @@ function checkOutputs(application: Application): void {
   }
 }
 
-/** The programs with `maxMemory` in bytes where version 0.4.0 does not know its spelling. */
+/** Rewrites a `maxMemory` as a number of bytes if version 0.4.0 could not parse its unit. */
 function withPortableSizes(programs: Readonly<Record<string, ProgramEntry>>): JsonObject {
   const entries = Object.entries(programs).map(([name, program]) => {
     const size = String(program.maxMemory ?? 0);

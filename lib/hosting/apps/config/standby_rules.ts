@@ -1,4 +1,8 @@
-/** The field `standby`, which keeps a second copy of an application's volumes on another member. */
+/**
+ * The field `standby`, which keeps a second copy of an application's volumes on another member. The
+ * *holder*, the member that has the volumes, sends their changes in *rounds*. It may run the
+ * programs only while it has a lease from the master.
+ */
 import { isJsonObject } from "../../../base/core/mod.ts";
 import { type FieldTable, milliseconds } from "../../workers/configuration/mod.ts";
 
@@ -36,13 +40,13 @@ const DAY_MS = 86_400_000;
 /** The fields of the long form. */
 export const STANDBY_FIELDS: FieldTable<Partial<StandbyOptions>> = {
   afterMs: {
-    // The old holder's lease takes 15 s to expire, and an election must not count as its failure.
+    // The minimum outlasts the holder's lease (15 s), so that a mere election causes no failover.
     ...milliseconds(20_000, DAY_MS),
     description: "How long the member with the volumes is gone before the standby takes over.",
     default: DEFAULTS.afterMs,
   },
   maxLossMs: {
-    // Less would not cover the time between two rounds plus the holder's lease.
+    // A lower minimum would not cover the time between two rounds plus the holder's lease.
     ...milliseconds(30_000, DAY_MS),
     description: "A standby that is further behind than this takes over only by a command.",
     default: DEFAULTS.maxLossMs,
@@ -69,7 +73,7 @@ export function defaultVolumesOf({ volumes = {} }: StandbyFields = {}): string[]
     .map(([name]) => name).sort();
 }
 
-/** Explains a `standby` inside a volume or program, in a file that is not validated yet. */
+/** Rejects a `standby` inside a volume or program, in a file that is not validated yet. */
 export function checkStandbyPlace(file: unknown): void {
   for (const section of ["volumes", "programs"]) {
     const entries = isJsonObject(file) ? file[section] : undefined;
@@ -86,6 +90,7 @@ export function checkStandbyPlace(file: unknown): void {
 /** Refuses a standby that would have nothing to copy. */
 export function checkStandby(application: StandbyFields): void {
   if (!application.standby || defaultVolumesOf(application).length > 0) return;
+  // `copies` only chooses the message: such a volume is not among `defaultVolumesOf`.
   const hasCopies = Object.values(application.volumes ?? {}).some(({ copies }) => copies);
   throw new TypeError(
     hasCopies

@@ -4,7 +4,7 @@ import type { Application } from "./application.ts";
 
 /**
  * For each of these top-level fields, a field that every program is then stored with. Version 0.3.0
- * would ignore them in an assignment or on its disk, but refuses a program with an unknown field.
+ * would ignore unknown top-level fields in a release, but refuses a program with an unknown field.
  */
 export const MARKS = {
   env: "needsTopLevelEnv",
@@ -26,7 +26,7 @@ const ISOLATION_MARK = "needsIsolation";
 /** Marks those of a release in which a volume has a `seed`. Version 0.6.0 would ignore that. */
 export const SEED_MARK = "needsSeed";
 
-/** Whether only a member that isolates may run it. */
+/** Whether only a member that sandboxes its programs (`--isolate`) may run it. */
 export function needsIsolation({ programs }: Application): boolean {
   return Object.values(programs).some((program) => ISOLATION_MARK in program);
 }

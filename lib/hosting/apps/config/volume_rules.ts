@@ -78,7 +78,7 @@ export function backupCommandOf(
   return { words: commandWords(backup), timeoutMs, ...backupProgram && { program: backupProgram } };
 }
 
-/** The executable and arguments of an archive's `flush`. */
+/** The words of the `flush` command of a volume's `archive`, such as a write-ahead log. */
 export function flushCommandOf({ flush }: ArchiveOptions): readonly string[] {
   return commandWords(flush);
 }

@@ -1,4 +1,4 @@
-/** Derives the role and health of each copy of a replicated volume from the members' reports. */
+/** Derives the role and health of each *copy* (a member's replica of a volume) from reports. */
 import type { NodeId } from "../../../base/core/mod.ts";
 import type { CopyStatus } from "../../../base/wire/mod.ts";
 import type { ProgramReport } from "../placement/mod.ts";

@@ -4,7 +4,7 @@
  *     CLI or console ─ muster.database-usage ─► the primary's member ─► admin.py usage
  *
  * Nothing is measured or stored until somebody asks. The member runs a script instead of asking the
- * copy's status endpoint, because every process on the host can read that endpoint.
+ * server's status endpoint, because every process on the host can read that endpoint.
  *
  * | owns                                     | file        |
  * |------------------------------------------|-------------|

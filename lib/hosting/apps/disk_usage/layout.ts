@@ -49,7 +49,7 @@ class Layout {
     this.#dependencies = dependencies;
   }
 
-  /** See `VolumeDisk` for the names. */
+  /** `volumes/APP` has each volume, its replaced contents (`previous`), and a standby's files. */
   async *volumes(): AsyncIterable<UsedPath> {
     for (const app of (await this.#list("volumes")).filter(isAppName)) {
       const apps = [app];
@@ -70,14 +70,14 @@ class Layout {
     const apps = [app];
     const inside = `volumes/${app}/${name}`;
     yield { path: inside, use: { kind: "volume", apps, name } };
-    // These are the directories of `muster postgres`. A program could make `pg` a link.
+    // A `muster postgres` volume lists its WAL separately, unless a program has made `pg` a link.
     if (this.#info(`${inside}/data/pg`)?.kind !== "directory") return;
     if (this.#info(`${inside}/data/patroni.json`) === undefined) return;
     yield { path: `${inside}/data/pg/pg_wal`, inside, use: { kind: "wal", apps } };
     yield { path: `${inside}/data/archive`, inside, use: { kind: "wal-archive", apps } };
   }
 
-  /** See `AppDirectory` for the names. */
+  /** `apps/APP` has files by hash (`objects`), release directories, and the programs' `home`. */
   async *releases(): AsyncIterable<UsedPath> {
     const kept = Map.groupBy(this.#dependencies.releases(), ({ app }) => app);
     for (const app of (await this.#list("apps")).filter(isAppName)) {
@@ -129,6 +129,7 @@ class Layout {
       const layers = await files.layersOf(release.app, release.files).catch(() => []);
       claims.push(...layers.map((layer) => ({ ...release, layer })));
     }
+    // The unpacked layers that no kept release uses, which count as temporary.
     const unclaimed = new Set<string>();
     for (const directory of Object.values(LAYER_DIRECTORIES)) {
       for (const name of await this.#list(directory)) unclaimed.add(`${directory}/${name}`);

@@ -132,7 +132,7 @@ class Tools {
     return new Map(lines.map(([, size, path = ""]) => [path, Number(size)]));
   }
 
-  /** Only the pool's root can read the files of an image's users. It throws without a pool. */
+  /** Runs as root of the node's subordinate user IDs, to read images' files. Throws without any. */
   async #runInPool(command: readonly string[]): Promise<string> {
     const { processes, files: { system, data } } = this.#dependencies;
     if (!system.confinedTo) return "";

@@ -52,7 +52,7 @@ export class MemberDisk {
     return hadFiles;
   }
 
-  /** Imports the code that measures: see `Part.preload`. */
+  /** Imports the code that measures, which otherwise loads on first use. */
   preload(): Promise<unknown> {
     return import("./measure.ts");
   }

@@ -24,7 +24,7 @@ export interface CommandSource {
   applicationOf?(app: string): Application | undefined;
   /** Absent under `muster dev`, whose workers have no sandbox. */
   readonly workers?: WorkerSource;
-  /** Where this member relays to a program, given as `APP/NAME`, or throws why it does not. */
+  /** For a tunnel: this member's local port that leads to `APP/NAME`. Throws if there is none. */
   relayOf?(app: string, program: string, to?: number): Promise<TunnelEntrance>;
   /** Adds a line to its application's log. */
   log(line: NewLine): void;

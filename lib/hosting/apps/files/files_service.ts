@@ -20,7 +20,7 @@ export interface ServiceDependencies {
   mayRead(member: NodeId, app: string): boolean | Promise<boolean>;
   /** Whether the client that makes a call may deploy an application. */
   mayDeploy(call: ServedCall, app: string): boolean;
-  /** Whether a connected member's claim to have some files is trusted. */
+  /** Whether to believe a connected member that says it has some files. */
   isTrusted(member: NodeId): boolean;
   /** A member's name, for error messages. Default: its id. */
   nameOf?(member: NodeId): string;
@@ -71,9 +71,10 @@ export class FilesService {
   }
 
   /**
-   * Asks `source` whether it has all of these files, including their image layers. If so, it could
-   * send the layers, so this member may take them from another application's store instead. Having
-   * the manifest proves nothing, because an unfinished upload can leave one that names any layer.
+   * Asks `source` whether it has all of these files, including their image layers. Only then may
+   * this member skip their transfer, and link them from another application's store. That `source`
+   * has the manifest (the list of files) is not enough: an unfinished upload can leave one that
+   * names another application's private layer.
    */
   async #confirmHeld(
     source: NodeId,

@@ -129,12 +129,14 @@ export class MemberFiles implements ReleaseStore {
     return `${this.#storage.root}/${app}/objects/${layer[0]}`;
   }
 
-  /** Hard-links the layers of an upcoming release that the applications `siblings` have. */
+  /**
+   * Saves a download by hard-linking those `layers` that any application in `siblings` has here.
+   */
   reuseLayers(app: string, layers: readonly Layer[], siblings: readonly string[]): Promise<void> {
     const { files, objects } = withLayers(encodeManifest([]), layers);
     const index = objects.get(files.id) as Uint8Array;
     return this.#storage.transfer(app, files, async (store) => {
-      // Garbage collection keeps only the layers that a stored index lists.
+      // The index, a file that lists these layers, keeps garbage collection from deleting them.
       await replaceFile(this.#storage.disk, store.pathOf([files.id, index.length]), [index]);
       await this.#storage.shared.reuse(app, layers, (owner) => siblings.includes(owner));
     });

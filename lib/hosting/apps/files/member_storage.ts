@@ -74,7 +74,7 @@ export class MemberStorage {
     return this.#stopping.signal;
   }
 
-  /** The objects of an application, whose name must be valid. */
+  /** An application's *objects*: its files, stored by hash. The name must be valid. */
   storeOf(app: string): ObjectStore {
     return this.#directoryOf(app).store;
   }

@@ -30,7 +30,8 @@ interface Source {
 
 /**
  * Returns a predicate for the paths that a program can see, and the directories and links that lead
- * to them. What is covered stays out: it may be a local database, or the file of a secret.
+ * to them. What a volume or another mount hides stays out: it may be a local database, or the file
+ * of a secret.
  */
 export function mountedFilter(project: LocalProject): (path: string) => boolean {
   const routes = sourcesOf(project.application).flatMap(({ path, covered }) =>

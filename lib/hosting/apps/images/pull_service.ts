@@ -43,7 +43,7 @@ export interface PullOrder {
   readonly isDryRun: boolean;
   /** Whether the image's record includes its `HEALTHCHECK`. */
   readonly recordsCheck?: true;
-  /** The siblings that the operator may deploy too, whose layers need no download. */
+  /** Other applications whose layers can be reused here, since the operator may deploy them too. */
   readonly siblings?: readonly string[];
   /** Set to keep the live release's image, even if the tag now names another. */
   readonly kept?: {
@@ -129,7 +129,8 @@ export class PullService {
   ): Promise<PullResult> {
     const { files, processes } = this.#dependencies;
     const { app, kept, isDryRun, siblings = [] } = order;
-    // The live release's image comes from other members if possible, or else from the registry.
+    // The live release's image comes from other members if possible. The registry is asked if its
+    // record is doubtful, or lacks the `HEALTHCHECK` that is now wanted.
     if (
       kept?.isDoubtful === false && !(order.recordsCheck && lacksCheckRecord(kept.image.config))
     ) {

@@ -74,13 +74,15 @@ export async function relayImageRequest(
     throw new ClusterError("BAD_REQUEST", reason);
   }
   const isPinned = application.volumes !== undefined || hasDigest;
-  // The tag decides, so a program keeps its image even if it is renamed.
+  // The live image is found by its reference, not by program, so a renamed program keeps it too.
   const image = [live, ...liveOthers].find((each) => each?.source === imageSourceName(source));
   const keepsLiveImage = isPinned && !refresh && image !== undefined;
   // `needsIsolation` means that a non-admin deployed the live release, and could have recorded any
   // layers under its digest. An admin's deploy asks the registry again instead of trusting them.
   const isDoubtful = plan.live?.needsIsolation === true && !lacksAdmin(rights);
-  // A registry's manifest can name any digest, so it proves no right to a sibling's layer.
+  // The member skips the download of layers that related applications have: other environments of
+  // this one (`siblings`), and those that have just pulled the same image (`sameAs`). A manifest
+  // can name any private layer's digest, so only applications that the operator may deploy count.
   const deployable = [...siblings, ...sameAs].filter((app) =>
     rights?.allows(needToDeploy({ app })) ?? true
   );

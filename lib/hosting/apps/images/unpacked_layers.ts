@@ -93,7 +93,7 @@ export class UnpackedLayers {
 
   /**
    * The user id that an image gives to a directory. It throws `UNAVAILABLE` until the image has
-   * been unpacked for one user.
+   * been unpacked for `"users": "one"`, where the files on disk lose their owners.
    */
   ownerOf(image: ReleaseImage, directory: string): number {
     const owners = this.layersOf(image).names.map((name) => {

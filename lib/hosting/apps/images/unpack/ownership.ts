@@ -4,8 +4,8 @@ import { refusal } from "./layer_tree.ts";
 import type { WrittenHeader } from "./tar_writer.ts";
 
 /**
- * Drops the set-id bits, and gives the owner full access. The sandbox's only user owns every file
- * and stands in for root, which could read and write them whatever their mode.
+ * For `"users": "one"`: drops the set-id bits, and gives the owner full access. The sandbox's only
+ * user owns every file and stands in for root, which could read and write them whatever their mode.
  */
 export function forOneUser(header: WrittenHeader): WrittenHeader {
   const isExecutable = header.kind === "directory" || (header.mode & 0o111) !== 0;
@@ -13,7 +13,7 @@ export function forOneUser(header: WrittenHeader): WrittenHeader {
   return { ...header, mode, uid: 0, gid: 0 };
 }
 
-/** Keeps the owner, group and mode. Throws if the pool of user ids lacks one of the ids. */
+/** Keeps the owner, group and mode. Throws for an id too high to be mapped to one on the host. */
 export function forImageUsers(header: WrittenHeader): WrittenHeader {
   const { path, uid, gid } = header;
   if (Math.max(uid, gid) <= HIGHEST_IMAGE_ID) return header;

@@ -1,12 +1,12 @@
-/** The master's rule for `names`: a name leads only to an application of the same project. */
+/** The rule for `names`, the host names of programs: each leads only into the same project. */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import type { Application } from "../../config/mod.ts";
 import type { AppRecord } from "../../records.ts";
 
 /**
- * Refuses a name of another project's live application. Its connections would only wait and fail,
- * because the project is part of a route. A name of an application that is not live is accepted,
- * since that may yet be deployed in this project.
+ * Refuses a name for another project's live application. Its connections would only wait and fail,
+ * because the proxy looks the target up by program and project. A name of an application that is
+ * not live is accepted, since that may yet be deployed in this project.
  *
  * @throws {ClusterError} `BAD_REQUEST`.
  */

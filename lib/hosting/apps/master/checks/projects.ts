@@ -28,6 +28,8 @@ export function ownerOf(record: AppRecord, secrets: AppSecrets | undefined): Own
     return { project, through: "volumes" };
   }
   const origins = secrets?.origins(name) ?? [];
+  // Secrets from before the undeploy stay its project's. Others belong to the project, if any,
+  // whose deploy has stored them ahead of its rollout (`stagedBy`).
   const undeployedAt = latest?.endedAt ?? -Infinity;
   if (origins.some(({ setAt }) => setAt <= undeployedAt)) return { project, through: "secrets" };
   const stagedBy = origins.find((each) => each.stagedBy !== undefined)?.stagedBy;

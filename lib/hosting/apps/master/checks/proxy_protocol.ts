@@ -10,7 +10,8 @@ import { declaredByOthers } from "./neighbors.ts";
 
 /**
  * Refuses an application that comes to a port whose other programs disagree with it. One that has
- * the port already gets a note instead, since applications can only change one at a time.
+ * the port already gets a note instead, since applications are deployed one at a time, and so could
+ * otherwise never change the setting.
  *
  * @throws {ClusterError} `BAD_REQUEST`, naming both programs.
  */

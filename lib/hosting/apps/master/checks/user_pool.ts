@@ -1,4 +1,7 @@
-/** Checks that an application with `"users": "image"` has members with a pool of user ids. */
+/**
+ * Checks that an application with `"users": "image"` has members with a *user pool*: a range of
+ * subordinate user IDs on the host, to which an image's users are mapped.
+ */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { type Application, hasImageUsers, programsOf } from "../../config/mod.ts";
 import { isEligible, USER_POOL_TAG, writtenTags } from "../../placement/mod.ts";
@@ -20,6 +23,7 @@ export function checkUserPool(
   if (!hasImageUsers(application)) return [];
   const holders = holdersOf(record, application).map(({ id }) => id);
   const admitted = hosts.filter((host) => isAdmitted(record, host));
+  // Each entry lists members of which one must have a pool: a volume's, or those for a program.
   const needed = [
     ...admitted.filter(({ id }) => holders.includes(id)).map((holder) => [holder]),
     ...programsOf(application).map(({ on }) =>

@@ -1,5 +1,6 @@
 /**
- * The master's reconciler for replicated volumes (those with `copies`). It drops the copies of
+ * The master's reconciler for replicated volumes (those with `copies`). A *copy* is one member's
+ * replica of such a volume, like a PostgreSQL server's data. The reconciler drops the copies of
  * members that are gone for good, records which copy is the primary, moves that role off drained
  * members, and adds copies until there are enough.
  *

@@ -15,7 +15,7 @@ import { proposalOf } from "./proposal.ts";
 interface PlanRequest {
   readonly request: AppRequest<"plan">;
   readonly apps: Records;
-  /** See `Operator.isRestricted`. */
+  /** Whether the caller may deploy, but is not an admin. */
   readonly isRestricted: boolean;
 }
 
@@ -44,7 +44,8 @@ export async function planDeploy(
   const live = releaseOf(before, before.live)?.application;
   const clearsIsolationMark = live !== undefined && needsIsolation(live) &&
     !isRestricted;
-  // A new approval takes a deploy, even of a member that is away.
+  // An unchanged release still needs a deploy to approve a member (`--approve`), to lift the
+  // sandbox requirement of a non-admin's deploy, or to create missing queues and schedules.
   const isCurrent = plan.isCurrent && record.approved.length === before.approved.length &&
     !clearsIsolationMark && await allExist(dependencies.queues, application);
   const notes = plan.notes.concat(

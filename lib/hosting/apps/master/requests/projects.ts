@@ -23,9 +23,7 @@ import { countsTowardLimit } from "./release_checks.ts";
 
 type Records = ReadonlyMap<string, AppRecord>;
 
-/**
- * Describes a project with all its files. `withFilesOf` removes those that a caller may not see.
- */
+/** Describes a project with each `services.json`. `withFilesOf` later hides the forbidden ones. */
 export async function projectView(
   project: string,
   apps: Records,
@@ -34,12 +32,12 @@ export async function projectView(
   versions: MemberVersions,
 ): Promise<ProjectView> {
   await secrets?.refresh();
-  // A first deploy that was interrupted may have left secrets, but no record.
+  // Secrets are *staged* before their rollout, so an interrupted first deploy may leave only them.
   const staged = secrets?.origins().filter(({ stagedBy }) => stagedBy === project) ?? [];
   const names = new Set([...apps.keys(), ...staged.map(({ app }) => app)]);
   const own = [...names].sort().map((name) => apps.get(name) ?? newRecord(name))
     .filter((record) => ownerOf(record, secrets)?.project === project);
-  // Volumes and secrets under a free name were prepared for a coming deploy, of whichever project.
+  // A former application counts only if empty: data under its name may be for another project.
   const isEmpty = (record: AppRecord) =>
     !isDeployed(record) && !hasVolumes(record) && !secrets?.origins(record.name).length;
   const formerApps = [...apps.values()].filter((each) => each.project === project && isEmpty(each))
@@ -85,7 +83,8 @@ function projectApp(record: AppRecord): ProjectApp {
 }
 
 /**
- * See `SecretUsers.admit`. The driver's lock keeps another project from taking the name meanwhile.
+ * Calls `stage` if the project may store secrets for this application. The driver's lock keeps
+ * another project from taking the name meanwhile.
  */
 export function admitStaging<Result>(
   { secrets, membership, state: { log } }: MasterDependencies,
@@ -112,7 +111,7 @@ export function admitStaging<Result>(
 }
 
 function needsSecret(record: AppRecord, name: string): boolean {
-  // No release says which secrets open the data that has outlasted an undeploy.
+  // After an undeploy, any secret may be the password to the data that remains in the volumes.
   if (record.live === null && hasVolumes(record)) return true;
   return record.releases.some(({ application }) =>
     namedSecrets(application).includes(name) || isSharedSecret(application, name)

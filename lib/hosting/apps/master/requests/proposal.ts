@@ -16,7 +16,8 @@ export async function proposalOf(
   const application = await parse(request.application);
   checkRequestedImages(request, application);
   const before = apps.get(application.name) ?? newRecord(application.name);
-  // Only a project's deploy assumes secrets. A `services.json` says itself what it wants.
+  // Only a Compose deploy sends `assumedSecrets`. An older CLI converts the file without knowing
+  // that the application uses its image's users or `HEALTHCHECK`, and must not turn those off.
   const isFromProject = request.op === "plan" && request.assumedSecrets !== undefined;
   if (isFromProject && !request.knowsChoices) checkChoicesKept(before, application);
   return {
