@@ -36,8 +36,8 @@ export function maskedSecrets(
   const staged = Object.entries(secrets).filter(([name]) => names.includes(name));
   const settings = staged
     .filter(([name, value]) => !substitution?.hidden.includes(name) && isSetting(name, value));
-  // A secret that replaces `${NAME}` in an argument has no telling name, so it stays readable only
-  // if a readable setting has the same value.
+  // A `hidden` secret only replaces `${NAME}`, as in an argument, so its name says nothing about
+  // its value. It stays readable only if a readable setting has the same value.
   const repeats = staged.filter(([name, value]) =>
     substitution?.names.includes(name) && settings.some(([, other]) => other === value)
   );

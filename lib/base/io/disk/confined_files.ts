@@ -1,13 +1,13 @@
 /**
- * Works in directories that isolated programs can write. Changes run in a sandbox that has only
- * that directory, so no link can lead them elsewhere, whenever it is planted.
+ * File operations for directories that isolated programs can write. Each change is made by a tool
+ * such as `mv`, in a sandbox that has only that directory, so no symbolic link leads it elsewhere.
  *
  * That also goes for a directory whose processes have all ended: one may have passed a descriptor
  * of it to another sandbox, over an abstract socket.
  *
- * On a node with a pool of user ids, that sandbox is always in the pool. The pool's root is the
- * node's user, with the right to use the files of the pool's other ids too. So no caller has to
- * know whose files a directory has.
+ * A node may have a *user pool*: a user namespace with the ids of container images' users. The tool
+ * then always runs as the pool's root, which is the node's user with access to the files of all
+ * those ids. So no caller has to know who owns a directory's files.
  */
 import { Buffer } from "node:buffer";
 import { constants } from "node:fs";
@@ -63,7 +63,7 @@ export function forIsolation(files: FileSystem, processes: Processes): FileSyste
     async remove(path) {
       if (await removeEntry(path)) return;
       await setMode(path, 0o700);
-      // It always fails for the directory itself, which is a mount point there.
+      // This empties the directory, and then fails on it, since the sandbox has it mounted.
       await confined(path).remove(path).catch(() => {});
       if (!await removeEntry(path)) throw new Error(`some files in ${path} cannot be deleted`);
     },
@@ -125,7 +125,7 @@ function commonParent(one: string, other: string): string {
   return isWithin(other, parent) ? parent : commonParent(parent, other);
 }
 
-/** Needs no sandbox, since only the last name can change. */
+/** Needs no sandbox, since a program can replace only the last component of `path`. */
 async function readAt(path: string, position: number, into: Uint8Array): Promise<number> {
   checkFilePermission("read", path);
   const named = () =>

@@ -2,7 +2,7 @@
  * Loads ranges of a file into the page cache on another thread. Even a write blocks on a busy disk
  * if it changes part of a page that is not cached.
  *
- * Commits wait for this, so it reads a range with a single asynchronous operation. Each operation
+ * Commits to the file wait for this, so it reads a range with a single asynchronous operation. Each
  * costs a turn of the event loop, which can take 100 ms on a host that is short of CPU time.
  */
 export class Prefetcher {

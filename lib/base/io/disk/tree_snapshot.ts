@@ -1,4 +1,4 @@
-/** Reads the top of a tree with `find`, for a node that may not look into it itself. */
+/** Lists a directory tree with `find` in a sandbox, for files that the node's user may not read. */
 import { posix } from "node:path";
 import type { FileInfo, FileTree } from "../../core/mod.ts";
 import { TREE_SNAPSHOT_BYTES } from "./limits.ts";

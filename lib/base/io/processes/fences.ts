@@ -90,8 +90,9 @@ export class Fence implements ProcessFence {
   }
 
   /**
-   * The same policy, with a lease that ends no later than the fence's. A worker gets notice, to
-   * save what it has in memory. A command or a hook does not, since it might then report success.
+   * The same policy, with a lease that ends no later than the fence's. A worker (a long-running
+   * program) gets its stop signal shortly before, to save what it has in memory. A one-off command
+   * or a hook is only killed, since after a stop signal it might report success.
    */
   limit(policy: StopPolicy): StopPolicy {
     const earlier = () => Math.min(this.leftMs, policy.lease?.leftMs ?? Infinity);

@@ -1,6 +1,6 @@
 /**
- * Explains the failure of an init system that a script of the image has started. Muster recognizes
- * one beforehand only if it is the program's own command.
+ * Explains the failure of an init system that is not process 1. That can happen when an image's
+ * script starts it: Muster recognizes an init system in advance only as the program's own command.
  */
 import type { ImageRoot } from "../../core/mod.ts";
 

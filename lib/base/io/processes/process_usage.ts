@@ -25,7 +25,10 @@ export async function processUsage(
   }
 }
 
-/** Measures each group leader's process tree. In `sandboxes`, Muster's wrappers do not count. */
+/**
+ * Measures each group leader's process tree. For the leaders in `sandboxes`, the shells and `bwrap`
+ * processes that Muster puts around the program do not count.
+ */
 export async function usageOf(
   rows: readonly ProcessRow[],
   leaders: readonly number[],

@@ -28,7 +28,7 @@ export class TopDownStop {
     return program !== undefined;
   }
 
-  /** Signals the orphans among `processesWithoutInit`, once the first process has ended. */
+  /** Signals the group's orphans. `rows` omits the sandbox's process 1, which has adopted them. */
   signalOrphans(rows: readonly ProcessRow[]): void {
     const running = new Set(rows.map(({ pid }) => pid));
     for (const { pid, group, parent = 0 } of rows) {

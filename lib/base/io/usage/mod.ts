@@ -31,7 +31,7 @@ export async function machineUsage(
     files = await readKernelFiles([INIT_STAT_FILE, ...paths]);
   const processes = meter.treesOf(rows, leaders);
   const trees = await meter.measure(rows, processes, read);
-  // A fork has its parent's libraries.
+  // A child that has not called `exec` maps its parent's libraries, so it need not be checked.
   const pids = [...processes.values()].flat().flatMap(({ pid, isFork }) => isFork ? [] : pid);
   return {
     cpu: hostCpu(files),

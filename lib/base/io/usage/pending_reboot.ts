@@ -5,8 +5,8 @@ import { type KernelFiles, mayRun, numbersIn, outputOf, TICK_MS } from "../proce
 export const INIT_STAT_FILE = "/proc/1/stat";
 
 /**
- * Matches the code of a system library or program that has been replaced since it was mapped. A
- * database server's own binary is under `/usr/lib`, and is left to that server's report.
+ * Matches the code of a system library or program that has been replaced since it was mapped. It
+ * does not match PostgreSQL's binary under `/usr/lib`, whose update the database reports itself.
  */
 const REPLACED_CODE = String
   .raw` r.x. .* (/usr)?/(lib(64)?/.*\.so[.0-9]*|s?bin/[^/]*) \(deleted\)$`;

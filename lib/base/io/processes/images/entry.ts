@@ -26,8 +26,8 @@ export const NOT_FOUND = "muster: this program runs in an image, and has only th
 const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const TERMINAL_TOOLS: readonly ToolName[] = ["script", "stty", "tty", "chmod", "rm"];
 /**
- * After a hang-up, the shell of a terminal inside a worker waits for its command, and exits with 1.
- * PostgreSQL as process 1 would take an orphan that ends in another way for a crash.
+ * For a terminal in a running sandbox: after a hang-up, its shell waits for the command, and exits
+ * with 1. If PostgreSQL is process 1, it takes an orphan that a signal has killed for a crash.
  */
 const OUTLAST_HANGUP = "trap 'exit 1' HUP TERM";
 
@@ -42,7 +42,7 @@ export interface Entry {
    * appear only here, so that they cannot affect the tools that build the sandbox.
    */
   readonly preamble: string;
-  /** Set if it has an exec shell. */
+  /** Set if it has an *exec shell*, which runs health checks and commands beside the program. */
   readonly inner?: InnerScripts;
 }
 
@@ -73,6 +73,7 @@ export function entryOf(
   };
   const run = scriptFor({ command });
   const accounts = accountScripts(image, tools);
+  // A sandbox with a `fence` gets paused, and script(1) must never see its own child stop.
   const pausable = start.isolation?.fence === undefined ? run : behindShell(run);
   const runProgram = window
     ? inTerminal(pausable, env["MUSTER_EXEC_ID"] ?? "", window, tools)

@@ -1,13 +1,15 @@
 /**
  * The shell scripts that lead host names to other programs, inside a sandbox's network.
  *
- * pasta forwards by port alone, but two names may have the same port. So each program gets an
- * address, and nftables translates that address and a port to a port that pasta forwards:
+ * pasta, which connects that network to the host, forwards by port alone, but two names may have
+ * the same port. So each program gets an address, and nftables translates that address and a port
+ * to one that pasta forwards to a *relay*, the node's TCP proxy for that program:
  *
  *     db:5432 ── /etc/hosts ── 10.254.252.1:5432 ── nftables ── 127.0.0.1:62001 ── pasta ── relay
  *
  * nftables also translates incoming connections. Older versions of pasta make them from 127.0.0.1,
- * which images trust, and only the program's own connections may come from there:
+ * which images such as PostgreSQL's let in without a password, and only the program's own
+ * connections may come from there:
  *
  *     relay ── pasta ── 127.0.0.1:61100 ── nftables ── 10.254.253.2:5432, from that address
  */

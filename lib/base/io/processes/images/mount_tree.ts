@@ -3,7 +3,8 @@
  *
  * bubblewrap (`bwrap`) can follow symbolic links while the host's root is still visible, and a
  * running program can plant one in its volume at any moment. So `bwrap` gets only the outermost
- * mounts, each already complete. A script builds them in the scratch directory, innermost first.
+ * mounts, each already complete. A script builds them in the scratch directory (the sandbox's
+ * temporary directory on the host), innermost first.
  */
 import { posix } from "node:path";
 import {
@@ -36,8 +37,8 @@ export interface MountTree {
   /** Reads `input` from stdin, and runs it. It must run before the overlay is mounted. */
   readonly prepare: string;
   /**
-   * The script itself. In a pipe, its secrets reach no argument or variable, and it cannot touch a
-   * volume before the node lets the process start.
+   * The script that builds the mounts. It is sent through stdin, so its secrets appear in no
+   * argument or variable, and it cannot touch a volume before the node lets the process start.
    */
   readonly input: string;
   /** The options of `bwrap`. */
@@ -82,7 +83,7 @@ const BLOCKED = "its volume has a link or another kind of file on that path, or 
  * Plans the mounts of one sandbox.
  *
  * @param secrets the values of the secrets that `files` names.
- * @param hasUsers whether the sandbox has its image's real users.
+ * @param hasUsers whether the sandbox has its image's separate users, not one who owns all files.
  */
 export function mountTreeOf(
   directories: readonly Directory[],
@@ -145,8 +146,8 @@ function sourceScript(
   const value = secrets[file.secret];
   if (typeof value !== "string") throw new Error(`it lacks the secret ${file.secret}`);
   const path = secretPath(at);
-  // `printf` is built into the shell. SSH and databases refuse a key that others can read, and one
-  // user needs no more.
+  // `printf` is built into the shell. SSH and databases refuse a key that others can read, and a
+  // sandbox with only one user needs no wider mode.
   const write = `umask 377; printf %s ${shellQuoted(value)} >${path}; umask 022`;
   if (!hasUsers) return write;
   const { uid = 0, gid = 0, mode = 0o444 } = file;

@@ -54,7 +54,7 @@ export function entryPorts(network: OwnNetwork): ReadonlyMap<number, number> {
   }));
 }
 
-/** The host's addresses that the sandbox reaches. The program's own ports hide equal numbers. */
+/** The host's addresses that the sandbox reaches, except at ports that its program listens on. */
 export function forwardedPorts(network: OwnNetwork): ForwardedPort[] {
   const own = ownPorts(network);
   const named = (network.hosts?.() ?? []).flatMap(({ ports }) => ports)
@@ -98,8 +98,8 @@ export function configureScript(network: OwnNetwork): string {
   const ports = ownPorts(network);
   if (ports.length === 0 || entryPorts(network).size > 0) return lowPorts;
   // Older versions of pasta connect from 127.0.0.1, which images trust: the PostgreSQL image then
-  // asks for no password. Without `entryPorts`, this route gives another source address to all
-  // connections to the program's ports, including its own.
+  // asks for no password. A sandbox without `entryPorts` has no nftables to correct that, so this
+  // route gives another source address to all connections to the program's ports, even its own.
   const commands = [
     "link set lo up",
     `address add ${OWN_ADDRESS}/32 dev lo`,

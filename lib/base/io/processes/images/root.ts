@@ -21,7 +21,8 @@ const AS_OWNER = "unshare --user --map-root-user";
 /**
  * A command that removes the paths that follow it, whatever their permissions.
  *
- * @param pool the words that enter the pool, for files of its users.
+ * @param pool the command prefix that enters the user pool (the user namespace with the ids of
+ *   images' users). It is needed for files that those users own.
  */
 export function removeCommand(pool?: readonly string[]): string {
   return `${pool ? shellLine(pool) : AS_OWNER} rm -rf --`;
@@ -71,6 +72,8 @@ export function rootOf(
     ? [{ from: CREATE + home, to: HOME }, ...appMounts, ...mounts]
     : mounts;
   const targets = writable.map(({ to }) => to);
+  // With "runtime", mounts must not overlap at all. An image's mounts may lie inside each other,
+  // which `mountTreeOf` makes safe, so each is checked only against the system directories.
   if (isRuntime) checkTargets(targets);
   const { files = [], temporaryPaths = [] } = image;
   for (const { to } of [...writable, ...files]) checkTargets([to]);
@@ -143,7 +146,7 @@ function flat(mounts: NonNullable<Isolation["mounts"]>): MountTree {
   return { prepare: "", input: "", options };
 }
 
-/** Refuses nested mounts: a program could redirect the inner one with a symbolic link. */
+/** Throws if these paths overlap each other or `SYSTEM`: a link could redirect the inner mount. */
 function checkTargets(targets: readonly string[]): void {
   const taken = [...SYSTEM];
   for (const target of targets) {

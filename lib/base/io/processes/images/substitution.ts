@@ -1,13 +1,13 @@
 /**
- * Puts secrets into a program's arguments and variables. It happens only as the sandbox's script is
- * written, so no plan, view or error has the result.
+ * Replaces `${NAME}` with that secret in a program's arguments and variables. This happens only
+ * when the sandbox's start script is written, so no deploy plan, status or error shows the value.
  */
 import type { ImageRoot, ProgramStart } from "../../../core/mod.ts";
 
 /** Carries a check's script, which as an argument would show its secrets in the process list. */
 const SCRIPT_VARIABLE = "MUSTER_HEALTHCHECK";
 
-/** Applies an image's {@linkcode ImageRoot.substitution}. */
+/** Substitutes in the listed `words` and `variables`. Secrets become variables, unless `hidden`. */
 export function withSubstitution(start: ProgramStart, image: ImageRoot): ProgramStart {
   if (image.substitution === undefined) return start;
   const { words, variables, hidden } = image.substitution;

@@ -1,7 +1,8 @@
 /**
- * The *pool* is a user namespace with 65,536 ids, which root has pinned to a file for the node. Its
- * id 0 is the node's user, and the others belong to no account of the host. The node could not
- * create it, because `newuidmap` fails under `NoNewPrivileges`.
+ * The *user pool* is a user namespace with 65,536 ids for the users of container images. Root
+ * creates it for the node, and keeps it alive by mounting it on a file. Its id 0 is the node's
+ * user, and the others belong to no account of the host. The node cannot create it itself, because
+ * `newuidmap` fails under systemd's `NoNewPrivileges`.
  *
  * The node owns the pool, so it can signal and measure the processes in it from outside. It must
  * enter the pool to open their files.
@@ -27,7 +28,7 @@ export function bwrapCapabilities(names: readonly string[]): string[] {
   return names.flatMap((name) => ["--cap-add", `CAP_${name.toUpperCase()}`]);
 }
 
-/** The words that run a command as the pool's root. Throws if the node has no pool. */
+/** The prefix that runs a command as the pool's root. Throws if the node has no pool. */
 export function enterPool({ userPool }: SandboxHost): string[] {
   if (userPool === undefined) throw new Error(`the node has no --user-pool. ${FIX}`);
   return ["nsenter", `--user=${userPool}`, "--preserve-credentials"];

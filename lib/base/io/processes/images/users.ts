@@ -1,10 +1,10 @@
 /**
- * Gives a sandbox the real users of its image, as rootless Podman does.
+ * Lets a sandbox have its image's separate users and file owners, as rootless Podman does.
  *
- * The sandbox is built in the node's pool of ids (`user_pool.ts`), which then owns its mounts and
- * its network. Before anything of the image is loaded, `bwrap` moves into an *inner* user namespace
- * with the same ids. That owns nothing, so the image's root has power only over the files that it
- * sees and over its own processes.
+ * The sandbox is built in the *user pool* (`user_pool.ts`), the node's user namespace with 65,536
+ * ids, which thus owns the sandbox's mounts and network. Before anything of the image is loaded,
+ * bubblewrap (`bwrap`) moves into an *inner* user namespace with the same ids. That owns nothing,
+ * so the image's root has power only over the files that it sees and over its own processes.
  */
 import { type ImageRoot, type ImageUser, shellQuoted } from "../../../core/mod.ts";
 import { startScript } from "../sandbox_scripts.ts";
@@ -19,8 +19,8 @@ const CAPABILITIES: readonly string[] = [
 ];
 
 /**
- * Creates the inner namespace, and opens it as descriptor 9. It runs in the pool, in the scratch
- * directory. A map takes a single write, which the `printf` of bash would split.
+ * Creates the inner namespace, and opens it as descriptor 9. It runs in the pool, in the sandbox's
+ * temporary directory. An id map must be set in one write, which bash's own `printf` would split.
  */
 export const OPEN_INNER_NAMESPACE = `mkfifo inner
 unshare --user sh -c 'echo; exec sleep 60' >inner &
@@ -47,7 +47,7 @@ export function shareStreams(tools: HostTools): string {
 }
 
 /**
- * Lets only root and a user's group open the terminal. Inside a worker, any other user could
+ * Lets only root and a user's group open the terminal. In a running sandbox, other users could
  * otherwise read what the operator types. Root stays its owner, so that the node can resize it.
  */
 export function grantTerminal({ uid, gid }: ImageUser, tools: HostTools): string {
@@ -80,7 +80,7 @@ export function startAs(
 
 /**
  * Gives directories of the writable layer the owner and mode that they have in the image, which
- * they would otherwise hide. A link in a layer is not followed. It runs in the scratch directory.
+ * they would otherwise hide. A link in a layer is not followed. It runs in the layer's parent.
  */
 export function copyOwnersScript(paths: readonly string[], layers: ImageRoot["layers"]): string {
   return `(upper=$PWD/upper

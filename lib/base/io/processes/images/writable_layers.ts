@@ -49,7 +49,8 @@ export class WritableLayers {
   /**
    * Starts to remove the layers that an earlier run left behind, as after a power failure.
    *
-   * @param pool the words that enter the node's pool of ids, which may be broken.
+   * @param pool the command prefix that enters the user pool (the user namespace with the ids of
+   *   images' users), to remove their files. If that fails, the node's own user tries.
    */
   async sweep(pool: readonly string[] | undefined): Promise<void> {
     const left = await Array.fromAsync(Deno.readDir(this.#roots)).catch(() => []);

@@ -1,6 +1,7 @@
 /**
  * Finds the files that a sandbox's processes can write through shared memory. Such writes need not
- * change a file's ctime, so a standby's copy cannot rely on it for those files.
+ * change a file's ctime, so the incremental copy of a volume to its standby cannot use the ctime to
+ * tell whether those files have changed.
  */
 import type { Millis } from "../../../core/mod.ts";
 import { PauseShell } from "./pause_shell.ts";
@@ -24,9 +25,10 @@ export async function mappedInodes(
   try {
     const first = await readTrees(shell, sandboxes);
     const inodes = await readMaps(shell, [...first.values()]);
-    // A listing can miss a process whose parent or sibling exits at that moment.
+    // A listing can miss a process if its parent, or another child of that, exits at that moment.
     const second = await readTrees(shell, sandboxes);
     const missed = [...second.values()].filter(({ pid }) => first.get(pid)?.name === undefined);
+    // `name` is absent if the status was unreadable. A process that just ended is not listed twice.
     const hidden = missed.find(({ pid, name }) => name === undefined && first.has(pid));
     if (hidden !== undefined) throw unreadable(hidden.pid);
     return inodes.union(await readMaps(shell, missed));

@@ -54,7 +54,7 @@ export class Pause implements ProcessPause {
       .finally(() => this.#shell.end());
   }
 
-  /** A shortcut for `ProcessFence.mappedInodes`, which has a result only while all are stopped. */
+  /** The inodes of the files that the processes can write through memory, if all are stopped. */
   async mappedInodes(): Promise<ReadonlySet<string> | undefined> {
     if (this.#stopped === undefined) return undefined;
     return await readMaps(this.#shell, [...this.#stopped.values()]).catch(() => undefined);
@@ -107,8 +107,8 @@ export class Pause implements ProcessPause {
 }
 
 /**
- * The ids of the processes that the node puts around the programs. Among them, `terminalShells` are
- * never stopped: see `behindShell`.
+ * The ids of the *wrappers*, the processes that the node puts around the programs. Among them,
+ * `terminalShells` are never stopped, since their parent, script(1), would then stop itself too.
  */
 function ownProcesses(
   trees: ProcessTrees,

@@ -36,8 +36,8 @@ wait`;
  * A group of shells with a time limit, which stops processes and resumes them when it ends. It also
  * reads `/proc`, which Deno opens only with `--allow-all`.
  *
- * If the shells are killed, we resume the processes. If we are also dead or frozen, the fence's
- * lease kills them.
+ * If the shells are killed, we resume the processes. If we are also dead or frozen, they are killed
+ * when this member's lease on their volumes ends.
  */
 export class PauseShell {
   /** Resolves when the shells are gone and the processes run again. */
