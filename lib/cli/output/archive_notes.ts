@@ -1,7 +1,7 @@
 import type { RestorePlan } from "../../hosting/backups/protocol/mod.ts";
 
 /**
- * Tells how to recover the writes after the backup, for each restored application with an archive.
+ * For each restored application with a WAL archive, tells how to recover its later writes.
  *
  * @param flag selects the restored cluster, like ` --context drill`. The default may be production.
  */

@@ -5,8 +5,9 @@ import { packProgram, programFiles, type ServerPackage } from "./server_package.
 import { packTar, unpackTar } from "./tar.ts";
 
 /**
- * The servers' code is embedded as an archive, because `deno compile` would take loose scripts for
- * modules of the binary. Deno 2.9 maps embedded files into memory, so other commands never load it.
+ * The compiled CLI carries the code that it installs on servers. It is packed as an archive,
+ * because `deno compile` would take loose scripts for its own modules. Deno 2.9 maps embedded files
+ * into memory, so commands that do not read the archive never load it.
  */
 const PROGRAM_FILE = "server.tar.gz";
 const REGISTRY_FILE = "registry.txt";

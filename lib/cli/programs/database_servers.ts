@@ -40,7 +40,7 @@ export function databaseIn(view: AppView): Database | undefined {
 
 /**
  * The databases among the applications that `fetch` returns. A master that has just been elected
- * knows no primary and no ready copy, so this waits a little for the members' reports.
+ * knows no primary and no ready replica, so this waits a little for the members' reports.
  */
 export async function onceReported(
   clock: Clock,
@@ -82,6 +82,7 @@ export async function usageOf(
   if (member === undefined) return missing("there is no primary");
   const call = { service: DATABASE_USAGE_SERVICE, node: member.id, timeoutMs };
   try {
+    // The text of queries needs an admin token, so ask again without it if that is refused.
     const usage = await client.call({ ...call, body: { app, text: true } }).catch((error) => {
       if (ClusterError.from(error).code !== "FORBIDDEN") throw error;
       return client.call({ ...call, body: { app } });

@@ -6,7 +6,7 @@ import type { ClusterAccess } from "../access/with_client.ts";
 import { peekProjectApps } from "../commands/apps/mod.ts";
 import { LOGS_LOOK_MS } from "../limits.ts";
 
-/** Opens the logs that the token may read: `deploy:APP` may cover only part of a project. */
+/** Opens the logs that the token may read, which may be those of only some of the applications. */
 export class ProjectLogs {
   /** The applications whose logs were refused, each with its error. */
   readonly refused: Map<string, ClusterError> = new Map();

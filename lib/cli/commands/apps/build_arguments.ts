@@ -21,7 +21,7 @@ export interface BuildArguments {
 }
 
 /**
- * Completes `args` from `variables`, and then from the environment.
+ * Gives each `null` in `args` its value from `variables`, or else from the environment.
  *
  * @throws {Error} if a value is missing, or would reconfigure the builder.
  */

@@ -5,8 +5,8 @@ import { archiveIn, backupStatus, databaseIn, usageOf } from "../../programs/dat
 import type { AppSession } from "./app_session.ts";
 
 /**
- * Lists the databases that a restore of a volume rewinds. Returns `undefined` unless it is a
- * server's volume. A server that is down cannot name them, and must be restored all the same.
+ * A warning that names the databases that a restore of a volume rewinds; `undefined` unless it is a
+ * PostgreSQL server's volume. If that server is down, the warning has no names.
  */
 export async function rewindWarning(
   session: AppSession,
@@ -22,7 +22,7 @@ export async function rewindWarning(
 }
 
 /**
- * For each database server among `apps`, says how to replay the writes after its backup.
+ * For each database server among `apps` with a WAL archive, says how to replay its later writes.
  *
  * @param login the value of `--context`. The suggested command needs it, or after a recovery drill
  *   it would act on production.

@@ -1,4 +1,4 @@
-/** Finds the applications of a project. Only the master knows them: their names prove nothing. */
+/** Asks the master for a project's applications: a name like `PROJECT-web` proves nothing. */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { suggestion } from "../../../base/core/shapes/mod.ts";
 import { APPS_SERVICE, type ProjectView } from "../../../hosting/apps/protocol/mod.ts";

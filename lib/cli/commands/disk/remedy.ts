@@ -88,7 +88,7 @@ function viewsOf({ apps: [app], name }: DiskRow, { volumes }: Situation): Volume
   return volumes.filter((each) => each.app === app && each.name === (name ?? each.name));
 }
 
-/** Suggests no deletion unless the copy in use is reachable: this row may be the last copy. */
+/** A remedy that deletes nothing, if the copy in use is unreachable and this may be the last. */
 function lastCopyRemedy(row: DiskRow, situation: Situation): Remedy | undefined {
   const views = viewsOf(row, situation);
   if (views.length > 0 && views.every(hasCurrentCopy)) return undefined;

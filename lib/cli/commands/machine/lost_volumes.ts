@@ -12,7 +12,7 @@ export interface Source {
   readonly text: string;
   /** When the backup began, or when the copy was last in use, in Unix milliseconds. */
   readonly at?: number | undefined;
-  /** For a backup: until when the volume's archive has later writes. */
+  /** For a backup: until when the database's WAL archive has later writes. */
   readonly archivedUntil?: number;
   /** The arguments of `muster volume` that put them in place. */
   readonly words: readonly string[];
@@ -36,7 +36,7 @@ export function isLostWith(
   { id, removed }: Pick<MemberView, "id" | "removed">,
   { kind, path, copies, replication }: VolumeView,
 ): boolean {
-  // A removal also drops the member from a volume with `copies`, which then names nobody.
+  // A replicated volume forgets a removed member, so one without replicas was lost with it.
   if (replication?.copies.length === 0) return Boolean(removed) && path !== null;
   const isOnlyCopy = kind === "single" || replication?.copies.length === 1;
   return isOnlyCopy && copies.some(({ member, state }) => member.id === id && state === "away");

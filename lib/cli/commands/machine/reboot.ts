@@ -20,7 +20,10 @@ import { awaitRedundancy, memberOf, sortForRestart } from "./restarts.ts";
 import { inParallel, type Session } from "./session.ts";
 import { requireStandbys } from "./standbys.ts";
 
-/** `machine reboot`: drains and reboots one host at a time, primaries and the master last. */
+/**
+ * `machine reboot`: drains (moves programs off) and reboots one host at a time, database primaries
+ * and the master last. A *mark*, a file on the host, lets the next run finish an interrupted one.
+ */
 export async function reboot(session: Session): Promise<void> {
   const cluster = await openLogin(session, await currentLogin(session));
   await new RollingReboot(cluster, await planReboot(cluster)).run();
@@ -105,8 +108,9 @@ class RollingReboot {
     this.#warnOfOutages(host, apps);
     const mark = await this.#mark(target, drained.some(({ id }) => id === host.node));
     try {
-      // Two commands must not reboot two hosts at once. Every step fails on a host that a newer
-      // command has taken over, so this detects one. A command that starts later finds our mark.
+      // Two commands must not reboot two hosts at once. Any step fails on a host that a newer
+      // `muster machine` command has begun to use, so we run one on every host to detect that. A
+      // command that starts later finds our mark.
       await inParallel(this.#targets, (each) => this.#session.step(each.host, "reboot_state"));
       await this.#drain(host, apps);
       await this.#orderReboot(host);

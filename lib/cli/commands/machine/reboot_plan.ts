@@ -73,7 +73,8 @@ export async function hasLeftoverDrain(
   if (!mark?.ownsDrain) return false;
   const drain = (await cluster.apps()).drained?.find(({ id }) => id === host.node);
   if (drain === undefined) return false;
-  // Only a reboot drains with `keepSites`, but members before 0.7.0 do not record that.
+  // `keepSites` tells a reboot's drain from an operator's. Members before 0.7.0 do not record it,
+  // so with any of those, the drain counts as the reboot's.
   if (drain.keepSites) return true;
   return (await cluster.versions()).values().some((each) => compareVersions(each, "0.7.0") < 0);
 }

@@ -109,7 +109,7 @@ async function endMembership(
     throw failure(`${member.name} is ${isDrained ? "drained, but " : ""}still a member`, problems);
   }
   for (const warning of standbyWarnings(member, volumes)) session.warn(warning);
-  // Without `force`, the master refuses to remove the last replica of a volume with `copies`.
+  // Without `force`, the master refuses to remove the last replica of a replicated volume.
   const force = givenUp.some(({ replication }) => replication !== undefined);
   // The member that we ask may not know a forgotten member's ID, and then needs `force` too.
   const removal = await cluster.remove(member.id, force || isForgotten).catch((error) => {
@@ -148,7 +148,7 @@ async function drain(cluster: Cluster, member: MemberView): Promise<void> {
   await sleep(cluster.session.context.ports().clock, MACHINE_DRAINED_MS);
 }
 
-/** Why a member's volumes prevent its removal. A `perMember` volume never does. */
+/** Why a member's volumes prevent its removal. Per-member volumes never do. */
 export function volumeProblems(
   { id, name }: Pick<MemberView, "id" | "name">,
   { volumes }: Pick<VolumeList, "volumes">,

@@ -1,4 +1,7 @@
-/** What the restart or the removal of a member means for applications with a standby. */
+/**
+ * What the restart or removal of a member means for applications with a *standby*: an asynchronous
+ * copy of their volumes on a second member, which takes over if their *holder* fails.
+ */
 import { isLive, type Millis, sleep } from "../../../base/core/mod.ts";
 import type { MemberView } from "../../../base/wire/mod.ts";
 import type { VolumeView } from "../../../hosting/apps/protocol/mod.ts";

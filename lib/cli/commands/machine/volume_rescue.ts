@@ -3,9 +3,10 @@
  *
  *     plan ─► ask ─► promote standbys ─► (remove the member) ─► adopt copies ─► restore backups
  *
- * Promoting a standby is safe while the member is listed, because a lease fences the member. So it
- * comes before the removal, which cannot be undone. The master accepts copies and backups only
- * after the removal. Each step is a `muster volume` command.
+ * Promoting a standby (a second member's live copy) is safe even before the removal, because the
+ * member's programs are killed when its lease on the volumes ends. So it comes first, as the
+ * removal cannot be undone. The master accepts old copies and backups only afterwards. Each step is
+ * a `muster volume` command.
  */
 import { ClusterError, isLive, messageOf, sleep } from "../../../base/core/mod.ts";
 import type { MemberView } from "../../../base/wire/mod.ts";

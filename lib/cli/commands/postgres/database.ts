@@ -20,7 +20,7 @@ export { type Database, databaseIn };
 /** @internal Fetches the database named `app`. Throws if that application is not a database. */
 export async function findDatabase(session: AppSession, app: string): Promise<Database> {
   const show = async () => [await session.ask({ op: "show", app })];
-  // `onceReported` asks again for a while if members have yet to report their copies to the master.
+  // `onceReported` asks again for a while if members have yet to report replicas to the master.
   const [database] = await onceReported(session.clock, show);
   if (database !== undefined) return database;
   throw new ClusterError("BAD_REQUEST", `${app} has no live release from muster postgres create`);
@@ -42,7 +42,7 @@ export interface AdminRequest {
   readonly words: readonly string[];
   /** The action for the error message, such as "switch over" in "Cannot switch over: …". */
   readonly purpose: string;
-  /** Where it runs. By default on the primary's member, or without a primary on any copy's. */
+  /** Where it runs. By default on the primary's member, or without a primary on any replica's. */
   readonly member?: string | undefined;
 }
 

@@ -1,5 +1,5 @@
 /**
- * `muster postgres restore`. A member replays the server's archive and dumps one database, with
+ * `muster postgres restore`. A member replays the server's WAL archive and dumps one database, with
  * `lib/hosting/postgres/replay`. That dump is then loaded like any other.
  */
 import { ClusterError, formatAge } from "../../../base/core/mod.ts";
@@ -86,7 +86,7 @@ async function restore(args: ParsedArguments, context: CommandContext): Promise<
   session.warn(warnings);
   Object.assign(session.facts, { at, lastCommitAt });
 
-  // The disks are checked again, since the database may have been much larger at that time.
+  // The load checks free space again with this size: the database may have been much larger then.
   const sized = { ...load, request: { ...load.request, size: bytes } };
   await runLoad(sized, { type: "directory", member, path });
   return EXIT.done;

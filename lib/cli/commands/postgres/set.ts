@@ -7,9 +7,7 @@ import { EXIT, UsageError } from "../../exit_code.ts";
 import { jsonLine } from "../../terminal/mod.ts";
 import { type Database, findDatabase, runAdmin } from "./database.ts";
 
-/**
- * Starts the line that `settings.py` prints for each copy on which the new settings took effect.
- */
+/** Starts the line that `settings.py` prints for each replica (*copy*) with the new settings. */
 const APPLIED = "Applied on copy ";
 /** Starts a warning, such as about a copy that was already broken and still is. */
 const WARNING = "Warning: ";

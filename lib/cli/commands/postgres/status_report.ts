@@ -26,7 +26,7 @@ export interface ServerStatus {
   readonly problems: readonly string[];
   /** `null` if the primary did not report it. */
   readonly usage: ServerUsage | null;
-  /** What can be restored; `null` if that is unknown, or there is no archive. */
+  /** What can be restored; `null` if that is unknown, or there is no WAL archive. */
   readonly archive: ArchiveView | null;
   /** Why `usage` or `archive` is `null`. */
   readonly notes: readonly string[];

@@ -10,7 +10,7 @@ import { SHOWN_PROBLEMS } from "../../limits.ts";
 import { problemLines, problemText } from "../../output/problem_lines.ts";
 import { displayWidth, formatAge, type Paint, sanitize, wrapText } from "../../terminal/mod.ts";
 
-/** Advice that is merged into one line for all hosts, by code. Later entries are shown first. */
+/** By problem code, the advice that is merged into one line for all hosts. The last is on top. */
 const PENDING_UPDATES: ReadonlyMap<string, string> = new Map([
   ["RESTART_REQUIRED", "a restart to use updated libraries"],
   ["REBOOT_REQUIRED", "a reboot"],

@@ -41,7 +41,7 @@ function warningText(reports: Reports): string | undefined {
   return length === 1 ? "There is 1 warning" : `There are ${length} warnings`;
 }
 
-/** Names the missing reports that are not a problem of their own. */
+/** Says which checks could not be made, where the list of problems does not already say so. */
 function uncheckedText(
   { status, channels }: Reports,
   { missing }: ProblemList,

@@ -90,7 +90,7 @@ export class ProjectUndeploy {
     if (late) throw new ClusterError("ROLLOUT_CONFLICT", `${late.name} was deployed meanwhile`);
   }
 
-  /** `after` makes the master refuse if a newer deploy may have moved it to another project. */
+  /** With `after`, the master refuses if a deploy since then may have changed the app's project. */
   #stop({ name: app, rollout }: AppView): Promise<void> {
     return this.#session.branch(app).rollOut({ op: "undeploy", app, after: rollout?.number ?? 0 });
   }

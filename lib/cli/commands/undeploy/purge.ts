@@ -154,7 +154,10 @@ export class Deletion {
     throw new ClusterError("FAILED", [reason, ...current.unknown].join("; "));
   }
 
-  /** Like `checkUnchanged`, but a redeployed application of the project now counts as a user. */
+  /**
+   * Like `checkUnchanged`, but a project's applications that are deployed again now count as users
+   * of the shared data, which must then stay.
+   */
   async #checkAfterUndeploy(): Promise<void> {
     const { alongside } = this.#scope;
     if (alongside !== undefined) {

@@ -15,8 +15,8 @@ export function uses(client: OrderedApp, server: OrderedApp): boolean {
 }
 
 /**
- * Sorts applications so that each precedes those that it `uses`, and otherwise by `tierOf`. Host
- * names are no guide, since each service of a Compose file has the names of all others.
+ * Sorts applications so that each precedes those that it `uses`, and otherwise by `tierOf`.
+ * Resolvable host names show no dependency, since a Compose service can resolve all the others.
  *
  * @throws {ClusterError} if `uses` forms a cycle, in which the master would undeploy none.
  */

@@ -1,4 +1,4 @@
-/** Lists where each service can be reached, and refuses an address that two services claim. */
+/** Lists where each service can be reached, and refuses an address that two services want. */
 import type { ServiceOptions, Site } from "../model/mod.ts";
 import type { ServiceAddress } from "./conversion.ts";
 import type { Draft } from "./drafts.ts";
@@ -13,7 +13,7 @@ export function addressesOf({ service: { name, options }, ports }: Draft): Servi
   return [...hostAddresses(options), ...named];
 }
 
-/** Refuses an address that two services claim. The master would do so only after deploying one. */
+/** Refuses an address that two services want. The master would notice only after deploying one. */
 export function checkAddresses(drafts: readonly Draft[]): void {
   const owners = new Map<string, string>();
   for (const { service: { name, options, report } } of drafts) {

@@ -1,4 +1,7 @@
-/** Writes and validates the `services.json` of one group of services. */
+/**
+ * Writes and validates the `services.json` of one *group*: the Compose services that share volumes,
+ * and so become the programs of one application. A `Draft` has the facts about one service.
+ */
 import { type JsonObject, messageOf } from "../../../base/core/mod.ts";
 import { foreignSyntaxFaults, readApplication } from "../../../hosting/apps/config/mod.ts";
 import { optionLine } from "../model/mod.ts";
@@ -55,7 +58,7 @@ export function applicationOf(
   };
 }
 
-/** The builds of one application take their hidden arguments from one set of variables. */
+/** The builds of one application take their secret arguments from one set of variables. */
 function buildVariablesOf({ name: app, drafts }: Group): Record<string, string> {
   const variables: Record<string, string> = {};
   for (const { image, service } of drafts) {
@@ -81,7 +84,7 @@ function userSecretsOf({ service, mounts }: Draft): string[] {
   return [...service.options.secrets ?? [], ...mounted];
 }
 
-/** Moves the variables that all programs share to the top level, for `exec` and `backup` too. */
+/** Moves the variables that all programs share to the top level, where commands get them too. */
 function withSharedVariables(
   programs: readonly Program[],
 ): Pick<Program, "env" | "secrets"> & { programs: JsonObject } {
@@ -134,7 +137,10 @@ function namesOf(group: Group, groups: readonly Group[]): JsonObject {
   return Object.fromEntries(sortedEntries(Object.fromEntries(names)));
 }
 
-/** Changing `names` restarts a program, so a data store gets only the host names that it uses. */
+/**
+ * Whether a service must resolve another's host name. Changing an application's `names` restarts
+ * it, so a data store (a database, cache or broker) gets only the names that it uses.
+ */
 function needsName({ service, mentioned, isDataStore }: Draft, other: Service): boolean {
   if (other === service || mentioned.has(other) || dependsOn(service, other)) return true;
   return service.options.names?.includes(other.name) ?? !isDataStore;
@@ -159,7 +165,7 @@ function volumesOf(group: Group): JsonObject {
   }));
 }
 
-/** What goes with a `backup` in `x-muster`: its command runs like the service that gives it. */
+/** If `x-muster` sets a volume's `backup`, the fields that run it in that service's program. */
 function ownBackupOf(volume: string, { drafts, ownVolumes }: Group): JsonObject | undefined {
   for (const draft of drafts) {
     const { backup } = ownVolumes?.get(draft)?.find(({ name }) => name === volume)?.fields ?? {};
@@ -181,6 +187,7 @@ function backupOf(draft: Draft, group: Group): DatabaseBackup | undefined {
   });
   if (backup === undefined || "reason" in backup) return backup;
   if (!ports.includes(backup.port)) return missedBackup("expose does not list its port");
+  // Without `ownVolumes`, the command gets only the variables that all programs have in common.
   if (group.ownVolumes) return backup;
   const login = [...service.environment].filter(([name]) => LOGIN_VARIABLE.test(name));
   const other = group.drafts.map(({ service }) => service)

@@ -16,13 +16,13 @@ export interface ConvertOptions {
   /** The services that the live releases keep running. */
   readonly running?: readonly string[];
   /**
-   * What each application that is not new has been running with. If that is unknown, no service
-   * counts as new.
+   * For each existing application, whether it uses its image's separate users and `HEALTHCHECK`. A
+   * deploy keeps these *choices*. If they are unknown, no service gets the defaults for new ones.
    */
   readonly choices?: Readonly<Record<string, StoredChoices>>;
   /**
    * The members that can get a new application; empty if they are unknown. It is absent if the
-   * cluster is too old for real users and images' health checks.
+   * cluster is too old to support either of those choices.
    */
   readonly hosts?: readonly ProjectHost[] | undefined;
   /** Whether credentials that are written in the Compose file also become secrets. */
@@ -45,7 +45,7 @@ export interface Conversion {
   readonly applications: readonly ConvertedApplication[];
   /** The services, in the order of their applications. */
   readonly services: readonly ConvertedService[];
-  /** The services that `x-muster` leaves out. */
+  /** The services that `x-muster`, Muster's section of the Compose file, leaves out. */
   readonly leftOut: readonly string[];
   /** Every setting that does not mean here what it means to Docker. */
   readonly findings: readonly Finding[];
@@ -65,7 +65,7 @@ export interface ConvertedApplication {
   readonly userSecrets: readonly string[];
   /** The values of the build arguments that are `null` in `file`. They must never be printed. */
   readonly buildVariables: Readonly<Record<string, string>>;
-  /** Whether the cluster has stored choices for it that an older CLI would undo. */
+  /** Whether it already uses one of the `choices`, which a deploy by an older CLI would undo. */
   readonly hasStoredChoices?: boolean;
   /** The applications to deploy first. All of them come earlier in the conversion. */
   readonly needs: readonly string[];

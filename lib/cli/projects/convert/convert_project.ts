@@ -1,4 +1,7 @@
-/** The stages of the conversion, in order. */
+/**
+ * The stages that convert a Compose project: gather the facts about each service (its *draft*),
+ * *group* the services that share volumes, order the groups, and write one application for each.
+ */
 import { isWithin } from "../../../base/core/mod.ts";
 import { withoutRepeats } from "../model/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";

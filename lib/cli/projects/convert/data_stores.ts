@@ -59,7 +59,7 @@ const DATA_STORES: readonly DataStore[] = [
   },
 ];
 
-/** The server that a service runs, if its image's name and its command tell. */
+/** The server that a service runs: its image must match, and its command must not be a client's. */
 export function dataStoreOf(service: Service): DataStore | undefined {
   const name = service.image.split("/").at(-1)?.split(/[:@]/)[0] ?? "";
   const command = ownWordsOf(service).join(" ");

@@ -75,10 +75,10 @@ const ENGINES: readonly Engine[] = [
   },
 ];
 
-/** Unofficial images of the engines. A backup refuses to read their volumes while they run. */
+/** Unofficial images of the engines. Backups refuse to copy their files while they run. */
 const OTHER_BUILDS =
   /(^|\/)(postgres(ql)?|postgis|timescaledb(-ha)?|mariadb|(mysql|percona)(-server)?)$/;
-/** Servers that a backup does not recognize, and whose files must be read as of one moment. */
+/** Servers whose files backups do copy while they run, which can give an inconsistent copy. */
 const OTHER_SERVERS =
   /(^|\/)(mongo(db)?|clickhouse(-server)?|(elastic|open)search|cassandra|cockroach|neo4j|influxdb|mssql\/server)$/;
 /** A command line that starts the server, unlike that of a service that only runs a client. */

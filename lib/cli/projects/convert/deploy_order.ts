@@ -1,4 +1,7 @@
-/** Finds what each service depends on, and deploys each application after those that it needs. */
+/**
+ * Finds what each Compose service (a `Draft`) depends on, and orders the applications (each a
+ * `Group` of services) for the deploy. A service *mentions* another by using its name as a host.
+ */
 import type { Draft } from "./drafts.ts";
 import type { Group } from "./groups.ts";
 

@@ -97,7 +97,7 @@ function checkGrouped(draft: Draft, { name, main, drafts }: Group): void {
   report("refused", "depends_on", `${text}: leave it out, and run its command with muster exec`);
 }
 
-/** The volumes that a service's program gets, at its paths. */
+/** The volumes that a service's program gets: its own list if it has one, or else all of them. */
 export function volumesFor(draft: Draft, { volumes, ownVolumes }: Group): readonly VolumeUse[] {
   return ownVolumes?.get(draft) ?? volumes;
 }

@@ -54,7 +54,7 @@ export function withLinks(
   return all;
 }
 
-/** Finds a service's references to deployed services, and reports those to the others. */
+/** Finds a service's references to deployed services, and reports any to undeployed ones. */
 export function referencesOf(
   from: Service,
   texts: readonly SettingText[],

@@ -15,7 +15,7 @@ export interface ServiceImage {
   readonly label: string;
   /** Equal for services with the same image. It may contain secrets. */
   readonly identity: string;
-  /** The values of the build arguments that `field` omits. */
+  /** The values of the secret build arguments, which are `null` in `field`. */
   readonly buildVariables: Record<string, string>;
 }
 

@@ -9,8 +9,8 @@ import { fieldOf } from "./values.ts";
 
 /**
  * Something that is read-only at `target`. A secret `isImplied` if the Compose file does not name
- * it, but mounts the directory around it. An `external` secret is one that the user sets. Only a
- * secret can have the owner and mode in `access`.
+ * it, but mounts the directory around it. An `external` secret is one that the user sets. `access`
+ * is an owner and mode, which take effect only for a secret.
  */
 export type Mount =
   & { readonly access?: JsonObject }

@@ -1,7 +1,7 @@
 /**
- * A node has no volumes inside volumes, so an inner one is only a directory of the outer. A
- * variable in the release lists them, so that the next deploy can tell when one would lose its
- * files.
+ * A Compose volume that is mounted inside another becomes a plain directory of the outer one. A
+ * variable in the release lists such volumes, so that the next deploy can tell when a changed path
+ * would leave their files behind.
  */
 import type { JsonObject } from "../../../base/core/mod.ts";
 import { objectOf, stringOf } from "../model/mod.ts";

@@ -1,4 +1,7 @@
-/** Converts one service to a program. */
+/**
+ * Converts one Compose service to a program of `services.json`. With `hasImageUsers`, it has its
+ * image's separate (*real*) users. Otherwise it runs as *one user*, who owns every file.
+ */
 import { isWithin, type JsonObject, STOP_SIGNALS } from "../../../base/core/mod.ts";
 import { isSet, optionLine } from "../model/mod.ts";
 import type { ChosenGroup } from "./choices.ts";
@@ -88,7 +91,7 @@ function jobFields(draft: Draft): JsonObject {
   return { ...draft.runs === "once" && { once: true }, maxMemory: memoryLimitOf(draft) };
 }
 
-/** With one user, a service keeps its application's name, since its data may be named after it. */
+/** With one user, the host name stays the application's name, since data may be named after it. */
 function hostnameOf({ hostname, report }: Service, group: ChosenGroup): string | undefined {
   if (hostname === "") return undefined;
   if (group.hasImageUsers && /^\w[\w.-]{0,63}$/.test(hostname)) return hostname;
@@ -110,7 +113,10 @@ function oneUserFields(draft: Draft): JsonObject {
   return { user: oneUserOf(draft) };
 }
 
-/** `user: root` is dropped: with one user, an entrypoint with `gosu` would loop. */
+/**
+ * Drops `user: root`, unless the service mounts something in `/root`. With one user, a switch of
+ * user only pretends to work, so an entrypoint that reruns itself with `gosu` would loop as root.
+ */
 function oneUserOf({ service, volumes, mounts }: Draft): string | undefined {
   const { name, user, options, report } = service;
   if (user === "" || options.programFields.user !== undefined) return undefined;

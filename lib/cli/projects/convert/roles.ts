@@ -129,7 +129,7 @@ function standardPorts(service: Service, texts: readonly SettingText[]): number[
   return port === undefined || isChanged ? [] : [port];
 }
 
-/** What the file says outright comes first. Otherwise it is a guess, which gets a note. */
+/** When a service runs. Unless the Compose file says so, this guesses, and notes the guess. */
 function scheduleOf(
   service: Service,
   hints: PortHints,
@@ -210,7 +210,7 @@ function certainPort({ name }: Service, hints: PortHints): number | undefined {
   ], OPTIONAL_PORTS);
 }
 
-/** The port behind `domain`, `http` or `tcp`. */
+/** The port to which the proxy forwards, for a service with `domain`, `http` or `tcp` options. */
 function proxiedPort(service: Service, hints: PortHints): number | undefined {
   const { name, options, config, report } = service;
   const { mapped, exposed, image, variable, checked, written, standard } = hints;

@@ -32,9 +32,9 @@ export function secretNameFor(label: string): string {
 
 /** Stores one program's secret values, and returns what stands for them in `services.json`. */
 export class SecretValues {
-  /** The program's `secrets`. */
+  /** The program's `secrets`: those that it gets as environment variables. */
   readonly variables: string[];
-  /** The program's `substitute`. */
+  /** The program's `substitute`: the secrets that replace `${NAME}` in its command or `env`. */
   readonly substituted: string[] = [];
   readonly #service: Service;
   readonly #secrets: Secrets;
@@ -88,8 +88,8 @@ export class SecretValues {
       const isScript = SHELL_CALL.test([...before, ...words.slice(0, at)].join(" "));
       if (isScript) this.#noteCredentialIn(setting, word);
       if (prefix === word) return word;
-      // A rollback uses today's secrets. With the other words in the name, an old command cannot
-      // get the value of a different argument that now has this position.
+      // The name includes a digest of the other words. A rollback runs an old command with today's
+      // secrets, and must not get the value of a different argument that now has this position.
       const name = this.#nameFor(`${setting}_${at}`, visible);
       if (isScript) {
         this.variables.push(this.#store(name, word));

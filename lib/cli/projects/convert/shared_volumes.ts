@@ -1,5 +1,6 @@
 /**
- * Merges the volumes of the services in one application.
+ * Merges the volumes of the Compose services (`Draft`s) in one application. A volume's `identity`,
+ * like `directory:./data`, says which files it stands for, and its `path` where it is mounted.
  *
  * Services with one image usually mount their volumes alike, and then every program gets all of
  * them. Otherwise each program lists its own, as the service does in Docker.
@@ -19,7 +20,10 @@ export interface GroupVolumes {
   readonly ownVolumes?: ReadonlyMap<Draft, readonly VolumeUse[]>;
 }
 
-/** The pairs of volumes with common files. Two with a `source` need not be in one application. */
+/**
+ * The pairs of volumes with common files, which force two services into one application. If both
+ * have a `source` (a directory that the operator mounts on the hosts), they do not.
+ */
 export function sharedVolumes(one: Draft, other: Draft): [VolumeUse, VolumeUse][] {
   return one.volumes.flatMap((mine) =>
     other.volumes.filter(({ identity }) => overlaps(identity, mine.identity))
@@ -124,8 +128,8 @@ function withoutRepeats(volumes: readonly VolumeUse[], drafts: readonly Draft[])
 }
 
 /**
- * Refuses two services that would not see the same files. A volume has no parts, so `./a/b` is
- * shared with `./a` at `/x` only by a service that has `./a/b` as the directory `b` of that volume.
+ * Refuses two services that would not see the same files. A program cannot mount part of a volume.
+ * So if one service mounts only `./a`, another's `./a/b` must become the directory `b` in that.
  *
  * @param volumesOf the volumes that a service's program gets.
  */

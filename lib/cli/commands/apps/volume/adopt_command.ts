@@ -38,6 +38,7 @@ export const adoptCommand: Command = {
     await using session = await AppSession.open(args, context);
     const run = { session, args, context, endAt: deadlineOf(args, context) };
     const copy = copyIn(args);
+    // The master takes a new request id in `previous` as the order to return to a previous copy.
     const undoing = (args.isOn("previous") || copy) &&
       { previous: context.ports().ids.next(), ...copy };
     const started = await session.ask({
@@ -56,6 +57,7 @@ export const adoptCommand: Command = {
         `Promoting the asynchronous standby on ${movingTo}, once the old lease has expired`,
       );
     }
+    // These adoptions go on in the background. Only a replicated volume's reply has `positions`.
     const isReplaced = undoing || isPromoted || started.positions !== undefined;
     const list = isReplaced ? await afterMove(run, started) : started;
     session.warn(list.warnings);

@@ -21,7 +21,10 @@ interface Wanted {
   readonly owner?: string;
 }
 
-/** `muster volume convert`. */
+/**
+ * `muster volume convert`. With `"users": "image"`, a volume's files belong to the image's separate
+ * users; with `"one"`, all belong to the node's user. Changing that needs this conversion.
+ */
 export const convertCommand: Command = {
   name: "volume convert",
   summary: 'prepare volumes for a release with another "users"',

@@ -1,6 +1,7 @@
 /**
- * Sends the request of `muster volume delete`. An election repeats it, so this looks first at what
- * there is to delete: a repetition must neither fail for its absence, nor delete anything newer.
+ * Sends the request of `muster volume delete`. The client resends it if the master changes, so this
+ * first lists what there is to delete: a repeated request must neither fail because that is already
+ * gone, nor delete a newer *previous copy* (files set aside by a restore or move).
  */
 import type { AppRequest, VolumeList } from "../../../../hosting/apps/protocol/mod.ts";
 import { ClusterError, messageOf } from "../../../../base/core/mod.ts";
@@ -26,7 +27,7 @@ export async function deleteVolume(
   const among = before.map(({ member, id }) => ({ member: member.id, id }));
   const send = () =>
     client.ask({ ...request, ...isAllPrevious && { among } }).catch((error) => {
-      // Versions before 0.8.0 refuse the field, and have no code for that.
+      // Masters before 0.8.0 refuse `among`, and only their message shows that.
       if (isAllPrevious && messageOf(error).includes('field "among"')) return client.ask(request);
       throw error;
     });

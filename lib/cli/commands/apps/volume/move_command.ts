@@ -46,6 +46,7 @@ export const moveCommand: Command = {
       .map(({ name }) => `${app}/${name}`);
     if (movingTo) session.say(`Moving ${moving.join(", ")} to ${movingTo}`);
     if (movingTo && problem) session.say(`Warning: ${problem}`);
+    // A replica that `--from` names is not moved: its program fills a new, empty one on the target.
     const isCloned = from !== undefined && movingTo === undefined;
     if (isCloned) {
       const wait = { endAt: run.endAt, needed: target };

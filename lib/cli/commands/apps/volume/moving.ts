@@ -32,7 +32,7 @@ export async function afterMove(
   return list;
 }
 
-/** A standby's promotion is committed first, and the two members move their files afterwards. */
+/** Whether files still move: a standby's promotion is committed before its members move them. */
 function isSettling({ standby, copies }: VolumeView): boolean {
   return standby !== undefined &&
     copies.some(({ member, state }) =>

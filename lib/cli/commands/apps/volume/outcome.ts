@@ -73,7 +73,7 @@ async function finishCopies(run: VolumeRun, list: VolumeList, view: VolumeView):
     try {
       session.warn((await awaitCopies(session, context, view.app, { endAt })).warnings);
     } catch (error) {
-      // A new holder reports the stop only once it has the program.
+      // An operator's stop may explain it. A member reports that only once it has the program.
       const stops = await stopSteps(session, view.app).catch(() => []);
       if (stops.length === 0) throw error;
       session.warn(stops);
