@@ -1,10 +1,14 @@
-/** The bounds of standbys, each with its unit and rationale. `mod.ts` explains the terms. */
+/**
+ * The bounds of standbys, each with its unit and rationale. The *holder* of an application's
+ * volumes runs programs under a *lease*, and sends *rounds* (copies of the files) to the standby.
+ * In a *handover*, the two swap roles.
+ */
 
 /** Milliseconds between renewals of a holder's lease: several can fail during an election. */
 export const LEASE_RENEW_MS = 2_000;
-/** Milliseconds that a lease lasts, from when it was requested: as long as a singleton's. */
+/** Milliseconds that a lease lasts, from when it was requested: enough for several renewals. */
 export const HOLDER_LEASE_MS = 11_000;
-/** Milliseconds until a lease counts as ended: its guards count whole seconds, and may be late. */
+/** Milliseconds until a lease counts as ended: the watchdogs that enforce it may be late. */
 export const LEASE_EXPIRY_MS = HOLDER_LEASE_MS + 4_000;
 /** Milliseconds for one renewal, so that a second attempt fits into the lease. */
 export const LEASE_CALL_MS = 4_500;
@@ -32,13 +36,11 @@ export const HANDOVER_STOP_MS = 600_000;
 export const HANDOVER_POLL_MS = 25;
 /** Characters of a round's error that are reported: a path, a reason and a remedy. */
 export const ROUND_ERROR_CHARACTERS = 600;
-/** Milliseconds that a handover waits for a late command: requests are being held meanwhile. */
+/** Milliseconds that a handover waits for a command on the volumes, while clients are waiting. */
 export const HANDOVER_COMMAND_MS = 5_000;
-/** Rounds that a standby keeps of a volume for each cause: the first, and the latest two. */
+/** Rounds set aside before possible data loss, per volume and cause: the first and latest two. */
 export const KEPT_ROUNDS = 3;
 /** Milliseconds of failures until a standby is replaced: time for an operator to free its disk. */
 export const FAILING_STANDBY_REPLACE_MS = 120_000;
-/**
- * Milliseconds for which a member whose rounds have failed is not chosen again: it is no better.
- */
+/** Milliseconds for which a member on which rounds have failed is avoided: it would fail again. */
 export const FAILED_STANDBY_AVOID_MS = 3_600_000;

@@ -1,4 +1,7 @@
-/** What holders, standbys and the master send each other. */
+/**
+ * The messages between the master, the *holder* of an application's volumes, and their *standby*.
+ * The holder runs programs under a lease, and sends the standby *rounds*: copies of the files.
+ */
 import { isJsonObject, type Json, type Millis, type NodeId } from "../../../base/core/mod.ts";
 import {
   boolean,
@@ -14,7 +17,7 @@ import type { Markers } from "../records.ts";
 import { LEASE_SERVICE, STANDBY_SERVICE } from "../sync.ts";
 import { DESCRIBE_MS, ROUND_ERROR_CHARACTERS } from "./limits.ts";
 
-/** The `loss` of a holder whose files may still be read. */
+/** The only `HolderReport.loss` after which the holder's files can still be read. */
 export const UNWRITABLE = "are on a disk that refuses writes";
 
 /** A holder's request for its lease. The master answers whether it is granted. */
@@ -25,9 +28,9 @@ export interface HolderReport {
   readonly round?: ConfirmedRound;
   /** Set if the last attempt at a round failed. */
   readonly failure?: RoundFailure;
-  /** Set if the holder's files cannot be used. It continues "its files". */
+  /** Set if the holder's files cannot be used. It completes the sentence "Its files …". */
   readonly loss?: "are missing" | "are older than the standby's" | typeof UNWRITABLE;
-  /** Whether a command or cron run is in progress, which a handover would not stop. */
+  /** Whether a command or cron run is in progress, which a planned move has to wait for. */
   readonly hasCommands: boolean;
 }
 
@@ -37,9 +40,9 @@ export interface ConfirmedRound {
   readonly number: number;
   /** That standby. */
   readonly member: NodeId;
-  /** See `generationOf`. */
+  /** The volumes' ids and epochs, which change with a restore or a move: see `generationOf`. */
   readonly generation: string;
-  /** The `StandbyRecord.barrier` that the holder knew when the round began. */
+  /** The last `StandbyRecord.barrier` (the master's request for a round) before this one began. */
   readonly barrier: number;
   /** The time since the moment that its files are from. */
   readonly ageMs: Millis;

@@ -1,7 +1,8 @@
 /**
- * Connects the pure rules in `../../standby/rules/` to the master. It answers the lease requests of
- * holders (the members that have the volumes), and collects their reports and the standbys' answers
- * as the rules' input.
+ * Connects the pure rules in `../../standby/rules/` to the master. A *holder* (the member that has
+ * an application's volumes) may run programs only under a lease, and sends *rounds* (copies of the
+ * files) to a *standby*. This file grants the leases, and collects both members' reports for the
+ * rules.
  */
 import {
   ClusterError,
@@ -55,7 +56,7 @@ export interface StandbyDriver {
   write(before: AppRecord, after: AppRecord): Promise<void>;
 }
 
-/** What this master has heard about one generation of an application's volumes. */
+/** What this master has heard since the volumes were last restored or moved: a *generation*. */
 interface Watch {
   readonly generation: string;
   report?: HolderReport;
@@ -119,7 +120,7 @@ export class StandbyKeeper {
     return stepStandby(record, observed);
   }
 
-  /** Whether an application's rollouts must wait for a handover, or for a round. */
+  /** Whether an application's rollouts must wait for a planned move, or for a round. */
   holdsRollouts(record: AppRecord): boolean {
     if (!record.standby) return false;
     return record.standby.handover !== undefined || awaitsRound(record, this.observe(record));
@@ -194,8 +195,8 @@ export class StandbyKeeper {
   }
 
   /**
-   * What is known about a record's generation. Only the latest committed record updates that, since
-   * a request in flight may hold an older one.
+   * The `Watch` of a record's generation. Only the latest committed record may replace it, since a
+   * request in flight may hold an older one.
    */
   #watchOf(record: AppRecord): Watch {
     const now = this.#driver.roster.awake.now();

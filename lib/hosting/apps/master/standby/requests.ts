@@ -1,6 +1,8 @@
 /**
  * Serves `muster volume move` and `muster volume adopt` for an application with a standby. The
- * *holder* is the member that has the volumes now.
+ * *holder* is the member that has the volumes now, and sends copies of them (*rounds*) to the
+ * standby. In a *handover* the two swap roles without loss; in a *takeover* the standby replaces a
+ * failed holder.
  */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import type { AppRecord, StandbyRecord } from "../../records.ts";
@@ -23,7 +25,7 @@ import { checkIdle, strayNote } from "../starts.ts";
  * Starts a handover for `volume move`, or cancels one if `target` is the holder.
  *
  * @returns `false` if the volume needs an ordinary move: it has no standby, or goes to a member
- * that only a later release will match, or is on a failed disk, from which no round can be sent.
+ * that cannot run the live release, or is on a failed disk, from which no round can be sent.
  */
 export async function moveByHandover(
   driver: StandbyDriver,
@@ -124,7 +126,8 @@ async function confirmHolder(
       const advice = `adopt that, or first rename ${copyOn(newer, place)?.directory} there`;
       throw refusal(`Cannot adopt ${place.app}/${name}: ${newer.name} has a newer copy: ${advice}`);
     }
-    // The next epoch is skipped: a promotion that the state has lost may have used it.
+    // A higher epoch marks a newer copy. One is skipped, since the cluster's state may have lost a
+    // promotion of the standby that used it.
     confirmed = withVolume(confirmed, name, { ...volume, epoch: volume.epoch + 2 });
   }
   await driver.write(record, confirmed);

@@ -4,11 +4,11 @@ import type { MemberCalls } from "../../../../base/rpc/mod.ts";
 import type { Assignment } from "../../rollout/mod.ts";
 import type { MemberVolumes, VolumePlace, VolumeUse } from "../../volumes/mod.ts";
 
-/** What a member needs to be a holder or a standby. */
+/** What a member needs to hold an application's volumes, or to keep their standby copy. */
 export interface StandbyDependencies {
   /** This node. */
   readonly node: NodeContext;
-  /** Starts tools, and fences programs. */
+  /** Starts tools, and kills programs when the holder's lease ends. */
   readonly processes: Processes;
   /** Whether the node has `--isolate`. */
   readonly isolates: boolean;

@@ -35,7 +35,7 @@ export class Holder {
   #renewal: Promise<boolean> | undefined;
   /** When a process last needed the lease. */
   #wantedAt: Millis = -Infinity;
-  /** The barrier of the handover for which the lease has been given up. */
+  /** Identifies the planned move for which the lease was given up, to ignore a late grant. */
   #givenUpAt: number | undefined;
   #loss: HolderReport["loss"];
 
@@ -75,7 +75,7 @@ export class Holder {
       await this.#renewal;
       if (this.#lease.leftMs === 0) await this.#renew();
     } else if (this.#lease.leftMs < LEASE_RENEW_MS + LEASE_CALL_MS) {
-      // An idle holder without a record stops renewing, and any holder may have missed a renewal.
+      // The lease is about to end: a renewal has failed, or `#keepRenewing` found none needed.
       await this.#renew();
     }
     const { handover, member, needsAdoption } = assignment().standby ?? {};
@@ -114,7 +114,8 @@ export class Holder {
       await this.#renewal;
       this.#shouldReportNow = false;
       const { standby } = assignment();
-      // The rollout that adds or removes `standby` has processes with a lease, but no record.
+      // The rollout that adds or removes `standby` has processes with a lease, but no standby
+      // record.
       const isNeeded = standby ? standby.holder.id === node.id : !this.isIdle;
       const hasFailed = isNeeded && !await this.#renew();
       if (this.#shouldReportNow) continue;
@@ -154,7 +155,7 @@ export class Holder {
 
   async #report(): Promise<HolderReport> {
     const { app, assignment, useOf } = this.#context;
-    // Before a new lease, the files of a promotion must be moved into place. The renewal of a
+    // Before a new lease, a promoted standby must move its copy into place. The renewal of a
     // running lease skips that, since a busy disk could delay it until the lease ends.
     if (this.#lease.leftMs === 0) await this.#copies.settle();
     const status = await this.#rounds?.status();

@@ -1,6 +1,7 @@
 /**
- * Before a standby accepts files that may destroy data, such as an emptied volume, it sets its
- * current ones aside as a *kept round*. This file records those copies, and deletes the old ones.
+ * A standby keeps an asynchronous copy of volumes, which it receives in *rounds*. Before it accepts
+ * files that may destroy data, such as an emptied volume, it sets its current ones aside as a *kept
+ * round*. This file records those copies, and deletes the old ones.
  */
 import { KEPT_ROUND_DAYS, keptCauseOf, keptCauseText, timeOfCopyId } from "../../protocol/mod.ts";
 import { type Marker, previousOf, type VolumePlace } from "../../volumes/mod.ts";
@@ -10,7 +11,7 @@ import type { AppContext } from "./dependencies.ts";
 
 const DAY_MS = 86_400_000;
 
-/** Makes a volume of the standby's round a previous copy, and logs that. */
+/** Lists a volume's saved files among its previous copies, or logs why they were not saved. */
 export async function keepRound(
   context: AppContext,
   { name, cause, failure, moveTo }: KeptVolume,
@@ -28,14 +29,14 @@ export async function keepRound(
     const place = `${disk.directoryOf(previous)} on ${node.self.name}`;
     log(app, "warning", `${news}: the earlier files stay in ${place} for ${KEPT_ROUND_DAYS} days`);
   });
-  // If the commit fails, each further attempt keeps the round again.
+  // Prune now too: if the new round fails to commit, each retry sets another copy aside.
   await pruneKeptRounds(context, { app, name });
 }
 
 /**
  * Deletes a volume's kept rounds that are too old or too many. Of too many, it keeps the newest and
  * the oldest: if a mistake is repeated, only the oldest still has the data. Call it only at the end
- * of a round, which shows that the holder and the standby both have the volume.
+ * of a round, which shows that the sender and the standby both have the volume.
  */
 export function pruneKeptRounds(context: AppContext, volume: VolumePlace): Promise<void> {
   const { node, volumes: { changes, disk } } = context;

@@ -11,7 +11,10 @@ import type { AppContext } from "./dependencies.ts";
 import { keepRound, pruneKeptRounds } from "./kept_rounds.ts";
 
 /**
- * Receives an application's rounds, and *settles* its directories: it moves each to where the
+ * The standby's side: it receives *rounds* (copies of the volumes) from their *holder*. A round is
+ * valid for one *generation*, which ends when the volumes are restored or change their holder.
+ *
+ * This class also *settles* the member's directories: it moves each to where the application's
  * record wants it. Every move is one rename, so a crash between two of them loses nothing.
  *
  *                    promotion                      failover
@@ -137,7 +140,7 @@ export class LocalCopies {
     await disk.delete({ app, name: STORED_ROUND });
   }
 
-  /** Promotes one volume of the stored round, or sets it aside unless rounds are to replace it. */
+  /** Promotes one volume of the stored round, or sets it aside if no round will update it. */
   async #placeStored(
     { standby, volumes }: Partial<Assignment>,
     { capturedAt }: Round,
@@ -182,9 +185,9 @@ export class LocalCopies {
     if (member?.id === node.id && isLastRound && !isStored) {
       const round = { number: 0, capturedAt: handedOver.at, volumes: standby.volumes };
       await store.keep(round, name, disk.directoryOf(place));
-      // Unless this node has only just started, it has not restarted since the handover.
+      // A handover counts as contact with the holder, unless it may predate this node's start.
       this.#hasHeardHolder ||= this.#settledLayout !== undefined;
-      // Usually only the marker is left, which this deletes.
+      // Usually only the marker (the file with the volume's id) is left, which this deletes.
       return await disk.setAside(place);
     }
     const previous = await disk.nextPrevious(place);

@@ -14,8 +14,9 @@ import { Holder } from "./holder.ts";
 import { LocalCopies } from "./local_copies.ts";
 
 /**
- * One application's two roles on this member: `copies` as its standby, and `holder` as the member
- * that has its volumes. A role is idle while the member does not have it.
+ * One application's two roles on this member: `copies` as its standby, which receives *rounds*
+ * (copies of its volumes), and `holder` as the member that has its volumes. A role is idle while
+ * the member does not have it.
  */
 interface Roles {
   readonly copies: LocalCopies;
@@ -44,7 +45,8 @@ export class MemberStandbys {
     const { node, volumes: { disk } } = this.#dependencies;
     this.#foundOnDisk = await disk.appsWithRounds().catch(() => []);
     if (!node.store.followsCrash) return;
-    // This fails on a standby, and on a disk that cannot be written. Neither sends rounds.
+    // A crash may have lost writes, so the next round tells the standby to keep its older files.
+    // Recording that fails on a standby and on an unwritable disk, but neither sends rounds.
     for (const app of this.#foundOnDisk) await disk.recordCrash(app, true).catch(() => {});
   }
 

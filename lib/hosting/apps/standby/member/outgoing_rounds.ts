@@ -1,7 +1,7 @@
 /**
  * Decides when the holder (the member that has the volumes) sends a *round*, a copy of their files,
  * to the standby. It does so regularly, and at once when the master raises the record's `barrier`,
- * as in a handover.
+ * as in a *handover*, in which the two members swap roles.
  */
 import {
   CannotRun,
@@ -110,7 +110,7 @@ export class OutgoingRounds {
     return generationOf(recorded) === generationOf(standby.volumes) ? standby : undefined;
   }
 
-  /** Drops the link, with any round in progress, when the standby or the generation changes. */
+  /** Drops the link, with any round in progress, when the standby or the volumes are replaced. */
   #followRecord(): void {
     const { app, node, assignment, volumes: { disk } } = this.#context;
     const standby = this.#heldStandby();
@@ -123,7 +123,7 @@ export class OutgoingRounds {
     this.#link = standby?.member &&
       new StandbyLink(this.#context, this.#fence, standby.member, standby.volumes);
     if (isHandedOver) this.#link?.startFromHandover();
-    // If the staged files cannot be deleted, the next assignment tries again.
+    // If the holder's temporary copies cannot be deleted, the next assignment tries again.
     this.#turn.run(async () => {
       await old?.close();
       if (this.#link === undefined) await disk.delete({ app, name: STAGED_ROUND });

@@ -9,8 +9,9 @@ import { generationOf } from "../rules/mod.ts";
 import type { AppContext } from "./dependencies.ts";
 
 /**
- * Sends rounds (copies of the volumes' files) to one standby. A new link replaces this one when the
- * standby changes, or the volumes' generation does, as after a restore.
+ * Sends rounds (copies of the volumes' files) from their holder, this member, to one standby. A new
+ * link replaces this one when the standby changes, or the volumes' generation does, as after a
+ * restore.
  *
  * A round's number is stored beside the volumes before the round is sent. A standby with a higher
  * number therefore shows that the holder's disk has gone back in time.
@@ -45,7 +46,7 @@ export class StandbyLink {
     return member?.id === this.member.id && generationOf(volumes) === this.#generation;
   }
 
-  /** Counts the former holder's files as round 0. Nothing may have written here since they came. */
+  /** Counts the former holder's files as round 0. Call it before any program writes here. */
   startFromHandover(): void {
     this.#last = { number: 0, barrier: 0, pausedMs: 0, at: this.#context.node.ports.clock.now() };
   }
@@ -68,9 +69,10 @@ export class StandbyLink {
     this.isBehind ||= (round?.number ?? 0) > await disk.lastRoundSent(app);
     if (this.isBehind) throw new Error("it has later files than the holder");
     if (this.#last !== undefined && this.#last.number <= (round?.number ?? -1)) return;
-    // This node has restarted, or the standby has lost a round. The round's time is from this
-    // machine's clock, and it is reported with barrier 0, which can keep a standby eligible but
-    // cannot make it so. Round 0 has the master's time instead, so its age is unknown.
+    // This node has restarted, or the standby has lost a round. The stored round's time is from
+    // this machine's clock, so its age is known; round 0 has the master's time, and is unusable.
+    // The round's `barrier` (the record's version when it began) is forgotten. Reporting 0 lets a
+    // standby stay eligible for failover, but not become so.
     const ageMs = clock.wallTime() - (round?.capturedAt ?? Infinity);
     const isUsable = round && round.number > 0 && ageMs >= 0 &&
       generationOf(round.volumes) === this.#generation;
@@ -79,7 +81,7 @@ export class StandbyLink {
       : undefined;
   }
 
-  /** Throws unless the files here are this generation's, and only fenced processes write them. */
+  /** Throws unless the files here are this generation's, and every writer is under the lease. */
   async verify(): Promise<void> {
     const { app, volumes: { disk }, isFenced } = this.#context;
     for (const [name, { id, epoch, hasImageUsers }] of Object.entries(this.#volumes)) {

@@ -1,6 +1,7 @@
 /**
- * The stream of a round. An object is a message, a string is base64 data that belongs to the next
- * message, and `null` is a heartbeat. The holder sends requests, and the standby answers each.
+ * The stream of a *round*, in which the *holder* of some volumes copies them to a standby. An
+ * object is a message, a string is base64 data that belongs to the next message, and `null` is a
+ * heartbeat. The holder sends requests, and the standby answers each.
  */
 import {
   type Clock,
@@ -21,10 +22,10 @@ import {
 /** Identifies a request: a random id of its sender, and a number that grows. */
 export type Stamp = { readonly sender: string; readonly sequence: number };
 
-/** The standby's first message. `stamp` is of the last request, unless its files changed since. */
+/** The standby's first message. `stamp` is the last request's, or `null` if files changed. */
 export type Greeting = { readonly stamp: Stamp | null; readonly hasRound: boolean };
 
-/** What the holder asks of the standby's draft. */
+/** What the holder asks of the standby's *draft*, the directory that receives the round. */
 export type Request =
   /** Creates it ahead of its use. This request has no answer. */
   | { readonly op: "prepare" }
@@ -34,12 +35,12 @@ export type Request =
   | { readonly op: "remove" }
   /** Runs rsync. Each side then sends its output as data, and its outcome. */
   | { readonly op: "rsync"; readonly bytes: number }
-  /** Makes it the complete round. Without a digest, confirms that round instead. */
+  /** Makes it the complete round. A `null` digest says that the last round is still current. */
   | {
     readonly op: "commit";
     readonly capturedAt: number;
     readonly digest: number | null;
-    /** See `RoundOrder`. A holder before version 0.8.0 leaves it out. */
+    /** Whether the holder has crashed since its last round. Absent before version 0.8.0. */
     readonly followsCrash?: boolean;
   };
 

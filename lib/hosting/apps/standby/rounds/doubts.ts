@@ -11,8 +11,9 @@ import { parentOf } from "./plan.ts";
 /**
  * Returns the paths whose copies must be checked again, given the scans around a live pass.
  *
- * @param doubted the directories that have already looked renamed in this round. This function adds
- * to it. Each counts once, or a program that keeps calling chmod on one would prevent every round.
+ * @param doubted the directories that have already looked renamed in this transfer. This function
+ * adds to it. A chmod looks like a rename, so each directory counts only once: otherwise a program
+ * that keeps calling chmod would keep the transfer from ending.
  */
 export async function findDoubts(
   before: Scan,

@@ -1,6 +1,7 @@
 /**
  * The *draft*: the directory tree in which the standby receives its next round (a copy of the
- * volumes). The last complete round stays untouched until the draft is committed.
+ * volumes, sent by their *holder*). The last complete round stays untouched until the draft is
+ * committed.
  */
 import { formatMebibytes, sleep } from "../../../../base/core/mod.ts";
 import type { Channel } from "./channel.ts";
@@ -14,7 +15,7 @@ import { encodeRecords, type Sandbox, Shell } from "./shell.ts";
 export const RECORD = "round.json";
 
 const REMOVE = "xargs -0 rm -rf --";
-/** For hosts without nested user namespaces. The next run of rsync restores the modes. */
+/** Makes parents writable where tools cannot ignore modes. The next rsync restores them. */
 const UNLOCK_PARENTS = "xargs -0 dirname -z -- | " +
   `xargs -0 sh -c 'find "$@" -maxdepth 0 -type d -exec chmod u+w {} +' sh`;
 
@@ -27,8 +28,8 @@ export class DiskFull extends Error {
 }
 
 /**
- * Deletes all of a store but its record and the trees `kept`. `FileSystem.remove` would not do: it
- * may change the modes of files, which other trees and promoted volumes share.
+ * Deletes all in the shell's directory but `RECORD` and the trees `kept`. `FileSystem.remove` would
+ * not do: it may change the modes of files, which other trees and promoted volumes share.
  */
 export async function sweep(shell: Shell, kept: readonly number[]): Promise<void> {
   const skip = `case $name in ${[RECORD, ...kept].join("|")}) continue; esac`;
@@ -89,7 +90,7 @@ export class Draft implements AsyncDisposable {
     await shell.run("delete files on the standby", REMOVE, { input });
   }
 
-  /** Runs rsync for about that many bytes, and stops it before it uses the node's reserve. */
+  /** Runs rsync for about that many bytes, and stops it before it fills the disk. */
   async receiveFiles(bytes: number): Promise<void> {
     if (!this.#hasRoom(bytes)) throw new DiskFull(bytes);
     const done = new AbortController();

@@ -1,6 +1,7 @@
 /**
- * Saves a volume's files on the standby before a round that may destroy data replaces them: one
- * that empties the volume, or that follows a crash of the holder.
+ * Saves a volume's files on the standby before they are replaced by a *round* (a new copy of the
+ * volumes) that may destroy data: one that empties the volume, or that follows a crash of its
+ * sender.
  */
 import { EMPTIED_FILES, EMPTIED_PERCENT } from "./limits.ts";
 import { type Entry, lengthOf, listCommand, parseEntry, typeOf } from "./listing.ts";
@@ -47,8 +48,8 @@ export async function countFiles(shell: Shell, tree: number): Promise<FileCounts
 }
 
 /**
- * Makes `KEPT/NAME` a durable copy of a volume in `tree`. Programs may later write to the files
- * that it shares with the draft, so those are copied, and only the others are linked.
+ * Makes `KEPT/NAME` a durable copy of a volume in `tree`. Files with hard links in the incoming
+ * round may be written after a failover, so those are copied, and only the others are linked.
  *
  * @returns the reason if no copy was made. It does not throw, since rounds must continue, and it
  * makes no copy that would take the disk space that they need.

@@ -1,4 +1,8 @@
-/** The bounds of rounds, each with its unit and rationale. `mod.ts` explains the terms. */
+/**
+ * The bounds of *rounds*, in which the *holder* of volumes copies them to a standby. *Quiet* files,
+ * whose next write will change their ctime, can be sent while programs run. The rest are *staged*
+ * (copied locally) while the programs *pause*. A *rehearsal* times that work without a pause.
+ */
 
 /** Files and directories in a round: they take 100 MB of the holder's memory, and 1 s to list. */
 export const ROUND_FILES = 250_000;
@@ -10,7 +14,7 @@ export const ROUND_PATH_BYTES = 3_800;
 export const ENTRIES_PER_TURN = 10_000;
 /** Milliseconds in which two changes may get the same ctime: ten of the kernel's longest ticks. */
 export const CTIME_TICK_MS = 100;
-/** Milliseconds likewise on a file system with whole seconds: two, to allow for rounding. */
+/** The same for a file system with whole seconds: two of those, to allow for rounding. */
 export const COARSE_CTIME_TICK_MS = 2_000;
 /** Milliseconds until a rewritten file is quiet. Asynchronous I/O can land long after its ctime. */
 export const REWRITE_QUIET_MS = 5_000;

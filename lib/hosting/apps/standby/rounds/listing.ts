@@ -1,4 +1,4 @@
-/** Lists a tree with `find`. Paths are byte strings that start with a volume's name. */
+/** Lists files with `find`. A path starts with a volume's name, and has a character per byte. */
 import { Buffer } from "node:buffer";
 import { setImmediate } from "node:timers/promises";
 import { formatMebibytes } from "../../../../base/core/mod.ts";
@@ -37,7 +37,8 @@ const RECORD = /^([^,]+),(\d+ \d+ ([^,]+)),(\d+),(\d+),(.+)$/s;
 
 /**
  * A command that prints a record for each entry. A directory's size and link count depend on the
- * file system. Owners are those inside the pool, and so are the same on every host.
+ * file system, so it prints constants for them. Owners are as the image sees them, in its user
+ * namespace, and so are the same on every host.
  */
 export function listCommand(directory: string | number, { hasImageUsers }: Ownership): string {
   const common = `%m${hasImageUsers ? " %U:%G" : ""} %T@,%D %i %C@`;
@@ -67,7 +68,7 @@ export function entryParser(known: Listing, slack = 1): (record: string) => Entr
     }
     const old = known.get(entry.path);
     if (old && isCurrent(old, entry)) return old;
-    // Without a copy, its substrings would keep the whole chunk of output in memory.
+    // The record is copied, or its substrings would keep the whole chunk of output in memory.
     return parseEntry(Buffer.from(record, "latin1").toString("latin1"));
   };
 }

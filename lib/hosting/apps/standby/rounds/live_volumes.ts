@@ -1,4 +1,7 @@
-/** Reads the holder's volumes while programs use them. */
+/**
+ * Reads volumes while programs use them, for a *round*: one copy of them, sent from their *holder*
+ * to a standby. Changing files are *staged* (copied locally) while the programs are paused.
+ */
 import { formatMebibytes, messageOf, type Millis } from "../../../../base/core/mod.ts";
 import {
   COARSE_CTIME_TICK_MS,
@@ -53,9 +56,9 @@ export class LiveVolumes {
   }
 
   /**
-   * Lists the volumes. An entry is not settled if it has just changed, or is
-   * mapped: only the first write to a mapped page sets the ctime. A mapping that is made later
-   * still has that first write ahead of it.
+   * Lists the volumes. An entry is *settled* if its next write is certain to change its ctime. It
+   * is not if it has just changed, or is memory-mapped: only the first write to a mapped page sets
+   * the ctime. A mapping that is made later still has that first write ahead of it.
    */
   async scan(copy: Listing): Promise<Scan> {
     const { clock } = this.#sandbox.ports;
@@ -123,14 +126,14 @@ export class LiveVolumes {
     return this.#shell.run(SYNC_PURPOSE, `sync -f ${LIVE}/*`);
   }
 
-  /** Likewise for the entries of a plan alone, so that their staged copies are not synced too. */
+  /** Like `syncAll`, but only for a plan's entries, to avoid syncing their staged copies too. */
   sync({ sent }: Plan): Promise<void> {
     const paths = sent.values().filter((entry) => "fd".includes(typeOf(entry)));
     const input = encodeRecords(paths.map(({ path }) => path));
     return this.#shell.run(SYNC_PURPOSE, SYNC_PATHS, { input });
   }
 
-  /** Throws unless the work of `capture` ends in time without a pause. */
+  /** Times the work of `capture` without a pause, and throws if it would not fit in one. */
   async rehearse(latest: Scan, expected: Plan): Promise<void> {
     const { clock } = this.#sandbox.ports;
     const { pauseMs } = this.#order;

@@ -15,7 +15,7 @@
  *
  * Only tools in sandboxes touch the files. The node compares their listings: Deno itself can
  * neither name a file that is not UTF-8, nor read a ctime in nanoseconds. If a volume's files have
- * their own owners, the tools run in the pool of user ids, where those are the same on every host.
+ * their own owners, the tools run in a user namespace, where those are the same on every host.
  *
  * | Job                                               | Files                         |
  * | ------------------------------------------------- | ----------------------------- |

@@ -1,4 +1,4 @@
-/** Keeps the holder from pausing programs again and again for work that takes too long. */
+/** Programs pause while their files are copied for a standby. This spaces out failing pauses. */
 import type { Clock, Millis } from "../../../../base/core/mod.ts";
 import { PAUSE_RETRY_FACTOR, PAUSE_RETRY_MAX_MS, PAUSE_RETRY_MS } from "./limits.ts";
 

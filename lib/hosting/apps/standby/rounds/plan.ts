@@ -64,7 +64,8 @@ export async function planUpdate(volumes: Listing, changes: Changes): Promise<Pl
   });
   await visit(changes.changed, (entry) => {
     add(entry);
-    // rsync would set their attributes in place, on an inode that the complete round shares.
+    // Symbolic links and FIFOs are deleted first. rsync would set their attributes in place, on an
+    // inode that the standby's last complete copy shares.
     if ("lp".includes(typeOf(entry))) removed.push(entry.path);
   });
   return { removed, sent, bytes };

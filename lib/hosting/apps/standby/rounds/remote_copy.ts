@@ -1,4 +1,7 @@
-/** The standby's files as the holder sees them: what it knows of them, and how it changes them. */
+/**
+ * The standby's files as the *holder* of the volumes sees and changes them. A *round* (one copy of
+ * the volumes) goes into the standby's *draft*, a directory that a commit makes the complete round.
+ */
 import { setImmediate } from "node:timers/promises";
 import { ClusterError } from "../../../../base/core/mod.ts";
 import type { Channel, Greeting, Request } from "./channel.ts";
@@ -26,8 +29,8 @@ export class CopyMemory {
   answered = 0;
   /**
    * The standby's draft, or its complete round if it has none. Even after a failed round, each
-   * settled entry describes its file correctly, because an entry is dropped before its file is
-   * touched.
+   * entry with `isSettled` describes its file correctly, because an entry is dropped before its
+   * file is touched.
    */
   entries: Listing = new Map();
 }
@@ -60,7 +63,7 @@ export class RemoteCopy {
     return this.#request({ op: "prepare" });
   }
 
-  /** Lists the draft, and keeps only what it confirms of the memory and of the entries `sent`. */
+  /** Lists the draft, and keeps those remembered or just `sent` entries that match the listing. */
   async audit(sent: Listing = new Map()): Promise<void> {
     const found = await this.#list();
     const expected: Listing = new Map();
@@ -73,7 +76,7 @@ export class RemoteCopy {
       const entry = expected.get(actual.path);
       const isConfirmed = entry?.attributes === actual.attributes &&
         expectedGroup(entry) === foundGroup(actual);
-      // Without attributes, a file that proved wrong is replaced instead of compared again.
+      // A file that proved wrong keeps only its type, so that it is resent and not checksummed.
       const attributes = entry?.isSettled ? typeOf(actual) : actual.attributes;
       found.set(
         actual.path,
@@ -121,7 +124,7 @@ export class RemoteCopy {
   async #list(): Promise<Listing> {
     const found: Listing = new Map();
     const split = recordSplitter();
-    // A draft may also have temporary files.
+    // The limits on a listing are doubled, since a draft may also have rsync's temporary files.
     const parse = entryParser(found, 2);
     await this.#request({ op: "list" });
     await this.#answer(async (bytes) => {
@@ -145,11 +148,12 @@ export class RemoteCopy {
       await this.#answer();
     }
     const flags = [...mode];
-    // With this flag, rsync writes in much smaller pieces.
+    // `--sparse` makes rsync write in much smaller pieces, so it is used only for files with holes.
     if (sent.values().some((entry) => lengthOf(entry) > entry.bytes + FILE_COST_BYTES)) {
       flags.push("--sparse");
     }
-    // In later rounds, a fragment would displace the old file, which is the better basis.
+    // Only a first round keeps partly sent files. Later, such a fragment would displace the old
+    // file, which is a better basis for rsync's delta transfer.
     if (!this.#hasRound) flags.push("--partial");
     await this.#request({ op: "rsync", bytes });
     const outcomes = await runClient(this.#sandbox, this.#channel, {

@@ -19,11 +19,11 @@ export interface Round {
   readonly number: number;
   /** Unix milliseconds on the holder. The round has every write that finished before then. */
   readonly capturedAt: number;
-  /** The markers of its volumes, by name. */
+  /** The id and epoch of each of its volumes, by name. */
   readonly volumes: Readonly<Record<string, Marker>>;
 }
 
-/** Whether a round has files with their own owners, which only tools in the pool can copy. */
+/** Whether a round's files belong to an image's users, so tools need subordinate user IDs. */
 export function needsPool({ volumes }: Pick<Round, "volumes">): boolean {
   return Object.values(volumes).some(({ hasImageUsers }) => hasImageUsers);
 }

@@ -75,7 +75,7 @@ export function runClient(
   return relay(sandbox, channel, [CLIENT, from, String(sizeOf(input)), ...flags], input);
 }
 
-/** Receives files into the sandbox's directory. Returns the outcomes likewise. */
+/** Receives files into the sandbox's directory. Returns the outcomes of both ends. */
 export function runServer(sandbox: Sandbox, channel: Channel): Promise<[Outcome, Outcome]> {
   return relay(sandbox, channel, [SERVER], []);
 }

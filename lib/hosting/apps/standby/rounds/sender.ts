@@ -1,7 +1,8 @@
 /**
- * Sends a *round*, a copy of the volumes at one moment, from their holder to the standby. It first
- * sends the quiet files while the programs run, then pauses them to stage the rest, sends that, and
- * commits. `mod.ts` explains the terms.
+ * Sends a *round*, a copy of the volumes at one moment, from their holder to the standby. *Live
+ * passes* first send the *quiet* or *settled* files (whose next write will change their ctime)
+ * while the programs run. It then pauses them to *stage* the rest (copy it locally), sends that,
+ * and commits.
  */
 import { sleep } from "../../../../base/core/mod.ts";
 import { Channel } from "./channel.ts";
@@ -92,7 +93,7 @@ export class RoundSender {
     }));
     const hasImageUsers = needsPool(order);
     const sandbox = { ...this.#dependencies, mounts, hasImageUsers, signal: channel.signal };
-    // Paused programs wait for this shell.
+    // Paused programs wait for this shell, so it runs at the node's priority.
     await using shell = new Shell({ ...sandbox, priority: "node" });
     await checkRsync(shell, "holder");
     const volumes = new LiveVolumes(sandbox, shell, order);
@@ -108,7 +109,8 @@ export class RoundSender {
     const { order, volumes, copy } = sending;
     const memory = this.#memory;
     const isKnown = await copy.greet();
-    // This includes the round after a failure, which may have left the draft in any state.
+    // An audit lists the standby's files again. One follows every failed round, which resets the
+    // count and may have left those files in any state.
     const needsAudit = !isKnown || this.#successesInRow % ROUNDS_PER_AUDIT === 0;
     if (needsAudit) await copy.audit();
 

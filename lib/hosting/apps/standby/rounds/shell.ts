@@ -12,7 +12,10 @@ import {
 import { ENTRIES_PER_TURN, ROUND_STALL_MS, TOOL_ERROR_BYTES } from "./limits.ts";
 import type { RoundDependencies } from "./round.ts";
 
-/** Whether tools run in the pool of user ids. They then also list and copy owners and groups. */
+/**
+ * Whether tools run as root in a user namespace over the user pool (the host's range of subordinate
+ * user IDs). They then also list and copy owners and groups.
+ */
 export type Ownership = Pick<Isolation, "hasImageUsers">;
 
 /** A sandbox, which can write only `directory`. */
@@ -36,7 +39,8 @@ export interface Script extends Pick<RunningCommand, "end">, AsyncDisposable {
 /**
  * Runs its arguments in a further user namespace, where the host allows one. Its capabilities let
  * tools read files with mode 000 and write in read-only directories, if the node's user owns them.
- * The pool's root can do that already, and would lose the other ids in such a namespace.
+ * Tools with the user pool skip this: as root they can do that already, and would lose the other
+ * ids.
  */
 const IGNORING_MODES = `own="unshare --map-current-user --keep-caps"
 $own true 2>/dev/null || own=

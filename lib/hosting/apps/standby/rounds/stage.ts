@@ -10,7 +10,7 @@ import { copyCommand, encodeRecords, type Ownership, type Sandbox, Shell } from 
 
 /** Where the holder's sandboxes have the volumes, read-only. */
 export const LIVE = "/run/volumes";
-/** The directory with the copies. They stay until the next round that has changes. */
+/** The directory with the copies. They stay until the next transfer that has changes. */
 export const STAGE = "stage";
 /** A command that deletes the stage. */
 export const CLEAR_STAGE = `rm -rf ${STAGE} || { chmod -R u+rwX ${STAGE}; rm -rf ${STAGE}; }`;

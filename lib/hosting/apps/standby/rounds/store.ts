@@ -1,5 +1,5 @@
 /**
- * The standby's directory:
+ * Stores the *rounds* (copies of the volumes) that their *holder* sends to this standby, as:
  *
  *     round.json    the format, the complete round, and the number N of its tree
  *     N/VOLUME/     its files
@@ -32,7 +32,7 @@ const FORMAT_WITH_OWNERS = 2;
 interface Stored {
   readonly tree: number;
   readonly round?: Round | undefined;
-  /** Whether the trees, also the draft, are for tools in the pool. It is stored as the format. */
+  /** Whether the files, also the draft's, belong to an image's users. `format` encodes it. */
   readonly hasImageUsers: boolean;
 }
 
@@ -144,18 +144,18 @@ export class RoundStore {
     await channel.send({});
   }
 
-  /** Deletes a draft of the other kind, and records the kind before any file of it arrives. */
+  /** If `hasImageUsers` has changed, deletes the draft and records that before any file arrives. */
   async #prepareFor(hasImageUsers: boolean): Promise<Stored> {
     const stored = await this.#load();
     if (stored.hasImageUsers === hasImageUsers) return stored;
     await this.#keepOnly(stored);
-    // The first format has no record without a complete round.
+    // Format 1 cannot describe a store without a complete round, so the record is then deleted.
     if (stored.tree > 0 || hasImageUsers) await this.#save({ ...stored, hasImageUsers });
     else await this.#dependencies.files.remove(this.#path(RECORD));
     return await this.#load();
   }
 
-  /** Hands over a copy of each volume of the complete `tree` that the draft may harm. */
+  /** Passes `incoming.keep` a copy of each volume whose data the draft may destroy. */
   async #keepBeforeHarm(
     incoming: IncomingRound,
     tree: number,

@@ -16,8 +16,9 @@ import {
 } from "../../records.ts";
 
 /**
- * A string that identifies the generation of these volumes. It also says whose files have their own
- * owners. Versions before 0.8.0 leave that out, and so refuse every request about such volumes.
+ * A string that identifies the generation of these volumes. It also marks those with `"users":
+ * "image"`. Versions before 0.8.0 compute it without the mark, and so refuse every request about
+ * them.
  */
 export function generationOf(volumes: Markers): string {
   return Object.entries(volumes).map(([name, { id, epoch, hasImageUsers }]) =>
@@ -25,7 +26,7 @@ export function generationOf(volumes: Markers): string {
   ).sort().join(" ");
 }
 
-/** The recorded markers of these volumes. */
+/** The ids, epochs and `hasImageUsers` that the record has for these volumes. */
 export function markersOf(names: readonly string[], records: VolumeRecords = {}): Markers {
   const wanted = Object.entries(records).filter(([name]) => names.includes(name));
   return Object.fromEntries(
@@ -56,7 +57,7 @@ export function currentStandby(record: AppRecord): StandbyRecord | undefined {
 
 /**
  * Replaces the standby's record, and raises its barrier. The holder (the member that has the
- * volumes) sends a round at once when it sees a new barrier.
+ * volumes) sends a round (a copy of their files) at once when it sees a new barrier.
  */
 export function withStandby(record: AppRecord, standby: Omit<StandbyRecord, "barrier">): AppRecord {
   return { ...record, standby: { ...standby, barrier: record.version + 1 } };

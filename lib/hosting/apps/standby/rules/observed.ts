@@ -24,7 +24,7 @@ export interface StandbyHost {
    * reports.
    */
   readonly unfit: string | undefined;
-  /** For how long the holder's rounds have kept failing on it; 0 unless it is the standby. */
+  /** For how long rounds (transfers of the files) to it have failed; 0 unless it is the standby. */
   readonly failingMs: Millis;
   /** Whether rounds have lately kept failing on it. */
   readonly hasFailedRounds: boolean;
@@ -36,7 +36,7 @@ export interface StandbyHost {
 export interface StandbyObserved {
   /** Unix milliseconds. */
   readonly wallTime: number;
-  /** For how long this master has seen the same `barrier`, and the same holder of the volumes. */
+  /** The time since this master saw a new holder, or a new `barrier` (request for a round). */
   readonly waitedMs: Millis;
   /** The holder's last report to this master. */
   readonly report: HolderReport | undefined;
