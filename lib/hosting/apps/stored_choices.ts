@@ -1,6 +1,7 @@
 /**
- * The choices that a project's first deploy makes for an application, and later ones keep: real
- * users, and the images' own health checks. Releases and volumes store them.
+ * The choices that a Compose project's first deploy makes for an application, and later ones keep:
+ * whether it runs as its image's users, and with its images' own health checks. They are read back
+ * from its releases and volumes.
  */
 import { ClusterError } from "../../base/core/mod.ts";
 import { type Application, hasImageUsers } from "./config/mod.ts";
@@ -20,7 +21,7 @@ export function storedChoicesOf(record: AppRecord): StoredChoices | undefined {
   // A first deploy that has failed leaves its release, and its volumes.
   const application = (releaseOf(record, record.live) ?? record.releases[0])?.application;
   const chosen = application ? choicesIn(application) : record.undeployedChoices;
-  // A conversion or a restore changes a volume's kind before any release says so.
+  // A conversion or a restore changes a volume's `hasImageUsers` before any release does.
   const volumes = Object.entries(record.volumes ?? {}).filter(([name, { kind }]) =>
     kind !== "source" && (!application || Object.hasOwn(application.volumes ?? {}, name))
   );
@@ -32,7 +33,7 @@ export function storedChoicesOf(record: AppRecord): StoredChoices | undefined {
   };
 }
 
-/** Refuses a file without a stored choice. It is for a CLI that does not know those choices. */
+/** Refuses a deploy that would drop all stored choices, as one by a CLI before 0.8.0 does. */
 export function checkChoicesKept(record: AppRecord, application: Application): void {
   const stored = storedChoicesOf(record);
   if (stored === undefined || !isAnyChosen(stored) || isAnyChosen(choicesIn(application))) return;

@@ -19,7 +19,7 @@ export interface DirectoryHost extends PeerMember {
 
 /**
  * The directory for the member `self`; `undefined` if it needs no proxy port. A member that may not
- * vote learns only of the programs that it may serve or use.
+ * vote is untrusted, and learns only of the programs that it may serve or use.
  *
  * @param hosts lists the members that accept deploys.
  */

@@ -15,7 +15,7 @@ export function asksForImageCheck({ healthcheck }: JsonObject): boolean {
   return isJsonObject(healthcheck) && healthcheck["fromImage"] === true;
 }
 
-/** Whether any program of an application does. Its release then records its images' checks. */
+/** Whether any program asks for its image's check. Only then does a release record the checks. */
 export function usesImageCheck({ programs }: { readonly programs?: unknown }): boolean {
   const entries = Object.values(isJsonObject(programs) ? programs : {});
   return entries.filter(isJsonObject).some(asksForImageCheck);

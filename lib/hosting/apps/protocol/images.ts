@@ -61,7 +61,7 @@ export interface ReleaseImage {
 export interface ReleaseImages {
   /** Set if the application has `image` or `runtime`. */
   readonly image?: ReleaseImage;
-  /** The other images, if programs name any, each under the first by name of its programs. */
+  /** The images that programs name, each keyed by the alphabetically first program that uses it. */
   readonly programImages?: Readonly<Record<string, ReleaseImage>>;
 }
 

@@ -4,13 +4,13 @@ import type { VolumeList } from "./volume_views.ts";
 export interface Leftovers extends Pick<VolumeList, "volumes" | "silent"> {
   /** Whether it has yet to be undeployed. */
   readonly isDeployed: boolean;
-  /** Its latest rollout's number, or 0. Given this, `undeploy` and `purge` refuse after another. */
+  /** Its latest rollout's number, or 0. `undeploy` and `purge` take it to detect a later one. */
   readonly after: number;
   /** The latest version of each of its secrets. */
   readonly secrets: readonly { readonly name: string; readonly version: number }[];
   /** Its automatic certificates, each with the other applications that have that host name. */
   readonly certificates: readonly { readonly host: string; readonly users: readonly string[] }[];
-  /** What refers to its private ports or volumes, such as `the secret REDIS_URL of shop`. */
+  /** What refers to its loopback ports or volumes, such as `the secret REDIS_URL of shop`. */
   readonly users: readonly string[];
   /** Its deployed environments, such as `shop-staging`. They are separate applications. */
   readonly environments: readonly string[];

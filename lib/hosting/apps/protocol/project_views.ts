@@ -12,9 +12,9 @@ export interface ProjectVolume {
   readonly isDeclared: boolean;
 }
 
-/** What an application has been running with, which a project's next deploy keeps. */
+/** The settings that an application has now, which the next deploy of its Compose file keeps. */
 export interface StoredChoices {
-  /** Whether it has `"users": "image"`. The kind of its volumes wins over its release. */
+  /** Whether it has `"users": "image"`. Its volumes decide, if its release disagrees. */
   readonly hasImageUsers: boolean;
   /** For each program, whether it asks for its image's `HEALTHCHECK`. */
   readonly imageChecks: Readonly<Record<string, boolean>>;
@@ -24,7 +24,7 @@ export interface StoredChoices {
 export interface ProjectApp {
   /** Its name. */
   readonly name: string;
-  /** If not, it is listed because it has volumes or secrets. */
+  /** Whether it is deployed. If not, it is listed because it has volumes or secrets. */
   readonly isDeployed: boolean;
   /** Its volumes, by name. */
   readonly volumes: readonly ProjectVolume[];
@@ -78,7 +78,7 @@ export interface ProjectView {
   readonly freeApps: number;
 }
 
-/** People put passwords in `env`, so only those who may deploy an application get its file. */
+/** Hides `services.json` and images from callers who may not deploy: `env` can hold passwords. */
 export function withFilesOf(view: ProjectView, mayDeploy: (app: string) => boolean): ProjectView {
   const apps = view.apps.map((app) =>
     app.live === undefined || mayDeploy(app.name)

@@ -88,7 +88,7 @@ async function fingerprintOf(disk: VolumeDisk, place: VolumePlace): Promise<stri
       const info = tree.info(root + path);
       if (info?.kind === "directory") {
         const names = (await tree.list(root + path)).toSorted();
-        // With room to spare, mount points do not change which entries are compared.
+        // Mount points are skipped below, so twice as many paths are queued as are hashed.
         const room = 2 * FINGERPRINT_ENTRIES - paths.length;
         paths.push(...names.slice(0, room).map((name) => `${path}/${name}`));
       } else entry += `${info?.size} ${info?.modifiedAt}\0`;

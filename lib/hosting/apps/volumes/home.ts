@@ -1,4 +1,4 @@
-/** Decides which member has an application's default volumes, and so runs all its programs. */
+/** Picks the member for an application's *default* (one-member) volumes, and so its programs. */
 import { ClusterError, type NodeId } from "../../../base/core/mod.ts";
 import { type Application, defaultVolumesOf, impliedTags, programsOf } from "../config/mod.ts";
 import { hasCopies, isEligible, lacksUserPool, usedPrograms } from "../placement/mod.ts";
@@ -12,7 +12,7 @@ export interface UsedVolume {
   readonly title: string;
   /** Its member. */
   readonly holder: NodeId;
-  /** Set if only the project ties them. */
+  /** Set if the two applications only share a project, without `uses`. */
   readonly isOfProject?: true;
 }
 
@@ -22,9 +22,9 @@ export interface HomeInput {
   readonly record: AppRecord;
   /** What it switches to. */
   readonly application: Application;
-  /** The surveyed members. */
+  /** The members, with the volumes that each has on its disk. */
   readonly hosts: readonly VolumeHost[];
-  /** See `holderCandidates`. */
+  /** The members that may get a new volume, the best first. */
   readonly candidates: readonly NodeId[];
   /** See `usedVolumes`, without those on drained members. */
   readonly used: readonly UsedVolume[];
@@ -36,7 +36,7 @@ export interface HomeInput {
  * The member on which a rollout's default volumes have to be; `undefined` if it declares none. That
  * is their holder, unless the programs cannot run there: the caller then asks for a move.
  *
- * @throws {ClusterError} `BAD_REQUEST` if the wanted member, or each, cannot run every program.
+ * @throws {ClusterError} `BAD_REQUEST` if the wanted member cannot run every program, or none can.
  */
 export function homeOf(rollout: HomeInput): VolumeHost | undefined {
   const { record, application, hosts, candidates, used, wanted } = rollout;
@@ -74,8 +74,9 @@ export function homeOf(rollout: HomeInput): VolumeHost | undefined {
 }
 
 /**
- * The volumes beside which a new default volume adds no member whose failure stops the application.
- * Those with a standby come last, since the failure of their member only pauses it.
+ * The volumes of the applications that this one uses, or shares a project with. Placing a new
+ * volume beside them adds no further point of failure. Those with a standby (a copy that takes
+ * over) rank lower, since the failure of their member only pauses the application.
  */
 export function usedVolumes(
   application: Application,

@@ -5,7 +5,7 @@
 import { type FileInfo, type FileTree, MOUNT_POINT_MODES } from "../../../base/core/mod.ts";
 import { FINGERPRINT_ENTRIES } from "./limits.ts";
 
-/** Whether a sandbox has created an entry. A program may since have put files in a directory. */
+/** Whether a sandbox created this entry as a mount point. A directory may have contents by now. */
 export function isMountPoint(info: FileInfo | undefined): boolean {
   if (info?.kind === "directory") return (info.mode & 0o1777) === MOUNT_POINT_MODES.directory;
   return info?.kind === "file" && info.size === 0 && info.mode === MOUNT_POINT_MODES.file;

@@ -1,11 +1,12 @@
 /**
- * Keeps programs from a volume that was made for the other `users`. With `"image"`, the files of
- * one user would all seem to be root's. With `"one"`, those of an image's users could not be read.
+ * Checks that a volume suits an application's `users`: `"one"` (all runs as the node's user) or
+ * `"image"` (as the image's users). Under `"image"`, a volume made for `"one"` would seem to belong
+ * to root. Under `"one"`, a volume made for `"image"` could not be read.
  */
 import { type Application, hasImageUsers } from "../config/mod.ts";
 import type { Marker } from "./rules.ts";
 
-/** A volume's record or marker. */
+/** A volume's record, or its marker: the file on disk that identifies it. */
 type Owned = Pick<Marker, "hasImageUsers">;
 
 /** The `users` that a volume's files are for. */

@@ -9,7 +9,7 @@ import type { PreviousPlace, VolumePlace } from "./messages.ts";
 /** The id of `NAME.previous`, which Muster 0.5.0 wrote. Any other id is a time in UTC. */
 export const UNDATED = "undated";
 
-/** The directory of a previous copy, with its volume and id. See also `keptCauseOf`. */
+/** Captures the volume and the id. A standby adds a suffix that says why it kept the copy. */
 const PREVIOUS = /^([^.]+)\.previous(?:-(\d{8}T\d{6}Z(?:-emptied|-crash)?))?$/;
 
 /** The directory of a previous copy. It cannot clash with a volume, whose name never has a dot. */

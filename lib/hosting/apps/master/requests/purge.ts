@@ -59,8 +59,8 @@ export class PurgeRequests {
       environments: namesWhere((other) =>
         releaseOf(other, other.live)?.application.environmentOf === app
       ),
-      // These are the servers of `muster postgres`. An undeployed one has no release by which to
-      // recognize it, but it still has this secret.
+      // The servers of `muster postgres`, which may hold the application's databases. An undeployed
+      // server has no release by which to recognize it, but it still has this secret.
       servers: namesWhere((other) =>
         copiedVolume(other) !== undefined &&
         secrets?.latest(other.name)["POSTGRES_LINK_KEY"] !== undefined

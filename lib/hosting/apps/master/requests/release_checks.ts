@@ -63,7 +63,7 @@ import { VolumeRequests } from "../volumes/mod.ts";
 
 type Records = ReadonlyMap<string, AppRecord>;
 
-/** A deploy or rollback that an operator asks for. A first plan comes before its images. */
+/** A requested deploy or rollback. A first dry run has no images, as none is pulled yet. */
 export interface Proposal extends ReleaseImages {
   readonly kind: "deploy" | "rollback";
   /** The application's record before the rollout. */
@@ -75,7 +75,7 @@ export interface Proposal extends ReleaseImages {
   readonly approve?: readonly string[] | undefined;
   /** The member that a deploy wants its new volumes on. */
   readonly volumeOn?: string | undefined;
-  /** In a plan: the secrets that will be staged before the deploy. */
+  /** In a dry run: the secrets that are missing now, but will be stored before the deploy. */
   readonly assumedSecrets?: readonly string[] | undefined;
 }
 
@@ -169,7 +169,7 @@ export class ReleaseChecks {
   async plan(apps: Records, proposal: Proposal): Promise<Planned> {
     const { kind, application, volumeOn, assumedSecrets } = proposal;
     const dependencies = this.#dependencies;
-    // Secrets can hold the name of an application that is not deployed.
+    // `check` reads the secrets to learn which project owns the name of an undeployed application.
     if (!isDeployed(proposal.before)) await dependencies.secrets?.refresh();
     const checked = this.check(apps, proposal);
     const { record } = checked;
@@ -273,7 +273,7 @@ export class ReleaseChecks {
     throw new ClusterError("NOT_SUPPORTED", reason);
   }
 
-  /** A standby runs whatever files its holder sends, so it must be able to trust that member. */
+  /** A standby copy runs whatever files it is sent, so only a voting member may send them. */
   #checkHoldersVote(holders: readonly NamedMember[]): void {
     const holder = holders.find(({ id }) => this.#driver.roster.host(id)?.isTrusted === false);
     if (holder === undefined) return;

@@ -120,9 +120,9 @@ function isNamedImage({ source, image }: UsedImage<ReleaseImage>): boolean {
 }
 
 /**
- * The part of a deploy's plan that a pull needs: the image in use, the siblings, and the version of
- * the secret with the registry's login. No release records a version of that secret, so changing it
- * restarts nothing.
+ * The part of a deploy's plan that a pull needs: the images in use, the siblings (the application's
+ * other environments, such as staging), and the version of the secret with the registry's login. No
+ * release records a version of that secret, so changing it restarts nothing.
  */
 export async function imagePlan(
   secrets: AppSecrets | undefined,

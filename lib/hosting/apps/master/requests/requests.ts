@@ -33,7 +33,6 @@ export class OperatorRequest {
   readonly #checks: ReleaseChecks;
   readonly #rollouts: RolloutRequests;
 
-  /** Acts for that operator. */
   constructor(dependencies: MasterDependencies, driver: Driver, operator: Operator) {
     this.#dependencies = dependencies;
     this.#driver = driver;
@@ -48,8 +47,9 @@ export class OperatorRequest {
     this.#rollouts = new RolloutRequests(dependencies, driver, operator, this.#checks);
   }
 
-  /** A request that loses the race for a record is decided again, on the winner's record. */
+  /** Serves a request, and starts over if a concurrent write changes an application's record. */
   async serve(request: AppRequest): Promise<AppReply> {
+    // The safety checks of these requests depend on what the members report to be running.
     if (["move-volume", "adopt-volume", "convert-volumes"].includes(request.op)) {
       await this.#driver.awaitReports(this.#operator.signal);
     }
@@ -157,6 +157,8 @@ export class OperatorRequest {
         const { secrets } = this.#dependencies;
         const hosts = roster.hosts();
         const view = await projectView(request.project, apps, secrets, hosts, this.#versions);
+        // The member that relayed the request filters by its rights. Only a voting one is trusted
+        // to.
         return withFilesOf(view, () => this.#operator.isViaVoter === true);
       }
       case "resume": {
@@ -228,7 +230,7 @@ export class OperatorRequest {
   }
 }
 
-/** A member that the cluster has forgotten can still be named by its approval. */
+/** Revokes approvals. It looks in the record, since the cluster may have forgotten a member. */
 function withoutApproved(record: AppRecord, nodes: readonly string[]): AppRecord {
   const unknown = nodes.find((node) =>
     !record.approved.some(({ id, name }) => node === id || node === name)

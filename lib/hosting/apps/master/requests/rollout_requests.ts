@@ -21,7 +21,6 @@ export class RolloutRequests {
   readonly #operator: Operator;
   readonly #checks: ReleaseChecks;
 
-  /** Acts for that operator. */
   constructor(
     dependencies: MasterDependencies,
     driver: Driver,
@@ -91,7 +90,7 @@ export class RolloutRequests {
     });
   }
 
-  /** Cancels the current rollout, or a `migrate` that has outlived its rollout. */
+  /** Cancels the current rollout, or a `migrate` hook that has outlived its rollout. */
   async cancel(request: AppRequest<"cancel">, apps: Records): Promise<AppRecord> {
     const { app, user, rollout: latest = Infinity } = request;
     // A `migrate` may outlive an undeploy.
@@ -153,7 +152,7 @@ export class RolloutRequests {
     const to = { release: number, secrets: secrets.versions };
     const start: Start = { ...origin, kind, to, adopted, migrateOn: volumes?.migrateOn };
     return await this.#start(before, async (current) => {
-      // Staging deletes versions without writing the record.
+      // A project's deploy can delete unused versions of secrets without changing the record.
       if (this.#dependencies.secrets?.has(before.name, to.secrets) === false) {
         throw new ClusterError("COMPARE_FAILED", `The secrets of ${before.name} have changed`);
       }
@@ -168,7 +167,7 @@ export class RolloutRequests {
     });
   }
 
-  /** Deletes what other applications give up for a deploy of `app`. */
+  /** Makes room in the table for a deploy of `app`, by deleting others' old releases or records. */
   async #freeRoom(apps: Records, app: string, { trimmed, deleted }: Room): Promise<void> {
     const isEvictable = (other: AppRecord) => other.name !== app && !countsTowardLimit(other);
     // The record of an undeployed application is kept only for those who follow its last rollout.

@@ -40,7 +40,7 @@ const MODES: Readonly<Record<InstanceCount["mode"], string>> = {
   cron: "on a schedule, on one eligible member at a time",
 };
 
-/** `critical` are the members that the quorum cannot lose. */
+/** Assesses each program of a release. `critical` lists the members that the quorum needs. */
 export function assessRelease(
   release: ReleaseState,
   critical: readonly NodeId[],
@@ -62,9 +62,9 @@ export function assessRelease(
 }
 
 /**
- * The programs that an application probably depends on: those in its `names` whose own application
- * has no name for it. A node orders its stop by the same rule. In a Compose project, those are the
- * data stores.
+ * The programs that an application probably depends on: those that its host names (`names`) lead
+ * to, unless their application has a host name that leads back. In a Compose project, those are the
+ * data stores. A stopping node orders its programs by the same rule.
  */
 function serversOf(
   application: Application,

@@ -35,7 +35,7 @@ export interface ClusterTraits {
 
 /** What the loss of a host would do, with the advice also as data. */
 export interface HostLoss extends Pick<PlanRemarks, "clusterAdvice" | "appAdvice"> {
-  /** The same in sentences, which all versions of the command print. */
+  /** The effects and the advice as sentences, which every version of the CLI can print. */
   readonly view: HostLossView;
 }
 
@@ -61,7 +61,8 @@ export function hostLossOf(
     return { owner, advice };
   });
   const allAdvice = [...quorumAdvice(cluster), ...byApp.flatMap(({ advice }) => advice)];
-  // A first deploy begins on one member, which needs no warning if copies will follow.
+  // A first deploy begins on one member, which needs no warning if a standby or replicas of its
+  // volume will follow.
   const coming = isFirstDeploy ? comingFailover(assess(app).release, cluster) : undefined;
   const lasting = coming === undefined ? risks : withoutOwnPrograms(app, risks, assess);
   // A program that runs nowhere has no risks, which must not read as safety.
@@ -140,7 +141,7 @@ function outageLines(needed: readonly NeededProgram[]): string[] {
   return names.length === 0 ? [] : [`No member that is up runs ${names.join(", ")}`];
 }
 
-/** Risks cover only the members that accept deploys, but the quorum may depend on others. */
+/** Risks cover only members with `--deploys`, so this says so if the quorum needs others. */
 function survivalLine(
   app: string,
   needed: readonly NeededProgram[],

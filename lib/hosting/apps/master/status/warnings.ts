@@ -24,7 +24,7 @@ import { kindOf } from "../../volumes/mod.ts";
 import { publicPathWarnings } from "../checks/mod.ts";
 import type { Host } from "../members/mod.ts";
 
-/** The warnings about an application on these members. Viewers see them: none quotes a command. */
+/** An application's warnings. Read-only users see them, so none quotes a program's command. */
 export function warningsOf(
   application: Application,
   hosts: readonly Host[],
@@ -54,7 +54,7 @@ function replicaWarning(program: AppProgram, placement: Placement | undefined): 
 function volumeWarning({ volumes }: Application, { plan }: AppProgram): string | undefined {
   const { replace, http, supervision: { protocol, workers: [, maxWorkers] } } = plan;
   const stopsFirst = replace !== undefined || (protocol === "none" && http === undefined);
-  // Several workers share the files all the time.
+  // A program with several workers already shares its files, so the overlap is no new risk.
   if (volumes === undefined || plan.static || stopsFirst || maxWorkers > 1) return undefined;
   return "runs twice on the same volume while a deploy, rollback, secret change or reload " +
     'replaces it: unless two instances can share its files, set "replace": "stop-first"';
@@ -76,7 +76,7 @@ function schedulerWarning(
     `task: ${fixes.join("; ")}`;
 }
 
-/** A stop signal goes to the whole process group, and Celery's pool processes exit on SIGTERM. */
+/** A stop signal goes to the whole process group, and SIGTERM ends Celery's tasks at once. */
 function celeryWarnings(application: Application, { plan }: AppProgram): Advice[] {
   const { name: app, programs } = application;
   const { name: program, command, stopSignal } = plan;
@@ -136,7 +136,7 @@ export function healthNotes(
     }));
 }
 
-/** Says that a running application's new names may not work yet when its deploy succeeds. */
+/** Says that a running application's new host names may lack certificates after the deploy. */
 export function certificateNotes(application: Application, live: Application): string[] {
   const hostsOf = ({ programs }: Application) =>
     new Set(Object.values(programs).flatMap(autoHosts));

@@ -1,6 +1,8 @@
 /**
- * Converts volumes to another `users`, one at a time. A conversion is a `Replacement` whose copy
- * the holder makes from the current one, so it can fail or be repeated like a restore.
+ * Converts volumes, one at a time, between `"users": "one"` (the node's user owns every file) and
+ * `"image"` (files belong to the image's users). The *holder*, the member that has the volume,
+ * makes a copy with the new owner and swaps it in, so a conversion can fail or be repeated like a
+ * restore.
  */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { HIGHEST_IMAGE_ID } from "../../images/mod.ts";
@@ -27,7 +29,7 @@ import {
 
 type ConvertRequest = AppRequest<"convert-volumes">;
 
-/** The owner of the files of one user, as the pool sees it. */
+/** The node's own user and group, as they appear in the user namespace of an image. */
 const NODE_USER = "0:0";
 
 /**
@@ -51,18 +53,19 @@ export async function convertNext(
   const names = [...new Set(request.volumes)];
   const pending = names.map((name) => [name, convertible(record, name)] as const)
     .filter(([, volume]) => usersOf(volume) !== users);
-  // A conversion the other way would make the answer wrong as soon as it ends.
+  // Even with nothing pending, a conversion in the other direction must not be in progress.
   if (pending.length > 0 || replacement !== undefined) checkQuiet(record);
   const [next] = pending;
   if (next === undefined) return undefined;
 
-  // The new epoch would declare the holder's files current, although the standby's may be newer.
+  // A conversion would declare the holder's files current, although a standby's copy may be newer.
   const { state, isPromotable, problem } = driver.standbys.view(record) ?? {};
   if (state === "undecided" || isPromotable) throw refusal(app, next[0], `${problem}`);
 
   const hosts = await requests.survey([]);
   const owners: string[] = [];
-  // Every unconverted copy stays. With room for only some, no release could use all the volumes.
+  // The originals are kept, so the disk needs room for all the copies together. If only some
+  // volumes were converted, no release could use them all.
   let bytes = 0;
   for (const [name, volume] of pending) {
     const refuse = (why: string) => refusal(app, name, why);
