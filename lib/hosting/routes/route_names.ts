@@ -15,16 +15,17 @@ export function programOfRoute(route: string): string {
 }
 
 /**
- * The route to a port inside the image of `program`, which is `APP/NAME`. The project is part of
- * it, so that a name never leads to an application of another project.
+ * The route to a port inside the container of `program`, which is `APP/NAME`. It includes the
+ * Compose project, so that a host name never leads to an application of another project.
  */
 export function portRoute(program: string, project: string | undefined, port: number): string {
   return `${program} ${project ?? ""}:${port}`;
 }
 
 /**
- * The {@linkcode portRoute} for the outside clients of a port of the hosts. Only versions that
- * publish the port serve it, so a rollout never exposes a private one. No project is named `*`.
+ * The route for outside clients of a `port` that is published on the hosts. Only releases that
+ * publish the port serve it, so a rollout never exposes a private one. It has the form of a
+ * {@linkcode portRoute}, with `*`, which is no project's name.
  */
 export function publishedRoute(program: string, port: number): string {
   return portRoute(program, "*", port);

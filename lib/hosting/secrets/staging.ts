@@ -16,13 +16,13 @@ export interface StoredSecrets {
   valueOf(row: SecretRow): string | undefined;
   /** Whether the live release runs with a version. */
   isLive(row: SecretRow): boolean;
-  /** Whether a release that is kept, or data, may need a secret. */
+  /** Whether a secret must stay, because a kept release or the application's data may need it. */
   isNeeded(name: string): boolean;
 }
 
 /** The changes after which the given values are the latest. */
 export interface StagingPlan {
-  /** The names of which the next deploy takes another version than the live one. */
+  /** The secrets whose version after the next deploy will differ from the live one. */
   readonly changed: string[];
   /** Those among them that would lose a value which an operator has set. */
   readonly overwritten: string[];
@@ -82,7 +82,7 @@ export function sealedPlaceholder(valueBytes: number): string {
 }
 
 /**
- * Returns by how much the latest versions grow.
+ * Returns by how much the number and size of secrets grow, counting only their latest versions.
  *
  * @param alongside the growth of the deploy's other applications.
  * @throws {ClusterError} `NO_SPACE` if both together do not fit.

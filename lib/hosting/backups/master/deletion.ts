@@ -4,8 +4,8 @@
  * A run is one backup of the cluster. It has a restic snapshot for each part (the state, a volume,
  * or an application's releases), and a manifest snapshot whose tags list those parts. If an expired
  * run has the last backup of a volume or of releases, it is trimmed: that part stays, under a new
- * manifest. So does a backup that an archive is replayed on. `planExpiry` and `planArchiveExpiry`
- * decide what expires, and this file carries that out.
+ * manifest. So does a backup that an archive (a volume's log files) is replayed on. `planExpiry`
+ * and `planArchiveExpiry` decide what expires, and this file carries that out.
  */
 import { ClusterError } from "../../../base/core/mod.ts";
 import { DEFAULT_RETENTION } from "../backups_table.ts";

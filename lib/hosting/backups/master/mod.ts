@@ -20,7 +20,7 @@
  * | storing archives every minute             | `archives/`        |
  * | replaying an archive                      | `replay.ts`        |
  * | the history that a time refers to         | `replay_choice.ts` |
- * | what tasks need from that                 | `archiving.ts`     |
+ * | what tasks need from `archives/`          | `archiving.ts`     |
  * | taking turns with deletions               | `deletion_gate.ts` |
  *
  * @module

@@ -16,7 +16,11 @@ import {
 import { parseFlushReport } from "./archive_reports.ts";
 import type { Job, SavedArchive } from "./jobs.ts";
 
-/** Flushes a volume's archive, and stores it. A volume must have one such job at a time. */
+/**
+ * Stores a volume's *archive* (log files, such as PostgreSQL's WAL) in the backup repository. The
+ * application's `flush` command first brings it up to date, and lists its files. A volume must have
+ * one such job at a time.
+ */
 export class ArchiveJob {
   readonly #host: ResticHost;
   readonly #member: Accepting;
@@ -30,7 +34,7 @@ export class ArchiveJob {
     this.#signal = signal;
   }
 
-  /** The flush comes first, so that times stay recoverable while the repository is away. */
+  /** Flushes before it contacts the repository, so the local archive advances even in an outage. */
   async save(restic: Restic): Promise<SavedArchive> {
     await this.#checkGeneration();
     await this.#member.held.disk.admit(this.#job.volume);
@@ -92,13 +96,13 @@ export class ArchiveJob {
     if (code !== 0) {
       throw new Error(`its flush command exited with status ${code}${said && ": "}${said}`);
     }
-    // A short secret can occur in a file's name, so only the reason for `off` is masked.
+    // Masking a short secret could corrupt a file's name, so a report with files is left as it is.
     return printed.includes('"files"') ? printed : masker.mask(printed);
   }
 
   /**
-   * Hard-links the files into a directory that the program cannot reach. It may delete them at any
-   * time, and restic would then save a snapshot that lacks what its tags name.
+   * Hard-links the files into a directory that the program cannot reach. The program may delete
+   * them at any time, and restic would then save a snapshot that lacks what its tags name.
    */
   async #link(names: readonly string[], scratch: string): Promise<void> {
     const { isolates: isIsolated, held: { disk } } = this.#member;
@@ -106,7 +110,8 @@ export class ArchiveJob {
     const source = `${disk.directoryOf(this.#job)}/${this.#job.path}`;
     const target = `${scratch}/${ARCHIVE_DIRECTORY}`;
     const { hasImageUsers } = this.#job.volume;
-    // The `replay` command may run as any of an image's users.
+    // The snapshot keeps this mode, and the `replay` command may read it as any of an image's
+    // users.
     await disk.files.createDirectory(target, hasImageUsers ? 0o755 : 0o700);
     const directory = posix.dirname(scratch);
     const setting = { processes, isIsolated, hasImageUsers, directory, signal: this.#signal };

@@ -1,4 +1,7 @@
-/** Reads what an application's commands say about its archive. None of it is trusted. */
+/**
+ * Parses what an application's commands say about its *archive*: log files that can be replayed on
+ * a backup, their *base*. A *span* is a gapless stretch of that log. None of this input is trusted.
+ */
 import { isJsonObject } from "../../../base/core/mod.ts";
 import { ARCHIVE_FILES, ARCHIVE_SPANS } from "../limits.ts";
 import { messageIn, parseSpan, reasonOf, type Span, spanText } from "../repository/mod.ts";

@@ -7,7 +7,10 @@ import type { Job, Jobs } from "./jobs.ts";
 import { withRoom } from "./room.ts";
 import { VolumeJobs } from "./volume_jobs.ts";
 
-/** Replays a volume's archive on one of its backups, apart from the volume and its programs. */
+/**
+ * Point-in-time recovery: replays a volume's *archive* (log files, such as PostgreSQL's WAL) on one
+ * of its backups. It works in a scratch directory, so the volume's programs keep running.
+ */
 export class ReplayJob {
   readonly #host: ResticHost;
   readonly #access: RepositoryAccess;

@@ -1,7 +1,8 @@
 /**
- * Decides which snapshots of archives are deleted, and which bases (the backups that they are
- * replayed on) must stay although their backup run has expired. `archive_periods.ts` explains spans
- * and chains.
+ * Decides which snapshots of archives (a volume's log files) are deleted, and which bases (the
+ * backups that they are replayed on) must stay although their backup run has expired. A snapshot
+ * holds *spans* of the log. Spans without a gap form a *chain*, and the times that a chain can
+ * restore are its *period*.
  */
 import { COUNTED_PAUSE_MS } from "../limits.ts";
 import type { ArchiveHistory, Base } from "./archive_catalog.ts";

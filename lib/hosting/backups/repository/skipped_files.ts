@@ -11,12 +11,16 @@ import type { ResticHost, Workplace } from "./launch.ts";
 const FIND_UNCHANGED = `xargs -0 sh -c 'find "$@" -maxdepth 0 ! -newerct "@$0"' "$1" 2>&1 |
   grep -av -e ': No such file or directory$' -e ': Not a directory$' | sed -n 1p`;
 
-/** Tells the files that were deleted during a backup from those that restic could not read. */
+/**
+ * Tells the files that were deleted during a backup from those that restic could not read. If
+ * restic gives no reason, a file that is still there with a ctime from before the backup counts as
+ * unread.
+ */
 export class SkippedFiles {
   readonly #host: ResticHost;
   readonly #place: Workplace;
   readonly #startedAt: number;
-  /** The paths that only a tool in the pool of user ids can examine. */
+  /** Paths that only a sandbox with the image's user IDs can examine, in `findUnread`. */
   readonly #unexplained: string[] = [];
   #unread: JsonObject | undefined;
 
@@ -32,6 +36,7 @@ export class SkippedFiles {
     if (this.#unread !== undefined) return;
     const reason = JSON.stringify(message["error"]);
     const path = posix.resolve(this.#place.directory, String(message["item"]));
+    // ENOENT, as a number or as text: the file was deleted.
     if (/"Err":2}$|no such file or directory"}$/.test(reason)) return;
     // restic replaces the bytes that are not UTF-8, so such a path would always seem to be gone.
     const mayBeDeleted = reason === "{}" && !path.includes("\ufffd");
@@ -44,7 +49,7 @@ export class SkippedFiles {
   async findUnread(signal: AbortSignal): Promise<JsonObject | undefined> {
     if (this.#unread !== undefined || this.#unexplained.length === 0) return this.#unread;
     const { directory: cwd } = this.#place;
-    // The clock drops the fraction of a millisecond, which a ctime has.
+    // Round up: our clock drops the fraction of a millisecond, which a ctime has.
     const startedBySeconds = (this.#startedAt + 1) / 1_000;
     const start = {
       command: ["sh", "-c", FIND_UNCHANGED, "sh", String(startedBySeconds)],

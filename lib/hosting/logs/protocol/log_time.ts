@@ -20,7 +20,7 @@ const ZONES: Readonly<Record<string, number>> = {
   MST: -7,
   PDT: -7,
 };
-/** Like `20260131090000`. As Unix milliseconds, it would be before 2001 or after 2286. */
+/** A date like `20260131090000`, which is refused rather than misread as Unix milliseconds. */
 const COMPACT_DATE = /^(?:(?:19|20)\d\d|[1-9]\d)(?:0[1-9]|1[0-2])[0-3]\d(?:\d\d){2,3}$/;
 
 /**

@@ -33,7 +33,8 @@ export function readFieldBlock(block: string, context: BlockContext): FieldBlock
   if (TIDY_BLOCK.test(block)) return { fields: split(block), tidiness: "tidy" };
   const lines = block.split(/\r?\n/).slice(0, -1);
   if (lines.pop() !== "") return "a stray carriage return";
-  // Another parser may take a lone line feed for a part of a value, unless all lines may end so.
+  // Another parser may read a lone line feed as part of a value. If the first line ends in one too,
+  // it must be a line ending.
   let isAmbiguous = !context.usesBareLineFeeds && BARE_LINE_FEED.test(block);
   let repaired = "";
   for (const [first = "", ...folded] of groupFolds(lines)) {
@@ -52,7 +53,7 @@ export function readFieldBlock(block: string, context: BlockContext): FieldBlock
   return { fields: split(repaired), tidiness: isAmbiguous ? "ambiguous" : "untidy" };
 }
 
-/** Puts each line that begins with a blank, trimmed, behind the line that it continues (5.2). */
+/** Groups each line with its continuations, which begin with a blank (RFC 9112, 5.2). */
 function groupFolds(lines: readonly string[]): string[][] {
   const groups: string[][] = [];
   for (const line of lines) {

@@ -16,8 +16,9 @@ export class LineBuffer {
   #isLineEmpty = true;
 
   /**
-   * The index behind the next line feed, or -1 if the input has none. With `isBlock`, only the end
-   * of an empty line counts. Each byte must be searched once, and then be held or taken.
+   * The index after the next line feed, or -1 if the input has none. With `isBlock`, only the end
+   * of an empty line counts. It keeps state between calls, so pass each byte once, and then to
+   * `hold` or `take`.
    */
   findEnd(input: Buffer, start: number, isBlock: boolean): number {
     const { length } = input;

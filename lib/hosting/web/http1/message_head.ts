@@ -67,7 +67,7 @@ export function readStartLine(line: string, isRequest: boolean): StartLine | und
 }
 
 /**
- * Reads the lines behind the first. Returns a reason if the message is invalid.
+ * Reads the lines after the first. Returns a reason if the message is invalid.
  *
  * @param isForHead whether it is the response to a HEAD.
  */

@@ -24,6 +24,7 @@ export class BodyQueue {
 
   push(bytes: Uint8Array): void {
     if (bytes.length === 0) return;
+    // A piece may be a view that keeps a whole read buffer alive, so a long queue holds copies.
     const kept = this.#pieces < HTTP2_UNCOPIED_PIECES ? bytes : new Uint8Array(bytes);
     const piece = { bytes: kept, next: undefined };
     if (this.#last === undefined) this.#first = piece;

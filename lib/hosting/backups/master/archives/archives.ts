@@ -182,7 +182,8 @@ export class Archives implements Archiving {
     this.#updateEntries();
     signal.throwIfAborted();
     const session = await Session.open(dependencies, { signal, tell: () => {} }, access);
-    // A held cluster is paused after a restore. Exposed credentials may have been stolen.
+    // Nothing is stored while the cluster is held (paused after a restore), or with credentials
+    // that may have been stolen.
     const mayStore = !dependencies.hold.isHeld && !isExposed;
     const { snapshot, ...outcome }: SavedArchive & Outcome = mayStore
       ? await saveArchive(session, recorded, kept).catch(failed)
