@@ -40,8 +40,25 @@ export function withChoices(group: Group, stack: Stack): ChosenGroup {
     options.imageHealthcheck ?? fieldOf(stored?.imageChecks ?? {}, name) ??
       earlierChoicesOf(name, stack)?.imageChecks[name] ?? isNewServiceChecked(stored, stack)
   );
+  noteChangedUsers(group, hasImageUsers, stored, stack);
   const hasStoredChoices = stored !== undefined && isAnyChosen(stored);
   return { ...group, hasImageUsers, imageChecks: new Set(imageChecks), hasStoredChoices };
+}
+
+/** An application has one `users`, so a service that comes from another may get the other kind. */
+function noteChangedUsers(
+  { name, drafts }: Group,
+  hasImageUsers: boolean,
+  stored: StoredChoices | undefined,
+  stack: Stack,
+): void {
+  for (const { service } of drafts) {
+    if (Object.hasOwn(stored?.imageChecks ?? {}, service.name)) continue;
+    if (earlierChoicesOf(service.name, stack)?.hasImageUsers !== !hasImageUsers) continue;
+    const [before, now] = hasImageUsers ? ["one", "image"] : ["image", "one"];
+    const text = `it joins ${name}, so it changes from users: ${before} to users: ${now}`;
+    service.report("note", "user", text);
+  }
 }
 
 /** The choices of the application in which a service has been running, which it may now leave. */

@@ -54,3 +54,26 @@ Deno.test("a running service keeps its choices in another application", () => {
   };
   assertEquals(defaultsOf(example, { ...EMPTY, apps: [web] }), [undefined, "php"]);
 });
+
+Deno.test("the report says when a running service gets the other users by joining", () => {
+  const volumes = [volume("site", "/site")];
+  const example = { services: { php: { volumes }, web: { volumes, image: "nginx" } } };
+  const appOf = (name: string, hasImageUsers: boolean) => {
+    const choices = { hasImageUsers, imageChecks: { [name]: false } };
+    return { name: `shop-${name}`, isDeployed: true, volumes: [], live: { release: 1 }, choices };
+  };
+  const cases = [
+    { php: true, web: false, notes: ["web: image"] },
+    { php: false, web: true, notes: ["web: one"] },
+    { php: true, web: true, notes: [] },
+  ];
+  for (const { php, web, notes } of cases) {
+    const view = { ...EMPTY, apps: [appOf("php", php), appOf("web", web)] };
+    const { findings } = convertOrRefuse(projectOf(example), { view, approve: [] });
+    const found = findings.flatMap(({ service, text }) => {
+      const [, users] = /joins shop-php.*users: (\w+)/.exec(text) ?? [];
+      return users ? `${service}: ${users}` : [];
+    });
+    assertEquals(found, notes);
+  }
+});
