@@ -31,10 +31,11 @@ const IMAGE_USERS = {
 const AS_ROOT = "shop --program admin";
 
 /** Runs a command that needs the repository's password, and gives what it wrote to the node. */
-async function runForNode(words: string, written: string): Promise<void> {
-  const { code, err } = await run(words.split(" "), { environment });
+async function runForNode(words: string, written: string): Promise<string> {
+  const { code, out, err } = await run(words.split(" "), { environment });
   assertEquals(code, 0, err);
   await outputOf(["chown", "-R", `${NOBODY}:${NOBODY}`, written], "/");
+  return out;
 }
 
 function ownersOn(host: Host, directory: string): Promise<string> {
@@ -89,7 +90,7 @@ Deno.test("backups bring back an image's users, also on a host with other ids", 
 
     await t.step("a backup from before the conversion is restored, and converted", async () => {
       const said = await host.muster(`volume restore shop/files --backup ${early}`).catch(String);
-      assertMatch(said + await host.muster("volume list"), /volume convert shop\/files/);
+      assertMatch(said, /shop is stopped.*volume convert shop\/files/);
       await convert();
       assertEquals(await ownersOn(host, "/files/*"), "33:33 644 /files/page\n");
     });
@@ -97,7 +98,8 @@ Deno.test("backups bring back an image's users, also on a host with other ids", 
     await t.step("a recovery waits for a member with a pool", () =>
       Host.with(async (fresh) => {
         const data = `${fresh.folder}/data`;
-        await runForNode(`restore --from ${repository} --data ${data}`, data);
+        const plan = await runForNode(`restore --from ${repository} --data ${data}`, data);
+        assertMatch(plan, /Warning: shop\/files .* --user-pool/);
         giveOwnTun(fresh);
         await fresh.start("--isolate");
         await fresh.shown("status --json", /volume:shop\/files[^}]*(no pool of user ids)/);

@@ -110,6 +110,10 @@ export function restorePlan(
           ? []
           : `The copy of ${app}/${name} is from release ${own}, and release ${live} is restored`;
       }),
+      ...volumes.filter(({ snapshot }) => kindOf(snapshot).hasImageUsers).map(({ app, name }) =>
+        `${app}/${name} is for "users": "image", so it waits until its member has --isolate and ` +
+        "--user-pool, which muster machine sets up"
+      ),
       ...releases.filter(({ snapshot }) => !isChecked(snapshot)).map(({ app }) =>
         `This backup may lack the earlier releases of ${app}, which Muster 0.5.0 did not check`
       ),
