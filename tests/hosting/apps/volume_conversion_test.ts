@@ -2,6 +2,7 @@
 import { assertEquals } from "@std/assert";
 import type { VolumeList, VolumeView } from "../../../lib/hosting/apps/protocol/mod.ts";
 import { AppTable } from "../../../lib/hosting/apps/app_table.ts";
+import { VolumeDisk } from "../../../lib/hosting/apps/volumes/volume_disk.ts";
 import { assertRun, inject } from "./deploy_world.ts";
 import { FLAGS, STANDBY_FILE, StandbyWorld } from "./standby/standby_world.ts";
 import { COPY_MS, fileOn, tagged, VolumeWorld } from "./volume_world.ts";
@@ -150,6 +151,56 @@ Deno.test("another member's copy is adopted only with a pool, and keeps the kind
   await adopt("node2");
   assertEquals(world.record?.volumes?.["files"]?.holder?.name, "node2");
   assertEquals((await volumesOf(world))[0]?.hasImageUsers, true);
+});
+
+Deno.test("a previous copy with several owners is adopted only with a pool", async () => {
+  using world = await deployedOn(1);
+  await world.succeed(...TO_IMAGE);
+  await world.succeed(...TO_ONE);
+  await world.reboot(1, [...tagged(1), "--isolate"]);
+  await world.machines.pass(10_000);
+  const run = await world.run("volume", "adopt", "shop/files", "node1", "--previous");
+  assertRun(run, 1, "no pool of user ids on node1");
+  await world.counts("1:v1");
+});
+
+Deno.test("an adopted copy with several owners marks the data directory", async () => {
+  using world = await deployedOn(1);
+  await world.succeed(...TO_IMAGE);
+  world.machines.fileSystem(2).put("/data2/volumes/shop/files/data/count", "0");
+  const marked: string[] = [];
+  using _watched = inject(
+    VolumeDisk.prototype,
+    "admit",
+    (admit) =>
+      function (this: VolumeDisk, marker) {
+        if (marker?.hasImageUsers) marked.push(this.homeOf({ app: "shop", name: "files" }));
+        return admit.call(this, marker);
+      },
+  );
+  await world.succeed("volume", "adopt", "shop/files", "node2", "--previous");
+  assertEquals([...new Set(marked)], ["/data2/volumes/shop/files"]);
+});
+
+Deno.test("a conversion that fails after its copy is complete deletes that copy", async () => {
+  for (const isDeployed of [true, false]) {
+    using world = await deployedOn(1);
+    if (!isDeployed) await world.succeed("undeploy", "shop", "--yes");
+    using _failed = inject(
+      VolumeDisk.prototype,
+      "create",
+      (create) =>
+        async function (this: VolumeDisk, ...args) {
+          await create.apply(this, args);
+          throw new Error("the answer is lost");
+        },
+    );
+    assertRun(await world.run(...TO_IMAGE), 1, "is unchanged");
+    if (isDeployed) await world.counts("1:v1");
+    else await world.succeed("volume", "delete", "shop/files");
+    const left = await world.machines.fileSystem(1).list("/data1/volumes/shop");
+    assertEquals(left, isDeployed ? ["files"] : []);
+  }
 });
 
 Deno.test("a converted volume moves back to a member with an unconverted old copy", async () => {

@@ -6,6 +6,7 @@ import { markSetupPending } from "./first_start.ts";
 import { linkVolume } from "./links.ts";
 import type { VolumePlace } from "./messages.ts";
 import { otherUsersText, suitsUsers } from "./owners.ts";
+import { discardConverted } from "./replacement.ts";
 import { isCopyOf, isCopyOn, kindOf, type Marker, markerOf, named, pathOf } from "./rules.ts";
 import type { VolumeDisk } from "./volume_disk.ts";
 
@@ -151,6 +152,7 @@ export class MemberVolumes {
     }
     // The copy in use has the highest epoch, which tells it from older ones after a restore.
     if (marker.epoch < epoch && !record.copies) await this.disk.mark(place, record).catch(() => {});
+    await discardConverted(this.disk, place, epoch).catch(() => {});
     return marker;
   }
 }

@@ -46,7 +46,8 @@ export interface PreviousPlace extends VolumePlace {
 }
 
 /** A copy that a restore or move has set aside. */
-export interface PreviousCopy extends PreviousPlace, Pick<Copy, "directory" | "bytes"> {}
+export interface PreviousCopy
+  extends PreviousPlace, Pick<Copy, "directory" | "bytes">, Pick<Marker, "hasImageUsers"> {}
 
 /** All the volume directories that a member has. */
 export interface Inventory {
@@ -147,7 +148,9 @@ const copies = array(
   2 * LISTED_COPIES,
 );
 
-const previous = object({ ...place, id, directory: path, bytes: nullable(integer(0)) });
+const previous = object({ ...place, id, directory: path, bytes: nullable(integer(0)) }, {
+  hasImageUsers: boolean,
+});
 const inventory = object({ copies, previous: array(previous, LISTED_COPIES) });
 
 /** Validates a request, or throws `BAD_REQUEST`. */

@@ -43,6 +43,17 @@ export async function discardRestored(disk: VolumeDisk): Promise<void> {
   }
 }
 
+/** Deletes the copy that a failed conversion has left. That began before the record got `epoch`. */
+export async function discardConverted(
+  disk: VolumeDisk,
+  place: VolumePlace,
+  epoch: number,
+): Promise<void> {
+  // A copy that is being swapped in has the volume's id instead.
+  const id = (await disk.find(restoredOf(place)))?.marker?.id ?? "";
+  if (Number(/^converted-(\d+)$/.exec(id)?.[1]) < epoch) await disk.delete(restoredOf(place));
+}
+
 /**
  * Makes a copy the volume, and sets the current one aside. It can be repeated after a crash at any
  * point, because the copy gets `marker` before anything is renamed.
@@ -58,7 +69,9 @@ export async function replaceCopy(
   const current = (await disk.find(place))?.marker;
   if (current?.id === marker.id && current.epoch >= marker.epoch) return true;
   const source = await findSource(disk, place, copy, marker);
-  if (source === undefined || await disk.find(source) === undefined) return false;
+  const found = source && await disk.find(source);
+  if (source === undefined || found === undefined) return false;
+  await disk.admit(found.marker ?? marker);
   await disk.mark(source, marker);
   if (source === place) return true;
   await disk.setAside(place);

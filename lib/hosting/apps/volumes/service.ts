@@ -24,7 +24,7 @@ import {
   type VolumeRequest,
 } from "./messages.ts";
 import { previousOf } from "./previous.ts";
-import { replaceCopy, stageRestored } from "./replacement.ts";
+import { discardConverted, replaceCopy, stageRestored } from "./replacement.ts";
 import type { Marker } from "./rules.ts";
 import {
   convertFiles,
@@ -230,7 +230,10 @@ export class VolumeService {
       signal.throwIfAborted();
       await sleep(clock, MOVE_POLL_MS, signal);
     }
-    const previous = aside.map(({ size, ...copy }) => ({ ...copy, bytes: size?.bytes ?? null }));
+    const previous = await Promise.all(aside.map(async ({ size, ...copy }) => {
+      const hasImageUsers = await disk.hasImageUsers(previousOf(copy)).catch(() => false);
+      return { ...copy, bytes: size?.bytes ?? null, ...hasImageUsers && { hasImageUsers } };
+    }));
     const copies = places.flatMap((place, at) => {
       const newest = previous.find(({ app, name }) => app === place.app && name === place.name);
       return found[at] === undefined ? [] : {
@@ -300,6 +303,7 @@ export class VolumeService {
     }
     // Without the pool, the files would lose their name and stay.
     await disk.admit(found.marker);
+    await discardConverted(disk, place, Infinity);
     await disk.delete(place);
     this.#sizes.delete(disk.directoryOf(place));
   }

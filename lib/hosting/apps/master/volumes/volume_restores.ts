@@ -145,6 +145,7 @@ export class VolumeRestores {
     if (volume === undefined || !hasOwn || request.copy !== undefined) {
       const [newest] = selectedOn(target, request);
       if (newest === undefined) throw refusal(`${target.name} has no ${notFound(request)}`);
+      checkUserPool(target, { app, name }, newest);
       copy = target.keepsOnePrevious ? "previous" : `previous-${newest.id}`;
     } else checkUserPool(target, { app, name }, copyOn(target, { app, name })?.marker ?? volume);
     await this.#start({ app, name }, planned, copy, volume?.id ?? requestId, requestId);
