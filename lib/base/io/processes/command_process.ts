@@ -25,8 +25,6 @@ interface PipeReader {
 
 /** The running worker that a command starts in. */
 export interface CommandHost {
-  /** The leader of its sandbox. */
-  readonly pid: number;
   /** The host's process that stands for the command. */
   launchOf(start: ProgramStart): Launch;
 }
@@ -53,7 +51,8 @@ export async function startCommand(
   } as const;
   const spawned = spawner.spawn({ ...start, command }, policy, window, worker?.launchOf);
   const { child, guard } = spawned;
-  if (start.isolation ?? worker) terminal?.runsInSandbox(worker?.pid ?? child.pid);
+  if (spawned.terminals !== undefined) terminal?.isIn(spawned.terminals);
+  else if (start.isolation) terminal?.runsInSandbox(child.pid);
   const input = await spawned.input;
   const renew = () => void guard?.renew();
   // The lease may have changed during the wait.

@@ -8,6 +8,8 @@ export interface Launch {
   readonly preamble?: string;
   /** How to run more inside its sandbox, given its process id. */
   readonly inner?: (pid: number) => InnerLaunches;
+  /** The directory in which the node finds its sandbox's terminals, given its process id. */
+  readonly terminals?: (pid: number) => string;
   /** See `StopPolicy.isProcessOne`. */
   readonly isProcessOne?: boolean;
   /** See `StopPolicy.pool`. */

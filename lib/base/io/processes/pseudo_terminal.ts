@@ -28,6 +28,7 @@ export class PseudoTerminal {
   readonly command: readonly string[];
   #path: string | undefined;
   #sandbox: number | undefined;
+  #directory: string | undefined;
   #wanted: TerminalWindow | undefined;
   #isResizing = false;
   #endTimer: ReturnType<typeof setTimeout> | undefined;
@@ -53,6 +54,11 @@ export class PseudoTerminal {
   /** Says that the terminal's path is one in the sandbox of this process group. */
   runsInSandbox(leader: number): void {
     this.#sandbox = leader;
+  }
+
+  /** Says where we find the directory that the command has as `/dev/pts`. */
+  isIn(directory: string): void {
+    this.#directory = directory;
   }
 
   /** Takes a piece of the standard error, and returns it without the terminal's path. */
@@ -102,7 +108,9 @@ export class PseudoTerminal {
 
   async #setSize(path: string, words: readonly string[]): Promise<void> {
     const pid = this.#sandbox === undefined ? "self" : await programIn(this.#sandbox);
-    if (pid !== undefined) await run("stty", ["-F", `/proc/${pid}/root${path}`, ...words]);
+    if (pid === undefined) return;
+    const directory = this.#directory ?? `/proc/${pid}/root/dev/pts`;
+    await run("stty", ["-F", directory + path.slice("/dev/pts".length), ...words]);
   }
 }
 

@@ -27,6 +27,8 @@ export interface Spawned {
   readonly input: Promise<WritableStreamDefaultWriter<Uint8Array>>;
   /** See `Launch.inner`. */
   readonly inner: InnerLaunches | undefined;
+  /** See `Launch.terminals`. */
+  readonly terminals: string | undefined;
   /** See `StopPolicy.isProcessOne`. */
   readonly isProcessOne: boolean;
   /** Takes it off the record, when its group is gone. */
@@ -106,7 +108,9 @@ export class Spawner {
       ]);
     };
     const { isProcessOne = false } = launch;
-    return { child, guard, input, forget, inner: launch.inner?.(child.pid), isProcessOne };
+    const inner = launch.inner?.(child.pid);
+    const terminals = launch.terminals?.(child.pid);
+    return { child, guard, input, forget, inner, terminals, isProcessOne };
   }
 
   #launchOf(start: ProgramStart, window?: TerminalWindow): Launch {

@@ -139,19 +139,18 @@ export class SystemProcesses implements Processes {
     const { inner } = spawned;
     const check = inner?.check;
     if (check) process.startCheck = (handler) => this.#startCheck(check, start, handler);
-    if (inner) process.startCommand = this.#commandsIn(inner, pid, start, gone.signal);
+    if (inner) process.startCommand = this.#commandsIn(inner, start, gone.signal);
     return process;
   }
 
   /** A command dies with its worker. `gone` also ends one that was still waiting to start. */
   #commandsIn(
     inner: InnerLaunches,
-    pid: number,
     worker: ProgramStart,
     gone: AbortSignal,
   ): NonNullable<RunningProcess["startCommand"]> {
     return async (start, output, options) => {
-      const host = { pid, launchOf: (marked: ProgramStart) => inner.command(marked, options) };
+      const host = { launchOf: (marked: ProgramStart) => inner.command(marked, options) };
       const masked = { ...start, secrets: maskedSecrets(worker) };
       const command = await startCommand(masked, output, options, this.#spawner, host);
       if (gone.aborted) command.stop();

@@ -237,3 +237,23 @@ await testAsNode(import.meta, "a worker that fills our FIFO still stops", async 
   worker.process.kill("TERM");
   await eventually("its end", () => code === 9, [], PATIENCE_MS / 4);
 });
+
+await testAsNode(import.meta, "a resize follows no link of a worker", async (node) => {
+  const script = `mkdir -p /jail/dev/pts; cp -a /bin /jail; ln -s "$BAIT" /jail/dev/pts/0
+  exec chroot /jail sh -c 'echo up; exec sleep 999'`;
+  await node.inPool("mkfifo bait");
+  // The writer waits until something opens the FIFO.
+  const writer = node.inPool(": >bait; [ -e resized ] || echo opened");
+  const image = { env: { BAIT: `${node.folder}/bait` } };
+  try {
+    await using worker = await startWorker(node, { image }, script);
+    const sizes = "while :; do stty size; sleep 0.05; done";
+    const shell = await Inner.start(worker, sizes, { window: WINDOW });
+    await shell.prints("27 91");
+    shell.command.resize({ columns: 50, rows: 20 });
+    await Promise.race([shell.prints("20 50"), writer]);
+  } finally {
+    await node.inPool(": >resized; timeout 5 cat bait || :");
+  }
+  assertEquals((await writer).trim(), "");
+});

@@ -22,6 +22,7 @@ import type { InnerLaunches, Launch } from "../launch.ts";
 import { readScript } from "../sandbox_scripts.ts";
 import { shellLine } from "../shell_words.ts";
 import { hostShell, type HostTools, SYSTEM_PATH, TOOLS } from "./host_tools.ts";
+import { terminalsOf } from "./terminals.ts";
 
 const FIFOS = `${TOOLS}/checks`;
 const SCRIPT_FILE = `${TOOLS}/muster-exec`;
@@ -127,6 +128,7 @@ export function innerLaunches(
     options: { clearEnv: true, env: { MUSTER_CLIENT: CLIENTS[kind].join("\n") }, cwd: "/" },
     preamble: script,
     pool,
+    terminals: () => terminalsOf(leader, scratch),
   });
   return {
     check: check === undefined ? undefined : client("check", `{ exec 2>&1; ${check}; }`),

@@ -34,6 +34,7 @@ import {
 import { outerNamespace, PROCESS_ONE_OPTIONS } from "./process_one.ts";
 import { removeCommand, type Root, rootOf } from "./root.ts";
 import { oneUserFilter } from "./seccomp.ts";
+import { CREATE_TERMINALS, terminalsMount, terminalsOf } from "./terminals.ts";
 import { checkPool, enterPool } from "./user_pool.ts";
 import { OPEN_INNER_NAMESPACE } from "./users.ts";
 import { MEMORY_NOTE, MOUNT_MEMORY, WritableLayers } from "./writable_layers.ts";
@@ -148,9 +149,11 @@ export class ImageSandbox {
     const bridges = new Bridges();
     // With a terminal, stderr is reserved for telling the node the terminal's device name.
     const note = window ? "" : `echo ${shellQuoted(MEMORY_NOTE)} >&2`;
+    const hasTerminals = (window ?? inner) !== undefined;
     const prepare = [
       ...layer.isInMemory ? [MOUNT_MEMORY, note] : [],
       ...inner ? [CREATE_FIFOS] : [],
+      ...hasTerminals ? [CREATE_TERMINALS] : [],
       root.prepare,
     ].join("\n");
     const forwards = openForwards(network, bridges);
@@ -162,6 +165,7 @@ export class ImageSandbox {
       String(facts.bwrap),
       ...bwrapOptions(decided, pool !== undefined),
       ...root.options,
+      ...hasTerminals ? terminalsMount(scratch) : [],
       ...words,
     ];
     // The scripts are passed as variables, because as arguments they would clutter `ps`.
@@ -184,6 +188,7 @@ export class ImageSandbox {
       release,
       isProcessOne,
       pool,
+      ...window && { terminals: (leader) => terminalsOf(leader, scratch) },
       ...inner && { inner: (leader) => innerLaunches(inner, { leader, scratch, pool }) },
     };
   }

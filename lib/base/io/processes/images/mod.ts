@@ -13,6 +13,7 @@
  * | the variables, the terminal and the command        | `entry.ts`           |
  * | secrets in arguments and variables                 | `substitution.ts`    |
  * | checks and commands inside a running worker        | `exec_shell.ts`      |
+ * | the terminals' path for the node                   | `terminals.ts`       |
  * | faking the success of `chown` and `setuid`         | `seccomp.ts`         |
  * | the image's real users instead                     | `users.ts`           |
  * | the pool of ids that those users come from         | `user_pool.ts`       |
