@@ -257,3 +257,11 @@ await testAsNode(import.meta, "a resize follows no link of a worker", async (nod
   }
   assertEquals((await writer).trim(), "");
 });
+
+await testAsNode(import.meta, "our shell ends if it was paused when told to", async (node) => {
+  const script = `read shell _ </proc/1/task/1/children; kill -STOP $shell
+  until grep -q '^State:.T' /proc/$shell/status; do sleep 0.05; done
+  echo stop >/.muster/checks/requests; kill -CONT $shell
+  while grep -qs '^State:.[^Z]' /proc/$shell/status; do sleep 0.05; done; echo up`;
+  await using _ = await startWorker(node, {}, script);
+});

@@ -143,7 +143,8 @@ export function innerLaunches(
  * has it as a child. Its own session hides it from signals to the program's group.
  *
  * It reaps every process of a run, because PostgreSQL as process 1 takes a killed orphan for a
- * crash. Each run holds `requests` open, so its end means that `wait` will not block.
+ * crash. Each run holds `requests` open, so its end means that `wait` will not block. The
+ * shell then opens it in both directions: to wait for a writer would miss one that has just left.
  */
 export function execShellScript(tools: HostTools): string {
   const call = (name: "setsid" | "sh" | "dd" | "env") => shellLine(tools.command(name));
@@ -172,16 +173,14 @@ export function execShellScript(tools: HostTools): string {
 }
 trap 'exit 0' TERM
 cd ${FIFOS}
-while :; do
-  while read -r id size kind; do
-    [ "$id" != stop ] || exit 0
-    jobs
-    if command exec 9<>requests ${fifos.join(" ")} 8>&- 4<>"$id.status"; then
-      ${call("dd")} bs=65536 <&5 3<&- 4>&- 6>&- 7>&- | supervise &
-    fi
-    exec 3<&- 4>&- 5<&- 6>&- 7<&0 8>&- 9>&-
-  done <requests || exit
-  wait
+exec <&7
+while read -r id size kind || { wait; read -r id size kind <>requests; }; do
+  [ "$id" != stop ] || exit 0
+  jobs
+  if command exec 9<>requests ${fifos.join(" ")} 8>&- 4<>"$id.status"; then
+    ${call("dd")} bs=65536 <&5 3<&- 4>&- 6>&- 7>&- | supervise &
+  fi
+  exec 3<&- 4>&- 5<&- 6>&- 7<&0 8>&- 9>&-
 done`;
   // Descriptor 7 keeps requests that come early, and shows clients that the shell runs.
   return `printf '%s\\n' ${shellQuoted(script)} >${SCRIPT_FILE}
