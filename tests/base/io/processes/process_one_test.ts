@@ -21,6 +21,17 @@ const WRITER = `cd /volume; trap ': >saved' USR1
 (setsid env -i /bin/sh -c 'trap "" USR1 TERM HUP; while :; do echo >>log; sleep 0.01; done' $0 &)
 ${IDLE}`;
 
+const OLD_UNSHARE = "process 1 can handle its stop signal with the unshare of util-linux 2.37";
+
+// The test's node is still root here, and has its own mount namespace.
+if (Deno.env.get("MUSTER_TEST_NODE")?.startsWith(OLD_UNSHARE)) {
+  await outputOf(["mount", "-n", "-t", "tmpfs", "tmpfs", "/usr/local/bin"], "/");
+  const script = `#!/bin/sh
+case " $* " in *" --fork "*) trap '' INT TERM ;; esac
+exec /usr/bin/unshare "$@"`;
+  Deno.writeTextFileSync("/usr/local/bin/unshare", script, { mode: 0o755 });
+}
+
 /** Starts `WRITER` in a fence, and waits for its first write. */
 async function startWriter(node: ImageNode, { image, isolation }: SandboxOptions) {
   let renewed = () => {};
@@ -130,6 +141,16 @@ for (const { kind, image, hasImageUsers } of KINDS) {
     });
   }
 }
+
+await test(OLD_UNSHARE, async (node) => {
+  const ignored = (isProcessOne: boolean) =>
+    node.lines("exec grep SigIgn /proc/self/status", { image: { isProcessOne } });
+  assertEquals(await ignored(true), await ignored(false));
+  await using worker = node.spawn(`trap 'exit 7' TERM; echo up; ${IDLE}`);
+  await worker.printed("up");
+  worker.process.kill("TERM");
+  assertEquals((await worker.ended).code, 7);
+});
 
 /** How many processes run `WRITER` or its daemon for the node in `folder`. */
 async function writersIn(folder: string): Promise<number> {

@@ -22,9 +22,13 @@ const FATAL_STATUSES = [4, 5, 7, 8, 9, 11, 31].map((signal) => 128 + signal);
 /**
  * The words that precede `bwrap`. The shell reports to `OUTER` as `innerScript` does, where a
  * second `=` marks an exit code. It keeps that descriptor and the keeper's FIFO from the program.
+ *
+ * The `unshare` of util-linux 2.36 and 2.37 leaves SIGINT and SIGTERM ignored, and no shell can
+ * trap them after that. Only GNU's `env` can undo it, which those hosts have.
  */
 export function outerNamespace(notFound: string): string[] {
-  const script = `(exec "$@" 3>&- 6>&-)
+  const script = `! env --default-signal true 2>/dev/null || set -- env --default-signal "$@"
+(exec "$@" 3>&- 6>&-)
 status=$?
 [ $status != 127 ] || echo ${shellQuoted(notFound)} >&2
 case $status in ${FATAL_STATUSES.join(" | ")}) echo signal ;; *) printf = ;; esac >&3
