@@ -1,12 +1,5 @@
 /** Backs up a volume with several owners, and restores it into a pool with another range of ids. */
-import {
-  assert,
-  assertArrayIncludes,
-  assertEquals,
-  assertMatch,
-  assertNotMatch,
-  assertRejects,
-} from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch, assertRejects } from "@std/assert";
 import type { Workplace } from "../../../lib/hosting/backups/repository/mod.ts";
 import { SkippedFiles } from "../../../lib/hosting/backups/repository/skipped_files.ts";
 import { createMember, installed, type Member } from "../../support/round_trip/member.ts";
@@ -74,30 +67,6 @@ test("a backup command's output gets the volume's owner and mode", async (old, f
   assertEquals(
     await fresh.shell(`${LIST_OWNERS}; cat dump`, fresh.restored),
     "999:998 2750 .\n5:6 600 ./dump\n999",
-  );
-});
-
-test("an archive is stored, and replayed on its base with their owners", async (old, fresh) => {
-  await old.shell("mkdir log; echo more >log/1; chown -R 999:998 .; chmod 700 . log log/1");
-  // Unlike this process, a node cannot look into another user's private directory.
-  const { files, files: { info } } = old.host;
-  Object.assign(files, { info: (path: string) => /\/data\//.test(path) ? undefined : info(path) });
-  const base = await old.save(
-    `cd "$MUSTER_BACKUP_DIR"; echo 1 >rows; chown 5:6 rows
-    echo '{"after":"0","last":"1","time":7}' >.muster-archive`,
-    { archive: { path: "log", flush: "true", replay: "true" } },
-  );
-  assertArrayIncludes((await old.restic.snapshots())[0]!.tags, ["span=0-1-7"]);
-  await fresh.shell("chown 999:998 .; chmod 700 .");
-  const { path } = await fresh.replay(
-    base,
-    `cd "$MUSTER_REPLAY_DIR"; cp -a archive/1 base/rows out; test ! -e base/.muster-archive
-    stat -c '%a %n' . archive >out/modes`,
-    [await old.archive("1")],
-  );
-  assertEquals(
-    await fresh.shell(`cd ${path}; stat -c '%u:%g %n' . 1 rows; cat modes`),
-    "999:998 .\n999:998 1\n5:6 rows\n777 .\n755 archive",
   );
 });
 

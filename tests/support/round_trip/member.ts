@@ -5,9 +5,7 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Accepting } from "../../../lib/hosting/apps/agent/mod.ts";
-import type { VolumeOptions } from "../../../lib/hosting/apps/config/mod.ts";
 import { VolumeDisk } from "../../../lib/hosting/apps/volumes/volume_disk.ts";
-import { ArchiveJob } from "../../../lib/hosting/backups/member/archive_job.ts";
 import type { Job, Jobs, Saved } from "../../../lib/hosting/backups/member/mod.ts";
 import { ReplayJob } from "../../../lib/hosting/backups/member/replay_job.ts";
 import { VolumeJobs } from "../../../lib/hosting/backups/member/volume_jobs.ts";
@@ -69,13 +67,11 @@ export interface Member extends AsyncDisposable {
   /** Runs a script, in the member's pool if it has one. Default directory: the live volume. */
   shell(script: string, directory?: string): Promise<string>;
   /** Backs up the volume's files, or else the output of the command `backup`. */
-  save(backup?: string | string[], more?: Partial<VolumeOptions>): Promise<Saved>;
+  save(backup?: string | string[]): Promise<Saved>;
   /** Restores a snapshot. `bytes` overrides the size that the snapshot's tag records. */
   fetch(saved: Saved, bytes?: number): Promise<void>;
-  /** Stores these files of the volume's directory `log` as its archive. Returns the snapshot. */
-  archive(...names: string[]): Promise<string>;
   /** Runs a script as the `replay` command on a snapshot, for the time 7 and the position END. */
-  replay(base: Saved, script: string, archives?: string[]): Promise<Jobs["replay"][1]>;
+  replay(base: Saved, script: string): Promise<Jobs["replay"][1]>;
 }
 
 /** Creates a member with an empty volume and repository. */
@@ -144,10 +140,9 @@ export async function createMember(setup: Setup): Promise<Member> {
     reads: 0,
     shell: (script, directory = member.live) =>
       outputOf([...enterPool, "sh", "-ec", script], directory),
-    save(backup, more) {
+    save(backup) {
       member.reads = 0;
-      const options = { path: "files", backup, ...more };
-      const job = { ...VOLUME_KEY, volume: marker, options, tags: TAGS };
+      const job = { ...VOLUME_KEY, volume: marker, options: { path: "files", backup }, tags: TAGS };
       return jobs().save(job as unknown as Job<"save-volume">);
     },
     async fetch({ snapshot }, bytes) {
@@ -162,16 +157,8 @@ export async function createMember(setup: Setup): Promise<Member> {
         ...kind,
       });
     },
-    async archive(...names) {
-      const report = { spans: [{ after: "0", last: "1", time: 7 }], files: names };
-      const volume = { ...marker, kind: "single", path: "files", holder: { id: "n1", name: "n1" } };
-      const command = ["echo", JSON.stringify(report)];
-      const job = { ...VOLUME_KEY, volume, path: "log", command, tags: [] };
-      const work = new ArchiveJob(host, accepting, job as unknown as Job<"save-archive">, signal);
-      return String((await work.save(member.restic)).snapshot);
-    },
-    replay({ snapshot }, script, archives = []) {
-      const source = { ...VOLUME_KEY, ...kind, snapshot, bytes: 0, archives, at: 7, last: "END" };
+    replay({ snapshot }, script) {
+      const source = { ...VOLUME_KEY, snapshot, bytes: 0, archives: [], at: 7, last: "END" };
       const job = { op: "replay", ...source, command: ["sh", "-ec", script] } as const;
       return new ReplayJob(host, access, accepting, signal).run(job, () => {}, () => {});
     },

@@ -12,7 +12,6 @@ import { type BackupRequest, exactTime, type TaskResults } from "../protocol/mod
 import {
   type ArchiveHistory,
   historyOf,
-  kindOf,
   lastCopy,
   type Listing,
   periodsOf,
@@ -109,10 +108,8 @@ async function replayOnHolder(
   const history = (await listHistories(session, recorded)).find((each) => each.id === id);
   const plan = history && planReplay(history, at);
   if (plan === undefined) throw failure("the repository no longer has that time");
-  const { holder, hasImageUsers } = recorded.volume;
+  const { holder } = recorded.volume;
   if (holder === undefined) throw failure("it has no primary");
-  const kind = kindOf(plan.base.snapshot);
-  if (kind.hasImageUsers !== hasImageUsers) throw failure('it had other "users" at that time');
   const job = {
     op: "replay",
     app,
@@ -123,7 +120,6 @@ async function replayOnHolder(
     bytes: taggedNumber(plan.base.snapshot, "bytes"),
     archives: plan.snapshots.map(({ id }) => id),
     command: [...recorded.command, ...args],
-    ...kind,
   } as const;
   const replayed = await session.ask(holder, job, "fetching the backup", onReplay).catch(
     (error) => {

@@ -37,7 +37,6 @@ export class ArchiveJob {
   /** Flushes before it contacts the repository, so the local archive advances even in an outage. */
   async save(restic: Restic): Promise<SavedArchive> {
     await this.#checkGeneration();
-    await this.#member.held.disk.admit(this.#job.volume);
     const report = parseFlushReport(await this.#flush());
     if ("off" in report) return report;
     // This path is the same each time, so restic finds its last snapshot, and skips those files.
@@ -47,7 +46,6 @@ export class ArchiveJob {
     const source = {
       directory: scratch.path,
       isIsolated: this.#member.isolates,
-      hasImageUsers: this.#job.volume.hasImageUsers,
       paths: [ARCHIVE_DIRECTORY],
       ignoresChangeTime: true,
     };
@@ -109,12 +107,9 @@ export class ArchiveJob {
     const { processes } = this.#host;
     const source = `${disk.directoryOf(this.#job)}/${this.#job.path}`;
     const target = `${scratch}/${ARCHIVE_DIRECTORY}`;
-    const { hasImageUsers } = this.#job.volume;
-    // The snapshot keeps this mode, and the `replay` command may read it as any of an image's
-    // users.
-    await disk.files.createDirectory(target, hasImageUsers ? 0o755 : 0o700);
+    await disk.files.createDirectory(target, 0o700);
     const directory = posix.dirname(scratch);
-    const setting = { processes, isIsolated, hasImageUsers, directory, signal: this.#signal };
+    const setting = { processes, isIsolated, directory, signal: this.#signal };
     await linkFiles(setting, names.map((name) => `${source}/${name}`), target);
     const odd = names.find((name) => disk.files.info(`${target}/${name}`)?.kind !== "file");
     if (odd !== undefined) throw new Error(`${odd} in its archive is not a regular file`);

@@ -67,7 +67,6 @@ export interface Jobs {
       command: readonly string[];
       at: number;
       last: string;
-      hasImageUsers?: true;
     },
     { path: string; output: string },
   ];

@@ -37,8 +37,6 @@ export class ReplayJob {
     onFetched: () => void,
   ): Promise<Jobs["replay"][1]> {
     const { disk, disk: { files } } = this.#member.held;
-    await disk.admit(job);
-    const volumes = new VolumeJobs(this.#host, this.#access, this.#member, this.#signal, progress);
     await using scratch = await disk.scratch();
     const out = `${scratch.path}/out`;
     const guard = {
@@ -48,12 +46,10 @@ export class ReplayJob {
       spareBytes: REPLAY_SPARE_BYTES,
     };
     const output = await withRoom(guard, scratch.path, job.bytes, async () => {
-      await this.#fetch(job, volumes, scratch.path, progress);
+      await this.#fetch(job, scratch.path, progress);
       onFetched();
       await files.createDirectory(out, 0o700);
-      // The command may run as any of an image's users. Only the node can reach the parent.
-      if (job.hasImageUsers) await files.setMode(scratch.path, 0o777);
-      return await this.#runCommand(job, volumes, scratch.path);
+      return await this.#runCommand(job, scratch.path);
     });
     if (files.info(out)?.kind !== "directory") throw new Error('its replay command removed "out"');
     const path = `.muster-replayed-${crypto.randomUUID()}`;
@@ -61,29 +57,19 @@ export class ReplayJob {
     return { path, output };
   }
 
-  async #fetch(
-    job: Job<"replay">,
-    volumes: VolumeJobs,
-    directory: string,
-    progress: OnProgress,
-  ): Promise<void> {
+  async #fetch(job: Job<"replay">, directory: string, progress: OnProgress): Promise<void> {
     const restic = new Restic(this.#host, this.#access, this.#signal);
     // These snapshots have only regular files, so none can leave a link for the next to follow.
-    for (const snapshot of job.archives) {
-      await restic.restore(snapshot, directory, progress, {
-        hasImageUsers: job.hasImageUsers === true,
-      });
-    }
-    const data = await volumes.fetchFiles(job, directory);
+    for (const snapshot of job.archives) await restic.restore(snapshot, directory, progress);
+    const volumes = new VolumeJobs(this.#host, this.#access, this.#member, this.#signal, progress);
+    const data = await volumes.fetchFiles(job.snapshot, job.bytes, directory);
     await this.#member.held.disk.files.rename(data, `${directory}/base`);
   }
 
   /** Returns the command's last line. */
-  async #runCommand(job: Job<"replay">, volumes: VolumeJobs, directory: string): Promise<string> {
-    const { app, command, at, last } = job;
+  async #runCommand({ app, command, at, last }: Job<"replay">, directory: string): Promise<string> {
     using live = await this.#member.command(app, this.#signal);
     const { release, isolation } = live;
-    await volumes.giveOutput(job, `${directory}/out`, isolation?.image?.user);
     const to = isolation ? "/.muster-replay" : directory;
     const variables = {
       MUSTER_REPLAY_DIR: to,

@@ -10,7 +10,6 @@ import {
   syncFiles,
   type ToolSetting,
   type VolumeDisk,
-  type VolumePlace,
 } from "../../apps/volumes/mod.ts";
 import { formatAge, type ImageUser, messageOf } from "../../../base/core/mod.ts";
 import { ownExecutable } from "../../web/mod.ts";
@@ -88,18 +87,18 @@ export class VolumeJobs {
 
   /** Fetches a snapshot into a new directory. The current copy is not touched. */
   async fetch(job: Job<"fetch-volume">): Promise<void> {
-    const { app, name, copy, hasImageUsers } = job;
+    const { app, name, snapshot, bytes, copy, hasImageUsers } = job;
+    await this.#usePoolFor(job);
     await using scratch = await this.#disk.scratch();
-    const data = await this.fetchFiles(job, scratch.path);
+    const data = await this.fetchFiles(snapshot, bytes, scratch.path);
     await syncFiles(this.#setting(scratch.path));
     await stageRestored(this.#disk, { app, name }, copy, data, hasImageUsers);
   }
 
   /** Fetches a snapshot into a scratch directory, and returns the path of the volume's files. */
-  async fetchFiles(job: Job<"fetch-volume" | "replay">, directory: string): Promise<string> {
+  async fetchFiles(snapshot: string, bytes: number, directory: string): Promise<string> {
     const { files } = this.#disk;
-    await this.#usePoolFor(job);
-    await this.#download(job.snapshot, job.bytes, directory);
+    await this.#download(snapshot, bytes, directory);
     if (!this.#hasImageUsers && this.#member.isolates && files.info(directory)?.owner === 0) {
       // Root restores the old owners, whose files it could not use in a sandbox.
       const start = { command: CHOWN_TO_ROOT, cwd: directory };
@@ -222,12 +221,9 @@ export class VolumeJobs {
 
   /** Turns the file that makes a backup a base into tags, and deletes it. */
   async #takeBaseTags(output: string): Promise<string[]> {
-    const files = this.#disk.filesIn(this.#hasImageUsers ? output : undefined);
+    const { files } = this.#disk;
     const path = `${output}/${BASE_FILE}`;
-    if (files.info(output)?.kind !== "directory") return [];
-    // The node may be unable to look into an image user's directory. `files` then reads only a
-    // regular file, in the pool.
-    if (!this.#hasImageUsers && files.info(path)?.kind !== "file") return [];
+    if (files.info(output)?.kind !== "directory" || files.info(path)?.kind !== "file") return [];
     const span = parseBaseReport(await readSmallFile(files, path));
     await files.remove(path);
     return span ? [`span=${spanText(span)}`] : [];
@@ -242,7 +238,7 @@ export class VolumeJobs {
     const { app } = job;
     using live = await this.#member.command(app, this.#signal, { program });
     const { release, isolation } = live;
-    await this.giveOutput(job, output, isolation?.image?.user);
+    await this.#giveOutput(job, output, isolation?.image?.user);
     const { words: command, note } = withPipefail(words);
     // The path on the host could be inside a volume of the image.
     const to = isolation?.image ? "/.muster-backup" : output;
@@ -267,20 +263,19 @@ export class VolumeJobs {
         const reason = `its backup command failed, as ${messageOf(error)}${last}`;
         throw new Error(reason, { cause: error });
       });
-    await this.giveOutput(job, output);
+    await this.#giveOutput(job, output);
     return warning;
   }
 
   /**
    * Gives a command's output directory to the volume's owner, since a restore makes it the volume.
-   * While the command runs as a `user` other than root, it must belong to that user instead. This
-   * does nothing unless the files that were saved or fetched have their own owners.
+   * While the command runs as a `user` other than root, it must belong to that user instead.
    */
-  async giveOutput(volume: VolumePlace, output: string, user?: ImageUser): Promise<void> {
+  async #giveOutput(job: Job<"save-volume">, output: string, user?: ImageUser): Promise<void> {
     if (!this.#hasImageUsers) return;
     const owner = user?.uid ? `${user.uid}:${user.gid}` : "--reference=/run/volume";
     const cwd = posix.dirname(output);
-    const mounts = [{ from: this.#disk.directoryOf(volume), to: "/run/volume", isReadOnly: true }];
+    const mounts = [{ from: this.#disk.directoryOf(job), to: "/run/volume", isReadOnly: true }];
     const start = {
       command: ["chown", "-h", owner, output],
       cwd,

@@ -91,10 +91,7 @@ export async function keysDirectory({ files, directory }: ResticHost): Promise<S
 }
 
 /** A small text file; empty if there is none. */
-export async function readSmallFile(
-  files: Pick<FileSystem, "readAt">,
-  path: string,
-): Promise<string> {
+export async function readSmallFile(files: FileSystem, path: string): Promise<string> {
   const buffer = new Uint8Array(SMALL_FILE_BYTES);
   return new TextDecoder().decode(buffer.subarray(0, await files.readAt(path, 0, buffer)));
 }
