@@ -28,7 +28,7 @@ export class PseudoTerminal {
   readonly command: readonly string[];
   #path: string | undefined;
   #sandbox: number | undefined;
-  #directory: string | undefined;
+  #directory = "/dev/pts";
   #wanted: TerminalWindow | undefined;
   #isResizing = false;
   #endTimer: ReturnType<typeof setTimeout> | undefined;
@@ -107,11 +107,29 @@ export class PseudoTerminal {
   }
 
   async #setSize(path: string, words: readonly string[]): Promise<void> {
-    const pid = this.#sandbox === undefined ? "self" : await programIn(this.#sandbox);
-    if (pid === undefined) return;
-    const directory = this.#directory ?? `/proc/${pid}/root/dev/pts`;
-    await run("stty", ["-F", directory + path.slice("/dev/pts".length), ...words]);
+    const name = path.slice("/dev/pts/".length);
+    if (this.#sandbox === undefined) {
+      await run("stty", ["-F", `${this.#directory}/${name}`, ...words]);
+      return;
+    }
+    const pid = await programIn(this.#sandbox);
+    if (pid !== undefined) await sttyInSandbox(`/proc/${pid}/root/dev/pts`, name, words);
   }
+}
+
+/**
+ * Runs `stty` on a terminal in a directory that a sandbox could redirect, by `chroot` and a link.
+ * So the directory must be a file system of terminals, which holds no links, and not the host's.
+ * Returns the output of `stty`.
+ */
+export function sttyInSandbox(
+  directory: string,
+  name: string,
+  words: readonly string[],
+): Promise<string> {
+  const script = 'cd "$0" && [ "$(stat -f -c %T .)" = devpts ] && [ ! . -ef /dev/pts ] && ' +
+    'exec stty -F "$@"';
+  return run("sh", ["-c", script, directory, name, ...words]);
 }
 
 function sizeWords({ columns, rows }: TerminalWindow): string[] {

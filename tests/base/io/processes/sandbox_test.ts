@@ -10,6 +10,7 @@ import {
 import { Guard } from "../../../../lib/base/io/processes/guard.ts";
 import { SystemProcesses } from "../../../../lib/base/io/processes/mod.ts";
 import { processTable } from "../../../../lib/base/io/processes/process_table.ts";
+import { sttyInSandbox } from "../../../../lib/base/io/processes/pseudo_terminal.ts";
 import { sandboxProcesses } from "../../../../lib/base/io/processes/sandbox_processes.ts";
 import { innerScript, OUTER } from "../../../../lib/base/io/processes/sandbox_scripts.ts";
 import { NEEDS_BUBBLEWRAP } from "../../../support/bubblewrap.ts";
@@ -183,6 +184,13 @@ test("an isolated command's terminal is resized, and hung up before it is killed
   command.stop();
   await command.ended;
   assert(Deno.statSync(`${isolation.release}/saved`).isFile);
+});
+
+test("a resize opens no terminal of the host that a sandbox links to", async ({ folder }) => {
+  Deno.symlinkSync("/dev/ptmx", `${folder}/ptmx`);
+  Deno.symlinkSync("/dev/pts", `${folder}/pts`);
+  assertEquals(await sttyInSandbox(folder, "ptmx", ["size"]), "");
+  assertEquals(await sttyInSandbox(`${folder}/pts`, "../ptmx", ["size"]), "");
 });
 
 Deno.test("a terminal is killed at once if its sandbox has not started it yet", async () => {
