@@ -67,7 +67,8 @@ export function findHazards(
     const before = existing.find(({ name }) => name === app.name);
     const added = volumesOf(app.file).filter(({ name }) => !hasVolume(before?.volumes ?? [], name));
     const others = abandoned.filter(({ owner }) => owner !== before);
-    // A failed first deploy leaves an empty volume, which must not replace one that is in use.
+    // A volume that returns may be an empty one from a failed deploy. It must not replace one that
+    // another live release declares.
     const inUse = others.filter(({ isDeclared }) => isDeclared);
     // One edit often shows in several ways. The first kind that applies is the most specific.
     const kinds: Reason[][] = [
@@ -182,6 +183,7 @@ function movedNestedVolumes({ file }: WantedApp, { live }: ProjectApp): Reason[]
     const successor = nested.find((volume) => volume.source === source) ??
       nested.find((volume) => volume.path === path);
     if (successor?.path === path) return [];
+    // A nested directory is a volume only while it has no local files, or with `seed: false`.
     const forDirectory =
       `. If it has local files now, add volumes: { ${source}: { seed: false } } ` +
       "to the service in x-muster";

@@ -152,7 +152,7 @@ export class AppInstaller {
     options: InstallOptions = {},
   ): Promise<string> {
     const { release } = deployment;
-    // An installed release may need a user pool (subordinate user IDs) that the member has lost.
+    // An installed release may need a user pool, whose tag the member no longer has.
     const isUsable = this.#isInstalled(release) &&
       isEligible({ on: impliedTags(release.application) }, this.#dependencies.tags);
     if (this.#plans.eligible(release).length > 0 || isUsable) {
@@ -288,9 +288,11 @@ export class AppInstaller {
     const { application } = deployment.release;
     const directory = await this.install(deployment, signal);
     await this.#plans.checkVolumes(deployment.release, directory);
+    // What `migrate` writes to a new volume must not look like a database's unfinished first start.
     await this.#plans.setup.forgetIfUnchanged(deployment.release);
     if (deployment.release.image) {
       await this.#plans.images.prepare(deployment.release, signal);
+      // New volumes get the image's files, which fails if the running release uses them.
       await this.#plans.images.seed(deployment.release, signal, this.#state.running?.release);
     }
     const programs = programsOf(application);

@@ -27,7 +27,8 @@ const PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const TERMINAL_TOOLS: readonly ToolName[] = ["script", "stty", "tty", "chmod", "rm"];
 /**
  * For a terminal in a running sandbox: after a hang-up, its shell waits for the command, and exits
- * with 1. If PostgreSQL is process 1, it takes an orphan that a signal has killed for a crash.
+ * with 1. Otherwise process 1 would inherit the command, and PostgreSQL, for one, restarts its
+ * server if a signal kills any child.
  */
 const OUTLAST_HANGUP = "trap 'exit 1' HUP TERM";
 
@@ -73,7 +74,8 @@ export function entryOf(
   };
   const run = scriptFor({ command });
   const accounts = accountScripts(image, tools);
-  // A sandbox with a `fence` gets paused, and script(1) must never see its own child stop.
+  // A sandbox with a `fence` is paused when its member's lease runs out. script(1) stops itself
+  // if its own child stops, so a shell stands between them.
   const pausable = start.isolation?.fence === undefined ? run : behindShell(run);
   const runProgram = window
     ? inTerminal(pausable, env["MUSTER_EXEC_ID"] ?? "", window, tools)
@@ -147,6 +149,7 @@ function inTerminal(run: string, mark: string, window: TerminalWindow, tools: Ho
   // script(1) runs `$SHELL -c COMMAND`, and the host's shell can only be started through its
   // dynamic loader, so `$SHELL` is a generated wrapper. Its `#!` line takes only one argument, so
   // the loader gets its library path from `LD_LIBRARY_PATH` instead of an option.
+  // The terminal's name goes to the original stderr, where the node reads it in order to resize.
   const path = `${TOOLS}/shell-$$`;
   const shell = `#!${tools.command("sh", []).join(" ")}
 unset LD_LIBRARY_PATH SHELL
