@@ -66,7 +66,10 @@ function earlierChoicesOf(service: string, { choices = {} }: Stack): StoredChoic
   return Object.values(choices).find(({ imageChecks }) => Object.hasOwn(imageChecks, service));
 }
 
-/** In an existing application, it follows the other services, or else the volumes' kind. */
+/**
+ * Whether a new service gets its image's `HEALTHCHECK` by default. In an existing application, it
+ * does if any other service does. If no other is recorded, it does only with the image's users.
+ */
 function isNewServiceChecked(stored: StoredChoices | undefined, { hosts }: Stack): boolean {
   if (stored === undefined) return hosts !== undefined;
   const others = Object.values(stored.imageChecks);

@@ -38,8 +38,8 @@ export function requestFor(
 
 /**
  * Extra fields of a `plan` request. `assumedSecrets` are stored only just before the rollout, so
- * the master must not miss them. `knowsChoices` says that this CLI has read whether the application
- * uses its image's users and `HEALTHCHECK`, so a change of those is intended.
+ * the plan counts them as present. `knowsChoices` says that this CLI has read whether the
+ * application uses its image's users and `HEALTHCHECK`, so a change of those is intended.
  */
 export function assumptionsOf(
   { secrets, hasStoredChoices }: ConvertedApplication,

@@ -17,7 +17,7 @@ import type { Markers } from "../records.ts";
 import { LEASE_SERVICE, STANDBY_SERVICE } from "../sync.ts";
 import { DESCRIBE_MS, ROUND_ERROR_CHARACTERS } from "./limits.ts";
 
-/** The only `HolderReport.loss` after which the holder's files can still be read. */
+/** The only `HolderReport.loss` after which the holder's files are still current. */
 export const UNWRITABLE = "are on a disk that refuses writes";
 
 /** A holder's request for its lease. The master answers whether it is granted. */

@@ -20,8 +20,10 @@ export const PROCESS_ONE_OPTIONS: readonly string[] = ["--as-pid-1", "--new-sess
 const FATAL_STATUSES = [4, 5, 7, 8, 9, 11, 31].map((signal) => 128 + signal);
 
 /**
- * The words that precede `bwrap`. The shell reports to `OUTER` as `innerScript` does, where a
- * second `=` marks an exit code. It keeps that descriptor and the keeper's FIFO from the program.
+ * The words that precede `bwrap`. Like `innerScript`, the shell reports `=STATUS` to `OUTER` on
+ * descriptor 3, after the line `signal` if a signal has ended the program. Otherwise it writes
+ * `==STATUS`, since `OUTER` takes `=130` and `=141` for SIGINT and SIGPIPE. The program inherits
+ * neither that descriptor nor the keeper's FIFO.
  *
  * The `unshare` of util-linux 2.36 and 2.37 leaves SIGINT and SIGTERM ignored, and no shell can
  * trap them after that. Only GNU's `env` can undo it, which those hosts have.

@@ -273,7 +273,7 @@ export class ReleaseChecks {
     throw new ClusterError("NOT_SUPPORTED", reason);
   }
 
-  /** A standby copy runs whatever files it is sent, so only a voting member may send them. */
+  /** A standby copy runs whatever files it is sent, so the sender must be allowed to vote. */
   #checkHoldersVote(holders: readonly NamedMember[]): void {
     const holder = holders.find(({ id }) => this.#driver.roster.host(id)?.isTrusted === false);
     if (holder === undefined) return;
