@@ -74,7 +74,7 @@ export function entryOf(
   };
   const run = scriptFor({ command });
   const accounts = accountScripts(image, tools);
-  // A sandbox with a `fence` is paused when its member's lease runs out. script(1) stops itself
+  // A sandbox with a `fence` is paused while its volumes are copied. script(1) stops itself
   // if its own child stops, so a shell stands between them.
   const pausable = start.isolation?.fence === undefined ? run : behindShell(run);
   const runProgram = window
