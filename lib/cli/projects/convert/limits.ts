@@ -8,7 +8,7 @@ export const SECRET_LABEL_CHARACTERS = 48;
 export const CONTEXT_CHARACTERS = 64;
 /** Milliseconds that a service has to start, at least: Docker has no limit, and a JVM is slow. */
 export const SERVICE_START_MS = 120_000;
-/** The same for a service with a volume: as long as a node allows for setting one up. */
+/** The milliseconds for a service with a volume: as long as a node allows for setting one up. */
 export const VOLUME_START_MS = 600_000;
 /** Milliseconds of a program's longest time limit, as `services.json` allows. */
 export const LONGEST_MS = 3_600_000;

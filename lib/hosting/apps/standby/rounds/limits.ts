@@ -14,7 +14,7 @@ export const ROUND_PATH_BYTES = 3_800;
 export const ENTRIES_PER_TURN = 10_000;
 /** Milliseconds in which two changes may get the same ctime: ten of the kernel's longest ticks. */
 export const CTIME_TICK_MS = 100;
-/** The same for a file system with whole seconds: two of those, to allow for rounding. */
+/** The milliseconds for a file system with whole seconds: two of those, to allow for rounding. */
 export const COARSE_CTIME_TICK_MS = 2_000;
 /** Milliseconds until a rewritten file is quiet. Asynchronous I/O can land long after its ctime. */
 export const REWRITE_QUIET_MS = 5_000;
