@@ -23,12 +23,12 @@ export const UNSAVED: Record<string, Scenario> = {
   },
 
   async "emptied-volume"(lab, { standby }) {
-    await exec(lab, "seq 30 | split -l 1 - notes/page-");
+    await exec(lab, "for page in $(seq 30); do echo $page >notes/page-$page; done");
     await lab.settled(Date.now());
     await exec(lab, "rm notes/page-*");
     await lab.settled(Date.now());
     const kept = await keptNotes(lab, standby, "emptied");
-    assertEquals(Deno.readTextFileSync(`${kept}/page-aa`), "1\n");
+    assertEquals(Deno.readTextFileSync(`${kept}/page-1`), "1\n");
     assertStringIncludes(await lab.run("muster status"), "has lost most or all of its files");
   },
 
