@@ -127,6 +127,8 @@ export const HEALTHCHECK_RETRIES = 3;
 export const HEALTHCHECK_RETRIES_MAX = 10_000;
 /** Last lines of a failed `check` that are logged: an error and its hint. */
 export const CHECK_OUTPUT_LINES = 5;
+/** Different outputs of one failure that are logged: the first often just precedes the start. */
+export const CHECK_OUTPUTS = 3;
 /** Milliseconds between samples of a web program's load: as often as the proxy reports it. */
 export const TRAFFIC_SAMPLE_MS = 250;
 /** Requests with a 5xx and no success between them that need attention: as many as for checks. */

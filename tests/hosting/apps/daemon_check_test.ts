@@ -10,7 +10,7 @@ Deno.test("a daemon is failing after one check, and restarts only after checkRes
     ...scriptsOf(process),
     probe(script) {
       checks.push({ at: script.now, mode: script.start.env?.["MODE"] });
-      script.sayError("no response");
+      script.sayError(checks.length === 1 ? "refused" : `no response at ${script.now}`);
       if (exitCode !== "hangs") script.exit(exitCode);
       return { line() {}, inputEnded() {} };
     },
@@ -25,7 +25,10 @@ Deno.test("a daemon is failing after one check, and restarts only after checkRes
       JSON.parse(await world.succeed("ps", "--json")).programs[0].workers;
     return `${state} ${restarts}`;
   };
-  assertRun(await deploy("v0"), 1, "its check exited with code 2", "check: no response");
+  const failed = await deploy("v0");
+  assertRun(failed, 1, "its check exited with code 2", "check: refused", "check: no response");
+  // Output that differs each time does not fill the log.
+  assertEquals(JSON.stringify(failed).match(/check: no response/g)?.length, 2);
   assert(checks.slice(1).every(({ at }, before) => at - checks[before]!.at >= 1_000));
   exitCode = 0;
   assertRun(await deploy("v1"), 0);

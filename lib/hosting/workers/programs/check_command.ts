@@ -8,7 +8,7 @@ import {
   setAwakeTimer,
   type Timer,
 } from "../../../base/core/mod.ts";
-import { CHECK_OUTPUT_LINES, CHECK_TIMEOUT_MS } from "../limits.ts";
+import { CHECK_OUTPUT_LINES, CHECK_OUTPUTS, CHECK_TIMEOUT_MS } from "../limits.ts";
 import { describeEnd } from "../supervision/mod.ts";
 
 /** A worker's `check` or `healthcheck`. */
@@ -26,6 +26,8 @@ export class CheckCommand {
   readonly #log: (line: string) => void;
   #running: { readonly process: RunningProcess; readonly ended: Promise<unknown> } | undefined;
   #lastFailure: string | undefined;
+  /** The outputs that were logged since that failure began. */
+  readonly #logged = new Set<string>();
   #isClosed = false;
 
   /** `start` is the worker's own, with the check's command. */
@@ -45,7 +47,7 @@ export class CheckCommand {
 
   /**
    * Resolves with the reason if the check fails; never rejects. Viewers see that reason, so the
-   * command's output goes only to the log, once for each run of the same failure.
+   * command's output goes only to the log. While the reason stays, only new outputs are logged.
    */
   async run(): Promise<string | undefined> {
     if (this.#isClosed) return "the worker has ended";
@@ -57,7 +59,10 @@ export class CheckCommand {
       lines.push(messageOf(error));
       return "its check could not be started";
     });
-    if (failure !== undefined && failure !== this.#lastFailure) {
+    if (failure !== this.#lastFailure) this.#logged.clear();
+    const output = lines.join("\n");
+    if (failure !== undefined && !this.#logged.has(output) && this.#logged.size < CHECK_OUTPUTS) {
+      this.#logged.add(output);
       for (const line of lines) this.#log(`check: ${line}`);
     }
     return this.#lastFailure = failure;
