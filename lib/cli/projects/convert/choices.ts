@@ -41,6 +41,7 @@ export function withChoices(group: Group, stack: Stack): ChosenGroup {
       earlierChoicesOf(name, stack)?.imageChecks[name] ?? isNewServiceChecked(stored, stack)
   );
   noteChangedUsers(group, hasImageUsers, stored, stack);
+  if (written === undefined && stored?.hasImageUsers === false) noteLeftVolumes(group, stack);
   const hasStoredChoices = stored !== undefined && isAnyChosen(stored);
   return { ...group, hasImageUsers, imageChecks: new Set(imageChecks), hasStoredChoices };
 }
@@ -59,6 +60,14 @@ function noteChangedUsers(
     const text = `it joins ${name}, so it changes from users: ${before} to users: ${now}`;
     service.report("note", "user", text);
   }
+}
+
+/** Says that an application without a live release is not new, since its volumes have one user. */
+function noteLeftVolumes({ name, drafts, volumes }: Group, { undeployed }: Stack): void {
+  if (!undeployed?.includes(name) || volumes.some(({ fields }) => fields.source)) return;
+  const reason = `an earlier deploy left ${name} with volumes for one user. To change that, ` +
+    "run muster volume convert on them, or delete them if they hold nothing";
+  for (const { service } of drafts) service.report("note", "user", `${ONE_USER} ${reason}`);
 }
 
 /** The choices of the application in which a service has been running, which it may now leave. */

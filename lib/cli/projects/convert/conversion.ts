@@ -20,6 +20,8 @@ export interface ConvertOptions {
    * deploy keeps these *choices*. If they are unknown, no service gets the defaults for new ones.
    */
   readonly choices?: Readonly<Record<string, StoredChoices>>;
+  /** The applications that have volumes but no live release, as after a failed first deploy. */
+  readonly undeployed?: readonly string[];
   /**
    * The members that can get a new application; empty if they are unknown. It is absent if the
    * cluster is too old to support either of those choices.

@@ -118,14 +118,18 @@ export function convertOrRefuse(
   throw new UsageError([`Cannot deploy ${project.name}:`, ...reportLines(refused)].join("\n"));
 }
 
-function choiceOptionsOf(target?: Target): Pick<ConvertOptions, "choices" | "hosts"> {
+function choiceOptionsOf(
+  target?: Target,
+): Pick<ConvertOptions, "choices" | "hosts" | "undeployed"> {
   if (target === undefined) return { choices: {}, hosts: [] };
   const { view } = target;
   // `choices` say whether an application uses its images' users and `HEALTHCHECK`s. A master before
   // 0.8.0 sends none, and its applications use neither.
   const stored = view.apps.filter(({ live, volumes }) => live || volumes.length > 0)
     .map(({ name, choices }) => [name, choices ?? { hasImageUsers: false, imageChecks: {} }]);
-  return { choices: Object.fromEntries(stored), hosts: hostsOf(target) };
+  const undeployed = view.apps.filter(({ live, volumes }) => !live && volumes.length > 0)
+    .map(({ name }) => name);
+  return { choices: Object.fromEntries(stored), hosts: hostsOf(target), undeployed };
 }
 
 /** The members that can get a new application; `undefined` if any is older than 0.8.0. */

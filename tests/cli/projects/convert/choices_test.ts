@@ -66,6 +66,15 @@ testRows([
     noted: NO_NOTE,
   },
   {
+    name: "a service is told that a failed first deploy has left it with one user",
+    services: { web: MEDIA },
+    hosts: [ADA],
+    choices: { "shop-web": RELEASED },
+    undeployed: ["shop-web"],
+    fields: { "shop-web.users": undefined },
+    noted: /web \(user\): it will run as one user.* earlier deploy.*volume convert/,
+  },
+  {
     name: "a service that joins a released application follows it",
     services: { proxy: { ...MEDIA, image: "nginx" }, web: MEDIA },
     existingVolumes: [{ application: "shop-web", name: "media" }],

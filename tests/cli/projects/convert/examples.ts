@@ -26,7 +26,7 @@ const PLAIN_IMAGE: ImageConfig = {
 };
 
 /** The project `shop`. A service's image is `app`, unless it names another. */
-export interface Example extends Pick<ConvertOptions, "choices" | "hosts"> {
+export interface Example extends Pick<ConvertOptions, "choices" | "hosts" | "undeployed"> {
   services: Record<string, JsonObject>;
   /** `x-muster`. */
   options?: unknown;
@@ -69,12 +69,12 @@ export function volume(source: string, target: string): JsonObject {
 
 /** Converts an example. Without `hosts` or `choices`, version 0.7.0 has deployed its services. */
 export function convert(example: Example): Conversion {
-  const { existingVolumes = [], canStoreSecrets = true, hosts } = example;
+  const { existingVolumes = [], canStoreSecrets = true, hosts, undeployed = [] } = example;
   const released = { hasImageUsers: false, imageChecks: {} };
   const names = hosts ? [] : Object.keys(example.services);
   const { choices = Object.fromEntries(names.map((name) => [`shop-${name}`, released])) } = example;
   const images = withDefaults(PLAIN_IMAGE, example.images);
-  const options = { images, existingVolumes, canStoreSecrets, choices, hosts };
+  const options = { images, existingVolumes, canStoreSecrets, choices, hosts, undeployed };
   return convertProject(projectOf(example), options);
 }
 
