@@ -445,7 +445,7 @@ export function checkUserPool(
 ): void {
   if (!volume?.hasImageUsers || USER_POOL_TAG in host.tags) return;
   throw refusal(
-    `${app}/${name} is for "users": "image", but ${userPoolAdvice([host.name])}`,
+    `${app}/${name} needs the user pool for "users": "image", but ${userPoolAdvice([host.name])}`,
   );
 }
 
