@@ -65,9 +65,10 @@ function noteChangedUsers(
 /** Says that an application without a live release is not new, since its volumes have one user. */
 function noteLeftVolumes({ name, drafts, volumes }: Group, { undeployed }: Stack): void {
   if (!undeployed?.includes(name) || volumes.some(({ fields }) => fields.source)) return;
-  const reason = `an earlier deploy left ${name} with volumes for one user. To change that, ` +
-    "run muster volume convert on them, or delete them if they hold nothing";
-  for (const { service } of drafts) service.report("note", "user", `${ONE_USER} ${reason}`);
+  for (const { service } of drafts) {
+    const advice = `To change it, add ${optionLine(service.name, "users: image")}`;
+    service.report("note", "user", `${ONE_USER} its volumes are from an earlier deploy. ${advice}`);
+  }
 }
 
 /** The choices of the application in which a service has been running, which it may now leave. */

@@ -72,7 +72,7 @@ testRows([
     choices: { "shop-web": RELEASED },
     undeployed: ["shop-web"],
     fields: { "shop-web.users": undefined },
-    noted: /web \(user\): it will run as one user.* earlier deploy.*volume convert/,
+    noted: /web \(user\): it will run as one user.* earlier deploy.*users: image/,
   },
   {
     name: "a service that joins a released application follows it",
