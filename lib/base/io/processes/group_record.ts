@@ -15,10 +15,12 @@ import { TopDownStop } from "./top_down_stop.ts";
 const REFRESH_MS: readonly Millis[] = [250, 2_000, 10_000, 60_000];
 
 /** A running process group, and how to stop it. */
-interface RunningGroup {
+export interface RunningGroup {
+  /** How long its processes have between the stop signal and SIGKILL. */
   readonly stopTimeoutMs: Millis;
   /** The process id of its guard. */
   readonly guard: number | undefined;
+  /** Its `stopSignal`, if it has one. */
   readonly signal: StopSignal | undefined;
   /** See `StopPolicy.isProcessOne`. */
   readonly isProcessOne: boolean | undefined;

@@ -40,7 +40,7 @@
  *
  * @module
  */
-export { GroupRecord } from "./group_record.ts";
+export { GroupRecord, type RunningGroup } from "./group_record.ts";
 export { startChildProgram } from "./child_program.ts";
 export { checkMayRun } from "./may_run.ts";
 export { SystemProcesses } from "./system_processes.ts";

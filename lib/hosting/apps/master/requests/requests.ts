@@ -33,6 +33,7 @@ export class OperatorRequest {
   readonly #checks: ReleaseChecks;
   readonly #rollouts: RolloutRequests;
 
+  /** Prepares the checks for a request of `operator`. */
   constructor(dependencies: MasterDependencies, driver: Driver, operator: Operator) {
     this.#dependencies = dependencies;
     this.#driver = driver;
