@@ -99,7 +99,7 @@ groups:
           summary: "{{ $labels.app }}/{{ $labels.volume }} is missing {{ $value }} of its copies"
           description: "See `muster status`. Replace a host that is gone for good"
       - alert: MusterStandbyNotReady
-        expr: "max by (job, app) (max_over_time(muster_standby_ready[1m])) == 0 and on (job) count by (job, instance) (muster_member_up) > 1"
+        expr: "max by (job, app) (max_over_time(muster_standby_ready[1m])) == 0"
         for: 15m
         labels:
           severity: warning

@@ -142,7 +142,10 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     await page.unrouteAll();
   },
 
-  async "see missing replicas, a drain, and what a member's failure would stop"(page, access) {
+  async "see a drain and what a failure would stop, but no replicas missing on one host"(
+    page,
+    access,
+  ) {
     const { url, deploy, muster } = access;
     const idle = { command: ["sleep", "600"], protocol: "none", minHealthyMs: 1, replicas: 2 };
     await deploy({ name: "pair", programs: { idle } });
@@ -153,7 +156,9 @@ export const APP_SCENARIOS: Record<string, (page: Page, access: Access) => Promi
     await page.goto(`${url}#now`);
     await shows(page, "Needs attention", "ada is drained");
     await muster("drain", "ada", "--undo");
-    await shows(page, "Needs attention", "idle is missing 1 of its 2 replicas");
+    const attention = page.getByLabel("Needs attention");
+    await attention.getByText("ada is drained").waitFor({ state: "detached" });
+    assertEquals(await attention.getByText("replicas").count(), 0);
     await shows(page, "If a member fails", "wiki");
   },
 

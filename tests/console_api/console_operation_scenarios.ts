@@ -14,10 +14,17 @@ if (!isInstalled("restic")) {
 }
 
 export const OPERATION_SCENARIOS: Record<string, (page: Page, access: Access) => Promise<void>> = {
-  async "the banner is not green while a host's loss stops an application"(page, { url }) {
+  async "the banner is not green while a host's loss stops an application"(page, { url, admin }) {
     const warns = (hasText: string) =>
       page.locator('#health[data-level="doubtful"]', { hasText }).waitFor();
     await page.goto(`${url}#now`);
+    // A cluster that has never had another host is not warned.
+    await page.locator('#health[data-level="good"]', { hasText: "add two members" }).waitFor();
+    const headers = { authorization: `Bearer ${admin}` };
+    const { apps: [shop] } = await (await fetch(`${url}api/v1/apps`, { headers })).json();
+    const json = { apps: [{ ...shop, awaitsHosts: false }] };
+    await page.route("**/v1/apps", (route) => route.fulfill({ json }));
+    await page.reload();
     await warns("shop stops if ada fails");
     await page.route("**/v1/apps", (route) => route.abort());
     await page.reload();

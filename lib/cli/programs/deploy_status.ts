@@ -1,5 +1,6 @@
 /** Builds the part of `muster status` that is about applications, volumes and backups. */
 import {
+  expectedCopies,
   type ReplicationView,
   type RiskView,
   standbyText,
@@ -72,7 +73,9 @@ export function deployStatus(reports: Reports): DeployStatus {
 
 /** One line for each replicated volume. The caller must sanitize them for the terminal. */
 export function replicationLines(replicated: DeployStatus["replicated"] = []): string[] {
-  return replicated.map(({ volume, wanted, copies }) => {
+  return replicated.map((replication) => {
+    const { volume, copies } = replication;
+    const wanted = expectedCopies(replication);
     const primary = copies.find(({ role }) => role === "primary")?.member.name;
     const lags = copies.flatMap(({ lagBytes }) => lagBytes ?? []);
     return `${volume}: ` + [

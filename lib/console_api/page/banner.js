@@ -47,7 +47,8 @@ function warningsOf({ data, error }) {
   if (unsure.length > 0) {
     warnings.push(`All or part of ${namesOf(unsure, "and")} is starting, or has not reported`);
   }
-  const exposed = apps.filter((app) => vitalMembers(app).length > 0);
+  // For a cluster's first host, the sentence about its health says what more hosts would add.
+  const exposed = apps.filter((app) => !app.awaitsHosts && vitalMembers(app).length > 0);
   if (exposed.length > 0) {
     const hosts = exposed.flatMap(vitalMembers);
     const isOneHost = new Set(hosts.map(({ id }) => id)).size === 1;

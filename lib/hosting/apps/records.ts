@@ -306,6 +306,8 @@ export interface AppRecord {
   readonly formerAddresses?: Addresses;
   /** By number, for the live release and that of a rollout, unless tags alone decide. */
   readonly placements?: Readonly<Record<number, Placement>>;
+  /** Set once it has had a standby, a second copy or a second replica. Only views depend on it. */
+  readonly wasRedundant?: true;
 }
 
 /** The rollout in progress, if any. */

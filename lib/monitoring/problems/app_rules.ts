@@ -13,7 +13,13 @@ import type { Subject } from "./problem.ts";
 import { programSubject } from "./program_rules.ts";
 import { returnedCopyAdvice, standbyFaults } from "./standby_rules.ts";
 import { CLUSTER, command, downIds, namesText, problemId, type Symptom } from "./symptom.ts";
-import { type DownMembers, restartAdvice, unavailableId, volumeFaults } from "./volume_rules.ts";
+import {
+  type DownMembers,
+  membersBehind,
+  restartAdvice,
+  unavailableId,
+  volumeFaults,
+} from "./volume_rules.ts";
 
 /** The state of the rest of the cluster, which the rules for one application consult. */
 export interface ClusterContext extends DownMembers {
@@ -130,7 +136,7 @@ function* missingReplicas(app: AppView, context: ClusterContext): Iterable<Fault
       severity,
       message: `${name} ${text}`,
       next: command("why", name),
-      members,
+      members: members.length < wanted ? [...members, ...membersBehind(app)] : members,
       possibleCauses: [
         ...downIds(down.filter((each) => members.includes(each))),
         problemId("PROGRAM_FAILING", name),

@@ -47,11 +47,12 @@ export function* standbyFaults(app: AppView, subject: Subject): Iterable<Fault> 
     const text = hasFailedRounds
       ? `rounds to the asynchronous standby${member ? ` on ${member.name}` : ""} are failing`
       : standbyText(standby);
+    // An older master does not say whether a single host has had others.
+    const mayBeFirstHost = app.awaitsHosts === undefined && app.members.length < 2;
     yield {
       code: "STANDBY_FAILING",
       subject,
-      // On a single host, nothing has failed.
-      severity: member === null && app.members.length < 2 ? "advice" : "warning",
+      severity: member === null && mayBeFirstHost ? "advice" : "warning",
       message: `${app.name}: ${text}`,
       detail: problem,
       next: command("volume", "list", app.name),
@@ -65,7 +66,8 @@ export function* standbyFaults(app: AppView, subject: Subject): Iterable<Fault> 
  * Whether a standby needs attention. A first copy that takes long does not, and neither does one
  * failed transfer while the standby's files are still recent.
  */
-function isFailing({ state, problem, ageMs }: StandbyView): boolean {
+function isFailing({ state, problem, ageMs, awaitsHosts }: StandbyView): boolean {
+  if (awaitsHosts) return false;
   if (state === "ready") return problem !== undefined && (ageMs ?? 0) >= STALE_STANDBY_MS;
   if (state === "filling") return problem !== undefined;
   return state !== "taking-over";

@@ -4,6 +4,7 @@
  */
 import {
   type AppView,
+  expectedCopies,
   isPostgresRelease,
   type VolumeView,
 } from "../../hosting/apps/protocol/mod.ts";
@@ -25,6 +26,11 @@ export function volumeSubject({ app, name }: VolumeView): Subject {
 /** The id that the problem has if this volume is unavailable. */
 export function unavailableId(volume: VolumeView): string {
   return problemId("VOLUME_UNAVAILABLE", volumeSubject(volume).name);
+}
+
+/** The members that lack the live release. Until it has that, a new host gets no copy. */
+export function membersBehind({ members }: AppView): string[] {
+  return members.filter(({ state }) => state === "behind").map(({ name }) => name);
 }
 
 /** Reports the copies that still run software which an update of their hosts has replaced. */
@@ -84,7 +90,8 @@ export function* volumeFaults(
   const isInLiveRelease = volume.path !== null;
   // A held application was restored from a backup, and does not run until `muster resume`.
   if (replication === undefined || !isInLiveRelease || app.isHeld) return;
-  const { wanted, copies, warnings } = replication;
+  const { copies, warnings } = replication;
+  const wanted = expectedCopies(replication);
   const ready = copies.length - unready.length;
   const primary = copies.find(({ role }) => role === "primary");
   if (problem === undefined && primary?.isFailing) {
@@ -109,6 +116,7 @@ export function* volumeFaults(
     code: isDegraded ? "COPY_MISSING" : "APP_NOTE",
     message: lacksSuccessor ? `${count}, but none can take over` : count,
     detail: warnings.join("; ") || undefined,
+    members: copies.length < wanted ? [...members, ...membersBehind(app)] : members,
     // When a dead member expires from the member list, its copy is no longer listed either. So if
     // too few copies are listed, any member that is down may be the cause.
     possibleCauses: [

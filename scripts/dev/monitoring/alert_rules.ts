@@ -139,8 +139,7 @@ export const ALERT_RULES: readonly AlertRule[] = [
   },
   {
     name: "MusterStandbyNotReady",
-    expr: `${ofMaster("app", metric("muster_standby_ready"))} == 0` +
-      ` and on (job) count by (job, instance) (${metric("muster_member_up")}) > 1`,
+    expr: `${ofMaster("app", metric("muster_standby_ready"))} == 0`,
     lasts: "15m",
     severity: "warning",
     summary: "The asynchronous standby of {{ $labels.app }} would not take over",

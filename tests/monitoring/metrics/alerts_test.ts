@@ -203,7 +203,6 @@ Deno.test({
       'muster_volume_copies_missing{job="m",app="down"}': "1+0x370",
       'muster_standby_ready{job="m",app="behind"}': "0+0x370",
       'muster_standby_ready{job="m",app="filling"}': "1+0x340 0+0x30",
-      'muster_standby_ready{job="alone",app="kv"}': "0+0x370",
       'muster_program_check_failing{program="frozen"}': "0+0x360 1+0x9",
       'muster_program_check_failing{program="slow"}': "0+0x367 1+0x2",
       'muster_app_depends_on_member{job="m",name="a",effect="stops"}': "1+0x370",

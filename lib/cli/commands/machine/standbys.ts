@@ -56,7 +56,7 @@ export async function requireStandbys(
 export function unreadyStandbys({ id }: Member, volumes: readonly VolumeView[]): VolumeView[] {
   return volumes.filter((volume) => {
     const { standby, movingTo } = volume;
-    if (standby === undefined) return false;
+    if (standby === undefined || standby.awaitsHosts) return false;
     const isInvolved = standby.member?.id === id || heldCopy(volume)?.member.id === id;
     return isInvolved && (standby.state !== "ready" || movingTo !== undefined);
   });

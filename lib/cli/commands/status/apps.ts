@@ -1,5 +1,5 @@
 import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
-import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
+import { type AppView, expectedCopies } from "../../../hosting/apps/protocol/mod.ts";
 import { namesText, type ProblemList, type Reports } from "../../../monitoring/problems/mod.ts";
 import { databaseIn } from "../../programs/database_servers.ts";
 import { formatBytes } from "../../terminal/mod.ts";
@@ -21,14 +21,15 @@ export function appListing(reports: Reports, found: ProblemList): Listing {
 /** The servers of `muster postgres`. */
 export function databaseListing(reports: Reports, found: ProblemList): Listing {
   const databases = (reports.apps.value?.apps ?? []).flatMap((app) => databaseIn(app) ?? []);
-  const rows = databases.map(({ view, replication: { copies, wanted } }): Row => {
+  const rows = databases.map(({ view, replication }): Row => {
+    const { copies } = replication;
     const lags = copies.flatMap(({ lagBytes }) => lagBytes ?? []);
     return {
       name: view.name,
       state: stateOf(view, found),
       cells: [
         primaryOf(copies)?.member.name ?? NOTHING,
-        `${copies.filter(({ isReady }) => isReady).length} of ${wanted}`,
+        `${copies.filter(({ isReady }) => isReady).length} of ${expectedCopies(replication)}`,
         lags.length > 0 ? formatBytes(Math.max(...lags)) : NOTHING,
       ],
       notes: riskNotes(view, reports),
@@ -38,8 +39,12 @@ export function databaseListing(reports: Reports, found: ProblemList): Listing {
   return { noun: "database", headings, rows, command: "muster postgres status" };
 }
 
-/** The hosts whose failure would stop all or part of an application until they return. */
-export function essentialHosts({ risks = [] }: AppView, { view }: Reports): string[] {
+/**
+ * The hosts whose failure would stop all or part of an application until they return. A cluster's
+ * first host is left out, since `oneHostLines` says that once for all applications.
+ */
+export function essentialHosts({ risks = [], awaitsHosts }: AppView, { view }: Reports): string[] {
+  if (awaitsHosts) return [];
   // During a failover, the risks still name the host that has failed.
   const down = view.members.filter(({ state }) => state === "dead" || state === "left")
     .map(({ id }) => id);
@@ -86,6 +91,6 @@ function riskNotes(app: AppView, reports: Reports): string[] {
 
 function standbyNotes({ volumes = [] }: AppView): string[] {
   const standby = volumes.find((volume) => volume.standby)?.standby;
-  if (standby === undefined) return [];
+  if (standby === undefined || standby.awaitsHosts) return [];
   return [`standby ${standby.state}${standby.member ? ` on ${standby.member.name}` : ""}`];
 }

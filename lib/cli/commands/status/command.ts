@@ -29,6 +29,7 @@ import { withClient } from "../../access/with_client.ts";
 import {
   findProblems,
   gatherReports,
+  hasLiveApps,
   ownReports,
   type Reports,
 } from "../../../monitoring/problems/mod.ts";
@@ -36,6 +37,7 @@ import { problemLines } from "../../output/problem_lines.ts";
 import { deployStatus, replicationLines, standbyLines } from "../../programs/deploy_status.ts";
 import { backupLines } from "../../programs/backup_status.ts";
 import { riskLines } from "../../programs/why_program.ts";
+import { oneHostLines } from "./findings.ts";
 import { overviewLines } from "./overview.ts";
 
 /** `muster status`: an overview of the cluster, or the contacted node's counters. */
@@ -167,6 +169,7 @@ async function printFindings(
     ...memberCount > 1 ? riskLines(risks) : [],
     ...backupLines(backups),
     ...problemLines(problems, reports.time),
+    ...hasLiveApps(reports) ? oneHostLines(reports) : [],
   ];
   if (lines.length === 0) return;
   await output.flush();

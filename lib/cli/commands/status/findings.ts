@@ -1,3 +1,4 @@
+import { DEPLOYS_TAG } from "../../../hosting/apps/protocol/mod.ts";
 import {
   command,
   namesText,
@@ -79,6 +80,20 @@ export function adviceLines(
   const more = pieces.length - shown.length;
   if (more > 0) shown.push([`and ${more} more: muster status --verbose`]);
   return section("Advice:", shown.flat()).flatMap((line) => fitted(line, paint));
+}
+
+/** Says what three hosts would add, if the cluster has one. */
+export function oneHostLines({ view }: Reports, paint?: Paint): string[] {
+  const hosts = view.members.filter(({ tags, removed, superseded }) =>
+    DEPLOYS_TAG in tags && !removed && !superseded
+  );
+  if (hosts.length !== 1) return [];
+  const lines = section("One host:", [
+    "With three, any one may fail: programs move, volumes with a standby fail over, and " +
+    "replicated databases lose no commit",
+    "Next: muster machine add HOST HOST",
+  ]);
+  return paint === undefined ? lines : lines.flatMap((line) => fitted(line, paint));
 }
 
 /** Adds `--verbose` to the suggested command, which only then says why a renewal has failed. */

@@ -2,7 +2,7 @@ import { findProblems, type Reports } from "../../../monitoring/problems/mod.ts"
 import { OVERVIEW_LINES, SHOWN_PROBLEMS, UNFOLDED_ROWS } from "../../limits.ts";
 import type { Paint } from "../../terminal/mod.ts";
 import { appListing, databaseListing } from "./apps.ts";
-import { adviceLines, attentionLines, needsAttention } from "./findings.ts";
+import { adviceLines, attentionLines, needsAttention, oneHostLines } from "./findings.ts";
 import { hostListing } from "./hosts.ts";
 import { listingLines } from "./listing.ts";
 import { safeguardLines } from "./safeguards.ts";
@@ -26,6 +26,7 @@ export function overviewLines(reports: Reports, paint: Paint): string[] {
       ...listings.map((listing) => listingLines(listing, rows, paint)),
       safeguards,
       adviceLines(reports, found, rows, paint),
+      oneHostLines(reports, paint),
     ].filter((section) => section.length > 0);
     const lines = [...verdict, ...sections.flatMap((section) => ["", ...section])];
     if (lines.length <= OVERVIEW_LINES || effects === 1) return lines;

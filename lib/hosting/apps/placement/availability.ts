@@ -89,7 +89,7 @@ export function availabilityOf(
   const stopped = idsOf("stopped").length;
   const wanted = mode === "cron" || (stopped > 0 && stopped === placed)
     ? 0
-    : mode === "singleton"
+    : mode === "singleton" || input.awaitsHosts
     ? 1
     : Math.max(1, (program.replicas ?? placed) - stopped);
   const missing = Math.max(0, wanted - running.length);

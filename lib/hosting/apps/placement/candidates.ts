@@ -60,6 +60,8 @@ export interface PlacementInput {
   readonly programs: readonly Placeable[];
   /** The members, by name. One that is not listed is gone for good. */
   readonly members: readonly Candidate[];
+  /** Whether the application has only ever had one host, so that one replica is enough. */
+  readonly awaitsHosts?: boolean;
   /** The members that hold the release's default volumes, if it has any. */
   readonly holders?: readonly NodeId[];
   /** The members that are drained. */

@@ -18,7 +18,8 @@ const STATES: Readonly<Record<StandbyView["state"], string>> = {
 };
 
 /** A standby's member, state and age, as a clause. */
-export function standbyText({ member, state, ageMs }: StandbyView): string {
+export function standbyText({ member, state, ageMs, awaitsHosts }: StandbyView): string {
+  if (awaitsHosts) return "the asynchronous standby follows when hosts join";
   const place = member === null ? "" : ` on ${member.name}`;
   const age = ageMs === null ? "" : ` (${formatAge(ageMs)} old)`;
   return `the asynchronous standby${place} ${STATES[state] ?? `is ${state}`}${age}`;

@@ -263,6 +263,8 @@ export interface AppView extends Partial<AvailabilityView> {
   readonly live: number | null;
   /** Set while it is held after a restore. */
   readonly isHeld?: true;
+  /** Whether it has only ever had the cluster's one host. Older masters omit it. */
+  readonly awaitsHosts?: boolean;
   /** Set while no member that is up has the files of the live release. */
   readonly lacksFiles?: true;
   /** Set while it is in maintenance. */

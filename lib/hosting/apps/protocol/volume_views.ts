@@ -23,6 +23,8 @@ export interface CopyView extends Omit<CopyStatus, "isPrimary"> {
 export interface ReplicationView {
   /** How many copies there should be. */
   readonly wanted: number;
+  /** Set while the cluster has only ever had one host for it. The other copies follow the hosts. */
+  readonly awaitsHosts?: true;
   /** The copies that have a member, in the order of their numbers. */
   readonly copies: readonly CopyView[];
   /**
@@ -34,6 +36,13 @@ export interface ReplicationView {
   readonly warnings: readonly string[];
   /** The last time that a primary was replaced because it had failed. */
   readonly failover?: Failover;
+}
+
+/** How many copies must be ready for a volume to have no problem. */
+export function expectedCopies(
+  { wanted, awaitsHosts }: Pick<ReplicationView, "wanted" | "awaitsHosts">,
+): number {
+  return awaitsHosts ? 1 : wanted;
 }
 
 /** A change of primary that no operator has asked for. */
@@ -67,6 +76,8 @@ export interface StandbyView {
     | "unplaced"
     | "taking-over"
     | "undecided";
+  /** Set if it is `unplaced` because the cluster has only ever had one host for it. */
+  readonly awaitsHosts?: true;
   /** The time since the moment that its files are from; `null` if unknown. */
   readonly ageMs: number | null;
   /** For how long the last round paused the programs; `null` if unknown. */

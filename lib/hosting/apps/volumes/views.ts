@@ -1,7 +1,10 @@
 import { type Application, hasImageUsers } from "../config/mod.ts";
 import { copyText, copyViews, primaryOf } from "../copies/mod.ts";
+import { awaitsHosts } from "../first_host.ts";
 import { USER_POOL_TAG } from "../placement/mod.ts";
 import {
+  expectedCopies,
+  type ReplicationView,
   type StandbyView,
   userPoolAdvice,
   type VolumeCopyView,
@@ -126,7 +129,13 @@ function replicationOf(
     return { replication: { wanted, copies: stopped, warnings: [] }, ...isUsed && { problem } };
   }
   const warnings = copies.flatMap((copy) => copyText(copy) ?? []);
-  const replication = { wanted, copies, warnings, ...failover && { failover } };
+  const replication: ReplicationView = {
+    wanted,
+    copies,
+    warnings,
+    ...failover && { failover },
+    ...awaitsHosts(record, hosts) && { awaitsHosts: true },
+  };
   if (primaryOf(copies) === undefined) {
     const soleHost = copies.length === 1 && hosts.find(({ id }) => id === copies[0]?.member.id);
     const live = releaseOf(record, record.live)?.application;
@@ -145,7 +154,7 @@ function replicationOf(
     const problem = "its first copy is not the primary yet";
     return { replication: { ...replication, phase: "beginning" }, problem };
   }
-  if (copies.length < wanted) {
+  if (copies.length < expectedCopies(replication)) {
     warnings.push(
       "each further copy needs another member that may vote and can run it. " +
         "If a host was removed, add one with muster machine add",

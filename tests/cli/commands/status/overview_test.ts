@@ -200,3 +200,17 @@ Deno.test("names and notes in the overview cannot control the terminal or a shel
   assert(!text.includes("\x1b"), text);
   assertStringIncludes(text, "muster machine reboot 'a");
 });
+
+Deno.test("the overview of a first host has no problem, and says once what three would add", () => {
+  const alone = { awaitsHosts: true, risks: [{ member: { name: "ada" }, effect: "stops" }] };
+  const copies = [{ member: { name: "ada" }, role: "primary", isReady: true }];
+  const replication = { wanted: 3, awaitsHosts: true, copies, warnings: [] };
+  const standby = { member: null, state: "unplaced", awaitsHosts: true };
+  const apps = [
+    { ...DATABASE, ...alone, volumes: [{ name: "data", copies: [], replication }] },
+    { ...WIKI, ...alone, volumes: [{ copies: [], standby }] },
+  ];
+  const text = overview({ hosts: ["ada"], apps }).join("\n");
+  assertMatch(text, /^Everything is all right$.*^wiki +ok +1 of 1 +4$.*^db +ok +ada +1 of 1 /ms);
+  assertEquals(text.match(/fails|machine add/g), ["machine add"]);
+});

@@ -54,8 +54,8 @@ export class StandbyWorld extends DeployWorld {
     () => () => Promise.resolve(simulatedRounds as never),
   );
 
-  /** A cluster without an application. */
-  static async start(seed = 1): Promise<StandbyWorld> {
+  /** A cluster without an application, of machine 1 and the `others`. */
+  static async start(seed = 1, others: readonly number[] = [2, 3]): Promise<StandbyWorld> {
     // A failed setup must not leave its patches to other tests.
     using onFailure = new DisposableStack();
     const world = onFailure.use(new StandbyWorld(seed));
@@ -83,7 +83,7 @@ export class StandbyWorld extends DeployWorld {
       },
     });
     await world.found(1, FLAGS);
-    for (const machine of [2, 3]) await world.add(machine, "--voter", FLAGS);
+    for (const machine of others) await world.add(machine, "--voter", FLAGS);
     await machines.pass(3_000);
     onFailure.move();
     return world;

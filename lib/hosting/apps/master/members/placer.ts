@@ -9,6 +9,7 @@ import type { MembershipService } from "../../../../cluster/membership/mod.ts";
 import { jsonEquals } from "../../../../cluster/state/store/mod.ts";
 import type { AppTable } from "../../app_table.ts";
 import { type Application, type AppProgram, programsOf } from "../../config/mod.ts";
+import { awaitsHosts, noteRedundancy } from "../../first_host.ts";
 import { RESCHEDULE_MS, RESTART_GRACE_MS } from "../../limits.ts";
 import {
   type Candidate,
@@ -67,7 +68,7 @@ export class Placer {
       if (coming) placements[next.number] = coming;
     }
     const isSame = jsonEquals(placements as Json, (record.placements ?? {}) as Json);
-    const decided = isSame ? record : { ...record, placements };
+    const decided = noteRedundancy(isSame ? record : { ...record, placements });
     this.#decided.set(record, decided);
     return decided;
   }
@@ -144,6 +145,9 @@ export class Placer {
       // Every report leads here for each application, and most need no members.
       get members() {
         return members ??= list();
+      },
+      get awaitsHosts() {
+        return awaitsHosts(record, roster.hosts());
       },
       holders: holdersOf(record, application).map(({ id }) => id),
       drained: [...table.copy.drains.keys()],

@@ -11,6 +11,7 @@ import {
   type NodeId,
   sleep,
 } from "../../../../base/core/mod.ts";
+import { awaitsHosts } from "../../first_host.ts";
 import { DEPLOY_RETRY_MS, DEPLOY_TICK_MS } from "../../limits.ts";
 import { holderCandidates } from "../../placement/mod.ts";
 import type { StandbyView } from "../../protocol/mod.ts";
@@ -128,7 +129,11 @@ export class StandbyKeeper {
 
   /** Describes an application's standby, if its live release has one. */
   view(record: AppRecord): StandbyView | undefined {
-    return standbyView(record, this.observe(record));
+    const view = standbyView(record, this.observe(record));
+    const isUnplaced = view?.state === "unplaced";
+    if (!isUnplaced || !awaitsHosts(record, this.#driver.roster.hosts())) return view;
+    const { problem: _problem, ...rest } = view;
+    return { ...rest, awaitsHosts: true };
   }
 
   /** What the rules need besides the record. */

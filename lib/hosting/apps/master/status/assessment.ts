@@ -93,7 +93,7 @@ export class Assessment {
         yield ["muster_app_depends_on_member", 1, { app, name, effect }];
       }
       const { release } = this.#assess(app);
-      if (release?.standby === undefined) continue;
+      if (release?.standby === undefined || release.input.awaitsHosts) continue;
       const { ageMs } = release.standby;
       yield ["muster_standby_ready", Number(canTakeOver(release)), { app }];
       if (ageMs !== null) yield ["muster_standby_age_seconds", ageMs / 1_000, { app }];

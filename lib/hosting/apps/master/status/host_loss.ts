@@ -39,6 +39,12 @@ export interface HostLoss extends Pick<PlanRemarks, "clusterAdvice" | "appAdvice
   readonly view: HostLossView;
 }
 
+const ONE_HOST_ADVICE: Remark = {
+  code: "MEMBER_MISSING",
+  text: "Failover takes three hosts. After muster machine add, replicas, standbys and copies " +
+    "follow by themselves",
+};
+
 /** Describes what the failure of any one member would do to `app`. */
 export function hostLossOf(
   app: string,
@@ -55,12 +61,16 @@ export function hostLossOf(
     ...risk,
     text: riskText(app, risk, assess),
   }));
+  // An operator who has chosen one host needs no advice on each program.
+  const isAlone = cluster.critical.length === 1 && !cluster.usesEtcd &&
+    assess(app).release?.input.awaitsHosts;
   const byApp = Array.from(Map.groupBy(needed, ({ app }) => app), ([owner, programs]) => {
     const { release } = assess(owner);
-    const advice = release ? programs.flatMap((each) => adviceFor(each, release, cluster)) : [];
-    return { owner, advice };
+    if (release === undefined || isAlone) return { owner, advice: [] };
+    return { owner, advice: programs.flatMap((each) => adviceFor(each, release, cluster)) };
   });
-  const allAdvice = [...quorumAdvice(cluster), ...byApp.flatMap(({ advice }) => advice)];
+  const aboutHosts = isAlone ? [ONE_HOST_ADVICE] : quorumAdvice(cluster);
+  const allAdvice = [...aboutHosts, ...byApp.flatMap(({ advice }) => advice)];
   // A first deploy begins on one member, which needs no warning if a standby or replicas of its
   // volume will follow.
   const coming = isFirstDeploy ? comingFailover(assess(app).release, cluster) : undefined;

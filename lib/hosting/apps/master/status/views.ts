@@ -42,6 +42,7 @@ import type { SecretVersions } from "../../../secrets/mod.ts";
 import { bindWarnings, forwardNotes, sharedHosts, siblingsView } from "../checks/mod.ts";
 import { imageView } from "./images.ts";
 import { problemsOf } from "./problems.ts";
+import { awaitsHosts } from "../../first_host.ts";
 import { getsSecret } from "../../secret_scope.ts";
 import { isPlaced, type Placement } from "../../placement/mod.ts";
 import type { Host } from "../members/mod.ts";
@@ -136,10 +137,11 @@ export function appView(
   const shared = live === undefined ? [] : sharedHosts(live.application, all);
   const warnings = live === undefined
     ? []
-    : warningsOf(live.application, admitted, placement).map(remarkText).concat(
-      shared,
-      bindWarnings(live.application, all),
-    );
+    : warningsOf(live.application, admitted, placement, awaitsHosts(record, hosts)).map(remarkText)
+      .concat(
+        shared,
+        bindWarnings(live.application, all),
+      );
   const forwarders = hosts
     .filter((host) => host.isTrusted && host.isPresent && reportOf(host)?.release)
     .map(({ id, name }) => ({ id, name }));
@@ -151,6 +153,7 @@ export function appView(
     releases: record.releases.map((release) => releaseView(record, release)),
     rollout: latest === undefined ? null : rolloutView(record, latest, showsOutput),
     members,
+    awaitsHosts: awaitsHosts(record, hosts),
     approved,
     notes,
     ...lacksFiles && { lacksFiles },
@@ -251,7 +254,7 @@ export function planView(
     programs: changes(withEnv(live?.application), withEnv(compared)),
     queues,
     schedules: changesOf("schedules"),
-    warnings: warningsOf(application, admitted, placement)
+    warnings: warningsOf(application, admitted, placement, awaitsHosts(record, hosts))
       .concat(sharedHosts(application, all), bindWarnings(application, all))
       .concat(snapshotWarnings(application)),
     notes: [

@@ -29,12 +29,13 @@ export function warningsOf(
   application: Application,
   hosts: readonly Host[],
   placement: Placement | undefined,
+  awaitsHosts = false,
 ): Remark[] {
   return programsOf(application).filter(isSupervised).flatMap((program) => {
     const warnings = [
       volumeWarning(application, program),
       schedulerWarning(application, program, hosts),
-      replicaWarning(program, placement),
+      !awaitsHosts && replicaWarning(program, placement),
     ].flatMap((warning) => warning ? `${application.name}/${program.plan.name} ${warning}` : []);
     return [...warnings, ...celeryWarnings(application, program)];
   }).concat(
