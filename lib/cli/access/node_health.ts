@@ -16,6 +16,7 @@ import {
   timeOfView,
 } from "../../messaging/client/surveys/mod.ts";
 import { type ProgramView, readMembersView, readPrograms } from "../../base/wire/mod.ts";
+import type { Arrival } from "../../hosting/apps/protocol/mod.ts";
 import { HEALTH_POLL_MS, HEALTH_STABLE_MS, HEALTH_WAIT_MS } from "../limits.ts";
 import { KEY_VALUE_SERVICE } from "../../cluster/state/access/mod.ts";
 import { type ClusterAccess, type ClusterTarget, withConnection } from "./with_client.ts";
@@ -35,12 +36,16 @@ export interface Health extends JsonObject {
   readonly reasons: string[];
   /** What is wrong without making it unhealthy; absent if nothing is. */
   readonly warnings?: string[];
+  /** The releases that it is receiving or unpacking; absent if there are none. */
+  readonly arrivals?: Arrival[];
 }
 
 /** What a health check requires, besides membership, a master and a quorum. */
 export interface HealthCheck {
   /** Whether to poll until the node is healthy. Its programs must then be ready too. */
   readonly isWaiting?: boolean;
+  /** Sees each result. If it returns true, the time for waiting starts again. */
+  readonly hasProgressed?: (health: Health) => boolean;
   /** How many voter failures the cluster must tolerate. Default: 0. */
   readonly mayFail?: number;
   /** Whether every database must be able to fail over. */
@@ -54,11 +59,13 @@ export async function checkHealth(target: ClusterTarget, check: HealthCheck): Pr
   const { isWaiting } = check;
   const { clock } = target.ports;
   const timeoutMs = target.timeoutMs ?? (isWaiting ? HEALTH_WAIT_MS : CALL_TIMEOUT_MS);
-  const giveUpAt = clock.now() + timeoutMs;
+  let giveUpAt = clock.now() + timeoutMs;
   let health: Health | ClusterError | undefined;
   while (true) {
     const leftMs = Math.max(1, Math.round(giveUpAt - clock.now()));
     const latest = await checkOnce(target, check, isWaiting ? attemptTimeoutMs(leftMs) : leftMs);
+    const hasProgressed = !(latest instanceof ClusterError) && check.hasProgressed?.(latest);
+    if (hasProgressed) giveUpAt = clock.now() + timeoutMs;
     // The last attempt may fail only for lack of time. The previous result is more useful then.
     const isOutOfTime = leftMs < CALL_TIMEOUT_MS && Math.round(giveUpAt - clock.now()) <= 1;
     const wasCutShort = latest instanceof ClusterError
@@ -137,6 +144,7 @@ async function queryHealth(
   }
   const warnings = listOf(deploys, "failed")
     .map((app) => `${name} cannot start the application ${app}: see muster releases ${app}`);
+  const arrivals = isJsonObject(deploys) ? deploys["arrivals"] : undefined;
   return {
     healthy: reasons.length === 0,
     id,
@@ -149,6 +157,7 @@ async function queryHealth(
     ...isJsonObject(engine) ? { engine: String(engine["kind"]) } : {},
     reasons,
     ...warnings.length > 0 && { warnings },
+    ...Array.isArray(arrivals) && { arrivals: arrivals as Arrival[] },
   };
 }
 

@@ -38,6 +38,7 @@ import { AppClient, drainMember, type DrainOptions } from "../apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { JOIN_LIFE_MS } from "../../limits.ts";
 import { throughSsh } from "../../ssh/mod.ts";
+import { watchArrivals } from "./arrivals.ts";
 import { failure } from "./checks.ts";
 import type { Destinations, Host } from "./host.ts";
 import { MACHINE_REQUEST_MS, MACHINE_RETRY_MS } from "./limits.ts";
@@ -269,7 +270,8 @@ export class Cluster {
   }
 
   /**
-   * Waits until a member and its programs are healthy, and the cluster passes `check`.
+   * Waits until a member and its programs are healthy, and the cluster passes `check`. The time
+   * starts again whenever more of an image has arrived there.
    *
    * @returns its warnings, such as an application that has never started there.
    */
@@ -279,7 +281,9 @@ export class Cluster {
     timeoutMs: Millis = this.session.startMs,
   ): Promise<string[]> {
     const target = { ...this.#target([address]), timeoutMs };
-    const { reasons, warnings = [] } = await checkHealth(target, { ...check, isWaiting: true });
+    const hasProgressed = watchArrivals(this.session, this.destinations[address] ?? name);
+    const patience = { isWaiting: true, hasProgressed };
+    const { reasons, warnings = [] } = await checkHealth(target, { ...check, ...patience });
     if (reasons.length > 0) throw failure(`${name} is not healthy: ${reasons.join("; ")}`);
     return warnings;
   }

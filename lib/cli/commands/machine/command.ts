@@ -87,10 +87,13 @@ const ADD: Omit<Command, "run"> = {
     FORGET_FLAG,
     CONTEXT_FLAG,
   ],
-  details:
-    "The hosts get the cluster's system packages. With --observer, they run an application " +
-    "only after muster deploy --approve NODE.",
-  examples: [["muster machine add root@edsger --tag role=worker", ""]],
+  details: "The hosts get the cluster's system packages and applications. --install also adds " +
+    "packages to the present hosts. While images keep arriving, --timeout starts again. With " +
+    "--observer, the hosts run an application only after muster deploy --approve NODE.",
+  examples: [
+    ["muster machine add root@grace root@alan --install postgresql,patroni,python3-etcd", ""],
+    ["muster machine add root@edsger --tag role=worker", ""],
+  ],
   arguments: [1, NAMED_HOSTS],
 };
 

@@ -27,6 +27,7 @@
  * | the first node, names, addresses and settings | `plan.ts`, `addresses.ts`           |
  * | builds, system packages and the user pool     | `software.ts`                       |
  * | requests to the cluster                       | `cluster.ts`                        |
+ * | the progress of a new host's images           | `arrivals.ts`                       |
  * | credentials                                   | `logins.ts`, `admin_tokens.ts`      |
  * | the members' hosts, and the lists on them     | `inventory.ts`                      |
  * | limits                                        | `limits.ts`                         |

@@ -14,6 +14,7 @@ import { Recovery } from "./recovery.ts";
 import { mountDropIn } from "./recovery_plan.ts";
 import { inParallel, type Session } from "./session.ts";
 import {
+  installOnMembers,
   installSoftware,
   missingPackages,
   packageList,
@@ -114,24 +115,23 @@ export async function add(session: Session): Promise<void> {
   refuse(await portProblems(session, [...members, ...machines]));
   const packages = packageList(session, inventory.packages);
   const software = await planSoftware(session, hosts, withBubblewrap(packages));
+  const others = members.map(({ host }) => host);
   const versions = await cluster.versions();
   refuse(software.flatMap(({ muster }) => versionProblems(muster.version, versions)));
 
   const seeds = cluster.addresses.map(parseAddress);
-  const voters = members.map(({ host }) => host)
+  const voters = others
     .filter(({ node }) => cluster.members.some((member) => member.id === node && votes(member)));
   const servers = serversOnAll(voters);
   await prepare(session, machines, software.map((each) => ({ ...each, servers })), "", () => seeds);
+  await installOnMembers(session, others, inventory.missing.size === 0);
   await allowRepository(cluster, hosts);
   for (const machine of machines) {
     if (machine.host.cluster !== "") await session.start(machine.host, "resume");
     await enter(cluster, machine, false);
   }
-  await grantMissingTokens(cluster, { ...inventory, hosts: members.map(({ host }) => host) });
+  await grantMissingTokens(cluster, { ...inventory, hosts: others });
   await finish(cluster, machines, inventory.hosts, packages);
-  const added = packages.filter((name) => !inventory.packages?.includes(name));
-  if (added.length === 0) return;
-  session.say(`The other hosts get ${added.join(", ")} with the next muster machine upgrade`);
 }
 
 /** A host made from a member's disk image has its identity, and must not start with it. */

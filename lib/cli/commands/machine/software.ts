@@ -123,6 +123,28 @@ export async function installPackages(
   if (services !== "") session.say(`these new services run outside Muster: ${services}`, host);
 }
 
+/**
+ * Gives the packages of `--install` to the hosts that are members already, which restarts nothing.
+ *
+ * @param areAll whether no member's host is missing from `hosts`.
+ */
+export async function installOnMembers(
+  session: Session,
+  hosts: readonly Host[],
+  areAll: boolean,
+): Promise<void> {
+  const names = packageList(session);
+  if (names.length === 0) return;
+  await inParallel(hosts, async (host) => {
+    const missing = (await session.step(host, "missing", names))("missing");
+    if (missing.length === 0 && !host.isInstalling) return;
+    if (host.hasApt) await installPackages(session, host, missing);
+    else session.warn(`${host.destination}: it has no apt: install ${missing.join(", ")} yourself`);
+  });
+  if (areAll) return;
+  session.say(`The skipped hosts get ${names.join(", ")} with the next muster machine upgrade`);
+}
+
 /** The servers that all of these hosts run. Applications may expect them on a new host too. */
 export function serversOnAll(
   hosts: readonly { readonly servers?: readonly string[] }[],

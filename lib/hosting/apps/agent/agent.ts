@@ -10,6 +10,7 @@ import {
 import type { CronDependencies } from "../cron/mod.ts";
 import type { KeptRelease } from "../disk_usage/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
+import type { Arrival } from "../protocol/mod.ts";
 import type { Assignment } from "../rollout/mod.ts";
 import { ISOLATES_TAG, type PeerDirectory, type SyncReply, type SyncRequest } from "../sync.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
@@ -42,6 +43,8 @@ export type DeployReadiness = {
   readonly failed: string[];
   /** What else the member is waiting for. */
   readonly awaited: string[];
+  /** The releases that it is receiving or unpacking; absent if there are none. */
+  readonly arrivals?: Arrival[];
 };
 
 /** Runs what is deployed on this member, and reports to the master. */
@@ -197,7 +200,10 @@ export class Agent {
   readiness(): DeployReadiness {
     const appsWhere = (holds: (reconciler: Reconciler) => boolean) =>
       [...this.#apps].flatMap(([app, { reconciler }]) => holds(reconciler) ? app : []);
+    const arrivals = [...this.#apps.values()]
+      .flatMap(({ reconciler }) => reconciler.local.installer.arrival ?? []);
     return {
+      ...arrivals.length > 0 && { arrivals },
       unstarted: appsWhere(({ local, firstStart }) =>
         !local.isStarted || local.isBlocked || firstStart === "pending"
       ),

@@ -12,10 +12,15 @@ import {
   outputsOf,
   programsOf,
 } from "../config/mod.ts";
-import { maintenancePages, staticDirectories, type StoredRelease } from "../files/mod.ts";
+import {
+  type FetchOptions,
+  maintenancePages,
+  staticDirectories,
+  type StoredRelease,
+} from "../files/mod.ts";
 import { DEPLOY_RETRY_MS, HOOK_MS, KEPT_INSTALLS, TRANSIENT_MS } from "../limits.ts";
 import { isEligible } from "../placement/mod.ts";
-import { notIsolated } from "../protocol/mod.ts";
+import { type Arrival, notIsolated } from "../protocol/mod.ts";
 import type { ReleaseContents } from "../records.ts";
 import { type Built, type Deployment, type OnceRun, onceRuns } from "../rollout/mod.ts";
 import { hookSecrets } from "../secret_scope.ts";
@@ -37,6 +42,8 @@ export interface InstallOptions {
 
 /** Installs one application's releases on this member: their files and hooks. */
 export class AppInstaller {
+  /** Set while a release's files or images are being received or unpacked. */
+  arrival: Arrival | undefined;
   readonly #name: string;
   readonly #state: LocalState;
   readonly #dependencies: AgentDependencies;
@@ -72,8 +79,26 @@ export class AppInstaller {
       const sources = all.includes(source as NodeId)
         ? [...preferred, ...all]
         : [...all, ...preferred];
-      return store.fetch(this.#name, files, { sources: [...new Set(sources)], signal });
+      return this.#showing(
+        "receiving",
+        (progress) =>
+          store.fetch(this.#name, files, { sources: [...new Set(sources)], signal, progress }),
+      );
     });
+  }
+
+  /** Publishes the progress of some work as `arrival`. */
+  async #showing(
+    step: Arrival["step"],
+    work: (progress: FetchOptions["progress"]) => Promise<void>,
+  ): Promise<void> {
+    try {
+      await work((bytes, totalBytes) => {
+        this.arrival = { app: this.#name, step, bytes, totalBytes };
+      });
+    } finally {
+      this.arrival = undefined;
+    }
   }
 
   /** Installs a release unless that has been done, and returns its directory. */
@@ -201,11 +226,13 @@ export class AppInstaller {
   /** Unpacks the layers of the release's container image, if it has one. */
   async #unpack(release: ReleaseContents, signal: AbortSignal, source?: NodeId): Promise<void> {
     const { images } = this.#dependencies;
-    await images.unpack(release, signal).catch(async (error) => {
+    const unpack = () =>
+      this.#showing("unpacking", (progress) => images.unpack(release, signal, progress));
+    await unpack().catch(async (error) => {
       // A layer is missing, or was corrupt and has been deleted.
       if (!isRetryable(error)) throw error;
       await this.copy(release, signal, source);
-      await images.unpack(release, signal);
+      await unpack();
     });
   }
 

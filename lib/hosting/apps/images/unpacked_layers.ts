@@ -3,6 +3,7 @@ import { Buffer } from "node:buffer";
 import { ClusterError, diskMessageOf, Semaphore, tryParseJson } from "../../../base/core/mod.ts";
 import {
   concatenated,
+  type FetchOptions,
   hashOf,
   type Layer,
   layerName,
@@ -23,6 +24,14 @@ export interface ImageLayers {
   readonly directory: string;
   /** The layers' directory names, the base layer first. overlayfs allows no duplicates. */
   readonly names: readonly string[];
+}
+
+/** A layer to unpack. `onRead` is told how many bytes of its archive have been read. */
+interface WantedLayer {
+  readonly app: string;
+  readonly users: Users;
+  readonly layer: Layer;
+  onRead(bytes: number): void;
 }
 
 /**
@@ -56,9 +65,14 @@ export class UnpackedLayers {
   /**
    * Unpacks what is missing of a release's images, and keeps it for as long as the release.
    *
+   * @param progress told how many bytes of the layers' archives have been unpacked.
    * @throws {ClusterError} that is `retryable` if the release's files must be fetched first.
    */
-  async unpack(release: ReleaseContents, signal: AbortSignal): Promise<void> {
+  async unpack(
+    release: ReleaseContents,
+    signal: AbortSignal,
+    progress?: FetchOptions["progress"],
+  ): Promise<void> {
     const { image, programImages = {}, application: { name: app, users = "one" } } = release;
     if (image === undefined) return;
     const { member } = await this.#dependencies.files.disk();
@@ -73,14 +87,20 @@ export class UnpackedLayers {
     await this.#changes.run(() => this.#claim(release, layers));
     this.#ownerOf ??= (await import("./unpack/mod.ts")).ownerOf;
     let remainingBytes = UNPACKED_IMAGE_BYTES;
-    for (const layer of new Map(layers)) {
+    const archives = new Map(layers);
+    const totalBytes = archives.values().reduce((sum, bytes) => sum + bytes, 0);
+    let doneBytes = 0;
+    for (const layer of archives) {
+      const onRead = (bytes: number) => progress?.(doneBytes + bytes, totalBytes);
+      const wanted = { app, users, layer, onRead };
       const path = `${this.#directoryOf(users)}/${nameOf(layer)}`;
       const unpacked = await this.#find(path) ??
         await this.#unpacking.run(async () =>
-          await this.#find(path) ?? await this.#add({ app, users, layer }, remainingBytes, signal)
+          await this.#find(path) ?? await this.#add(wanted, remainingBytes, signal)
         );
       this.#known.set(path, unpacked);
       remainingBytes -= unpacked.bytes;
+      doneBytes += layer[1];
     }
   }
 
@@ -178,7 +198,7 @@ export class UnpackedLayers {
   }
 
   async #add(
-    { app, users, layer }: { app: string; users: Users; layer: Layer },
+    { app, users, layer, onRead }: WantedLayer,
     maxBytes: number,
     signal: AbortSignal,
   ): Promise<UnpackedLayer> {
@@ -186,7 +206,8 @@ export class UnpackedLayers {
     const { unpackLayer } = await import("./unpack/mod.ts");
     const disk = await store.disk();
     const { files } = disk;
-    const blob = files.read(await store.verifyLayer(app, layer, signal), layer[1]);
+    const archive = await store.verifyLayer(app, layer, signal);
+    const blob = counted(files.read(archive, layer[1]), onRead);
     const directory = disk.temporary();
     const path = `${this.#directoryOf(users)}/${nameOf(layer)}`;
     const unpacking = { processes, files, blob, directory, maxBytes, signal };
@@ -211,6 +232,18 @@ export class UnpackedLayers {
     if (this.#dependencies.files.system.info(path) === undefined) return undefined;
     const bytes = await concatenated(this.#dependencies.files.system.read(path, DOCUMENT_BYTES));
     return tryParseJson(new TextDecoder().decode(bytes)) as Value | undefined;
+  }
+}
+
+async function* counted(
+  pieces: AsyncIterable<Uint8Array>,
+  onRead: WantedLayer["onRead"],
+): AsyncGenerator<Uint8Array> {
+  let bytes = 0;
+  for await (const piece of pieces) {
+    bytes += piece.length;
+    onRead(bytes);
+    yield piece;
   }
 }
 

@@ -95,3 +95,15 @@ export function releaseLayersOf(
   for (const [hash] of own) others.delete(hash);
   return [...own, ...others];
 }
+
+/** How far a member is with the files and images of a release. */
+export type Arrival = {
+  /** The application. */
+  readonly app: string;
+  /** What the member is doing. Only images are unpacked. */
+  readonly step: "receiving" | "unpacking";
+  /** How much of that is done. A retry counts from 0 again. */
+  readonly bytes: number;
+  /** How much there is to do. */
+  readonly totalBytes: number;
+};

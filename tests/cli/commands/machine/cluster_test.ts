@@ -1,29 +1,33 @@
 /** Tests the cluster client of `muster machine` on a simulated cluster, and its output order. */
-import { assert, assertEquals, assertRejects } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertRejects } from "@std/assert";
 import { parseFlags } from "../../../../lib/cli/arguments/flags.ts";
 import { versionCommand } from "../../../../lib/cli/commands/version_command.ts";
 import { systemContext } from "../../../../lib/cli/system_context.ts";
 import { Cluster } from "../../../../lib/cli/commands/machine/cluster.ts";
 import { Session } from "../../../../lib/cli/commands/machine/session.ts";
-import { ClusterError } from "../../../../lib/base/core/mod.ts";
+import { MemberFiles } from "../../../../lib/hosting/apps/files/mod.ts";
+import { ClusterError, sleep } from "../../../../lib/base/core/mod.ts";
 import { parseToken } from "../../../../lib/cluster/security/rules/mod.ts";
 import { assertRun, DeployWorld, inject } from "../../../hosting/apps/deploy_world.ts";
 
 /**
  * Runs `check` with a connected client. The client needs the context of a simulated machine, which
- * only a running command gets. So this runs `muster version` with its implementation replaced.
+ * only a running command gets. So this runs `muster version` with its implementation replaced, and
+ * returns its output.
  */
 async function withCluster(
   { machines }: DeployWorld,
   check: (cluster: Cluster) => Promise<void>,
-): Promise<void> {
+): Promise<string> {
   const token = String(machines.files.get("/data1/admin.token")).trim();
   using _run = inject(versionCommand, "run", () => async (args, context) => {
     await using session = new Session(args, context);
     await check(await Cluster.open(session, { addresses: ["10.0.0.1:8001"], token }));
     return 0;
   });
-  assertRun(await machines.run(["version"]), 0);
+  const run = await machines.run(["version"]);
+  assertRun(run, 0);
+  return run.out;
 }
 
 Deno.test("the client creates, lists and revokes tokens", async () => {
@@ -59,6 +63,46 @@ Deno.test("the client fails over even if it was given only the dead member's add
     await cluster.refresh();
     assertEquals(cluster.members.map(({ name }) => name).sort(), ["node2", "node3"]);
   });
+});
+
+/**
+ * Adds a host whose files take 60 s to arrive, and waits for it with a timeout of 20 s.
+ * `megabytesAt` is the progress that it reports in each second.
+ */
+async function awaitSlowHost(megabytesAt: (second: number) => number): Promise<string> {
+  using world = await DeployWorld.of([["--deploys"]]);
+  assertRun(await world.deploy({ version: "v1" }), 0);
+  using _slow = inject(
+    MemberFiles.prototype,
+    "fetch",
+    (fetch) =>
+      async function (this: MemberFiles, app, files, options) {
+        const { clock } = await this.disk();
+        for (let second = 1; second <= 60; second++) {
+          options.progress?.(megabytesAt(second) * 2 ** 20, 60 * 2 ** 20);
+          await sleep(clock, 1_000);
+        }
+        await fetch.call(this, app, files, options);
+      },
+  );
+  await world.add(2, "--voter", ["--deploys"]);
+  return await withCluster(world, async (cluster) => {
+    const member = await cluster.awaitMember("10.0.0.2:8001");
+    const outcome = await cluster.awaitHealth(member, {}, 20_000).then(() => "healthy", String);
+    cluster.session.say(outcome);
+  });
+}
+
+Deno.test("the wait for a host lasts while its images arrive, and shows their progress", async () => {
+  const output = await awaitSlowHost((second) => second);
+  assertMatch(output, /^node2: receiving shop, 4\dM of 60M$.*^healthy$/ms);
+  assert(output.split("\n").length < 15, output);
+});
+
+Deno.test("the wait for a host ends if its images stall, or keep starting again", async () => {
+  for (const megabytesAt of [(at: number) => Math.min(at, 10), (at: number) => at % 10]) {
+    assertMatch(await awaitSlowHost(megabytesAt), /node2 is not healthy: .*shop has not started/);
+  }
 });
 
 Deno.test("progress and warnings stay in order when standard error is slower", async () => {
