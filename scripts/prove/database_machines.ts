@@ -1,6 +1,6 @@
 /**
- * Proves that the README's production setup works, on Debian 13 servers with systemd. It runs the
- * README's commands, and adds a Django application that writes rows. Ten deploys, a drain and an
+ * Proves that the setup in `docs/machines.md` works, on Debian 13 servers with systemd. It runs the
+ * guide's commands, and adds a Django application that writes rows. Ten deploys, a drain and an
  * upgrade must send no alert. The host of PostgreSQL's primary loses power, which must send one
  * alert, and is replaced. Then all hosts are destroyed, and a backup is restored: first on one host
  * as a rehearsal, then on three. Exits with 1 if an acknowledged row is lost.
@@ -20,13 +20,13 @@ import type { RunReport } from "../../lib/hosting/backups/protocol/mod.ts";
 import { MailServer } from "../../tests/support/alerts/mail_server.ts";
 import { Webhook } from "../../tests/support/alerts/webhook.ts";
 import { DJANGO_PACKAGES, Rows, writeProject } from "./machines/django.ts";
+import { followGuide, placeOrders } from "./machines/guide.ts";
 import { buildBundle } from "./machines/images.ts";
 import { enterLab, Lab } from "./machines/lab.ts";
 import type { Laptop } from "./machines/laptop.ts";
 import type { Machine } from "./machines/machine.ts";
 import { ALERT_MS, executableOf, settledPrimary } from "./machines/observe.ts";
 import { packageFor, type Variant } from "./machines/packages.ts";
-import { followReadme, placeOrders } from "./machines/readme.ts";
 import { until } from "./machines/shell.ts";
 import type { Site } from "./machines/site.ts";
 import { CLIENT_HOST, isInLab } from "./support/network_lab.ts";
@@ -71,10 +71,10 @@ console.log("Passed");
 async function goToProduction(): Promise<void> {
   await startOver("ada", "grace", "alan");
   const standIns = { repository, password: PASSWORD, webhookUrl: webhook.url("team") };
-  shop = await followReadme(laptop, servers[0] as Machine, standIns);
+  shop = await followGuide(laptop, servers[0] as Machine, standIns);
   await laptop.run(`echo '${await mail.url("plain")}' | muster alerts add mail`);
   await until(() => placeOrders(shop, servers));
-  lab.passed("after the README's commands, each server takes orders over HTTPS");
+  lab.passed("after the guide's commands, each server takes orders over HTTPS");
 }
 
 /**
@@ -182,7 +182,7 @@ async function recover(): Promise<void> {
   lab.passed("three new hosts have three copies, with every row");
 }
 
-/** Deploys the example with its own `services.json`, not the README's, as in `docs/machines.md`. */
+/** Deploys the example with its own `services.json`, not the guide's. */
 async function deployExample(): Promise<void> {
   await laptop.run("muster deploy scripts/examples/shop");
   await placeOrders({ port: 3000, hosts: [] }, servers);

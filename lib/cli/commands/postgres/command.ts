@@ -71,7 +71,7 @@ const createCommand: Command = {
   details: "With fewer members than copies, the remaining copies are added as members join. The " +
     "command is safe to repeat. After muster undeploy, run it with --port to start the database " +
     "again with its data.",
-  examples: [["muster postgres create db --copies 1", "for a cluster of one host"]],
+  examples: [["muster postgres create db", "on one host too: copies follow when hosts join"]],
   arguments: [1, 1],
   run: create,
 };

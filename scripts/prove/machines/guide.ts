@@ -1,5 +1,5 @@
 /**
- * Extracts the production setup from the README's code blocks and runs it, so that
+ * Extracts the production setup without Compose from `docs/machines.md` and runs it, so that
  * `database_machines.ts` tests the commands that users will copy.
  *
  * @module
@@ -23,18 +23,18 @@ export interface StandIns {
 }
 
 /**
- * Runs the README's commands, with the shop's domain pointed at `server`. Returns the shop's port,
+ * Runs the guide's commands, with the shop's domain pointed at `server`. Returns the shop's port,
  * domain and root certificate.
  */
-export async function followReadme(
+export async function followGuide(
   laptop: Laptop,
   server: Machine,
   { repository, password, webhookUrl }: StandIns,
 ): Promise<Site> {
   const { site, certsSetup } = await httpsSite(laptop, server, [DOMAIN]);
-  laptop.machine.write("/srv/services.json", readmeBlock("json"));
+  laptop.machine.write("/srv/services.json", guideBlock("json"));
   await laptop.run("cp -r scripts/examples/shop .; cp /srv/services.json shop");
-  const commands = readmeBlock("sh tested-by=scripts/prove/database_machines.ts")
+  const commands = guideBlock("sh tested-by=scripts/prove/database_machines.ts")
     .replace(/certs setup .*/, certsSetup)
     .replace(/(muster backups setup) \S+/, `RESTIC_PASSWORD=${password} $1 ${repository}`)
     .replace("muster alerts add", `echo ${webhookUrl} | $&`);
@@ -56,10 +56,10 @@ export async function placeOrders(
   }
 }
 
-/** The contents of the README's first code block whose opening fence is followed by `info`. */
-function readmeBlock(info: string): string {
-  const blocks = Deno.readTextFileSync(`${REPOSITORY}/README.md`).split("```");
+/** The contents of the guide's first code block whose opening fence is followed by `info`. */
+function guideBlock(info: string): string {
+  const blocks = Deno.readTextFileSync(`${REPOSITORY}/docs/machines.md`).split("```");
   const block = blocks.find((each) => each.startsWith(`${info}\n`));
-  assert(block !== undefined, `The README has no block marked "${info}"`);
+  assert(block !== undefined, `The guide has no block marked "${info}"`);
   return block.slice(info.length).trim();
 }
