@@ -4,6 +4,13 @@
  */
 import type { AppRecord } from "./records.ts";
 
+/**
+ * The note of a PostgreSQL primary that has no standby, which is expected on a first host. Servers
+ * keep the scripts that they were deployed with, and those send no code with it.
+ */
+export const ONE_COPY_NOTE =
+  "commits are acknowledged with one copy, until it has a synchronous standby";
+
 /** Whether the cluster has one host, and the application has lost nothing with another. */
 export function awaitsHosts(record: AppRecord, hosts: readonly unknown[]): boolean {
   // Older masters did not set `wasRedundant`, but their rollouts name the hosts.

@@ -204,7 +204,9 @@ class Monitor:
         if settings.get("synchronous_mode", True) is not True:
             return "synchronous_mode is not on, so a failover can lose commits"
         if not settings.get("synchronous_mode_strict"):
-            return "commits are acknowledged with one copy, until it has a synchronous standby"
+            # On a first host the master ignores this sentence, so it must not hide another note.
+            alone = "commits are acknowledged with one copy, until it has a synchronous standby"
+            return self._note(self.state) or alone
         if roles.synchronous_standby(self.state):
             return None
         if roles.synchronous_clients(self.state):

@@ -1,5 +1,11 @@
 /** Follows a simulated cluster from one host to three, and back to one. */
-import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
+import {
+  assert,
+  assertEquals,
+  assertMatch,
+  assertNotMatch,
+  assertStringIncludes,
+} from "@std/assert";
 import type { JsonObject } from "../../../lib/base/core/mod.ts";
 import {
   type CopiedVolume,
@@ -8,7 +14,7 @@ import {
   withCopy,
   withoutCopy,
 } from "../../../lib/hosting/apps/copies/mod.ts";
-import { noteRedundancy } from "../../../lib/hosting/apps/first_host.ts";
+import { noteRedundancy, ONE_COPY_NOTE } from "../../../lib/hosting/apps/first_host.ts";
 import { newRecord } from "../../../lib/hosting/apps/master/starts.ts";
 import type { AppRecord } from "../../../lib/hosting/apps/records.ts";
 import { volumeViews } from "../../../lib/hosting/apps/volumes/mod.ts";
@@ -109,7 +115,12 @@ Deno.test("copies are no problem on the first host, unless it has had others", (
   const first = { id: "id", epoch: 0, kind: "copies", path: "data", holder: ada } as const;
   const alone: CopiedVolume = { ...first, copies: newGeneration(3, ada, 0) };
   const grown = withCopy(alone, { id: "2", name: "bob" }, 1);
-  const copy = { id: copyId(alone, alone.copies.placed[0]!), isPrimary: true, isReady: true };
+  const copy = {
+    id: copyId(alone, alone.copies.placed[0]!),
+    isPrimary: true,
+    isReady: true,
+    note: ONE_COPY_NOTE,
+  };
   const reports = [{ app: "db", programs: [{ copy }] }];
   const host = { ...ada, isPresent: true, boot: "boot", reports, copies: [], tags: {} };
   const application = { volumes: { data: { path: "data", copies: 3 } }, programs: { app: DAEMON } };
@@ -130,6 +141,8 @@ Deno.test("copies are no problem on the first host, unless it has had others", (
     const faults = volumeFaults({ members: [] } as never, volume!, { down: [], justDown: [] });
     assertEquals([...faults].map(({ code }) => code), codes);
     assertEquals(volume?.replication?.wanted, 3);
-    assertEquals(volume?.replication?.warnings.length, codes.length);
+    assertEquals(volume?.replication?.warnings.length, 2 * codes.length);
   }
+  const monitor = new URL("../../../lib/hosting/postgres/monitor.py", import.meta.url);
+  assertStringIncludes(Deno.readTextFileSync(monitor), `"${ONE_COPY_NOTE}"`);
 });

@@ -1,6 +1,6 @@
 import { type Application, hasImageUsers } from "../config/mod.ts";
 import { copyText, copyViews, primaryOf } from "../copies/mod.ts";
-import { awaitsHosts } from "../first_host.ts";
+import { awaitsHosts, ONE_COPY_NOTE } from "../first_host.ts";
 import { USER_POOL_TAG } from "../placement/mod.ts";
 import {
   expectedCopies,
@@ -128,13 +128,15 @@ function replicationOf(
     const problem = `the cluster does not know which copy is the latest: ${advice}`;
     return { replication: { wanted, copies: stopped, warnings: [] }, ...isUsed && { problem } };
   }
-  const warnings = copies.flatMap((copy) => copyText(copy) ?? []);
+  const isAlone = awaitsHosts(record, hosts);
+  const warnings = copies.filter(({ note }) => !isAlone || note !== ONE_COPY_NOTE)
+    .flatMap((copy) => copyText(copy) ?? []);
   const replication: ReplicationView = {
     wanted,
     copies,
     warnings,
     ...failover && { failover },
-    ...awaitsHosts(record, hosts) && { awaitsHosts: true },
+    ...isAlone && { awaitsHosts: true },
   };
   if (primaryOf(copies) === undefined) {
     const soleHost = copies.length === 1 && hosts.find(({ id }) => id === copies[0]?.member.id);
