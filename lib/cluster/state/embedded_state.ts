@@ -165,6 +165,9 @@ export class EmbeddedState implements SharedState {
     return this.#replica.state.ownedLeases();
   }
 
+  /** Executes a command with this node's own rights. */
+  readonly apply: SharedState["apply"] = (command) => this.#engine.apply(command);
+
   /** Revokes any holder's lease, deleting its keys and releasing its locks. */
   async endLease(lease: number): Promise<void> {
     await this.#engine.apply({ type: "lease-revoke", lease });

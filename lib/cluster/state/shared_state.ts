@@ -42,6 +42,8 @@ export interface SharedState extends Part {
   mirror(prefix: string): KeyMirror;
   /** The leases of token-authenticated clients, as far as this node knows. */
   ownedLeases(): Iterable<OwnedLease> | Promise<Iterable<OwnedLease>>;
+  /** Executes a command with this node's own rights, such as to renew a lease for a client. */
+  apply: StateEngine["apply"];
   /** Revokes any holder's lease, deleting its keys and releasing its locks. */
   endLease(lease: number): Promise<void>;
 }

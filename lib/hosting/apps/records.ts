@@ -7,6 +7,8 @@ import type {
   Author,
   Failover,
   MaintenanceView,
+  Pause,
+  ProjectChange,
   ReleaseImages,
   RolloutView,
   StandbyFailover,
@@ -292,6 +294,12 @@ export interface AppRecord {
   readonly strayMigration?: StrayMigration | null;
   /** Set while it is in maintenance. */
   readonly maintenance?: MaintenanceView | null;
+  /** While it is set, members run nothing of it, and it takes no new release. */
+  readonly pause?: Pause | null;
+  /** The applications that start before it. It is no part of a release, so it restarts nothing. */
+  readonly needs?: readonly string[];
+  /** What a rollback of its project undoes, with the versions of the secrets before it. */
+  readonly change?: ProjectChange & { readonly secrets: SecretVersions };
   /** Absent until it has had a volume. */
   readonly volumes?: VolumeRecords;
   /** Set while the live release has `standby`. */

@@ -55,7 +55,8 @@ export function secretUsers(
           !all.some((each) => namedSecrets(each).includes(name));
       };
       const logins = applicationsOf(record).flatMap(({ application }) => loginSecrets(application));
-      return (live ?? rolling) && { live: live ?? {}, rolling, isOptional, logins };
+      const former = record.change?.secrets;
+      return (live ?? rolling) && { live: live ?? {}, rolling, former, isOptional, logins };
     },
     ...onMaster,
   };

@@ -12,6 +12,8 @@ export interface SecretsInUse {
   readonly live: SecretVersions;
   /** What a rollout in progress switches to. */
   readonly rolling?: SecretVersions | undefined;
+  /** What a rollback of its project returns to. These are kept unless their space is needed. */
+  readonly former?: SecretVersions | undefined;
   /** Whether it takes a secret only through `"*"`, so that adding or deleting that is a rollout. */
   isOptional?(name: string): boolean;
   /** The secrets that it names in `basicAuth`. */
@@ -28,6 +30,8 @@ export interface Staging {
   readonly isDryRun: boolean;
   /** Whether its token lacks `admin`. */
   readonly isRestricted: boolean;
+  /** The project's lock, if the deploy holds it. */
+  readonly lock?: { readonly project: string; readonly lease: number };
 }
 
 /** Where the latest value of a secret came from. */

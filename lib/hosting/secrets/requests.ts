@@ -9,7 +9,7 @@ import {
   tagged,
   type TypeOf,
 } from "../../base/core/shapes/mod.ts";
-import type { SecretValues, SecretVersions } from "./app_secrets.ts";
+import type { SecretValues, SecretVersions, Staging } from "./app_secrets.ts";
 import { SECRET_BYTES, SECRET_NAME_CHARACTERS, SECRETS } from "./limits.ts";
 
 /** The service through which a client sets, lists and deletes secrets. */
@@ -128,7 +128,14 @@ const versions: Shape<SecretVersions> = byName(checkVersion);
 /** An admin's request. */
 export type SecretsRequest =
   | { op: "set"; app: string; values: SecretValues; keep?: boolean }
-  | { op: "stage"; app: string; project: string; values: SecretValues; replace?: boolean }
+  | {
+    op: "stage";
+    app: string;
+    project: string;
+    values: SecretValues;
+    replace?: boolean;
+    lock?: NonNullable<Staging["lock"]>;
+  }
   | {
     op: "compare";
     app: string;
@@ -144,7 +151,10 @@ export type SecretsRequest =
 /** Validates an admin's request. No error quotes a value. */
 export const SECRETS_REQUEST: Shape<SecretsRequest> = tagged("op", {
   set: object({ app, values }, { keep: boolean }),
-  stage: object({ app, project: app, values }, { replace: boolean }),
+  stage: object({ app, project: app, values }, {
+    replace: boolean,
+    lock: object({ project: app, lease: integer(1) }),
+  }),
   compare: object({ app, project: app, values }, {
     replace: boolean,
     alongside: object({ count: integer(0), bytes: integer(0) }),

@@ -445,7 +445,8 @@ export class SecretsWriter {
       table.latest().filter(isMeant).map(({ app, name, version }) => [`${app}/${name}`, version]),
     );
     return [...table.rows.values()].filter((row) =>
-      row.version < (latest.get(`${row.app}/${row.name}`) ?? 0) && !this.#isInUse(row)
+      row.version < (latest.get(`${row.app}/${row.name}`) ?? 0) && !this.#isInUse(row) &&
+      versionIn(this.#inUse(row.app)?.former, row.name) !== row.version
     ).map(idOf);
   }
 

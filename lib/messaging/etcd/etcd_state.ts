@@ -126,6 +126,8 @@ export class EtcdState implements SharedState {
     return this.#engine.ownedLeases();
   }
 
+  readonly apply: SharedState["apply"] = (command) => this.#engine.apply(command);
+
   async endLease(lease: number): Promise<void> {
     await this.#engine.apply({ type: "lease-revoke", lease });
   }

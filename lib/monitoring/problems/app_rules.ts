@@ -42,7 +42,7 @@ export function appSymptoms(app: AppView, context: ClusterContext): Symptom[] {
     ...restartAdvice(app),
     ...returnedCopyAdvice(app),
     // A held application was restored from a backup, and does not run until `muster resume`.
-    ...app.isHeld ? [] : [
+    ...app.isHeld || app.isPaused ? [] : [
       ...memberFaults(app, context),
       ...missingReplicas(app, context),
       ...lostDependencies(app, context),

@@ -31,6 +31,10 @@ const OPERATIONS: Record<AppOp, "shop" | "shop,blog" | ""> = {
   "link-users": "",
   purge: "",
   project: "shop,blog",
+  "lock-project": "shop",
+  "set-needs": "shop",
+  "plan-undo": "shop",
+  pause: "",
 };
 
 function allows(needs: readonly Need[], rules: readonly string[] = ["deploy:shop"]): boolean {
@@ -63,7 +67,9 @@ Deno.test("deploy:APP changes only its application, and no --join machine or pro
     assertEquals(["shop", "blog"].filter((app) => allows(needs(app))).join(), OPERATIONS[op], op);
     const isView = OPERATIONS[op] === "shop,blog";
     assertEquals(accessFault(joined, "member", needs("shop")) === undefined, isView, op);
-    assertEquals(allows(needs("shop"), [...BUILT_IN_ROLES["client"]!, "operate"]), isView, op);
+    const isForOperators = isView || op === "lock-project";
+    const operator = [...BUILT_IN_ROLES["client"]!, "operate"];
+    assertEquals(allows(needs("shop"), operator), isForOperators, op);
     if (op !== "plan" && op !== "deploy") continue;
     assert(!allows(needs("shop", { approve: ["node3"] })));
     assert(!allows(needs("shop", { application: {} })));

@@ -61,7 +61,9 @@ export class AppClient implements AsyncDisposable {
    * advises an upgrade.
    */
   async askNew<
-    Request extends AppRequest<"drain" | "leftovers" | "maintenance" | "project" | "prune">,
+    Request extends AppRequest<
+      "drain" | "leftovers" | "lock-project" | "maintenance" | "project" | "prune"
+    >,
   >(
     request: Request,
     command: string = request.op,

@@ -1,6 +1,7 @@
 import {
   type AppRequest,
   FOLLOW_WAIT_MS,
+  type ProjectLock,
   type RolloutView,
 } from "../../../hosting/apps/protocol/mod.ts";
 import { FailoverClient } from "../../../messaging/client/mod.ts";
@@ -34,6 +35,8 @@ type Start = AppRequest<"deploy" | "rollback" | "undeploy">;
 export class AppSession extends AppClient {
   /** Fields for the JSON report, besides `app`, `live` and `rollout`. */
   readonly facts: JsonObject = {};
+  /** Set by `lockProject`, with the fencing token. Later branches inherit it. */
+  lock: ProjectLock & { readonly token: number } | undefined;
   readonly #args: ParsedArguments;
   readonly #context: CommandContext;
   readonly #warnings: string[];
@@ -54,6 +57,7 @@ export class AppSession extends AppClient {
     super(client, timeoutOf(args), abort.signal);
     this.#abort = abort;
     this.#label = branch?.label;
+    this.lock = branch?.parent.lock;
     this.#warnings = branch ? branch.parent.#warnings : [];
     this.#args = args;
     this.#context = context;
@@ -77,6 +81,16 @@ export class AppSession extends AppClient {
   /** The rollout that this session last followed; `unknown` while its start is unconfirmed. */
   get rollout(): RolloutView | "unknown" | undefined {
     return this.#rollout;
+  }
+
+  /** The field that makes the master refuse a request once the project's lock is lost. */
+  get fence(): { lock?: ProjectLock } {
+    return this.lock ? { lock: { project: this.lock.project, lease: this.lock.lease } } : {};
+  }
+
+  /** Makes the current `attempt` fail with this error. */
+  abort(reason: ClusterError): void {
+    this.#abort.abort(reason);
   }
 
   /** The warnings so far, including those of branches. */
@@ -111,7 +125,7 @@ export class AppSession extends AppClient {
     const requestId = this.#context.ports().ids.next();
     this.signal.throwIfAborted();
     this.#rollout = "unknown";
-    const first = await this.#start({ ...request, ...this.#user, requestId });
+    const first = await this.#start({ ...request, ...this.#user, ...this.fence, requestId });
     const view = await this.#follow(request.op, first);
     if (view.step === "done") {
       // A deploy's plan has them already.
@@ -239,7 +253,7 @@ export class AppSession extends AppClient {
     } catch (error) {
       await output.flush();
       reportError(output, this.signal.aborted ? this.signal.reason : error, isJson);
-      if (!this.signal.aborted) code = exitCodeOf(error);
+      if (code === EXIT.done) code = exitCodeOf(this.signal.aborted ? this.signal.reason : error);
       await output.flush();
     } finally {
       timer?.cancel();

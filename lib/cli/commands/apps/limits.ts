@@ -51,3 +51,13 @@ export const BLANK_ENV_BYTES = 16_384;
 export const PROMOTION_SETTLE_MS = 5_000;
 /** Milliseconds for a read of a project that a command can do without: there may be no master. */
 export const PROJECT_CHECK_MS = 2_000;
+/** Milliseconds between two attempts to take a project's lock. Each writes to the state. */
+export const LOCK_CHECK_MS = 1_000;
+/** Milliseconds between two renewals of that lock, and for each: it survives one that fails. */
+export const LOCK_RENEWAL_MS = 3_000;
+/** Milliseconds to release it. This also delays Ctrl-C. */
+export const LOCK_RELEASE_MS = 2_000;
+/** Milliseconds between two looks at who still runs a paused application: the site is down. */
+export const PAUSE_CHECK_MS = 250;
+/** Milliseconds for the programs of a paused application to stop: beyond usual grace periods. */
+export const PAUSE_WAIT_MS = 600_000;

@@ -18,6 +18,8 @@
  * | typed requests to the master                    | `app_client.ts`      |
  * | following a rollout, and the last line          | `app_session.ts`     |
  * | the applications that `--project` selects       | `project_apps.ts`    |
+ * | one command on a project at a time              | `project_lock.ts`    |
+ * | pausing a project's applications                | `project_pause.ts`   |
  * | cron programs and their runs, as text           | `cron_text.ts`       |
  * | `muster drain`                                  | `drain.ts`           |
  * | checking the proxy ports after a deploy         | `proxy_check.ts`     |
@@ -45,6 +47,8 @@ export { drainCommand, drainMember, type DrainOptions } from "./drain.ts";
 export { execCommand } from "./exec_command.ts";
 export { maintenanceCommand } from "./maintenance.ts";
 export * from "./project_apps.ts";
+export { lockProject } from "./project_lock.ts";
+export { lockOf, pauseApps, unpauseApp } from "./project_pause.ts";
 export { resumeCommand } from "./resume.ts";
 export { tunnelCommand } from "./tunnel_command.ts";
 export { volumeCommand } from "./volume/mod.ts";

@@ -63,8 +63,11 @@ function stateOf(app: AppView, { problems, missing }: ProblemList): State {
 }
 
 /** What an operator is doing, or has done, to an application. `held` is paused after a restore. */
-function activityOf({ isHeld, rollout, maintenance, placement = [] }: AppView): string | undefined {
+function activityOf(
+  { isHeld, isPaused, rollout, maintenance, placement = [] }: AppView,
+): string | undefined {
   if (isHeld) return "held";
+  if (isPaused) return "paused";
   if (rollout?.endedAt === null) return "in a rollout";
   if (maintenance) return "in maintenance";
   const lasting = placement.filter(({ mode }) => mode !== "cron");

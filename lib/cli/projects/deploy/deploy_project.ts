@@ -3,7 +3,7 @@ import { ClusterError, legibleLine, REGISTRY_LOGIN } from "../../../base/core/mo
 import type { ProjectView } from "../../../hosting/apps/protocol/mod.ts";
 import { projectOptionsOf } from "../../arguments/compose_flags.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
-import { AppSession, loadDeploySteps } from "../../commands/apps/mod.ts";
+import { AppSession, loadDeploySteps, lockProject } from "../../commands/apps/mod.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT, UsageError } from "../../exit_code.ts";
 import { jsonLine } from "../../terminal/mod.ts";
@@ -12,7 +12,6 @@ import type { Deployment } from "./deployment.ts";
 import { type Logins, ProjectImages, takeLogins } from "./images.ts";
 import { convertOrRefuse, planProject } from "./plan.ts";
 import { conversionReport, planLines, type PlanReport, planReport } from "./plan_report.ts";
-import { lockProject } from "./project_lock.ts";
 import { type AppResult, orderAdvice, ProjectRollouts, resultsText } from "./rollouts.ts";
 
 /** The flags that only an application has, each with what a project does instead. */
@@ -38,9 +37,8 @@ export async function deployProject(
   let report: PlanReport | undefined;
   let rollouts: ProjectRollouts | undefined;
   const code = await session.attempt(async () => {
-    // The result is unused: an old cluster or weak token fails more clearly here than at the lock.
-    await readView(deployment);
-    await using _lock = isDryRun ? undefined : await lockProject(deployment);
+    const unlocked = await readView(deployment);
+    await using _lock = isDryRun ? undefined : await lockProject(session, project.name, unlocked);
     const view = await readIdleProject(deployment);
     checkLoginsAreSafe(logins, view);
     await using images = new ProjectImages(deployment, logins);

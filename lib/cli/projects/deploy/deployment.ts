@@ -54,13 +54,14 @@ export function applicationOf({ file }: ConvertedApplication, image?: string): A
 
 /** Has the master `compare` an application's secrets, if any, or `stage` them for a rollout. */
 export async function sendSecrets(
-  { args, session: { client, signal }, project }: Deployment,
+  { args, session: { client, signal, fence }, project }: Deployment,
   { name: app, secrets: values }: ConvertedApplication,
   request: { readonly op: "compare" | "stage" } & JsonObject,
 ): Promise<SecretsStaged | undefined> {
   if (Object.keys(values).length === 0) return undefined;
   const replace = args.isOn("replace-secrets");
-  const body = { ...request, app, project: project.name, values, replace };
+  const fenced = request.op === "stage" ? fence as JsonObject : {};
+  const body = { ...request, ...fenced, app, project: project.name, values, replace };
   const patience = { timeoutMs: SECRET_REQUEST_MS, tryMs: SECRET_REQUEST_MS, signal };
   return await client.askTogether(
     patience,

@@ -11,7 +11,6 @@
  * |-------------------------------------------------|-----------------------|
  * | the stages, in order                            | `deploy_project.ts`   |
  * | what the stages share                           | `deployment.ts`       |
- * | one deploy of a project at a time               | `project_lock.ts`     |
  * | looking up, building and pulling images         | `images.ts`           |
  * | edits that would part a service from its data   | `data_guard.ts`       |
  * | changes that would break a running service      | `outage_guard.ts`     |

@@ -76,6 +76,7 @@ export class ProjectRollouts {
       // Secrets are *staged*: stored for the next rollout. Staging the unchanged values deletes
       // those that a failed deploy has left, if its edit has been undone since.
       await sendSecrets(this.#deployment, app, { op: "stage" });
+      await storeNeeds(session, app);
       return await session.sayOverrides(app.name);
     }
     const release = { ...app.release, prepared: images.imagesOf(app) };
@@ -90,6 +91,7 @@ export class ProjectRollouts {
       throw error;
     }
     session.say(`Release ${release.plan.release} is live`);
+    await storeNeeds(session, app);
     await this.#checkSecretsAreLive(app);
   }
 
@@ -122,6 +124,13 @@ export class ProjectRollouts {
     if (rollout.step === "failed") return "failed";
     return rollout.kind === "undeploy" ? "undeployed" : "deployed";
   }
+}
+
+/** Stores an application's place in the order, for `--project`. An older cluster has no lock. */
+async function storeNeeds(session: AppSession, { name, needs, before }: PlannedApp): Promise<void> {
+  const { lock } = session.fence;
+  if (lock === undefined || before?.needs?.join() === needs.join()) return;
+  await session.ask({ op: "set-needs", app: name, needs: [...needs], lock });
 }
 
 /**

@@ -17,6 +17,9 @@ import type { AgentDependencies } from "./dependencies.ts";
 import type { LocalState } from "./local_state.ts";
 import { programReport } from "./program_reports.ts";
 
+/** The `obstacle` of an application that a command on its project has paused. */
+const PAUSED = "it is paused";
+
 /**
  * Runs one application on this member. One operation runs at a time, counting those of its
  * `installer`, except for `command` and `place`.
@@ -31,7 +34,7 @@ export class LocalApp {
   readonly move: AppMove;
   /** Whether the programs of `state.running` have been started since the node has. */
   isStarted: boolean;
-  /** Why those programs are stopped instead: a volume cannot be used here. */
+  /** Why those programs are stopped instead: a pause, or a volume that cannot be used here. */
   obstacle: string | undefined;
   readonly #dependencies: AgentDependencies;
   readonly #plans: AppPlans;
@@ -209,6 +212,21 @@ export class LocalApp {
     this.#dependencies.save().catch(() => {});
   }
 
+  /** Likewise for a pause. The `restart` that it calls for waits until it is stored. */
+  recordPause(isPaused: true | undefined): void {
+    if (isPaused === this.state.isPaused) return;
+    if (isPaused) this.state.isPaused = true;
+    else delete this.state.isPaused;
+    this.#dependencies.save().catch(() => {});
+  }
+
+  /** Whether a pause has stopped its programs, and its commands have ended. */
+  get isPaused(): boolean {
+    const hasStopped = this.state.running === null || this.obstacle === PAUSED;
+    const hasCommands = [...this.#held].some(({ isUpkeep }) => !isUpkeep);
+    return this.state.isPaused === true && hasStopped && !hasCommands;
+  }
+
   /** The programs of the running release that are placed on this member. */
   placed(): readonly AppProgram[] {
     const { running } = this.state;
@@ -248,7 +266,7 @@ export class LocalApp {
       .concat(waiting, [...new Set(runs)].map((name) => ({ name, isReady: false })));
   }
 
-  /** Whether its volumes now call for a `restart`. A check that fails stops no program. */
+  /** Whether its volumes or a pause now call for a `restart`. A check that fails stops no program. */
   async haveVolumesChanged(): Promise<boolean> {
     return this.isStarted && await this.#obstacleTo(this.state.running, this.#directory)
       .then((obstacle) => obstacle !== this.obstacle, () => false);
@@ -314,6 +332,9 @@ export class LocalApp {
     if (deployment === null) {
       throw new ClusterError("APP_NOT_FOUND", `${here} runs no release of ${this.name}`);
     }
+    if (this.state.isPaused && !isUpkeep) {
+      throw new ClusterError("UNAVAILABLE", `${this.name} is paused, and runs no command`);
+    }
     const { release, release: { number, files } } = deployment;
     this.installer.checkUsable(release, this.isStarted);
     const program = this.#plans.eligible(release).find(({ plan }) => plan.name === name);
@@ -354,6 +375,7 @@ export class LocalApp {
   /** Why the programs that are placed here must not run. It throws if that cannot be told. */
   async #obstacleTo(deployment: Deployment | null, directory: string): Promise<string | undefined> {
     if (deployment === null) return undefined;
+    if (this.state.isPaused) return PAUSED;
     const { release } = deployment;
     if (release.application.volumes === undefined || !this.#plans.placed(deployment)[0]) {
       return undefined;
@@ -367,7 +389,7 @@ export class LocalApp {
   #setObstacle(obstacle: string | undefined, deployment: Deployment | null): void {
     const isNews = obstacle !== undefined && obstacle !== this.obstacle;
     this.obstacle = obstacle;
-    if (!isNews || this.#plans.isSpare(deployment)) return;
+    if (!isNews || obstacle === PAUSED || this.#plans.isSpare(deployment)) return;
     const { name: app } = this;
     const text = `${app} does not run here: ${obstacle}`;
     const release = deployment?.release.number ?? 0;

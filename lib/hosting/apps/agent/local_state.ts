@@ -24,6 +24,8 @@ export interface LocalState {
   isDrained?: true;
   /** Set while the application is in maintenance mode. */
   isInMaintenance?: true;
+  /** Set while it is paused. Only the master ends that. */
+  isPaused?: true;
   /** Set if this member is not allowed to vote. It then forwards no HTTP requests to others. */
   isUntrusted?: boolean | undefined;
 }

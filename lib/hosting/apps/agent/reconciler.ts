@@ -96,6 +96,7 @@ export class Reconciler {
     this.local.sites.record(assignment);
     this.local.move.record(assignment);
     this.local.recordDrain(assignment.isDrained);
+    this.local.recordPause(assignment.isPaused);
     void this.local.maintenance.record(assignment.isInMaintenance)?.then(this.#changed);
     const isPointless = (this.#working?.goal ?? goal) !== goal;
     if (isPointless || assignment.task?.step === "stop") this.#working?.abort.abort();
@@ -126,6 +127,7 @@ export class Reconciler {
       ...outcome && { outcome },
       ...problem && { problem },
       ...this.local.maintenance.isShown && { isInMaintenance: true },
+      ...this.local.isPaused && !this.#working && { isPaused: true },
       ...(this.#assignment?.run?.placement || hasStops) && { programs },
     };
   }
@@ -161,7 +163,8 @@ export class Reconciler {
     while (!over.aborted) {
       const seen = this.#assignment;
       const hasVolumes = this.local.state.running?.release.application.volumes !== undefined;
-      const isOutdated = hasVolumes && await this.local.haveVolumesChanged();
+      const mayBeBlocked = hasVolumes || this.local.state.isPaused || this.local.obstacle;
+      const isOutdated = Boolean(mayBeBlocked) && await this.local.haveVolumesChanged();
       const isActive = this.#node.phase === "member" && !over.aborted;
       const work = isActive ? this.#next(isOutdated) : undefined;
       if (work === undefined) {

@@ -38,6 +38,7 @@ import { Assessment, criticalVoters, membersBehind } from "./status/mod.ts";
 import { CopyKeeper, obsoleteDrains, Placer, Roster, surveyGroups } from "./members/mod.ts";
 import { declare } from "./declarations.ts";
 import { DeclaredQueues } from "./declared_queues.ts";
+import { fencingTokenOf } from "./project_lock.ts";
 import { lostSecrets, pendingSecrets, untriedSecrets } from "./secret_versions.ts";
 import { StandbyKeeper } from "./standby/mod.ts";
 import { isAvailable, started, strayNote } from "./starts.ts";
@@ -252,7 +253,7 @@ export class Driver {
       signal.throwIfAborted();
       this.#wake();
       const record = (await this.read()).get(app);
-      if (record === undefined || this.#isHeld(record)) return;
+      if (record === undefined || this.#isHeld(record) || record.pause) return;
       if (rolloutOf(record) === undefined) {
         const live = new Map(Object.entries(record.live?.secrets ?? {}));
         const { secrets } = this.#dependencies;
@@ -366,6 +367,11 @@ export class Driver {
 
   async #step(record: AppRecord): Promise<void> {
     if (!this.#gated.has(record)) await this.#passGates(record);
+    const { lock } = record.pause ?? {};
+    if (lock && await fencingTokenOf(this.#dependencies.state, lock) === undefined) {
+      // A request that has found the lock still held commits before the programs start again.
+      return await this.inTurn(() => this.write(record, { ...record, pause: null }));
+    }
     const lost = lostSecrets(this.#dependencies.secrets, record);
     if (lost.length < (record.lostSecrets?.length ?? 0)) {
       return await this.write(record, { ...record, lostSecrets: lost });
@@ -455,6 +461,7 @@ export class Driver {
     const { secrets, node: { ports: { clock, ids } } } = this.#dependencies;
     const { name, live } = record;
     if (secrets === undefined || live === null || this.#isHeld(record)) return record;
+    if (record.pause) return record;
     // After a restore the files are gone too, and a doomed rollout would hold up the next deploy.
     if (!secrets.has(name, live.secrets)) return record;
     const untried = untriedSecrets(secrets, record);

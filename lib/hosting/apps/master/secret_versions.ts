@@ -23,6 +23,7 @@ export interface PinnedSecrets {
  *
  * @param secrets absent in an open cluster.
  * @param assumed the secrets that a plan takes as set, and as equal to the live ones.
+ * @param former the versions that a rollback prefers even to the live ones.
  * @throws {ClusterError} if a secret that the file names is not set.
  */
 export async function pinSecrets(
@@ -31,6 +32,7 @@ export async function pinSecrets(
   application: Application,
   kind: "deploy" | "rollback",
   assumed: readonly string[] = [],
+  former: SecretVersions = {},
 ): Promise<PinnedSecrets> {
   const { name: app } = application;
   const named = namedSecrets(application);
@@ -59,7 +61,7 @@ export async function pinSecrets(
   const coming = assumed.map((name) => [name, keptVersions.get(name) ?? 0] as const);
   const candidates = kind === "deploy"
     ? [...latest, ...coming]
-    : [...latest.filter(mayReturnWith), ...kept];
+    : [...latest.filter(mayReturnWith), ...kept, ...Object.entries(former)];
   const isUsed = (name: string) => named.includes(name) || isSharedSecret(application, name);
   const versions = new Map(candidates.filter(([name]) => isUsed(name)));
   const missing = named.filter((name) => !versions.has(name));
@@ -79,6 +81,31 @@ export async function pinSecrets(
       ? []
       : [`"*" leaves out ${unused.join(", ")}: the top-level "env" and Muster's variables win`],
   };
+}
+
+/**
+ * The versions, from before its project's last deploy, of the secrets that this deploy has changed.
+ * A value that an operator has set since then stays.
+ *
+ * @throws {ClusterError} if one of them is no longer stored.
+ */
+export async function secretsToUndo(
+  secrets: AppSecrets | undefined,
+  { name: app, live, change }: AppRecord,
+): Promise<SecretVersions> {
+  if (secrets === undefined || live === null || change === undefined) return {};
+  await secrets.refresh();
+  const staged = stagedSecrets(secrets, app);
+  const isFromDeploy = (name: string) =>
+    Object.hasOwn(live.secrets, name)
+      ? secrets.staged(app, live.secrets).includes(name)
+      : staged.has(name);
+  const changed = Object.entries(change.secrets)
+    .filter(([name, at]) => live.secrets[name] !== at && isFromDeploy(name));
+  const [lost] = changed.find(([name, at]) => !secrets.has(app, { [name]: at })) ?? [];
+  if (lost === undefined) return Object.fromEntries(changed);
+  const reason = `The earlier value of the secret ${lost} of ${app} is no longer stored`;
+  throw new ClusterError("BAD_REQUEST", `${reason}: deploy the earlier Compose file`);
 }
 
 /** The secrets that a restore has lost, and that have not been set since. */

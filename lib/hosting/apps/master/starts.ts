@@ -2,7 +2,7 @@
 import { ClusterError, isoTime, type NodeId } from "../../../base/core/mod.ts";
 import { type Application, programsOf } from "../config/mod.ts";
 import { KEPT_ROLLOUTS } from "../limits.ts";
-import { APP_MEMBERS, type RolloutMember } from "../protocol/mod.ts";
+import { APP_MEMBERS, pauseNote, type RolloutMember } from "../protocol/mod.ts";
 import {
   type AppRecord,
   isAdmitted,
@@ -67,6 +67,12 @@ export function checkIdle(record: AppRecord, after = Infinity): void {
       : `${record.name} changed during the upload, through ${named}; deploy again to replace it`,
     { details: { app: record.name, rollout: number } },
   );
+}
+
+/** Throws `ROLLOUT_CONFLICT` while an application is paused. */
+export function checkNotPaused({ name, project, pause }: AppRecord): void {
+  if (!pause) return;
+  throw new ClusterError("ROLLOUT_CONFLICT", `${name} is ${pauseNote(project ?? "", pause)}`);
 }
 
 /** One of the volumes of a handover to the standby, described like a move. */

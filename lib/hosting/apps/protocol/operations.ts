@@ -25,7 +25,14 @@ import {
 } from "../../../base/core/shapes/mod.ts";
 import type { DrainView } from "./drain_views.ts";
 import type { Leftovers, LinkUsers } from "./leftovers.ts";
-import { APP_MEMBERS, FOLLOW_WAIT_MS, MESSAGE_CHARACTERS, PURGED_NAMES } from "./limits.ts";
+import {
+  APP_MEMBERS,
+  FOLLOW_WAIT_MS,
+  MESSAGE_CHARACTERS,
+  NEEDED_APPS,
+  PURGED_NAMES,
+  RESTORED_PARTS,
+} from "./limits.ts";
 import type { ProjectView } from "./project_views.ts";
 import type { VariablesView } from "./variable_views.ts";
 import type { AppList, AppView, DeployPlan, ResumeView, RolloutView } from "./views.ts";
@@ -51,6 +58,7 @@ function line(characters: number): Shape<string> {
 
 const NAME = /^[a-z0-9][a-z0-9_-]{0,62}$/;
 const app = matching("the name of an application", NAME);
+const project = matching("the name of a project", NAME);
 const volume = matching("the name of a volume", NAME);
 const application = expect<JsonObject>("an application file", isJsonObject, { type: "object" });
 const files = object({
@@ -68,6 +76,8 @@ const node = line(256);
 const copy = line(64);
 const nodes = array(node, APP_MEMBERS);
 const author = { user: line(128), requestId: matching("an id", /^[\w-]{1,64}$/) };
+/** The project's lock that the caller holds. */
+const lock = object({ project, lease: integer(1) });
 const theRollout = reply<RolloutView>("the rollout");
 const theDrain = reply<DrainView>("`{id, name, isDrained, moving, stuck}`");
 /** The applications that are purged with this one, so that their use of its data does not count. */
@@ -109,6 +119,7 @@ export const APP_OPERATIONS = {
       volumeOn: node,
       image,
       programImages,
+      lock,
       ...author,
     }),
     reply: theRollout,
@@ -116,8 +127,9 @@ export const APP_OPERATIONS = {
     audited: true,
   }),
   rollback: operation({
-    description: "Starts the rollout of an earlier release; by default the one before the live.",
-    request: object({ app }, { release: integer(1), ...author }),
+    description: "Starts the rollout of an earlier release; by default the one before the live. " +
+      "With `undo`, it also returns to the secrets from before its project's last deploy.",
+    request: object({ app }, { release: integer(1), undo: boolean, lock, ...author }),
     reply: theRollout,
     rights: [forApp],
     http: "POST /apps/:app/rollback",
@@ -139,7 +151,7 @@ export const APP_OPERATIONS = {
   }),
   undeploy: operation({
     description: "Stops an application, and deletes its releases and schedules.",
-    request: object({ app }, { after: integer(0), ...author }),
+    request: object({ app }, { after: integer(0), lock, ...author }),
     reply: theRollout,
     rights: ["admin"],
     audited: true,
@@ -223,11 +235,43 @@ export const APP_OPERATIONS = {
   }),
   project: operation({
     description: "Describes a project's applications, also undeployed ones that have left data.",
-    request: object({ project: matching("the name of a project", NAME) }),
+    request: object({ project }),
     reply: reply<ProjectView>(
       "`{apps, formerApps, hosts, isUpgrading, canStoreSecrets, freeApps}`",
     ),
     rights: ["see"],
+  }),
+  "lock-project": operation({
+    description: "Takes a project's lock if it is free. With `lease`, renews or releases it.",
+    request: object({ project }, { app, lease: integer(1), release: boolean }),
+    reply: reply<{ held: { lease: number; token: number } | null }>("`{held}`"),
+    rights: [{
+      description: "`operate`, or `deploy` for `app`, which must be in the project",
+      needs: (request: object): Need[] => [{ action: "operate", or: needToDeploy(request) }],
+    }],
+  }),
+  "set-needs": operation({
+    description: "Stores which applications of its project start before this one.",
+    request: object({ app, needs: array(app, NEEDED_APPS), lock }),
+    reply: reply<Record<string, never>>("`{}`"),
+    rights: [forApp],
+  }),
+  "plan-undo": operation({
+    description: "Checks a `rollback` with `undo`, and names the secrets that it would change.",
+    request: object({ app, release: integer(1) }),
+    reply: reply<{ secrets: string[] }>("`{secrets}`"),
+    rights: [forApp],
+  }),
+  pause: operation({
+    description: "Stops an application on all members until `lock` ends, or with `restore` " +
+      "until `off`. Repeat it until no member is `running` it.",
+    request: object({ app, lock }, {
+      restore: object({ backup: line(64), done: array(line(256), RESTORED_PARTS) }),
+      off: boolean,
+    }),
+    reply: reply<{ running: string[]; away: string[] }>("`{running, away}`"),
+    rights: ["admin"],
+    audited: true,
   }),
   resume: operation({
     description: "Ends the hold of a restored cluster, or of one application.",

@@ -2,6 +2,55 @@ import type { JsonObject } from "../../../base/core/mod.ts";
 import type { ReleaseImage } from "./images.ts";
 import type { RolloutView } from "./views.ts";
 
+/** One command's hold on a project. The master refuses requests that name a lost one. */
+export interface ProjectLock {
+  /** The project. */
+  readonly project: string;
+  /** The lease that holds the lock. Once it has ended, it never comes back. */
+  readonly lease: number;
+}
+
+/** How far a restore of a project has got. */
+export interface ProjectRestore {
+  /** The id of the backup. */
+  readonly backup: string;
+  /** The volumes and databases that are restored, as `APP/NAME`. */
+  readonly done: string[];
+}
+
+/** Why no member runs an application. Exactly one field is set. */
+export interface Pause {
+  /** The pause ends by itself with this lock. */
+  readonly lock?: ProjectLock;
+  /** The pause lasts until it is lifted, since the data may be half restored. */
+  readonly restore?: ProjectRestore;
+}
+
+/** The last deploy of its project that has changed an application, or tried to. */
+export interface ProjectChange {
+  /** The fencing token of that deploy's lock, which is greater for a later deploy. */
+  readonly deploy: number;
+  /** When the rollout began, in Unix milliseconds. */
+  readonly at: number;
+  /** The release that was live before; `null` for a new application. */
+  readonly from: number | null;
+  /** The new release; `null` for an undeploy. */
+  readonly to: number | null;
+}
+
+/** The name of a project's lock. The prefix avoids those that scripts hold around a deploy. */
+export function projectLockName(project: string): string {
+  return `muster-project/${project}`;
+}
+
+/** Says why an application is paused, and how that ends. */
+export function pauseNote(project: string, { restore }: Pause): string {
+  return restore === undefined
+    ? `paused by a command that holds the lock ${projectLockName(project)}`
+    : `paused until the restore of the backup ${restore.backup} has finished: to continue it, ` +
+      `run muster volume restore --project ${project}`;
+}
+
 /** A volume of one of a project's applications. */
 export interface ProjectVolume {
   /** Its name. */
@@ -43,6 +92,12 @@ export interface ProjectApp {
   readonly choices?: StoredChoices;
   /** The rollout in progress, without output. */
   readonly rollout?: RolloutView;
+  /** The applications that start before it. Absent until a deploy of its Compose file says. */
+  readonly needs?: readonly string[];
+  /** Absent until a deploy of its Compose file has changed it. */
+  readonly change?: ProjectChange;
+  /** Set while it is paused. */
+  readonly pause?: Pause;
 }
 
 /** A member that accepts deploys. */

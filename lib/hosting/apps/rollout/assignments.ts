@@ -75,6 +75,8 @@ export interface Assignment {
   readonly isDrained?: true;
   /** Set while the application is in maintenance. */
   readonly isInMaintenance?: true;
+  /** Set while the member must run no program or command of the application. */
+  readonly isPaused?: true;
 }
 
 /** What a build with outputs has made. */
@@ -113,6 +115,8 @@ export interface AppReport {
   readonly problem?: string | undefined;
   /** Set while its proxy answers with the maintenance page. */
   readonly isInMaintenance?: boolean;
+  /** Set once it has stored a pause, and all programs and commands have ended. */
+  readonly isPaused?: boolean;
   /** The programs that it has; only if it was sent a placement, or if one of them is stopped. */
   readonly programs?: readonly ProgramReport[] | undefined;
 }
@@ -155,7 +159,8 @@ export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Ass
     keep,
     ...volumes && { volumes },
     ...record.standby && { standby: record.standby },
-    ...record.maintenance && { isInMaintenance: true as const },
+    ...(record.maintenance || record.pause) && { isInMaintenance: true as const },
+    ...record.pause && { isPaused: true as const },
   };
   if (stray?.node === node) return { ...idle, task: { ...strayTask(stray), to: idle.run } };
   const state = rollout?.members.find(({ id }) => id === node)?.state ?? "away";
@@ -186,12 +191,23 @@ export function identityOf(deployment: Deployment | null): string {
 /** A string that changes whenever the assignments do. */
 export function stampOf(assignments: readonly Assignment[]): string {
   return assignments.map((
-    { app, run, task, keep, isDrained, isInMaintenance, liveSites, standby, volumes = {} },
+    {
+      app,
+      run,
+      task,
+      keep,
+      isDrained,
+      isInMaintenance,
+      isPaused,
+      liveSites,
+      standby,
+      volumes = {},
+    },
   ) =>
     [app, identityOf(run), task?.key, keep.map(({ number }) => number)]
       .concat(run?.placement ? JSON.stringify(run.placement) : [], isDrained ? "drained" : [])
       .concat(isInMaintenance ? "maintenance" : [], liveSites && !run ? "reserved" : [])
-      .concat(JSON.stringify(standby) ?? [])
+      .concat(isPaused ? "paused" : [], JSON.stringify(standby) ?? [])
       .concat(Object.values(volumes).map(({ id, epoch }) => `${id}/${epoch}`))
       .concat(Object.values(volumes).flatMap(({ copies }) => JSON.stringify(copies) ?? [])).join(
         " ",

@@ -184,8 +184,6 @@ Deno.test(
         const { services: [db, migrate, web] } = JSON.parse(await shop.deploy(0, "--json"));
         assertEquals([db.changes, web.changes, migrate.digest], [[], ["image"], db.digest]);
         assertEquals(await shop.page(), "two hunter2-a started");
-        assertMatch(await shop.deploy(0), /add lock:muster-project\/shop to the role/);
-        await host.muster("role ci deploy:shop-* lock:muster-project/shop");
         assertNotMatch(await shop.deploy(0), /lock:muster-project/);
       });
       shop.token = host.token;

@@ -52,7 +52,7 @@ Deno.test("a deploy fails if a concurrent one has replaced its staged secrets", 
   const deployment = {
     args: { isOn: () => false },
     project: { name: "shop" },
-    session: { client, branch: () => ({ say: nothing }) },
+    session: { client, branch: () => ({ say: nothing, fence: {} }) },
     steps: { sayLeftOut: nothing, sendRelease: nothing },
   };
   const web = { ...app("web"), secrets: { KEY: "a" }, changes: ["secrets"], release: { plan: {} } };

@@ -13,6 +13,7 @@
  * | a release's image, and what a pull needs        | `release_image.ts`    |
  * | requests to drain a member                      | `drains.ts`           |
  * | reading a project, and staging its secrets      | `projects.ts`         |
+ * | a project's lock, order and pauses              | `project_commands.ts` |
  * | listing and deleting what outlasts an undeploy  | `purge.ts`            |
  * | what other applications use of that             | `references.ts`       |
  * | ending the hold of a restored cluster           | `resume.ts`           |

@@ -17,6 +17,7 @@ import { named, pathOf } from "../../volumes/mod.ts";
 import { checkProject, MemberVersions, ownerOf } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import type { Host } from "../members/mod.ts";
+import { checkProjectLock } from "../project_lock.ts";
 import { checkIdle, newRecord } from "../starts.ts";
 import { rolloutView } from "../status/mod.ts";
 import { countsTowardLimit } from "./release_checks.ts";
@@ -72,12 +73,17 @@ function projectApp(record: AppRecord): ProjectApp {
     ...imageFieldsOf(release),
   };
   const choices = storedChoicesOf(record);
+  const { needs, change, pause } = record;
   return {
     name: record.name,
     isDeployed: isDeployed(record),
     volumes,
     ...live && { live },
     ...choices && { choices },
+    ...needs && { needs },
+    ...change &&
+      { change: { deploy: change.deploy, at: change.at, from: change.from, to: change.to } },
+    ...pause && { pause },
     ...rollout && { rollout: rolloutView(record, rollout, false) },
   };
 }
@@ -87,12 +93,13 @@ function projectApp(record: AppRecord): ProjectApp {
  * another project from taking the name meanwhile.
  */
 export function admitStaging<Result>(
-  { secrets, membership, state: { log } }: MasterDependencies,
+  { secrets, membership, state }: MasterDependencies,
   driver: Driver,
-  { app, project, isDryRun, isRestricted }: Staging,
+  { app, project, isDryRun, isRestricted, lock }: Staging,
   stage: (isNeeded: (name: string) => boolean) => Promise<Result>,
 ): Promise<Result> {
   return driver.inTurn(async (apps) => {
+    if (lock) await checkProjectLock({ state }, lock);
     await secrets?.refresh();
     const record = apps.get(app) ?? newRecord(app);
     checkProject(ownerOf(record, secrets), { name: app, project });
@@ -104,7 +111,7 @@ export function admitStaging<Result>(
     if (!isDryRun) {
       checkIdle(record);
       // A member with an older version would refuse a staged secret in the log, and so diverge.
-      await log?.enable(APP_FIELDS_0_7_GATE);
+      await state.log?.enable(APP_FIELDS_0_7_GATE);
     }
     return await stage((name) => needsSecret(record, name));
   });

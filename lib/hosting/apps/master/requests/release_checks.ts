@@ -6,6 +6,7 @@
  */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { heldError } from "../../../../cluster/state/mod.ts";
+import type { SecretVersions } from "../../../secrets/mod.ts";
 import { APP_STORE_TABLE } from "../../patroni_store/mod.ts";
 import {
   type Application,
@@ -55,6 +56,7 @@ import {
   checkHosts,
   checkIdle,
   checkMigrator,
+  checkNotPaused,
   majorityOf,
   strayNote,
   withApproved,
@@ -77,6 +79,8 @@ export interface Proposal extends ReleaseImages {
   readonly volumeOn?: string | undefined;
   /** In a dry run: the secrets that are missing now, but will be stored before the deploy. */
   readonly assumedSecrets?: readonly string[] | undefined;
+  /** In a rollback of a project: the versions of secrets that take the place of the live ones. */
+  readonly formerSecrets?: SecretVersions;
 }
 
 /** A proposal that the records and the members allow. */
@@ -180,6 +184,7 @@ export class ReleaseChecks {
       application,
       kind,
       assumedSecrets,
+      proposal.formerSecrets,
     );
     const secret = dependencies.secrets?.needingIsolation(record.name, secrets.versions);
     if (secret !== undefined) this.#checkIsolated(`The secret ${secret}, until an admin sets it,`);
@@ -201,6 +206,7 @@ export class ReleaseChecks {
     if (this.#dependencies.hold.holds(`app:${record.name}`)) {
       throw heldError("No release is rolled out", isDeployed(record) ? record.name : undefined);
     }
+    checkNotPaused(record);
     checkIdle(record);
   }
 

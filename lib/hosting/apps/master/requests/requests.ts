@@ -16,8 +16,9 @@ import { PurgeRequests } from "./purge.ts";
 import { Resumption } from "./resume.ts";
 import { lostSecretNotes } from "../secret_versions.ts";
 import { checkIdle } from "../starts.ts";
-import { appView, heldView, listedView, variablesView } from "../status/mod.ts";
+import { appView, heldView, listedView, pausedView, variablesView } from "../status/mod.ts";
 import { convertNext, VolumeRequests, VolumeRestores } from "../volumes/mod.ts";
+import { ProjectCommands } from "./project_commands.ts";
 import { projectView } from "./projects.ts";
 import type { Operator } from "./operator.ts";
 import { findDeployed, type Records } from "./find_app.ts";
@@ -32,6 +33,7 @@ export class OperatorRequest {
   readonly #versions: MemberVersions;
   readonly #checks: ReleaseChecks;
   readonly #rollouts: RolloutRequests;
+  readonly #projects: ProjectCommands;
 
   /** Prepares the checks for a request of `operator`. */
   constructor(dependencies: MasterDependencies, driver: Driver, operator: Operator) {
@@ -46,6 +48,7 @@ export class OperatorRequest {
       operator.isRestricted === true,
     );
     this.#rollouts = new RolloutRequests(dependencies, driver, operator, this.#checks);
+    this.#projects = new ProjectCommands(dependencies, driver, this.#versions);
   }
 
   /** Serves a request, and starts over if a concurrent write changes an application's record. */
@@ -92,7 +95,8 @@ export class OperatorRequest {
           ...this.#driver.queues.pausedNotes(record, hold),
         ],
       );
-      return hold.holds(`app:${record.name}`) ? heldView(shown) : shown;
+      if (hold.holds(`app:${record.name}`)) return heldView(shown);
+      return record.pause ? pausedView(shown, record.pause) : shown;
     };
     const volumes = this.#volumes(apps);
     const volumesOf = async (app: string) => this.#volumes(await this.#driver.read()).list({ app });
@@ -162,6 +166,14 @@ export class OperatorRequest {
         // to.
         return withFilesOf(view, () => this.#operator.isViaVoter === true);
       }
+      case "lock-project":
+        return await this.#projects.lock(request, apps);
+      case "set-needs":
+        return await this.#projects.setNeeds(request);
+      case "plan-undo":
+        return await this.#rollouts.planUndo(request, apps);
+      case "pause":
+        return await this.#projects.pause(request, this.#operator.signal);
       case "resume": {
         if (request.app !== undefined) findDeployed(apps, request.app);
         const { principal, signal } = this.#operator;

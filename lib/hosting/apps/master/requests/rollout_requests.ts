@@ -1,12 +1,20 @@
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { APPS, CANCEL_WAIT_MS } from "../../limits.ts";
-import { type AppRequest, imageFieldsOf, type RolloutView } from "../../protocol/mod.ts";
+import {
+  type AppReply,
+  type AppRequest,
+  imageFieldsOf,
+  type ProjectLock,
+  type RolloutView,
+} from "../../protocol/mod.ts";
 import { type AppRecord, inProjectOf, type Rollout, rolloutOf } from "../../records.ts";
 import { checkPorts, checkStaysProtected, type Room } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { countsTowardLimit, type Proposal, type ReleaseChecks } from "./release_checks.ts";
 import { checkLatestRollout } from "./purge.ts";
 import { withFormerAddresses } from "./references.ts";
+import { checkProjectLock } from "../project_lock.ts";
+import { secretsToUndo } from "../secret_versions.ts";
 import { checkIdle, rollbackTarget, type Start, started } from "../starts.ts";
 import { rolloutView } from "../status/mod.ts";
 import { VolumeRequests } from "../volumes/mod.ts";
@@ -54,7 +62,7 @@ export class RolloutRequests {
       deployedAt,
       wasLive: false,
     };
-    return await this.#switch(apps, proposal, { ...origin, source, pending });
+    return await this.#switch(apps, proposal, { ...origin, source, pending }, request.lock);
   }
 
   /** Starts the rollout of an earlier release. */
@@ -62,18 +70,34 @@ export class RolloutRequests {
     const before = findDeployed(apps, request.app);
     const repeated = this.#repeated(before, request);
     if (repeated !== undefined) return repeated;
+    const proposal = await this.#proposeRollback(before, request);
+    return await this.#switch(apps, proposal, this.#origin(request), request.lock);
+  }
+
+  /** Checks a rollback with `undo`, and changes nothing. */
+  async planUndo(request: AppRequest<"plan-undo">, apps: Records): Promise<AppReply<"plan-undo">> {
+    const before = findDeployed(apps, request.app);
+    const proposal = await this.#proposeRollback(before, { ...request, undo: true });
+    await this.#checks.plan(apps, proposal);
+    return { secrets: Object.keys(proposal.formerSecrets ?? {}) };
+  }
+
+  async #proposeRollback(
+    before: AppRecord,
+    request: Pick<AppRequest<"rollback">, "release" | "undo">,
+  ): Promise<Proposal> {
     this.#checks.checkReady(before);
     const target = rollbackTarget(before, request.release);
-    if (request.release === undefined) checkStaysProtected(before, target);
+    if (request.release === undefined || request.undo) checkStaysProtected(before, target);
     const { number, application } = target;
-    const proposal: Proposal = {
+    return {
       kind: "rollback",
       before,
       number,
       application,
       ...imageFieldsOf(target),
+      ...request.undo && { formerSecrets: await secretsToUndo(this.#dependencies.secrets, before) },
     };
-    return await this.#switch(apps, proposal, this.#origin(request));
   }
 
   /** Starts the rollout that stops an application. */
@@ -84,7 +108,7 @@ export class RolloutRequests {
     checkIdle(record);
     if (request.after !== undefined) checkLatestRollout(record, request.after);
     const start = { ...this.#origin(request), kind: "undeploy", to: null } as const;
-    return await this.#start(record, (current) => {
+    return await this.#start(record, request.lock, (current) => {
       checkPorts(record.name, undefined, current);
       return started(withFormerAddresses(record), start, this.#driver.roster.hosts());
     });
@@ -139,6 +163,7 @@ export class RolloutRequests {
     apps: Records,
     proposal: Proposal,
     origin: Omit<Start, "kind" | "to">,
+    lock: ProjectLock | undefined,
   ): Promise<RolloutView> {
     const { kind, before, number, application } = proposal;
     const { record, secrets, adopted, volumes } = await this.#checks.plan(apps, proposal);
@@ -151,7 +176,7 @@ export class RolloutRequests {
     }
     const to = { release: number, secrets: secrets.versions };
     const start: Start = { ...origin, kind, to, adopted, migrateOn: volumes?.migrateOn };
-    return await this.#start(before, async (current) => {
+    return await this.#start(before, lock, async (current) => {
       // A project's deploy can delete unused versions of secrets without changing the record.
       if (this.#dependencies.secrets?.has(before.name, to.secrets) === false) {
         throw new ClusterError("COMPARE_FAILED", `The secrets of ${before.name} have changed`);
@@ -207,19 +232,30 @@ export class RolloutRequests {
    */
   async #start(
     before: AppRecord,
+    lock: ProjectLock | undefined,
     decide: (apps: Records) => AppRecord | Promise<AppRecord>,
   ): Promise<RolloutView> {
     const after = await this.#driver.inTurn(async (apps) => {
       if ((apps.get(before.name)?.version ?? 0) !== before.version) {
         throw new ClusterError("COMPARE_FAILED", `${before.name} has changed meanwhile`);
       }
+      const deploy = lock && await checkProjectLock(this.#dependencies, lock);
       // `decide` gets a snapshot. The table's own map changes with later writes, so a
       // compare-and-swap against its records would not detect them.
       const decided = await decide(new Map(apps));
-      await this.#driver.write(before, decided);
-      return decided;
+      const next = deploy === undefined ? decided : withChange(decided, deploy);
+      await this.#driver.write(before, next);
+      return next;
     });
     const written = { ...after, version: before.version + 1 };
     return rolloutView(written, rolloutOf(after) as Rollout, this.#operator.seesOutput);
   }
+}
+
+/** Records which deploy of its project has started a record's rollout, unless that is a rollback. */
+function withChange(record: AppRecord, deploy: number): AppRecord {
+  const { kind, from, to, startedAt: at } = rolloutOf(record) as Rollout;
+  if (kind === "rollback") return record;
+  const releases = { from: from?.release ?? null, to: to?.release ?? null };
+  return { ...record, change: { deploy, at, ...releases, secrets: from?.secrets ?? {} } };
 }

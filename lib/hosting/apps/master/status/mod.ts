@@ -17,5 +17,13 @@
 export { Assessment, criticalVoters } from "./assessment.ts";
 export type { ClusterTraits, HostLoss } from "./host_loss.ts";
 export { variablesView } from "./variables.ts";
-export { appView, heldView, listedView, membersBehind, planView, rolloutView } from "./views.ts";
+export {
+  appView,
+  heldView,
+  listedView,
+  membersBehind,
+  pausedView,
+  planView,
+  rolloutView,
+} from "./views.ts";
 export type { OutageCause } from "./assessed.ts";

@@ -16,6 +16,8 @@ import {
   type CronView,
   type DeployPlan,
   type ImageView,
+  type Pause,
+  pauseNote,
   type PlanRemarks,
   type ReleaseImage,
   type ReleaseView,
@@ -169,20 +171,31 @@ export function appView(
   return { ...view, problems: problemsOf(record, { ...view, notes: [...notes, ...shared] }) };
 }
 
-/** One note takes the place of all that is wrong only because the application is held. */
+/** Describes an application that is held after a restore of the cluster. */
 export function heldView(view: AppView): AppView {
-  const { name, members, cron, placement = [], problems = [] } = view;
+  const { name } = view;
   const message = `It is held after a restore: run muster resume ${name}, or muster resume for all`;
+  return { ...idleView(view, "held", message), isHeld: true };
+}
+
+/** Describes an application that a command has paused. */
+export function pausedView(view: AppView, pause: Pause): AppView {
+  const message = `It is ${pauseNote(view.project ?? "", pause)}`;
+  return { ...idleView(view, "paused", message), isPaused: true };
+}
+
+/** One note takes the place of all that is wrong only because the application may not run. */
+function idleView(view: AppView, summary: string, message: string): AppView {
+  const { members, cron, placement = [], problems = [] } = view;
   return {
     ...view,
-    isHeld: true,
     members: members.map((each) => each.state === "behind" ? { ...each, state: "current" } : each),
     ...cron && { cron: cron.map(({ problem: _problem, ...each }) => each) },
     placement: placement.map((each) => ({
       ...each,
       wanted: 0,
       missing: 0,
-      summary: "held",
+      summary,
       members: (each.members ?? []).map((instance) => ({
         ...instance,
         state: instance.state && "stopped",

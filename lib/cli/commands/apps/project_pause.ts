@@ -1,0 +1,49 @@
+/** Pauses applications in the cluster's state, so that not even a restarted member runs them. */
+import { ClusterError, sleep } from "../../../base/core/mod.ts";
+import type { ProjectLock, ProjectRestore } from "../../../hosting/apps/protocol/mod.ts";
+import type { AppSession } from "./app_session.ts";
+import { PAUSE_CHECK_MS, PAUSE_WAIT_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
+
+/**
+ * Pauses one application after the other, each until every member has confirmed that. The pauses end
+ * with the session's lock, unless they are for a `restore`.
+ */
+export async function pauseApps(
+  session: AppSession,
+  apps: readonly string[],
+  restore?: ProjectRestore,
+): Promise<void> {
+  for (const app of apps) {
+    const request = { op: "pause", app, lock: lockOf(session), ...restore && { restore } } as const;
+    const giveUpAt = session.clock.now() + PAUSE_WAIT_MS;
+    while (true) {
+      const { running, away } = await session.ask(request, ROLLOUT_OUTAGE_MS);
+      if (running.length === 0) break;
+      if (away.length > 0) throw awayError(app, away);
+      if (session.clock.now() >= giveUpAt) {
+        throw new ClusterError("TIMEOUT", `${app} does not stop on ${running.join(", ")}`);
+      }
+      await sleep(session.clock, PAUSE_CHECK_MS, session.signal);
+    }
+  }
+}
+
+/** A member that is cut off keeps running its programs, and one that returns starts them. */
+export function awayError(app: string, members: readonly string[]): ClusterError {
+  const reason = `Cannot pause ${app} without ${members.join(", ")}: bring that back, or use ` +
+    "muster remove for a member that is gone for good";
+  return new ClusterError("UNAVAILABLE", reason, { retryable: false });
+}
+
+/** Ends an application's pause. It does not wait for the programs. */
+export async function unpauseApp(session: AppSession, app: string): Promise<void> {
+  await session.ask({ op: "pause", app, lock: lockOf(session), off: true }, ROLLOUT_OUTAGE_MS);
+}
+
+/** The session's lock, for a request that needs one. It throws in a cluster with older members. */
+export function lockOf({ fence: { lock } }: AppSession): ProjectLock {
+  if (lock !== undefined) return lock;
+  const reason = "This needs a later version on a member: upgrade the cluster first; muster " +
+    "status --cluster shows the versions";
+  throw new ClusterError("NOT_READY", reason, { retryable: false });
+}

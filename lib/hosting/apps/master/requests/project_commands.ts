@@ -1,0 +1,97 @@
+/** The requests by which a command takes a project's lock, and changes the project under it. */
+import { ClusterError } from "../../../../base/core/mod.ts";
+import { APP_FIELDS_0_8_GATE } from "../../app_table.ts";
+import type { AppReply, AppRequest, ProjectLock } from "../../protocol/mod.ts";
+import { type AppRecord, isAdmitted } from "../../records.ts";
+import type { MemberVersions } from "../checks/mod.ts";
+import type { Driver, MasterDependencies } from "../driver.ts";
+import type { Host } from "../members/mod.ts";
+import { checkProjectLock, serveProjectLock } from "../project_lock.ts";
+import { checkIdle, checkNotPaused } from "../starts.ts";
+import type { Records } from "./find_app.ts";
+
+/** Serves one such request. */
+export class ProjectCommands {
+  readonly #dependencies: MasterDependencies;
+  readonly #driver: Driver;
+  readonly #versions: MemberVersions;
+
+  constructor(dependencies: MasterDependencies, driver: Driver, versions: MemberVersions) {
+    this.#dependencies = dependencies;
+    this.#driver = driver;
+    this.#versions = versions;
+  }
+
+  /** Takes, renews or releases the lock. */
+  async lock(
+    request: AppRequest<"lock-project">,
+    apps: Records,
+  ): Promise<AppReply<"lock-project">> {
+    const { project, app, lease } = request;
+    // The caller may have no right but to deploy `app`.
+    if (app !== undefined) recordIn(apps, project, app);
+    if (lease === undefined) this.#versions.check("apps-0.8", "A project's lock needs");
+    const reply = await serveProjectLock(this.#dependencies.state, request);
+    // A request of the former holder may have passed its check, and still be writing.
+    if (lease === undefined && reply.held) await this.#driver.inTurn(() => Promise.resolve());
+    return reply;
+  }
+
+  /** Stores an application's place in the order. Older versions keep the field, and ignore it. */
+  async setNeeds({ app, needs, lock }: AppRequest<"set-needs">): Promise<Record<string, never>> {
+    await this.#update(lock, app, (record) => ({ ...record, needs }));
+    return {};
+  }
+
+  /** Begins or ends a pause, and names the members that may still run the application. */
+  async pause(request: AppRequest<"pause">, signal: AbortSignal): Promise<AppReply<"pause">> {
+    const { app, lock, restore, off } = request;
+    const pause = off ? null : restore ? { restore } : { lock };
+    await this.#update(lock, app, async (record) => {
+      if (pause === null) return { ...record, pause };
+      // A pause that ends by itself must not replace one that guards half-restored data.
+      if (restore === undefined && record.pause?.restore) checkNotPaused(record);
+      if (!record.pause) {
+        checkIdle(record);
+        this.#versions.check("apps-0.8", "A pause needs", record.approved);
+        await this.#dependencies.state.log?.enable(APP_FIELDS_0_8_GATE);
+      }
+      return { ...record, pause };
+    });
+    await this.#driver.awaitReports(signal);
+    const running = unpausedHosts(
+      recordIn(await this.#driver.read(), lock.project, app),
+      this.#driver,
+    );
+    const away = running.filter(({ isPresent }) => !isPresent);
+    return { running: running.map(({ name }) => name), away: away.map(({ name }) => name) };
+  }
+
+  #update(
+    lock: ProjectLock,
+    app: string,
+    change: (record: AppRecord) => AppRecord | Promise<AppRecord>,
+  ): Promise<void> {
+    return this.#driver.inTurn(async (apps) => {
+      const record = recordIn(apps, lock.project, app);
+      await checkProjectLock(this.#dependencies, lock);
+      const next = await change(record);
+      if (JSON.stringify(next) !== JSON.stringify(record)) await this.#driver.write(record, next);
+    });
+  }
+}
+
+/** The members that have not confirmed an application's pause, and so may be running it. */
+export function unpausedHosts(record: AppRecord, { roster }: Driver): Host[] {
+  if (record.live === null) return [];
+  return roster.hosts().filter((host) =>
+    isAdmitted(record, host) &&
+    !host.reports.some(({ app, isPaused }) => app === record.name && isPaused)
+  );
+}
+
+function recordIn(apps: Records, project: string, app: string): AppRecord {
+  const record = apps.get(app);
+  if (record?.project === project) return record;
+  throw new ClusterError("APP_NOT_FOUND", `The project ${project} has no application ${app}`);
+}
