@@ -39,14 +39,14 @@ export function Volumes({ volumes, problems }) {
  * @param {string} app
  * @param {StandbyView} standby
  */
-function standbyCard(app, { member, state, ageMs, pausedMs, problem, failover }) {
+function standbyCard(app, { member, state, awaitsHosts, ageMs, pausedMs, problem, failover }) {
   return card(
     "Asynchronous standby",
     cli("volume", "list", app),
     problem && box("notice doubtful", problem),
     facts({
       "Member": member ? memberLink(member) : "None",
-      "State": badge(state),
+      "State": awaitsHosts ? "It follows when hosts join" : badge(state),
       "Age": ageMs === null ? null : `${duration(ageMs)}; a failover loses the writes since then`,
       "Last pause": pausedMs === null ? null : latency(pausedMs),
       "Last failover": failover
