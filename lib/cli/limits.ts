@@ -97,6 +97,10 @@ export const COPY_REPORTS_MS = 3_000;
 export const COPY_REPORTS_CHECK_MS = 250;
 /** Milliseconds for a link, which may have to wait for a checkpoint. */
 export const POSTGRES_COMMAND_MS = 120_000;
+/** Bytes of a service's init scripts together. They travel as one JSON value, held in memory. */
+export const INIT_SCRIPTS_BYTES = 64 * 2 ** 20;
+/** Milliseconds for a member to list its PostgreSQL packages, which starts Python. */
+export const HOST_SOFTWARE_MS = 40_000;
 /** Milliseconds for a switchover: its script waits for five minutes, and then the copies return. */
 export const POSTGRES_SWITCHOVER_MS = 420_000;
 /** Milliseconds for which the link given to a browser is valid: enough for a slow first start. */

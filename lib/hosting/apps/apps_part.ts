@@ -1,5 +1,6 @@
 import type { CertificateUsers } from "../certificates/mod.ts";
 import {
+  ADMIN_NEEDS,
   ClusterError,
   isJsonObject,
   type IsolationOptions,
@@ -29,6 +30,7 @@ import {
   APPS_SERVICE,
   type AppView,
   checkVotersIsolate,
+  DATABASE_SOFTWARE_SERVICE,
   DATABASE_USAGE_SERVICE,
   DISK_SERVICE,
   EXEC_SERVICE,
@@ -128,6 +130,12 @@ export class Apps implements Part {
       token: "direct-or-relayed",
       serve: async (body) =>
         await this.#accepted().databases.serve(parseUsageRequest(body)) as unknown as Json,
+    },
+    [DATABASE_SOFTWARE_SERVICE]: {
+      from: "anyone",
+      needs: () => ADMIN_NEEDS,
+      token: "direct-or-relayed",
+      serve: async () => await this.#accepted().databases.software() as unknown as Json,
     },
     [DISK_SERVICE]: {
       from: "anyone",

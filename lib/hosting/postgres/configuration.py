@@ -9,7 +9,7 @@ from typing import Any
 
 import memory
 import store
-from layout import DATA, USER, VOLUME, program
+from layout import ADMIN_DATABASE, DATA, USER, VOLUME, program
 
 
 def initial_settings() -> dict[str, Any]:
@@ -53,6 +53,8 @@ def local_configuration(password: str) -> dict[str, Any]:
     It has no "bootstrap" section, so that Patroni never creates an empty database by itself.
     """
     login = {"username": USER, "password": password}
+    # A service can bring roles with MD5 hashes from an old image. Other roles still use SCRAM.
+    method = "scram-sha-256" if USER == "postgres" else "md5"
     return {
         "scope": store.SCOPE,
         "name": os.environ["MUSTER_COPY_ID"],
@@ -66,11 +68,12 @@ def local_configuration(password: str) -> dict[str, Any]:
         "watchdog": {"mode": "off"},
         "postgresql": {
             **_addresses("PORT"),
+            "database": ADMIN_DATABASE,
             "data_dir": str(DATA),
             "bin_dir": str(Path(program("postgres")).parent),
             "pgpass": str(VOLUME / "patroni.pgpass"),
             "authentication": {"superuser": login, "replication": login},
-            "pg_hba": ["host all,replication all 127.0.0.1/32 scram-sha-256"],
+            "pg_hba": [f"host all,replication all 127.0.0.1/32 {method}"],
             "parameters": {"unix_socket_directories": ""},
             # This disables Patroni's cloning, which streams WAL and so could be taken for the
             # synchronous standby. files.py clones the primary instead.

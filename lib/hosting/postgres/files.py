@@ -20,8 +20,10 @@ import store
 from archive import base, pruning
 from configuration import initial_settings
 from layout import (
+    ADMIN_DATABASE,
     DATA,
     SETTINGS,
+    SUPERUSER_FILE,
     UNFINISHED_REWIND,
     USER,
     VOLUME,
@@ -33,7 +35,7 @@ from layout import (
     rename,
     write_file,
 )
-from sessions import connect, settings_for, startup_options
+from sessions import UNLOGGED, connect, settings_for, startup_options
 
 # A new data directory is built in NEW. To swap it in, DATA is renamed to OLD, and NEW to DATA.
 NEW = VOLUME / "pg.new"
@@ -52,11 +54,7 @@ SINGLE_USER_SETTINGS = {
     "synchronous_commit": "local",
     "password_encryption": "scram-sha-256",
     "exit_on_error": "on",
-    "log_statement": "none",
-    "log_min_duration_statement": "-1",
-    "log_min_duration_sample": "-1",
-    "log_transaction_sample_rate": "0",
-    "log_min_error_statement": "panic",
+    **UNLOGGED,
 }
 
 
@@ -71,6 +69,14 @@ def finish_swap() -> None:
 def needs_clone() -> bool:
     """Whether the data directory is missing, or may have been damaged by an unfinished rewind."""
     return UNFINISHED_REWIND.exists() or not (DATA / "PG_VERSION").exists()
+
+
+def check_superuser() -> None:
+    """Refuses the files of the other kind of server, whose `postgres` has another meaning."""
+    superuser = SUPERUSER_FILE.read_text() if SUPERUSER_FILE.exists() else "postgres"
+    if DATA.exists() and superuser != USER:
+        origin = "muster postgres create" if superuser == "postgres" else "a Compose file"
+        raise Failure(f"its data is that of a server from {origin}: deploy it that way")
 
 
 def begin_history(major: str, password: str) -> None:
@@ -93,12 +99,12 @@ def begin_history(major: str, password: str) -> None:
     for slot in (DATA / "pg_replslot").glob("copy[0-9]_*"):
         shutil.rmtree(slot)
     statements = (
-        f"ALTER ROLE {USER} LOGIN SUPERUSER PASSWORD '{password}' VALID UNTIL 'infinity'\n"
-        "REVOKE ALL ON DATABASE postgres, template1 FROM PUBLIC\n"
+        f"ALTER ROLE \"{USER}\" LOGIN SUPERUSER PASSWORD '{password}' VALID UNTIL 'infinity'\n"
+        f'REVOKE ALL ON DATABASE "{ADMIN_DATABASE}", template1 FROM PUBLIC\n'
     )
     server = [program("postgres"), "--single", "-D", str(DATA)]
     overrides = {**settings_for(major), **SINGLE_USER_SETTINGS}
-    _run([*server, *_options(overrides), "postgres"], statements)
+    _run([*server, *_options(overrides), ADMIN_DATABASE], statements)
     settings = cached_settings() or initial_settings()
     # Slots that are not on disk are removed from the settings. Patroni would create them again, and
     # their consumers would not notice that they have missed changes.
@@ -121,6 +127,10 @@ def _initialize(major: str) -> None:
     finish_swap()
     flags = ["-U", USER, "-E", "UTF8", "--data-checksums", "--auth=reject", *locale]
     _run([program("initdb", major), "-D", str(NEW), *flags])
+    if USER != "postgres":
+        server = [program("postgres", major), "--single", "-D", str(NEW), "--exit_on_error=on"]
+        _run([*server, "template1"], f'ALTER DATABASE postgres RENAME TO "{ADMIN_DATABASE}"\n')
+        write_file(NEW / SUPERUSER_FILE.name, USER)
     rename(NEW, DATA)
 
 

@@ -34,7 +34,12 @@ UNFINISHED_REWIND = VOLUME / "unfinished-rewind"
 SETTINGS = DATA / "patroni.dynamic.json"
 # Has a directory for each installed major version.
 INSTALL_ROOT = Path("/usr/lib/postgresql")
-USER = "postgres"
+# The superuser. The server of a Compose service has another, and leaves `postgres` to the service.
+USER = os.environ.get("POSTGRES_SUPERUSER", "postgres")
+# Muster's records and sessions, and Patroni's, are in the database that psql opens by default.
+ADMIN_DATABASE = USER
+# Names the superuser of these files, unless that is `postgres`.
+SUPERUSER_FILE = DATA / "muster.superuser"
 
 
 class Failure(Exception):
@@ -122,7 +127,7 @@ def _sync_directory(path: Path) -> None:
 
 def local_url() -> str:
     """The URL of this copy's server. It needs $PORT, which serve.py has and admin.py lacks."""
-    return f"postgres://127.0.0.1:{os.environ['PORT']}/postgres"
+    return f"postgres://127.0.0.1:{os.environ['PORT']}/{ADMIN_DATABASE}"
 
 
 def request(

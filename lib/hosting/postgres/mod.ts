@@ -13,6 +13,7 @@
  * | the server side of `muster postgres`       | `admin.py`, `settings.py`                |
  * | applications' roles and databases          | `links/`                                 |
  * | importing, copying and dropping databases  | `loading/`                               |
+ * | standing in for a Compose service          | `service/`                               |
  * | archiving the WAL                          | `archive/`                               |
  * | recovering to a point in time              | `replay/`                                |
  * | sizes, connections and slow queries        | `usage/`                                 |
@@ -31,6 +32,7 @@ import { MODULES as archive } from "./archive/mod.ts";
 import { MODULES as links } from "./links/mod.ts";
 import { MODULES as loading } from "./loading/mod.ts";
 import { MODULES as replay } from "./replay/mod.ts";
+import { MODULES as service } from "./service/mod.ts";
 import { MODULES as usage } from "./usage/mod.ts";
 import admin from "./admin.py" with { type: "text" };
 import clients from "./clients.py" with { type: "text" };
@@ -69,6 +71,8 @@ export interface TemplateOptions {
   readonly hostMegabytes?: number | undefined;
   /** Whether the WAL is archived, which needs nodes of 0.7.0 or later. */
   readonly hasArchive?: boolean;
+  /** Set if it stands in for a service of this Compose project. */
+  readonly project?: string | undefined;
 }
 
 export { LINK_KEY };
@@ -77,6 +81,8 @@ export { LINK_KEY };
 export const PYTHON: readonly string[] = ["/usr/bin/python3", "-B"];
 /** How many consecutive ports a database reserves, starting at its client port. */
 export const PORT_SPAN = 34;
+/** The superuser of a service's server, and its database. No application's name has a dot. */
+const SERVICE_SUPERUSER = "muster.admin";
 
 const SCRIPTS = {
   admin,
@@ -100,7 +106,7 @@ const SCRIPTS = {
   software,
   store,
 };
-const PACKAGES = { archive, links, loading, replay, usage };
+const PACKAGES = { archive, links, loading, replay, service, usage };
 const ARCHIVE = {
   path: "archive",
   flush: [...PYTHON, "admin.py", "archive", "flush"],
@@ -122,11 +128,12 @@ export function packScripts(): Packed {
 
 /** What a database's `services.json` would say. */
 export function applicationOf(options: TemplateOptions): Application {
-  const { name, copies, port, on, major, hostMegabytes, hasArchive } = options;
+  const { name, copies, port, on, major, hostMegabytes, hasArchive, project } = options;
   // The base ports of PostgreSQL, Patroni's API and `monitor.py`. Copy N is at the base plus N.
   const each = { PORT: port + 8, API_PORT: port + 18, STATUS_PORT: port + 28 };
   return readApplication({
     name,
+    ...project !== undefined && { project },
     secrets: [LINK_KEY],
     env: {
       ...POSTGRES_MARK,
@@ -141,6 +148,8 @@ export function applicationOf(options: TemplateOptions): Application {
       ...major !== undefined && { POSTGRES_MAJOR: String(major) },
       ...hostMegabytes !== undefined && { POSTGRES_HOST_MEGABYTES: String(hostMegabytes) },
       ...hasArchive && { POSTGRES_ARCHIVE: "on" },
+      ...project !== undefined &&
+        { PGUSER: SERVICE_SUPERUSER, POSTGRES_SUPERUSER: SERVICE_SUPERUSER },
     },
     install: `test -x ${PYTHON[0]} || { echo '${NO_PYTHON}'; exit 1; }; ` +
       `${PYTHON.join(" ")} requirements.py`,

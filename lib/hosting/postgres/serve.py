@@ -99,6 +99,7 @@ def main() -> None:
 def prepare() -> tuple[str, str]:
     """Sets up the password file and, on the first copy, the data. Returns (major, password)."""
     files.finish_swap()
+    files.check_superuser()
     # MUSTER_FIRST_COPY can be outdated on a member that started while the cluster had no master.
     # Patroni's "initialize" key shows whether the database already exists.
     is_first = "MUSTER_FIRST_COPY" in os.environ and not store.get(f"{store.PATRONI}initialize")

@@ -7,10 +7,10 @@ from http.client import HTTPException
 from typing import Any
 
 import psycopg2
-from layout import Failure
+from layout import ADMIN_DATABASE, Failure
 
 # libpq takes the address from $PGHOST and $PGPORT, which the node's proxy routes to the primary.
-PRIMARY = "postgres:///postgres"
+PRIMARY = f"postgres:///{ADMIN_DATABASE}"
 CONNECT_SECONDS = 20
 TRANSIENT_ERRORS = (Failure, OSError, HTTPException, psycopg2.Error)
 
@@ -33,6 +33,14 @@ SESSION_SETTINGS = {
     "standard_conforming_strings": "on",
     "statement_timeout": "0",
     "temp_file_limit": "-1",
+}
+# These keep a session's statements, and so its passwords, out of the server's log.
+UNLOGGED = {
+    "log_statement": "none",
+    "log_min_duration_statement": "-1",
+    "log_min_duration_sample": "-1",
+    "log_transaction_sample_rate": "0",
+    "log_min_error_statement": "panic",
 }
 
 

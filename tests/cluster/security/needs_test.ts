@@ -53,6 +53,7 @@ const OPERATIONS: Readonly<Record<string, Json[]>> = {
   ],
   "muster.images": ["pull", "resolve", "architecture"]
     .map((op) => ({ op, member: "n", plan: { application: {} } })),
+  "muster.database-software": [{}],
   "muster.database-usage": [{ app: "a" }, { app: "a", text: true }],
   "muster.disk": [
     { op: "usage" },

@@ -51,7 +51,9 @@ def start(**settings: str) -> None:
             escaped = value.replace("\\", "\\\\").replace("'", "''")
             file.write(f"{name} = '{escaped}'\n")
     run("pg_ctl", "start", "-D", str(DATA), "--timeout=300", "--log=server.log")
-    query(PRIMARY, "REVOKE ALL ON DATABASE postgres, template1 FROM PUBLIC")
+    if USER != "postgres":
+        query("postgres:///template1", f'ALTER DATABASE postgres RENAME TO "{USER}"')
+    query(PRIMARY, f'REVOKE ALL ON DATABASE "{USER}", template1 FROM PUBLIC')
 
 
 def stop(mode: str = "fast") -> None:

@@ -46,10 +46,10 @@ function isTooOld({ code, details, message }: ClusterError): boolean {
 }
 
 /** The members that could get a replica. The plan of a new server places only the first one. */
-async function eligibleHosts(
+export async function eligibleHosts(
   { client, signal }: AppSession,
   plan: DeployPlan,
-  { on }: TemplateOptions,
+  { on }: Pick<TemplateOptions, "on">,
 ): Promise<NodeId[]> {
   const answer = await client.request({ type: "members" }, { timeoutMs: HOST_MEMORY_MS, signal });
   const matching = readMembersView(answer).members.filter(({ tags }) =>

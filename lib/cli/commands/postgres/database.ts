@@ -4,6 +4,7 @@
  */
 import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
 import {
+  base64Pieces,
   type CopyView,
   EXEC_SERVICE,
   type ExecOutput,
@@ -90,14 +91,20 @@ export class AdminScript implements AsyncDisposable {
 }
 
 /**
- * @internal Runs `admin.py` without input, and returns stdout. `timeoutMs` limits how long it is
- * silent.
+ * @internal Runs `admin.py`, and returns stdout. `timeoutMs` limits how long it is silent. Secrets
+ * belong in `input`, since a process list shows the arguments.
  */
 export async function runAdmin(
   session: AppSession,
-  request: AdminRequest & { readonly timeoutMs: Millis | undefined },
+  request: AdminRequest & { readonly timeoutMs: Millis | undefined; readonly input?: Uint8Array },
 ): Promise<string> {
   await using script = new AdminScript(session, request, { idleMs: request.timeoutMs ?? 0 });
-  script.stream.end();
+  // If the script ends early, `lines` reports why.
+  send(script, request.input ?? new Uint8Array()).catch(() => {});
   return (await Array.fromAsync(script.lines())).join("\n").trim();
+}
+
+async function send({ stream }: AdminScript, input: Uint8Array): Promise<void> {
+  for (const piece of base64Pieces(input)) await stream.send(piece);
+  stream.end();
 }

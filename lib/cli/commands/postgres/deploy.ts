@@ -89,7 +89,8 @@ function copiesIn(args: ParsedArguments): number | undefined {
 }
 
 function optionsOf({ view, replication, port }: Database): TemplateOptions {
-  return { name: view.name, copies: replication.wanted, port, on: view.placement?.[0]?.on ?? {} };
+  const { name, project, placement } = view;
+  return { name, project, copies: replication.wanted, port, on: placement?.[0]?.on ?? {} };
 }
 
 function checkSameOptions(
@@ -108,14 +109,16 @@ function checkSameOptions(
   throw new ClusterError("BAD_REQUEST", reason);
 }
 
-function freePort(apps: readonly AppView[]): number {
+/** The port for a new server. */
+export function freePort(apps: readonly AppView[]): number {
   const taken = apps.flatMap(({ privatePorts = [] }) => privatePorts.map(({ port }) => port));
   let port = FIRST_PORT;
   while (taken.some((other) => Math.abs(other - port) < PORT_SPAN)) port += PORT_STEP;
   return port;
 }
 
-async function deployTemplate(
+/** Deploys a new server, or a new release of one. */
+export async function deployTemplate(
   session: AppSession,
   args: ParsedArguments,
   context: CommandContext,
@@ -137,7 +140,8 @@ async function deployTemplate(
   });
 }
 
-async function awaitReady(
+/** Waits for a server's copies, and prints their warnings. */
+export async function awaitReady(
   session: AppSession,
   context: CommandContext,
   name: string,

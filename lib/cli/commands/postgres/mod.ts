@@ -17,9 +17,11 @@
  * | loading a database                          | `load.ts`                            |
  * | `set`                                       | `set.ts`                             |
  * | `restore`                                   | `restore.ts`                         |
+ * | a server that replaces a Compose service    | `service/`                           |
  * | the flags that most commands share          | `flags.ts`                           |
  *
  * @module
  */
 export { postgresCommand } from "./command.ts";
 export { findDatabase, runAdmin } from "./database.ts";
+export * from "./service/mod.ts";

@@ -48,7 +48,11 @@ export async function set(args: ParsedArguments, context: CommandContext): Promi
 }
 
 /** Prints the script's output, and warns of each copy that has not confirmed the settings. */
-function reportChange(session: AppSession, database: Database, lines: readonly string[]): void {
+export function reportChange(
+  session: AppSession,
+  database: Database,
+  lines: readonly string[],
+): void {
   for (const line of lines) {
     if (line.startsWith(WARNING)) session.warn([line.slice(WARNING.length)]);
     else if (!line.startsWith(APPLIED)) session.say(line);

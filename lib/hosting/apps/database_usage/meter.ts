@@ -11,7 +11,7 @@ import {
 import { startIn } from "../../workers/mod.ts";
 import { type Application, hasDatabaseLayout } from "../config/mod.ts";
 import type { LiveCommand } from "../live_command.ts";
-import type { ServerUsage, UsageRequest } from "../protocol/mod.ts";
+import type { HostSoftware, ServerUsage, UsageRequest } from "../protocol/mod.ts";
 import {
   MEASURE_ERROR_CHARACTERS,
   MEASURE_GRACE_MS,
@@ -20,6 +20,7 @@ import {
   MEASURE_PAUSE_MS,
 } from "./limits.ts";
 import { readUsage, withoutQueryText } from "./report.ts";
+import { LIST_SOFTWARE, readSoftware } from "./software.ts";
 
 const COMMAND = ["/usr/bin/python3", "-B", "admin.py", "usage"];
 
@@ -69,6 +70,14 @@ export class UsageMeter {
     });
     this.#pending.set(app, pending);
     return text ? await pending : withoutQueryText(await pending);
+  }
+
+  /** What this host has installed. It needs no server, so a plan can ask. */
+  async software(): Promise<HostSoftware> {
+    const start = { command: LIST_SOFTWARE, cwd: "/", stopTimeoutMs: MEASURE_GRACE_MS };
+    const { code, out } = await this.#run(start);
+    if (code !== 0) throw new ClusterError("FAILED", `Its script exited with ${code}`);
+    return readSoftware(out);
   }
 
   /** Ends the scripts that are running. */

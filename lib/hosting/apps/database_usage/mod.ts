@@ -10,6 +10,7 @@
  * |------------------------------------------|-------------|
  * | running the script, for many callers     | `meter.ts`  |
  * | reading its output, and hiding its texts | `report.ts` |
+ * | listing the host's packages, for a plan | `software.ts` |
  * | bounds                                   | `limits.ts` |
  *
  * @module

@@ -5,6 +5,17 @@ import { boolean, matching, object } from "../../../base/core/shapes/mod.ts";
 /** The member with the primary serves this. It takes a {@linkcode UsageRequest}. */
 export const DATABASE_USAGE_SERVICE = "muster.database-usage";
 
+/** Each member that accepts deploys serves this to admins. It returns a {@linkcode HostSoftware}. */
+export const DATABASE_SOFTWARE_SERVICE = "muster.database-software";
+
+/** What a host has installed for `muster postgres`. */
+export interface HostSoftware {
+  /** The names of the extensions of each major version of PostgreSQL. */
+  readonly majors: Readonly<Record<string, readonly string[]>>;
+  /** Patroni's version; `null` if it is missing, or a Python module that it needs. */
+  readonly patroni: string | null;
+}
+
 /** The body of a call of {@linkcode DATABASE_USAGE_SERVICE}. */
 export interface UsageRequest {
   /** The application that is the server. */

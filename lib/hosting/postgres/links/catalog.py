@@ -4,7 +4,7 @@ An application's URL names its database, so links go by name, and survive when a
 database under that name. A database with the name of its owner needs no record at all, which is how
 0.6.0 linked it. The databases that loads leave behind are recorded by OID, which a rename keeps.
 
-The records are tables in the database `postgres`, where applications cannot connect. Every `cursor`
+The records are tables in `ADMIN_DATABASE`, where applications cannot connect. Every `cursor`
 here is the superuser's in that database. Reading works on a standby, and before the tables exist.
 """
 
@@ -15,6 +15,7 @@ from typing import Any, Literal
 
 from layout import Failure
 from psycopg2.extensions import quote_ident
+from service import progress
 
 # PostgreSQL silently truncates a longer name, which may then be that of another database.
 NAME_BYTES = 63
@@ -60,19 +61,21 @@ def databases(cursor: Any) -> list[Database]:
     records = {row[0]: row[1:] for row in _read(cursor, f"{statement} FROM muster.databases")}
     further = dict(_read(cursor, "SELECT name, owner FROM muster.further"))
     sharing = shares(cursor)
+    service = progress.read(cursor)
     cursor.execute(
         "SELECT datname, d.oid, rolname, rolsuper, rolcanlogin"
         " FROM pg_database d JOIN pg_roles r ON r.oid = datdba"
-        " WHERE datname NOT IN ('postgres', 'template0', 'template1') ORDER BY datname"
+        " WHERE datname NOT IN (current_database(), 'template0', 'template1') ORDER BY 1"
     )
     found = []
     for name, oid, owner, is_superuser, can_log_in in cursor.fetchall():
         kind, origin, recorded_at = records.get(oid, ("other", None, None))
-        has_url = owner in (name, further.get(name)) and not is_superuser and kind != "loading"
+        is_main = name == owner or (service is not None and name == service.database)
+        has_url = (is_main or owner == further.get(name)) and not is_superuser and kind != "loading"
         if has_url:
             apps = [owner] if can_log_in else []
             apps += [app for app in sharing if sharing[app] == owner]
-            kind = "linked" if name == owner else "further"
+            kind = "linked" if is_main else "further"
             found.append(Database(name, oid, owner, kind if apps else "unlinked", tuple(apps)))
         else:
             found.append(Database(name, oid, owner, kind, (), origin, recorded_at))

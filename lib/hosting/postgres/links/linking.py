@@ -12,6 +12,7 @@ from typing import Any
 
 from layout import Failure
 from psycopg2.extensions import quote_ident
+from service import progress
 
 from links import catalog, extensions, logins
 
@@ -31,6 +32,7 @@ class Link:
 def link(cursor: Any, request: Link, resets_password: bool) -> str:
     """Creates whatever the link lacks. Returns the role that owns the application's databases."""
     app = request.app
+    progress.check_linkable(cursor, app)
     owner = _owner_for(cursor, request)
     further = [f"{owner}_{suffix}" for suffix in request.suffixes]
     _check_role(cursor, app)
@@ -51,6 +53,7 @@ def link(cursor: Any, request: Link, resets_password: bool) -> str:
 
 def unlink(cursor: Any, app: str) -> str:
     """Disables an application's login, and ends its sessions. Returns its databases' owner."""
+    progress.check_linkable(cursor, app)
     owner = catalog.recorded_owner(cursor, app)
     if owner is None:
         # 0.6.0 kept no record, and the application may have dropped its database.

@@ -15,7 +15,7 @@ from contextlib import contextmanager, suppress
 from typing import Any
 
 import psycopg2
-from layout import Failure, log
+from layout import ADMIN_DATABASE, Failure, log
 from links import catalog
 from psycopg2.errors import ObjectInUse
 from sessions import cause_of
@@ -136,7 +136,7 @@ def _ending_sessions(*oids: int) -> Iterator[None]:
             while not is_done.wait(TERMINATE_SECONDS):
                 cursor.execute(statement, [oids])
 
-    with session_in("postgres") as cursor:
+    with session_in(ADMIN_DATABASE) as cursor:
         thread = threading.Thread(target=terminate, args=[cursor])
         thread.start()
         try:

@@ -42,7 +42,7 @@ def create(control: Any, plan: Plan, name: str, wanted: Mapping[str, str]) -> in
         extensions.create(cursor, name, wanted)
         extensions.allow_dblink(cursor, False)
     search_path.add_trigger(control, plan, name, wanted.values())
-    control.execute(f"ALTER DATABASE {quote(name)} OWNER TO {USER}")
+    control.execute(f"ALTER DATABASE {quote(name)} OWNER TO {quote(USER)}")
     control.execute(f"GRANT ALL ON DATABASE {quote(name)} TO {quote(name)}")
     return oid
 

@@ -18,7 +18,7 @@ START = re.compile(rb"[^\s;]")
 LINE = re.compile(rb"[^\r\n]*")
 # A word or "$" within an identifier starts nothing.
 TOKEN = re.compile(
-    rb"""[;()'"]|--|/\*|(?<![\w$\x80-\xff])(?:e'|\$(?:[a-z_\x80-\xff][\w\x80-\xff]*)?\$"""
+    rb"""[;()'"\\]|--|/\*|(?<![\w$\x80-\xff])(?:e'|\$(?:[a-z_\x80-\xff][\w\x80-\xff]*)?\$"""
     rb"|(?<!\.)(?:begin\s+atomic|case|end)(?![\w$\x80-\xff]))",
     re.IGNORECASE,
 )
@@ -60,13 +60,18 @@ def split(sql: bytes | mmap, start: int, stop: int) -> Iterator[Piece]:
 
 
 def _end_of_statement(sql: bytes | mmap, at: int) -> int:
-    """A semicolon ends no statement in a rule's parentheses, or in a function's BEGIN ATOMIC."""
+    """A semicolon ends no statement in a rule's parentheses, or in a function's BEGIN ATOMIC.
+
+    One of psql's commands ends it anywhere.
+    """
     parentheses = 0
     blocks = 0
     while True:
         found = _find(TOKEN, sql, at)
         token = found[0].lower()
         at = found.end()
+        if token == b"\\":
+            return found.start()
         if token == b";":
             if parentheses <= 0 and blocks == 0:
                 return at

@@ -61,7 +61,7 @@ def _allow_connections(server: Server, database: str, data: Path) -> None:
         others = query(
             server.address(),
             "SELECT datname FROM pg_database"
-            " WHERE NOT datistemplate AND datname <> 'postgres' ORDER BY 1",
+            " WHERE NOT datistemplate AND datname <> current_database() ORDER BY 1",
         )
         choices = f", only {_listed(others)}" if others else ""
         raise Failure(f"there was no database {database} at that time{choices}")

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from layout import USER, Failure, program
+from layout import ADMIN_DATABASE, USER, Failure, program
 from psycopg2.extensions import make_dsn
 from sessions import SESSION_SETTINGS, query
 
@@ -60,7 +60,7 @@ class Server:
         # The data directory's own path can be too long for a socket.
         self._socket_directory = f"/proc/{pid}/cwd"
 
-    def address(self, database: str = "postgres") -> str:
+    def address(self, database: str = ADMIN_DATABASE) -> str:
         """The connection string for a database."""
         return str(
             make_dsn(host=self._socket_directory, port=SETTINGS["port"], user=USER, dbname=database)

@@ -36,7 +36,7 @@ def slowest_queries(cursor: Any, oids: list[int]) -> list[dict[str, Any]]:
 
 
 def _ensure_extension(cursor: Any) -> str:
-    """Creates the extension in the database `postgres` if needed. Returns its quoted schema.
+    """Creates the extension in Muster's own database if needed. Returns its quoted schema.
 
     The library counts from the server's start: the extension only adds the way to read the counts.
     """

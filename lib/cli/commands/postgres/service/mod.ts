@@ -1,0 +1,16 @@
+/**
+ * A server of `muster postgres` that stands in for the official PostgreSQL image of a Compose
+ * service. Its side on the server is `lib/hosting/postgres/service`.
+ *
+ * | owns                                          | file       |
+ * |-----------------------------------------------|------------|
+ * | the description of a service, and refusals    | `model.ts` |
+ * | reading the image's variables and command     | `image.ts` |
+ * | whether the hosts have the packages           | `hosts.ts` |
+ * | checking, deploying and setting up the server | `steps.ts` |
+ *
+ * @module
+ */
+export { type ImageSettings, readService } from "./image.ts";
+export { describeRefusal, type PostgresService, type ServiceRefusal } from "./model.ts";
+export { applyService, checkService, ensureServer, type ServiceCheck } from "./steps.ts";

@@ -1,0 +1,148 @@
+"""Sets up one server for a Compose service. Each test starts without a record of a setup."""
+
+from __future__ import annotations
+
+import os
+
+# layout.py reads it when it is imported.
+os.environ["POSTGRES_SUPERUSER"] = "muster.admin"
+
+import base64
+import gzip
+import json
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+from typing import Any
+
+import plain_server
+from layout import Failure, data_major
+from links import catalog
+from plain_server import admin, sql
+from psycopg2 import OperationalError
+from psycopg2.errors import InsufficientPrivilege
+from psycopg2.extensions import make_dsn
+from sessions import PRIMARY, connect
+
+PASSWORD = "it's a \\ p%sswörd"
+ORDER = "SELECT x FROM unnest(ARRAY['De Luca', 'apple', 'Dean']) x ORDER BY x"
+
+
+def setUpModule() -> None:
+    plain_server.start(log_statement="all")
+
+
+def request(scripts: dict[str, bytes] | None = None, **changes: Any) -> bytes:
+    service = {"user": "postgres", "password": PASSWORD, "database": "postgres", "extensions": []}
+    service = {**service, "encoding": "UTF-8", "locale": "en_US.utf8", **changes}
+    files = (scripts or {}).items()
+    listed = [{"name": name, "encoded": base64.b64encode(text).decode()} for name, text in files]
+    return json.dumps({"service": service, "scripts": listed}).encode()
+
+
+def apply(mode: str, scripts: dict[str, bytes] | None = None, **changes: Any) -> None:
+    admin("service", mode, stdin=request(scripts, **changes))
+
+
+def url(database: str = "postgres", user: str = "postgres", password: str = PASSWORD) -> str:
+    return str(make_dsn(dbname=database, user=user, password=password))
+
+
+class Services(unittest.TestCase):
+    def setUp(self) -> None:
+        sql(PRIMARY, "DROP TABLE IF EXISTS muster.service")
+
+    def test_the_default_user_is_no_superuser(self) -> None:
+        apply("initialize", {"a.sql": b"CREATE TABLE t AS SELECT 1 AS n"})
+        self.assertEqual(sql(url(), ORDER), [("apple",), ("Dean",), ("De Luca",)])
+        sql(url(), "CREATE DATABASE later")
+        self.assertEqual(sql(url("later"), ORDER), sql(url(), ORDER))
+        for statement in ("COPY t TO PROGRAM 'true'", "GRANT pg_read_server_files TO postgres"):
+            self.assertRaises(InsufficientPrivilege, sql, url(), statement)
+        self.assertRaisesRegex(OperationalError, "permission denied", connect, url("muster.admin"))
+
+        apply("initialize", {"a.sql": b"INSERT INTO t VALUES (2)"}, password="changed-secret")
+        self.assertEqual(sql(url(password="changed-secret"), "TABLE t"), [(1,)])
+        self.assertRaisesRegex(OperationalError, "authentication failed", connect, url())
+        self.assertRaisesRegex(Failure, "would overwrite", apply, "receive")
+        self.assertRaisesRegex(Failure, "set up for postgres", apply, "update", user="other")
+        self.assertNotRegex(Path("server.log").read_text(), "sswörd|changed-secret")
+
+    def test_scripts_do_what_psql_would(self) -> None:
+        first = (
+            b"\\set ON_ERROR_STOP on\nCREATE EXTENSION earthdistance;\n"
+            b"COMMENT ON EXTENSION earthdistance IS 'from a dump';\n"
+            b"SELECT 'CREATE DATABASE \"B-b\"' WHERE true \\gexec\n"
+            b'\\connect "B-b";\nCREATE EXTENSION pgcrypto; CREATE TABLE t (a text, b earth);\n'
+            b"COPY t (a) FROM stdin;\n\\N\n\\\\! true\n\\.\n"
+        )
+        second = gzip.compress(b"CREATE TABLE t AS SELECT current_user::text -- the end")
+        names = {"user": "My-App", "database": "My Data"}
+        scripts = {"1.sql": first, "2.sql.gz": second}
+        apply("initialize", scripts, **names, locale="C", extensions=["earthdistance"])
+        self.assertEqual(sql(url("B-b", "My-App"), "SELECT a FROM t"), [(None,), ("\\! true",)])
+        self.assertEqual(sql(url("My Data", "My-App"), "TABLE t"), [("My-App",)])
+        self.assertEqual(sql(url("postgres", "My-App"), ORDER)[0], ("De Luca",))
+        kinds = {each.name: each.kind for each in catalog.databases(connect())}
+        self.assertEqual(kinds, {"My Data": "linked", "B-b": "other", "postgres": "other"})
+        self.assertRaisesRegex(Failure, "Compose service", admin, "links", "unlink", "My-App")
+        self.assertEqual(admin("psql", "My Data", "-XAtc", "SELECT current_user"), "My-App")
+
+    def test_scripts_create_roles_where_that_is_safe(self) -> None:
+        script = b"CREATE USER a PASSWORD 'in-script'; CREATE DATABASE a OWNER a;\n\\c a a\n"
+        scripts = {"a.sql": script + b"CREATE TABLE t ()"}
+        if int(data_major()) < 16:
+            self.assertRaisesRegex(Failure, "line 1.*16 or later", apply, "initialize", scripts)
+        else:
+            apply("initialize", scripts)
+            self.assertEqual(sql(url("a", "a", "in-script"), "TABLE t"), [])
+            sql(PRIMARY, "DROP TABLE muster.service")
+            apply("initialize", scripts)
+        self.assertNotIn("in-script", Path("server.log").read_text())
+
+    def test_a_failed_script_leaves_no_usable_server(self) -> None:
+        for text, reason in {
+            b"SELECT 1;\n\\! touch ran": r"line 2: this use of \\!",
+            b"SELECT 1 \\g |touch ran": r"this use of \\g",
+            b"\\c `touch ran`": r"this use of \\c",
+            b"\\i other.sql": r"this use of \\i",
+            b"SELECT 'open": "ends inside a string",
+            b"BEGIN; CREATE TABLE t ()": "leaves a transaction open",
+            b"CREATE EXTENSION file_fdw": "List it under extensions",
+            b"CREATE DATABASE half;\n\\c muster.admin": "line 2.*permission denied",
+        }.items():
+            self.assertRaisesRegex(Failure, reason, apply, "initialize", {"a.sql": text})
+        self.assertFalse(Path("ran").exists())
+        self.assertEqual(catalog.databases(connect()), [])
+        self.assertRaisesRegex(Failure, "does not have the service's data", apply, "update")
+        self.assertRaisesRegex(Failure, "has not finished", admin, "link", "other")
+
+    def test_a_killed_setup_starts_again(self) -> None:
+        script = b"CREATE DATABASE half; CREATE TABLE t AS SELECT 1;"
+        command = [sys.executable, "admin.py", "service", "initialize"]
+        with subprocess.Popen(command, stdin=subprocess.PIPE) as process:
+            assert process.stdin
+            process.stdin.write(request({"a.sql": script + b"SELECT pg_sleep(600)"}))
+            process.stdin.close()
+            while not sql(PRIMARY, "SELECT 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep'"):
+                self.assertIsNone(process.poll())
+            process.kill()
+        self.assertRaisesRegex(OperationalError, "authentication failed", connect, url())
+        apply("initialize", {"a.sql": script})
+        self.assertEqual(sql(url(), "TABLE t"), [(1,)])
+
+    def test_moved_data_is_never_initialized(self) -> None:
+        apply("receive", user="mover", database="moved")
+        sql(PRIMARY, "CREATE DATABASE moved OWNER mover")
+        sql(url("moved", "mover"), "CREATE TABLE t AS SELECT 1")
+        self.assertRaisesRegex(Failure, "move of data", apply, "initialize")
+        for mode in ("receive", "update", "initialize"):
+            apply(mode, {"a.sql": b"DROP TABLE t"}, user="mover", database="moved")
+        self.assertEqual(sql(url("moved", "mover"), "TABLE t"), [(1,)])
+
+    def test_other_encodings(self) -> None:
+        for encoding, locale in (("LATIN1", "de_DE"), ("SQL_ASCII", "en_US.utf8")):
+            self.setUp()
+            apply("initialize", encoding=encoding, locale=locale)
+            self.assertEqual(sql(url(), "SHOW server_encoding"), [(encoding,)])
