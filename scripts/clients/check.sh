@@ -119,7 +119,7 @@ check_shell() {
   run shellcheck --severity=warning --shell=sh <(cat "$steps"/*.sh)
   # These share the variables of their prelude (SC2034, SC2154).
   run shellcheck --severity=warning --exclude=SC2034,SC2154 \
-    ../../lib/cli/projects/convert/backup_scripts/*.sh
+    ../../lib/hosting/apps/config/backup_scripts/*.sh
 }
 
 [ $# -gt 0 ] || set -- python go c shell

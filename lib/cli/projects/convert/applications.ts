@@ -4,20 +4,16 @@
  */
 import { type JsonObject, messageOf } from "../../../base/core/mod.ts";
 import { foreignSyntaxFaults, readApplication } from "../../../hosting/apps/config/mod.ts";
-import { optionLine } from "../model/mod.ts";
 import type { ChosenGroup } from "./choices.ts";
 import type { ConvertedApplication } from "./conversion.ts";
-import { backupCommandFor, type DatabaseBackup, missedBackup } from "./database_backups.ts";
 import type { Draft } from "./drafts.ts";
-import { type Group, isPinned, nestedIn, volumesFor } from "./groups.ts";
+import { type Group, isPinned, nestedIn } from "./groups.ts";
 import { nestedVolumesEnv } from "./nested_volumes.ts";
 import { type Program, programOf } from "./programs.ts";
 import { type Secrets, SecretValues } from "./secret_values.ts";
-import { dependsOn, ownWordsOf, type Service, type Stack } from "./stack.ts";
+import { dependsOn, type Service, type Stack } from "./stack.ts";
 import { sortedEntries, withoutEmpty } from "./values.ts";
-
-/** The variables from which a backup command logs in. */
-const LOGIN_VARIABLE = /^(POSTGRES_(USER|PASSWORD)|(MYSQL|MARIADB)_ROOT_PASSWORD)(_FILE)?$/;
+import { backupFieldsOf } from "./volume_backups.ts";
 
 /** Converts one of `groups`, and refuses it if a node would. */
 export function applicationOf(
@@ -39,7 +35,7 @@ export function applicationOf(
     users: group.hasImageUsers ? "image" : undefined,
     names: namesOf(group, groups),
     uses: sortedSet(drafts.flatMap(({ service }) => service.options.uses ?? [])),
-    volumes: volumesOf(group),
+    volumes: volumesOf(group, stack),
     ephemeral: sortedSet(drafts.flatMap(({ ephemeral }) => ephemeral)),
     ...applicationOptionsOf(group),
     ...shared,
@@ -146,62 +142,13 @@ function needsName({ service, mentioned, isDataStore }: Draft, other: Service): 
   return service.options.names?.includes(other.name) ?? !isDataStore;
 }
 
-function volumesOf(group: Group): JsonObject {
-  const backups = new Map<string | undefined, JsonObject>();
-  for (const draft of group.drafts.filter(({ runs }) => runs === "always")) {
-    const backup = backupOf(draft, group);
-    if (backup === undefined) continue;
-    if ("reason" in backup) noteMissingBackup(draft, backup.reason);
-    else {
-      const volume = volumesFor(draft, group).find(({ path }) => path === backup.path);
-      const program = group.ownVolumes && { backupProgram: draft.service.name };
-      backups.set(volume?.name, { backup: backup.command, ...program });
-    }
-  }
-  return Object.fromEntries(group.volumes.map(({ name, path, fields }) => {
-    const isBackedUp = !fields.perMember && !fields.source;
-    const backup = isBackedUp ? ownBackupOf(name, group) ?? backups.get(name) : undefined;
-    return [name, { path, ...backup, ...fields }];
-  }));
-}
-
-/** If `x-muster` sets a volume's `backup`, the fields that run it in that service's program. */
-function ownBackupOf(volume: string, { drafts, ownVolumes }: Group): JsonObject | undefined {
-  for (const draft of drafts) {
-    const { backup } = ownVolumes?.get(draft)?.find(({ name }) => name === volume)?.fields ?? {};
-    if (backup === undefined) continue;
-    return typeof backup === "boolean" ? {} : { backupProgram: draft.service.name };
-  }
-  return undefined;
-}
-
-function backupOf(draft: Draft, group: Group): DatabaseBackup | undefined {
-  const { service, ports } = draft;
-  const backup = backupCommandFor({
-    host: service.name,
-    image: service.build ? undefined : service.image,
-    config: service.config,
-    environment: Object.fromEntries(service.environment),
-    command: ownWordsOf(service),
-    volumes: volumesFor(draft, group).map(({ path }) => path),
-  });
-  if (backup === undefined || "reason" in backup) return backup;
-  if (!ports.includes(backup.port)) return missedBackup("expose does not list its port");
-  // Without `ownVolumes`, the command gets only the variables that all programs have in common.
-  if (group.ownVolumes) return backup;
-  const login = [...service.environment].filter(([name]) => LOGIN_VARIABLE.test(name));
-  const other = group.drafts.map(({ service }) => service)
-    .find(({ environment }) => login.some(([name, value]) => environment.get(name) !== value));
-  return other
-    ? missedBackup(`${other.name} shares its volume but not its login variables`)
-    : backup;
-}
-
-function noteMissingBackup({ service, volumes }: Draft, reason: string): void {
-  if (volumes.some(({ fields }) => fields.backup !== undefined)) return;
-  const key = volumes.length === 1 ? volumes[0]?.source : "VOLUME";
-  const line = optionLine(service.name, `volumes: {${key}: {backup: COMMAND}}`);
-  service.report("note", "volumes", `${reason}: add ${line}`);
+function volumesOf(group: Group, stack: Stack): JsonObject {
+  const backups = backupFieldsOf(group, stack);
+  return Object.fromEntries(
+    group.volumes.map((
+      { name, path, fields },
+    ) => [name, { path, ...backups.get(name), ...fields }]),
+  );
 }
 
 function sortedSet(items: readonly string[]): string[] {

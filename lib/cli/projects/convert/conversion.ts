@@ -13,6 +13,8 @@ export interface ConvertOptions {
   readonly images: Readonly<Record<string, ImageConfig>>;
   /** The project's volumes in the cluster, also those of undeployed applications. */
   readonly existingVolumes: readonly ExistingVolume[];
+  /** The file of each application's live release. */
+  readonly liveFiles?: Readonly<Record<string, JsonObject | undefined>>;
   /** The services that the live releases keep running. */
   readonly running?: readonly string[];
   /**

@@ -1,20 +1,18 @@
 /**
- * The `backup` commands of the official PostgreSQL, MariaDB and MySQL images. Each writes a data
- * directory on which the server can start, so a restore needs no further step.
+ * Recognizes the official images of PostgreSQL, MariaDB, MySQL, Redis and Valkey, and those that
+ * extend them, and says what their volume's `backup` is to name.
  */
 import { posix } from "node:path";
+import { DATABASE_PORTS, hidesRoot, type NamedBackup } from "../../../hosting/apps/config/mod.ts";
 import type { ImageConfig } from "../../../hosting/apps/protocol/mod.ts";
-import { backupScript } from "./backup_scripts/mod.ts";
 
 /** A service that may be a database server. */
 export interface BackupSubject {
-  /** The name by which the application's commands reach it. */
-  readonly host: string;
   /** The image's reference. Absent if it is built. */
   readonly image?: string | undefined;
   /** The image's settings, if they are known. */
   readonly config?: ImageConfig | undefined;
-  /** The service's variables. The command needs them too, and the files that they name. */
+  /** The service's variables. */
   readonly environment: Readonly<Record<string, string>>;
   /** The service's own `entrypoint` followed by its `command`. Empty if it has neither. */
   readonly command: readonly string[];
@@ -22,108 +20,147 @@ export interface BackupSubject {
   readonly volumes: readonly string[];
 }
 
-/** A command for the volume at `path`, which connects to `port`, or why there is none. */
-export type DatabaseBackup =
-  | { readonly path: string; readonly port: number; readonly command: string[] }
-  | { readonly reason: string };
+/** A database that can be backed up by name. */
+export interface Database {
+  readonly backup: NamedBackup;
+  /** The path of the volume that has it. */
+  readonly path: string;
+  readonly port: number;
+  /** Its data directory. */
+  readonly directory: string;
+  /** Whether its variables give the login of its superuser. */
+  readonly hasRootLogin: boolean;
+}
 
-/** A service whose variables include those of its image. */
+/** Why a database gets no backup. */
+export interface NoBackup {
+  readonly reason: string;
+  /** The name that the user could give, unless only a command of their own can help. */
+  readonly database?: NamedBackup["database"] | undefined;
+}
+
+/** A service whose variables and command include those of its image. */
 interface Server extends BackupSubject {
   /** The major version, or `NaN` if the image does not tell it. */
   readonly major: number;
 }
 
 interface Engine {
+  readonly database: NamedBackup["database"];
   /** The names of the official image and of well-known images that extend it. */
   readonly images: RegExp;
-  /** The variable with the server's version, in the official image and all that extend it. */
-  readonly versionVariable: string;
-  readonly script: string;
+  /** The variables with the server's version. The official image has one, and passes it on. */
+  readonly versionVariables: readonly string[];
   directory(server: Server): string;
-  port(server: Server): string;
-  /** Why the script cannot work, if so. */
-  obstacle(server: Server): string | undefined;
+  port(server: Server): string | undefined;
+  /** Why its backup cannot work, if so. */
+  obstacle?(server: Server): string | undefined;
 }
 
-const MYSQL_LAYOUT: Pick<Engine, "directory" | "port"> = {
+const MYSQL_LAYOUT: Pick<Engine, "database" | "directory" | "port"> = {
+  database: "mysql",
   directory: (server) => optionOf(server, "--datadir") ?? "/var/lib/mysql",
-  port: (server) => optionOf(server, "--port|-P") ?? server.environment["MYSQL_TCP_PORT"] ?? "3306",
+  port: (server) => optionOf(server, "--port|-P") ?? server.environment["MYSQL_TCP_PORT"],
 };
 
 const ENGINES: readonly Engine[] = [
   {
-    images: /^(postgres|postgis\/postgis|(pgvector|ankane)\/pgvector|timescale\/timescaledb)$/,
-    versionVariable: "PG_VERSION",
-    script: backupScript("postgres"),
+    database: "postgres",
+    images:
+      /^((immich-app\/)?postgres|postgis\/postgis|(pgvector|ankane)\/pgvector|timescale\/timescaledb)$/,
+    versionVariables: ["PG_VERSION", "PG_MAJOR"],
     directory: postgresDirectory,
-    port: (server) => optionOf(server, "-p|(?:--)?port") ?? server.environment["PGPORT"] ?? "5432",
+    port: (server) => optionOf(server, "-p|(?:--)?port") ?? server.environment["PGPORT"],
     obstacle: postgresObstacle,
   },
-  {
-    ...MYSQL_LAYOUT,
-    images: /^mariadb$/,
-    versionVariable: "MARIADB_VERSION",
-    script: backupScript("mariadb"),
-    obstacle: rootObstacle,
-  },
+  { ...MYSQL_LAYOUT, images: /^mariadb$/, versionVariables: ["MARIADB_VERSION"] },
   {
     ...MYSQL_LAYOUT,
     images: /^mysql$/,
-    versionVariable: "MYSQL_VERSION",
-    script: backupScript("mysql"),
-    obstacle: (server) => server.major === 5 ? "MySQL 5 has no clone plugin" : rootObstacle(server),
+    versionVariables: ["MYSQL_VERSION", "MYSQL_MAJOR"],
+    obstacle: ({ major }) => major === 5 ? "MySQL 5 has no clone plugin" : undefined,
+  },
+  {
+    database: "redis",
+    images: /^(redis|valkey\/valkey)$/,
+    versionVariables: ["REDIS_VERSION", "VALKEY_VERSION", "REDIS_DOWNLOAD_URL"],
+    directory: (server) => optionOf(server, "--dir") ?? "/data",
+    port: (server) => optionOf(server, "--port"),
   },
 ];
 
 /** Unofficial images of the engines. Backups refuse to copy their files while they run. */
-const OTHER_BUILDS =
-  /(^|\/)(postgres(ql)?|postgis|timescaledb(-ha)?|mariadb|(mysql|percona)(-server)?)$/;
+const OTHER_BUILDS: readonly Pick<Engine, "database" | "images">[] = [
+  { database: "postgres", images: /(^|\/)(postgres(ql)?|postgis|timescaledb(-ha)?)$/ },
+  { database: "mysql", images: /(^|\/)(mariadb|(mysql|percona)(-server)?)$/ },
+];
 /** Servers whose files backups do copy while they run, which can give an inconsistent copy. */
 const OTHER_SERVERS =
   /(^|\/)(mongo(db)?|clickhouse(-server)?|(elastic|open)search|cassandra|cockroach|neo4j|influxdb|mssql\/server)$/;
 /** A command line that starts the server, unlike that of a service that only runs a client. */
 const STARTS_SERVER =
-  /^$|^-|docker-entrypoint\.sh|(^|[;&\n]|\bexec|sh -\w*c)\s*(\S*\/)?(postgres|mysqld|mariadbd)(\s|$)/;
+  /^$|^-|docker-entrypoint\.sh|(^|[;&\n]|\bexec|sh -\w*c)\s*(\S*\/)?(postgres|mysqld|mariadbd|(redis|valkey)-server)(\s|$)/;
+/** What may keep a backup from logging in to Redis, whose files are then read instead. */
+const REDIS_ACCESS = /\.conf\b|--(aclfile|user|include|tls-port|rename-command|sentinel)\b/;
 
-/** How to back up a service's database. It is `undefined` if reading the files is enough. */
-export function backupCommandFor(service: BackupSubject): DatabaseBackup | undefined {
+/** A service's database. It is `undefined` if reading the files is enough. */
+export function databaseOf(service: BackupSubject): Database | NoBackup | undefined {
   if (service.volumes.length === 0) return undefined;
+  const { config } = service;
   const { name, tag } = splitReference(service.image ?? "");
-  const imageVariables = service.config?.env ?? {};
-  const isOfficial = service.config?.entrypoint[0]?.endsWith("docker-entrypoint.sh") &&
-    STARTS_SERVER.test(service.config.cmd.join(" "));
-  const engine = ENGINES.find(({ images, versionVariable }) =>
-    images.test(name) || (isOfficial && versionVariable in imageVariables)
-  );
+  const engine = ENGINES.find((each) => config && isImageOf(each, config)) ??
+    ENGINES.find(({ images }) => images.test(name));
   if (engine === undefined) return withoutEngine(name);
   if (!STARTS_SERVER.test(service.command.join(" "))) return undefined;
-  const environment = { ...imageVariables, ...service.environment };
-  const major = versionIn(imageVariables[engine.versionVariable] ?? tag);
-  return backupOf(engine, { ...service, environment, major });
+  const command = service.command.length > 0 ? service.command : config?.cmd ?? [];
+  const environment = { ...config?.env, ...service.environment };
+  // Only the file's variables make a deploy create a login for backups.
+  if (engine.database === "mysql" && hidesRoot(environment) && !hidesRoot(service.environment)) {
+    return missedBackup("its image hides root's password, and its environment does not say so");
+  }
+  const version = engine.versionVariables.map((name) => config?.env[name]).find(Boolean);
+  return databaseIn(engine, { ...service, command, environment, major: versionIn(version ?? tag) });
 }
 
-function backupOf(engine: Engine, server: Server): DatabaseBackup | undefined {
+/** An application's image may have a version variable for its client, but starts something else. */
+function isImageOf({ database, versionVariables }: Engine, config: ImageConfig): boolean {
+  const { entrypoint, cmd, env, ports } = config;
+  const runsCmd = entrypoint.length === 0 || entrypoint.some((word) => /entrypoint/.test(word));
+  return STARTS_SERVER.test((runsCmd ? cmd : entrypoint).join(" ")) &&
+    ports.includes(DATABASE_PORTS[database]) && versionVariables.some((name) => name in env);
+}
+
+function databaseIn(engine: Engine, server: Server): Database | NoBackup | undefined {
+  const { database } = engine;
   const directory = posix.resolve("/", engine.directory(server));
   const path = server.volumes.filter((each) => `${directory}/`.startsWith(`${each}/`)).sort().pop();
   if (path === undefined) return undefined;
-  const obstacle = engine.obstacle(server);
+  const port = Number(engine.port(server) ?? DATABASE_PORTS[database]);
+  const hasPort = Number.isInteger(port) && port > 0;
+  if (database === "redis" && (!hasPort || REDIS_ACCESS.test(server.command.join(" ")))) {
+    return undefined;
+  }
+  const obstacle = engine.obstacle?.(server);
   if (obstacle !== undefined) return missedBackup(obstacle);
-  const port = Number(engine.port(server));
-  if (!Number.isInteger(port) || port < 1) return missedBackup("its port is not known");
-  const args = [server.host, String(port), path, directory];
-  const command = ["bash", "-ec", engine.script, "backup", ...args];
-  return { path, port, command };
+  if (!hasPort) return missedBackup("its port is not known", database);
+  const backup = {
+    database,
+    ...port !== DATABASE_PORTS[database] && { port },
+    ...database === "mysql" && directory !== path && { directory },
+  };
+  return { backup, path, port, directory, hasRootLogin: !hidesRoot(server.environment) };
 }
 
-function withoutEngine(name: string): DatabaseBackup | undefined {
-  if (OTHER_BUILDS.test(name)) return missedBackup("its image is not the official one");
+function withoutEngine(name: string): NoBackup | undefined {
+  const build = OTHER_BUILDS.find(({ images }) => images.test(name));
+  if (build) return missedBackup("its image does not extend the official one", build.database);
   if (!OTHER_SERVERS.test(name)) return undefined;
   return { reason: "backups read its files while they change, so a restored copy may be corrupt" };
 }
 
-/** The result for a database that has no backup command, and why. */
-export function missedBackup(cause: string): DatabaseBackup {
-  return { reason: `backups will miss its database, because ${cause}` };
+/** The result for a database that gets no backup, and why. */
+export function missedBackup(cause: string, database?: NamedBackup["database"]): NoBackup {
+  return { reason: `backups will miss its database, because ${cause}`, database };
 }
 
 function postgresDirectory({ environment, major }: Server): string {
@@ -134,18 +171,6 @@ function postgresObstacle(server: Server): string | undefined {
   if (server.major === 9) return "PostgreSQL 9 has no temporary replication slots";
   if (optionOf(server, "(?:--)?wal[_-]level") === "minimal") return "its wal_level is minimal";
   return undefined;
-}
-
-function rootObstacle({ environment }: Server): string | undefined {
-  const named = (suffix: string) =>
-    [`MARIADB_${suffix}`, `MYSQL_${suffix}`].find((name) => environment[name]);
-  // The entrypoints take any value for true, even "no".
-  const hidden = ["RANDOM_ROOT_PASSWORD", "ROOT_PASSWORD_HASH", "ONETIME_PASSWORD"]
-    .map(named).find(Boolean);
-  if (hidden !== undefined) return `root's password is not known with ${hidden}`;
-  const host = named("ROOT_HOST");
-  if (host === undefined || environment[host] === "%") return undefined;
-  return `${host} limits where root may connect from`;
 }
 
 /** The value of an option on the server's command line. `names` is a regular expression. */

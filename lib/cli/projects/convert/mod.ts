@@ -16,7 +16,8 @@
  * | writing an application                     | `applications.ts`, `secret_values.ts`     |
  * | recording the volumes inside others        | `nested_volumes.ts`                       |
  * | writing its programs                       | `programs.ts`, `supervision.ts`           |
- * | backing up databases                       | `database_backups.ts`, `backup_scripts/`  |
+ * | recognizing databases for backups          | `database_backups.ts`                     |
+ * | each volume's `backup`                     | `volume_backups.ts`                       |
  * | names, small helpers, and bounds           | `values.ts`, `limits.ts`                  |
  *
  * @module

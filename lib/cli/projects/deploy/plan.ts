@@ -111,7 +111,17 @@ export function convertOrRefuse(
     .flatMap(({ live }) => Object.entries(objectOf(live?.application?.["programs"])))
     .filter(([, program]) => !objectOf(program)["once"] && !objectOf(program)["cron"])
     .map(([name]) => name);
-  const known = { images, existingVolumes, running, canStoreSecrets, ...choiceOptionsOf(target) };
+  const liveFiles = Object.fromEntries(
+    (view?.apps ?? []).map(({ name, live }) => [name, live?.application]),
+  );
+  const known = {
+    images,
+    existingVolumes,
+    liveFiles,
+    running,
+    canStoreSecrets,
+    ...choiceOptionsOf(target),
+  };
   const conversion = convertProject(project, known);
   const refused = conversion.findings.filter(({ kind }) => kind === "refused");
   if (refused.length === 0) return conversion;

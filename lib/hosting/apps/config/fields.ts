@@ -67,6 +67,22 @@ export interface VolumeOptions {
   readonly archive?: ArchiveOptions;
 }
 
+/** A volume as a file gives it. */
+export interface VolumeEntry extends Omit<VolumeOptions, "backup"> {
+  /** It may also name a database, which validation replaces with a command. */
+  readonly backup?: NonNullable<VolumeOptions["backup"]> | NamedBackup;
+}
+
+/** A backup of a database that Muster has the command for. */
+export interface NamedBackup {
+  /** The kind of server. `mysql` includes MariaDB, and `redis` includes Valkey. */
+  readonly database: "postgres" | "mysql" | "redis";
+  /** The port that it listens on. */
+  readonly port?: number;
+  /** Its data directory. */
+  readonly directory?: string;
+}
+
 /** A directory of immutable files in a volume, such as a database's write-ahead log. */
 export interface ArchiveOptions {
   /** The directory's name, at the top of the volume. */
@@ -100,7 +116,7 @@ export interface ApplicationFile extends ServicesFile, ImageFields {
   /** The host names that lead to programs of its project. */
   names?: Names;
   /** The volumes, by name. */
-  volumes?: Readonly<Record<string, VolumeOptions>>;
+  volumes?: Readonly<Record<string, VolumeEntry>>;
   /** Whether another member keeps a copy of the volumes, and takes over. */
   standby?: boolean | Partial<StandbyOptions>;
   /** The paths of `VOLUME` that need no volume. */
@@ -306,7 +322,25 @@ const ARCHIVE_FIELDS: FieldTable<ArchiveOptions> = {
   },
 };
 
-const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
+const NAMED_BACKUP_FIELDS: FieldTable<NamedBackup> = {
+  database: {
+    ...oneOf("postgres", "mysql", "redis"),
+    description: "The kind of server. `mysql` includes MariaDB, and `redis` includes Valkey.",
+    isRequired: true,
+  },
+  port: {
+    ...integer(1, 65_535),
+    description: "Which of the server's ports in `names` to connect to.",
+    whenAbsent: "the standard or only one, or else `tcp.port`",
+  },
+  directory: {
+    ...string('a path in the volume, like "/var/lib/mysql/data"'),
+    description: "The data directory of PostgreSQL, MySQL or MariaDB.",
+    whenAbsent: "PostgreSQL's `PGDATA`, or else the volume's path",
+  },
+};
+
+const VOLUME_FIELDS: FieldTable<VolumeEntry> = {
   path: {
     ...string('a path in the release, like "storage"'),
     description: "Where the volume appears in each release; with `image`, an absolute path.",
@@ -337,11 +371,12 @@ const VOLUME_FIELDS: FieldTable<VolumeOptions> = {
     since: "0.7.0",
   },
   backup: {
-    schema: { ...COMMAND.schema, type: ["string", "array", "boolean"] },
-    expected: `false, ${COMMAND.expected}`,
-    description: "A command that writes all that a restore should put in the volume into " +
-      "`$MUSTER_BACKUP_DIR`, or `false` to leave the volume out of backups.",
+    schema: { ...COMMAND.schema, type: ["string", "array", "boolean", "object"] },
+    expected: `false, an object with "database", ${COMMAND.expected}`,
+    description: "The database that the volume holds, a command that writes all that a restore " +
+      "should put in it into `$MUSTER_BACKUP_DIR`, or `false` to leave it out of backups.",
     whenAbsent: "its files are backed up",
+    fields: NAMED_BACKUP_FIELDS,
     since: "0.5.0",
   },
   backupTimeoutMs: {

@@ -13,6 +13,8 @@
  * | programs with `once`                         | `once_programs.ts`     |
  * | validating `replicas`                        | `replica_rules.ts`     |
  * | validating volumes                           | `volume_rules.ts`      |
+ * | a `backup` that names a database             | `named_backups.ts`     |
+ * | the scripts of those backups                 | `backup_scripts/`      |
  * | validating `tcp` and `uses`                  | `private_ports.ts`     |
  * | the field `names`                            | `names.ts`             |
  * | which programs other members' proxies reach  | `proxied_programs.ts`  |
@@ -47,9 +49,12 @@ export {
   type ArchiveOptions,
   type BuildOptions,
   DECLARED_QUEUE_DEFAULTS,
+  type NamedBackup,
   servicesSchemaText,
+  type VolumeEntry,
   type VolumeOptions,
 } from "./fields.ts";
+export { DATABASE_PORTS, hidesRoot } from "./named_backups.ts";
 export { foreignSyntaxFaults, foreignSyntaxWarnings } from "./foreign_syntax.ts";
 export { loginsIn, registryLoginFault } from "./registry_login.ts";
 export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";

@@ -33,6 +33,7 @@ import { checkImageFields, splitCommand, withImageCommands } from "./image_progr
 import { checkImageSource, hasImageUsers } from "./image_source.ts";
 import { APPLICATION_BYTES } from "./limits.ts";
 import { checkMounts, usesVolumePaths } from "./mount_rules.ts";
+import { withBackupCommands } from "./named_backups.ts";
 import { checkNames } from "./names.ts";
 import { checkPrivatePorts } from "./private_ports.ts";
 import { checkOnceFields, checkOnceOrder } from "./once_programs.ts";
@@ -51,10 +52,11 @@ import { marked, MARKS, SEED_MARK } from "./version_marks.ts";
  * @throws {TypeError} naming the field, its value and the rule that it breaks.
  */
 export function readApplication(given: unknown): Application {
-  const file: unknown = isJsonObject(given) && isJsonObject(given["programs"])
+  const unmarked: unknown = isJsonObject(given) && isJsonObject(given["programs"])
     ? { ...given, programs: marked(given["programs"], []) }
     : given;
-  checkFile(file);
+  checkFile(unmarked);
+  const file = withBackupCommands(unmarked);
   const top = new FieldReader(APPLICATION_FIELDS, file, inFile);
   const { name, hookTimeoutMs } = file;
   // A *mark* is a field added to every program, so that a version without a feature refuses it.

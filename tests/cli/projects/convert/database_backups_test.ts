@@ -1,9 +1,11 @@
 import { assert, assertEquals, assertMatch } from "@std/assert";
+import type { JsonObject } from "../../../../lib/base/core/mod.ts";
 import {
-  backupCommandFor,
   type BackupSubject,
+  databaseOf,
 } from "../../../../lib/cli/projects/convert/database_backups.ts";
 import type { ImageConfig } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { testRows, volume } from "./examples.ts";
 
 const PG = "/var/lib/postgresql";
 const MYSQL = "/var/lib/mysql";
@@ -19,17 +21,35 @@ const EXTENDS_POSTGRES: ImageConfig = {
   hasHealthcheck: false,
 };
 
-function backupOf(fields: Partial<BackupSubject>): ReturnType<typeof backupCommandFor> {
+const EXTENDS_VALKEY: ImageConfig = {
+  ...EXTENDS_POSTGRES,
+  entrypoint: ["tini", "--", "docker-entrypoint.sh"],
+  cmd: ["valkey-server"],
+  env: { VALKEY_VERSION: "8.1.0" },
+  ports: [6379],
+};
+
+function backupOf(fields: Partial<BackupSubject>): ReturnType<typeof databaseOf> {
   const volumes = [PG, MYSQL];
-  return backupCommandFor({ host: "db", environment: {}, command: [], volumes, ...fields });
+  return databaseOf({ environment: {}, command: [], volumes, ...fields });
 }
 
-Deno.test("a backup command gets the server's port, volume and data directory", () => {
+Deno.test("a database is found with its port, volume and data directory", () => {
   const rows: (Partial<BackupSubject> & { expected: string })[] = [
     { image: "postgres:16", volumes: [`${PG}/data`], expected: `5432 ${PG}/data ${PG}/data` },
     { image: "docker.io/library/postgres:18-alpine", expected: `5432 ${PG} ${PG}/18/docker` },
     { image: "pgvector/pgvector:0.8.1-pg18", expected: `5432 ${PG} ${PG}/18/docker` },
     { config: EXTENDS_POSTGRES, expected: `5432 ${PG} ${PG}/18/docker` },
+    {
+      config: {
+        ...EXTENDS_POSTGRES,
+        entrypoint: ["/usr/local/bin/immich-docker-entrypoint.sh"],
+        cmd: ["postgres", "-c", "config_file=/etc/postgresql/postgresql.conf"],
+        env: { PG_MAJOR: "14" },
+      },
+      expected: `5432 ${PG} ${PG}/data`,
+    },
+    { config: EXTENDS_VALKEY, volumes: ["/data"], expected: "6379 /data /data" },
     {
       image: "postgres",
       environment: { PGDATA: "/data/pg/", PGPORT: "5433" },
@@ -51,19 +71,17 @@ Deno.test("a backup command gets the server's port, volume and data directory", 
   ];
   for (const { expected, ...fields } of rows) {
     const backup = backupOf(fields);
-    assert(backup && "command" in backup, expected);
-    assertEquals(backup.command.slice(-4).join(" "), `db ${expected}`);
+    assert(backup && "backup" in backup, expected);
+    assertEquals(`${backup.port} ${backup.path} ${backup.directory}`, expected);
   }
 });
 
 Deno.test("a database that gets no backup command gets the reason", () => {
   const rows: (Partial<BackupSubject> & { reason: RegExp })[] = [
-    { image: "mariadb", environment: { MYSQL_RANDOM_ROOT_PASSWORD: "no" }, reason: /_RANDOM_/ },
-    { image: "mariadb", environment: { MARIADB_ROOT_HOST: "localhost" }, reason: /ROOT_HOST/ },
     { image: "mysql:5.7", reason: /no clone plugin/ },
     { image: "postgres:9.6", reason: /PostgreSQL 9/ },
     { image: "postgres", command: ["-c", "wal_level=minimal"], reason: /wal_level/ },
-    { image: "bitnami/postgresql", reason: /not the official one/ },
+    { image: "bitnami/postgresql", reason: /not extend the official one/ },
     { image: "mongo:7", reason: /may be corrupt/ },
   ];
   for (const { reason, ...fields } of rows) {
@@ -75,10 +93,83 @@ Deno.test("a database that gets no backup command gets the reason", () => {
 
 Deno.test("a service that keeps no database server in a volume needs no backup command", () => {
   const rows: Partial<BackupSubject>[] = [
-    { image: "redis:7" },
+    { image: "redis:7", volumes: ["/data"], command: ["--aclfile", "/etc/users.acl"] },
+    { config: { ...EXTENDS_POSTGRES, cmd: ["node", "server.js"] } },
+    { config: { ...EXTENDS_POSTGRES, cmd: [], ports: [3000] } },
     { image: "postgres", volumes: ["/dumps"] },
     { image: "postgres", command: ["sh", "-c", "pg_dump -h postgres -U postgres >/dumps/all"] },
     { config: { ...EXTENDS_POSTGRES, entrypoint: ["/dump-daily"] } },
   ];
   for (const fields of rows) assertEquals(backupOf(fields), undefined);
 });
+
+const RANDOM_ROOT = {
+  image: "mysql:8",
+  environment: { MYSQL_RANDOM_ROOT_PASSWORD: "1" },
+  volumes: [volume("rows", MYSQL)],
+};
+const POSTGRES = { image: "postgres:17", volumes: [volume("rows", `${PG}/data`)] };
+const REDIS = {
+  image: "redis",
+  command: ["--appendonly", "yes"],
+  volumes: [volume("rows", "/data")],
+};
+const COMMAND_OF_0_8 = [
+  "bash",
+  "-ec",
+  "SCRIPT",
+  "backup",
+  "db",
+  "5432",
+  `${PG}/data`,
+  `${PG}/data`,
+];
+
+function deployedWith(backup?: string[]): Record<string, JsonObject> {
+  return { "shop-db": { programs: { db: {} }, volumes: { rows: backup ? { backup } : {} } } };
+}
+
+testRows([
+  {
+    name: "a database with a random root password is backed up by name",
+    services: { db: RANDOM_ROOT },
+    fields: { "shop-db.volumes.rows": { path: MYSQL, backup: { database: "mysql" } } },
+    noted: /^(?![^]*backup)/,
+  },
+  {
+    name: "a new Redis is backed up by name",
+    services: { db: REDIS },
+    fields: { "shop-db.volumes.rows.backup": { database: "redis" } },
+  },
+  {
+    name: "a database keeps the command that version 0.8.0 gave it",
+    services: { db: POSTGRES },
+    liveFiles: deployedWith(COMMAND_OF_0_8),
+    fields: { "shop-db.volumes.rows": { path: `${PG}/data`, backup: COMMAND_OF_0_8 } },
+  },
+  {
+    name: "a new port replaces that command",
+    services: { db: { ...POSTGRES, environment: { PGPORT: "6000" }, expose: ["6000"] } },
+    liveFiles: deployedWith(COMMAND_OF_0_8),
+    fields: { "shop-db.volumes.rows.backup": { database: "postgres", port: 6000 } },
+  },
+  {
+    name: "a deployed database without a backup gets the line to add, and no restart",
+    services: { db: RANDOM_ROOT },
+    liveFiles: deployedWith(),
+    fields: { "shop-db.volumes.rows": { path: MYSQL } },
+    noted: /will miss.*\{rows: \{backup: \{database: mysql\}\}\}/,
+  },
+  {
+    name: "x-muster names the database of a deployed service",
+    services: { db: REDIS },
+    options: { db: { volumes: { rows: { backup: { database: "redis" } } } } },
+    liveFiles: deployedWith(),
+    fields: { "shop-db.volumes.rows": { path: "/data", backup: { database: "redis" } } },
+  },
+  {
+    name: "an unknown image of a known database is advised to name it",
+    services: { db: { image: "percona", volumes: [volume("rows", MYSQL)] } },
+    noted: /backup: \{database: mysql\}/,
+  },
+]);

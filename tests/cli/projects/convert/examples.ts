@@ -26,7 +26,8 @@ const PLAIN_IMAGE: ImageConfig = {
 };
 
 /** The project `shop`. A service's image is `app`, unless it names another. */
-export interface Example extends Pick<ConvertOptions, "choices" | "hosts" | "undeployed"> {
+export interface Example
+  extends Pick<ConvertOptions, "choices" | "hosts" | "undeployed" | "liveFiles"> {
   services: Record<string, JsonObject>;
   /** `x-muster`. */
   options?: unknown;
@@ -75,7 +76,7 @@ export function convert(example: Example): Conversion {
   const { choices = Object.fromEntries(names.map((name) => [`shop-${name}`, released])) } = example;
   const images = withDefaults(PLAIN_IMAGE, example.images);
   const options = { images, existingVolumes, canStoreSecrets, choices, hosts, undeployed };
-  return convertProject(projectOf(example), options);
+  return convertProject(projectOf(example), { ...options, liveFiles: example.liveFiles ?? {} });
 }
 
 /** An example as Docker's parser would read it. */

@@ -53,7 +53,9 @@ export async function make(roomBytes: number, since: number): Promise<Prepared> 
   using listing = new ListingWriter("copies/work/listed");
   const found = survey((entry) => listing.add(entry));
   if (found.server) {
-    throw new Error(`${found.server}: give the volume a "backup" command (docs/databases.md)`);
+    throw new Error(
+      `${found.server}: name it in the volume's "backup" (docs/backups.md)`,
+    );
   }
   const databases = await copyDatabases(found.databases, roomBytes);
   const unsettled: string[] = [];

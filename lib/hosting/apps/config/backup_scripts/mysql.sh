@@ -1,12 +1,8 @@
 # shellcheck shell=bash
 # MySQL's image has no tool for physical backups, and a volume cannot be restored from a dump. So a
 # temporary server fetches a copy with the clone plugin.
-finish_if_stopped ibtmp1
-copy_rest "$volume"
-
-password=$(setting MYSQL_ROOT_PASSWORD)
 donor() {
-  MYSQL_PWD=$password mysql --no-defaults -NB --protocol=tcp -h "$host" -P "$port" -u root -e "$1"
+  MYSQL_PWD=$password mysql --no-defaults -NB --protocol=tcp -h "$host" -P "$port" -u "$user" -e "$1"
 }
 recipient() {
   MYSQL_PWD='' mysql --no-defaults --protocol=socket -h localhost -S "$work/socket" -u root
@@ -43,7 +39,7 @@ clone=$target/.clone quote="'"
 printf '%s\n' "SET GLOBAL clone_enable_compression = ON;" \
   "SET GLOBAL clone_valid_donor_list = '$host:$port';" \
   "SET sql_mode = 'NO_BACKSLASH_ESCAPES';" \
-  "CLONE INSTANCE FROM root@'$host':$port IDENTIFIED BY '${password//$quote/$quote$quote}'" \
+  "CLONE INSTANCE FROM $user@'$host':$port IDENTIFIED BY '${password//$quote/$quote$quote}'" \
   "DATA DIRECTORY = '${clone//$quote/$quote$quote}';" | recipient
 mv "$clone"/* "$target"
 rmdir "$clone"

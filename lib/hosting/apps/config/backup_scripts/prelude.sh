@@ -1,10 +1,11 @@
 # shellcheck shell=bash
-# The start of each backup script. The arguments are the server's host and port, the path of the
-# volume, and the data directory, which is that path or inside it.
+# The start of the Bash scripts. The arguments are the server's host (empty for a private port), its
+# port, the path of the volume, and the data directory (empty for PGDATA, or else the volume).
 set -o pipefail
 shopt -s dotglob nullglob
 export LC_ALL=C
-host=$1 port=$2 volume=$3 data=$4
+host=${1:-$MUSTER_TCP_HOST} port=$2 volume=$3 data=${4:-${PGDATA:-$3}}
+data=${data%/}
 target=$MUSTER_BACKUP_DIR${data#"$volume"}
 work=$(mktemp -d)
 
@@ -12,6 +13,8 @@ fail() {
   echo "$*" >&2
   exit 1
 }
+
+[[ $data/ == "$volume"/* ]] || fail "the data directory $data is not in the volume at $volume"
 
 # Prints a variable as the entrypoints read it: from NAME, or from the file that NAME_FILE names.
 setting() {

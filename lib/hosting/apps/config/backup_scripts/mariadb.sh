@@ -1,19 +1,14 @@
 # shellcheck shell=bash
 # A backup with mariadb-backup, prepared so that the server can start on it.
-finish_if_stopped ibtmp1
-copy_rest "$volume"
-
-MYSQL_PWD=$(setting MARIADB_ROOT_PASSWORD)
-[ -n "$MYSQL_PWD" ] || MYSQL_PWD=$(setting MYSQL_ROOT_PASSWORD)
-export MYSQL_PWD
 tool=$(command -v mariadb-backup || command -v mariabackup) || fail "the image lacks mariadb-backup"
+export MYSQL_PWD=$password
 
 # The tool prints two lines for each file, so only the end of a failure is logged.
 run() {
   "$tool" "$@" --target-dir="$target" 2>"$work/log" || fail "$(tail -n 20 "$work/log")"
 }
 
-run --backup --protocol=tcp --host="$host" --port="$port" --user=root --datadir="$data"
+run --backup --protocol=tcp --host="$host" --port="$port" --user="$user" --datadir="$data"
 run --prepare
 # Left in a restored volume, the tool's own files would get in the way of the next backup.
 rm -f "$target"/{xtrabackup_*,mariadb_backup_*,backup-my.cnf}

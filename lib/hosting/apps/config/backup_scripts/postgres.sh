@@ -8,8 +8,8 @@ finish_if_stopped postmaster.pid
 copy_rest "$volume"
 
 user=$(setting POSTGRES_USER)
-PGPASSWORD=$(setting POSTGRES_PASSWORD)
-export PGPASSWORD PGUSER=${user:-postgres} PGCONNECT_TIMEOUT=60
+password=$(setting POSTGRES_PASSWORD)
+export PGUSER=${user:-postgres} PGPASSWORD=${password:-${PGPASSWORD-}} PGCONNECT_TIMEOUT=60
 mkfifo "$work/queries" "$work/rows"
 psql -XAtqw -v ON_ERROR_STOP=1 -h "$host" -p "$port" -d postgres <"$work/queries" >"$work/rows" &
 exec 3>"$work/queries" 4<"$work/rows"

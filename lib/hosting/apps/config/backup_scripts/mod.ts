@@ -1,0 +1,38 @@
+/**
+ * The scripts that back up a running database. Each writes a data directory on which the server can
+ * start, so a restore needs no further step. A script is part of its application's release, so a
+ * change to one restarts those databases at their next deploy.
+ *
+ * | owns                                              | file              |
+ * |---------------------------------------------------|-------------------|
+ * | the arguments, other files, and a stopped server  | `prelude.sh`      |
+ * | PostgreSQL                                        | `postgres.sh`     |
+ * | logging in to MariaDB or MySQL                    | `mysql_common.sh` |
+ * | creating a login there, if root's is not known    | `mysql_login.sh`  |
+ * | MariaDB                                           | `mariadb.sh`      |
+ * | MySQL                                             | `mysql.sh`        |
+ * | Redis and Valkey                                  | `redis.sh`        |
+ *
+ * @module
+ */
+import mariadb from "./mariadb.sh" with { type: "text" };
+import mysql from "./mysql.sh" with { type: "text" };
+import mysqlCommon from "./mysql_common.sh" with { type: "text" };
+import mysqlLogin from "./mysql_login.sh" with { type: "text" };
+import postgres from "./postgres.sh" with { type: "text" };
+import prelude from "./prelude.sh" with { type: "text" };
+import redis from "./redis.sh" with { type: "text" };
+
+const SCRIPTS = {
+  postgres: prelude + postgres,
+  // Only MariaDB has the Aria engine.
+  mysql: `${prelude}${mysqlCommon}if [ -e "$data/aria_log_control" ]; then\n` +
+    `${mariadb}else\n${mysql}fi\n`,
+  mysqlLogin,
+  redis,
+};
+
+/** A whole script. It has no comments, so that editing those restarts nothing. */
+export function backupScript(name: keyof typeof SCRIPTS): string {
+  return SCRIPTS[name].replace(/^ *(#.*)?\n/gm, "");
+}

@@ -1,0 +1,106 @@
+# shellcheck shell=sh
+# Fetches a snapshot from Redis or Valkey, as a replica does. Their Alpine images have no Bash. The
+# arguments are the server's host (empty for a private port), its port, the path of the volume, and
+# the server's command line.
+host=${1:-$MUSTER_TCP_HOST} port=$2 line=$4
+volume=$(cd "$3" && pwd -P)
+
+fail() {
+  echo "$*" >&2
+  exit 1
+}
+
+client=$(command -v valkey-cli || command -v redis-cli) || fail "there is no redis-cli"
+
+ask() {
+  "$client" -h "$host" -p "$port" "$@" </dev/null
+}
+
+setting() {
+  ask config get "$1" | sed -n 2p
+}
+
+# Prints the server's password, from wherever the server got it.
+password() {
+  # A Compose project keeps a script that has a password in a variable.
+  case $line in *' eval "$'*) eval "line=${line##* eval }" ;; esac
+  line="$line ${REDIS_ARGS-} ${VALKEY_EXTRA_FLAGS-}"
+  # A shell word is made of double quotes, single quotes, substitutions and plain characters.
+  piece='"(\$\([^)]*\)|[^"])*"|'"'[^']*'"'|\$\([^)]*\)|[^ ;&|"'"']"
+  word=$(printf '%s\n' "$line" | sed -nE "s/.*--requirepass +(($piece)+).*/\\1/p")
+  file=$(printf '%s\n' "$line" | sed -nE 's/.* ([^ ]+\.conf)( .*|$)/\1/p')
+  if [ -n "$word" ]; then
+    (eval "printf %s $word") 2>/dev/null
+  elif grep -qs '^ *requirepass ' "$file"; then
+    sed -nE "s/^ *requirepass +[\"']?(.*[^\"'[:space:]]).*/\\1/p" "$file" | tail -n 1
+  elif [ -n "${REDIS_PASSWORD_FILE-}" ]; then
+    cat "$REDIS_PASSWORD_FILE"
+  else
+    printf %s "${REDIS_PASSWORD-}"
+  fi
+}
+
+# Prints a value that changes with any file of the volume.
+fingerprint() {
+  find "$volume/" -exec stat -c '%n %s %y' {} + | sha256sum
+}
+
+# Copies what a directory of the volume has besides the server's data, such as users.acl.
+copy_rest() {
+  mkdir -p "$MUSTER_BACKUP_DIR${1#"$volume"}"
+  for entry in "$1"/* "$1"/.[!.]*; do
+    case ${entry#"$data"/} in "$snapshot" | "$log" | "$logs" | temp-*) continue ;; esac
+    case $data/ in
+      "$entry"/*) copy_rest "$entry" ;;
+      *) if [ -e "$entry" ]; then cp -a "$entry" "$MUSTER_BACKUP_DIR${1#"$volume"}"; fi ;;
+    esac
+  done
+}
+
+# A server without a password refuses a client that sends one, so the first attempt has none.
+given=${REDISCLI_AUTH:-${VALKEYCLI_AUTH-}}
+unset REDISCLI_AUTH VALKEYCLI_AUTH
+reply=$(ask ping) || reply=
+case $reply in
+  '')
+    echo "The server does not answer, so its files are copied as they are"
+    before=$(fingerprint)
+    cp -a "$volume/." "$MUSTER_BACKUP_DIR"
+    [ "$(fingerprint)" = "$before" ] || fail "files changed, but no server answers on port $port"
+    exit 0
+    ;;
+  NOAUTH*)
+    REDISCLI_AUTH=${given:-$(password)}
+    export REDISCLI_AUTH
+    reply=$(ask ping)
+    ;;
+esac
+case $reply in
+  PONG) ;;
+  NOAUTH*) fail "it cannot log in: give the program its password in the secret REDISCLI_AUTH" ;;
+  *) fail "the server answers $reply" ;;
+esac
+
+data=$(setting dir)
+snapshot=$(setting dbfilename)
+logs=$(setting appenddirname)
+log=$(setting appendfilename)
+# Versions before 7 do not tell the name of the log.
+log=${log:-appendonly.aof}
+case $data/ in
+  /) fail "the server refuses CONFIG GET" ;;
+  "$volume"/*) target=$MUSTER_BACKUP_DIR${data#"$volume"} ;;
+  *) fail "the data directory $data is not in the volume at $volume" ;;
+esac
+
+copy_rest "$volume"
+ask --rdb "$target/$snapshot"
+# With appendonly, the server ignores its snapshot, but loads one that has the name of its log.
+case $(setting appendonly) in
+  yes) cp "$target/$snapshot" "$target/$log" ;;
+  no) ;;
+  *) fail "the server has stopped answering" ;;
+esac
+if [ "$(id -u)" = 0 ]; then
+  find "$target" -maxdepth 1 -user 0 -exec chown "$(stat -c %u:%g "$data")" {} +
+fi

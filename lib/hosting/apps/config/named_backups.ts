@@ -1,0 +1,165 @@
+/**
+ * Expands `"backup": {"database": NAME}` into a command. A release holds only the command, so older
+ * members run it, and a deploy token's grant treats it like any other.
+ */
+import { posix } from "node:path";
+import { isJsonObject, isWithin, type JsonObject, shellQuoted } from "../../../base/core/mod.ts";
+import type { ProgramEntry } from "../../workers/configuration/mod.ts";
+import { backupScript } from "./backup_scripts/mod.ts";
+import type { ApplicationFile, NamedBackup, VolumeEntry, VolumeOptions } from "./fields.ts";
+import { withImageCommands } from "./image_programs.ts";
+import { volumeMountsOf } from "./mount_rules.ts";
+import { namedPrograms } from "./names.ts";
+
+/** The standard port of each database that a backup can name. */
+export const DATABASE_PORTS: Readonly<Record<NamedBackup["database"], number>> = {
+  postgres: 5432,
+  mysql: 3306,
+  redis: 6379,
+};
+
+/** The variables that hide root's password. The entrypoints take any value for true, even "no". */
+const HIDES_ROOT =
+  /^(MYSQL|MARIADB)_(RANDOM_ROOT_PASSWORD|ROOT_PASSWORD_HASH|ONETIME_PASSWORD)(_FILE)?$/;
+const LIMITS_ROOT = /^(MYSQL|MARIADB)_ROOT_HOST(_FILE)?$/;
+
+/** A file without named backups. */
+type ExpandedFile = ApplicationFile & {
+  readonly volumes?: Readonly<Record<string, VolumeOptions>>;
+};
+
+/** A database server, as its backup command finds it. */
+interface Server {
+  readonly program: string;
+  /** Its host name in `names`; empty for a private port. */
+  readonly host: string;
+  readonly port: number;
+  /** Where its program has the volume. */
+  readonly path: string;
+}
+
+/** A backup command, and the variables that the server's program needs for it. */
+interface Expansion {
+  readonly command: string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
+type Wrong = (why: string) => TypeError;
+
+/**
+ * Replaces each named backup of a file whose fields are valid.
+ *
+ * @throws {TypeError} if the file does not tell which program is the server, or how to reach it.
+ */
+export function withBackupCommands(file: ApplicationFile): ExpandedFile {
+  const volumes: Record<string, VolumeEntry> = { ...file.volumes };
+  const programs: Record<string, ProgramEntry> = { ...file.programs };
+  for (const [name, volume] of Object.entries(volumes)) {
+    if (!isJsonObject(volume.backup)) continue;
+    const backup = volume.backup as NamedBackup;
+    const wrong: Wrong = (why) => new TypeError(`volumes.${name}.${why}`);
+    const server = serverOf(file, name, backup, wrong);
+    const { command, env } = expansionOf(file, server, backup, wrong);
+    const entry = programs[server.program] as ProgramEntry;
+    volumes[name] = { ...volume, backup: command, backupProgram: server.program };
+    if (env) programs[server.program] = { ...entry, env: { ...env, ...entry.env } };
+  }
+  return { ...file, programs, ...file.volumes && { volumes } } as ExpandedFile;
+}
+
+function serverOf(
+  file: ApplicationFile,
+  volume: string,
+  backup: NamedBackup,
+  wrong: Wrong,
+): Server {
+  const application = file as ExpandedFile & { programs: Record<string, JsonObject> };
+  const chosen = file.volumes?.[volume]?.backupProgram;
+  const candidates = Object.entries(file.programs).flatMap(([program, { tcp }]): Server[] => {
+    const path = volumeMountsOf(application, program).find(({ name }) => name === volume)?.path;
+    if (path === undefined || program !== (chosen ?? program)) return [];
+    const named = namedPrograms(application)
+      .find((each) => each.program === `${file.name}/${program}`);
+    const ports = named?.ports.filter((port) => port === (backup.port ?? port)) ?? [];
+    if (ports.length === 0) return tcp ? [{ program, host: "", port: tcp.port, path }] : [];
+    const host = named?.names.find((name) => name === program) ?? named?.names[0] as string;
+    return ports.map((port) => ({ program, host, port, path }));
+  });
+  const standard = candidates.filter(({ port }) => port === DATABASE_PORTS[backup.database]);
+  const [server, other] = standard.length > 0 ? standard : candidates;
+  if (server === undefined) {
+    throw wrong(
+      `backup cannot reach the server: ${chosen ?? "a program with that volume"} needs "tcp", ` +
+        'or its port in "names" (in a Compose file, in expose)',
+    );
+  }
+  if (other === undefined) return server;
+  if (other.program === server.program) {
+    throw wrong(`backup.port is missing: it may be ${server.port} or ${other.port}`);
+  }
+  throw wrong(`backupProgram is missing: it may be ${server.program} or ${other.program}`);
+}
+
+function expansionOf(
+  file: ApplicationFile,
+  { program, host, port, path }: Server,
+  { database, directory: given }: NamedBackup,
+  wrong: Wrong,
+): Expansion {
+  const args = [database, host, String(port), path];
+  if (database === "redis") {
+    if (given !== undefined) throw wrong("backup.directory is not needed: Redis reports its own");
+    const { line, env } = redisCommandLine(file, program);
+    return { command: ["sh", "-ec", backupScript(database), ...args, line], ...env && { env } };
+  }
+  const directory = given === undefined ? undefined : posix.join(given, ".");
+  if (directory !== undefined && !isWithin(directory, path)) {
+    throw wrong(`backup.directory is ${JSON.stringify(given)}: expected ${path} or a path in it`);
+  }
+  const data = directory ?? (database === "postgres" ? "" : path);
+  const command = ["bash", "-ec", backupScript(database), ...args, data];
+  if (database === "postgres" || canLogInAsRoot(file, program)) return { command };
+  // The entrypoints are Bash scripts, so `BASH_ENV` runs first, whatever command an image has. The
+  // server then reads `my.cnf` in `MYSQL_HOME`.
+  const env = {
+    BASH_ENV: '$(eval "$MUSTER_BACKUP_LOGIN")',
+    MUSTER_BACKUP_LOGIN: `data=${shellQuoted(data)}\n${backupScript("mysqlLogin")}`,
+    MYSQL_HOME: "/tmp/.muster-backup",
+  };
+  return { command, env };
+}
+
+function canLogInAsRoot(file: ApplicationFile, program: string): boolean {
+  const { env, secrets = [] } = file.programs[program] as ProgramEntry;
+  const secretNames = [...file.secrets === "*" ? [] : file.secrets ?? [], ...secrets];
+  const unknown = Object.fromEntries(secretNames.map((name) => [name, "secret"]));
+  return !hidesRoot({ ...unknown, ...file.env, ...env });
+}
+
+/** Whether the variables of a MySQL or MariaDB image keep a backup from logging in as root. */
+export function hidesRoot(variables: Readonly<Record<string, string>>): boolean {
+  return Object.entries(variables).some(([name, value]) =>
+    value !== "" && (HIDES_ROOT.test(name) || (LIMITS_ROOT.test(name) && value !== "%"))
+  );
+}
+
+/**
+ * The server's command, in which the script looks for the password. The argument of `--requirepass`
+ * goes in a variable, which `substitute` fills, and which no process list shows.
+ */
+function redisCommandLine(
+  { image, programs }: ApplicationFile,
+  program: string,
+): { line: string; env?: Record<string, string> } {
+  const split = image ? withImageCommands(programs as JsonObject) : programs;
+  const { entrypoint = [], command = [] } = split[program] as ProgramEntry;
+  const words = [entrypoint, command].flat();
+  const flag = words.findLastIndex((word) => /^--requirepass( |$)/.test(word));
+  // The prefix keeps the line from being one of the program's words, which get secrets substituted.
+  if (flag === -1) return { line: ["exec", ...words].join(" ") };
+  const password = words[flag]?.slice("--requirepass ".length) || (words[flag + 1] ?? "");
+  return {
+    line: '--requirepass "$MUSTER_BACKUP_PASSWORD"',
+    env: { MUSTER_BACKUP_PASSWORD: password },
+  };
+}

@@ -1,0 +1,235 @@
+/** Runs the backup scripts against real servers, and starts those on the results. */
+import { assert, assertEquals, assertRejects } from "@std/assert";
+import { backupScript } from "../../../../lib/hosting/apps/config/backup_scripts/mod.ts";
+import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
+import { DatabaseServer, MYSQLD, needing } from "../../../support/database_server.ts";
+import { freePort } from "../../../support/free_ports.ts";
+import { hasCommands } from "../../../support/images.ts";
+import { inFolder } from "../../../support/in_folder.ts";
+import { outputOf } from "../../../support/output_of.ts";
+import { secondsUntil } from "../../../support/polling.ts";
+
+const PASSWORD = `it's a "pass" #word`;
+
+/** After the tables are copied, this `cp` changes one, and has the server recycle that WAL. */
+const INTERFERING_CP = `#!/bin/sh -e
+/bin/cp "$@"
+[ "\${2##*/}" = base ] || exit 0
+for round in 1 2 3; do
+  psql -Xq "$ADMIN_URL" -c 'update counts set n = n + 1' -c 'select pg_switch_wal()' -c checkpoint
+done`;
+
+async function bash(script: string, args: string[], env?: Record<string, string>): Promise<void> {
+  const options = { args: ["-ec", script, "bash", ...args], env: env ?? {} };
+  const { success, stderr } = await new Deno.Command("bash", options).output();
+  if (!success) throw new Error(new TextDecoder().decode(stderr));
+}
+
+/** What a deploy makes of a named backup: its command, and the variables of the server's program. */
+function expand(
+  database: string,
+  { port, directory }: { port: number; directory: string },
+  program: object = {},
+): { command: string[]; env: Record<string, string> } {
+  const { volumes, programs } = readApplication({
+    name: "db",
+    image: "db",
+    volumes: { data: { path: directory, backup: { database } } },
+    programs: { db: { tcp: { port }, ...program } },
+  });
+  const env = { ...programs["db"]?.["env"] as object, MUSTER_TCP_HOST: "127.0.0.1" };
+  return { command: volumes?.["data"]?.backup as string[], env };
+}
+
+/** Backs up a server, and returns the directory in `folder` that has the result. */
+async function backUp(
+  server: { kind: string; port: number; directory: string },
+  folder: string,
+  variables: Record<string, string>,
+  program?: object,
+): Promise<string> {
+  const output = await Deno.makeTempDir({ dir: folder });
+  const { command, env } = expand(
+    server.kind === "mariadb" ? "mysql" : server.kind,
+    server,
+    program,
+  );
+  await bash('"$@"', command, { ...env, ...variables, TMPDIR: folder, MUSTER_BACKUP_DIR: output });
+  return output;
+}
+
+async function restore(server: DatabaseServer, backup: string): Promise<void> {
+  await server.kill();
+  await bash('chown -R --reference="$2" "$1"; rm -r "$2"; mv "$1" "$2"', [
+    backup,
+    server.directory,
+  ]);
+  await server.restart();
+}
+
+Deno.test(
+  needing(["postgres"], "a PostgreSQL backup has the WAL of the writes during its copy"),
+  () =>
+    inFolder(async (folder) => {
+      await using server = await DatabaseServer.start("postgres");
+      const query = (text: string) => server.query(text, server.adminUrl);
+      await query(`create user boss superuser password $$${PASSWORD}$$;
+        create table counts as select 0 as n`);
+      Deno.writeTextFileSync(`${folder}/cp`, INTERFERING_CP, { mode: 0o755 });
+      Deno.writeTextFileSync(`${folder}/password`, `${PASSWORD}\n`);
+      const env = {
+        PATH: `${folder}:${Deno.env.get("PATH")}`,
+        ADMIN_URL: server.adminUrl,
+        POSTGRES_USER: "boss",
+        POSTGRES_PASSWORD_FILE: `${folder}/password`,
+      };
+      const wrong = { POSTGRES_USER: "boss", POSTGRES_PASSWORD: "wrong" };
+      await assertRejects(() => backUp(server, folder, wrong), Error, "authentication failed");
+
+      const backup = await backUp(server, folder, env);
+      await server.restart({ max_slot_wal_keep_size: "0" });
+      await assertRejects(() => backUp(server, folder, env));
+      await restore(server, backup);
+      assertEquals(await query("select n from counts"), [{ n: 3 }]);
+    }),
+);
+
+const NEEDS_MYSQL = {
+  ignore: !(MYSQLD ? hasCommands("mysqld") : hasCommands("mariadb-backup", "mariadb-install-db")),
+};
+
+Deno.test(
+  "MariaDB or MySQL starts on its backup, taken while it ran or was stopped",
+  NEEDS_MYSQL,
+  () =>
+    inFolder(async (folder) => {
+      await using server = await DatabaseServer.start("mariadb");
+      await server.query("create table counts as select 1 as n");
+      const backup = await backUp(server, folder, {});
+      await server.query("update counts set n = 2");
+      await restore(server, backup);
+      await server.shutDown();
+      await restore(server, await backUp(server, folder, {}));
+      assertEquals(await server.query("select n from counts"), [{ n: 1 }]);
+    }),
+);
+
+Deno.test("a plain copy fails if a server writes elsewhere in the volume", () =>
+  inFolder(async (folder) => {
+    const [volume, output] = [`${folder}/volume`, `${folder}/output`];
+    const table = `${volume}/configured/table`;
+    await bash('mkdir -p "$1/configured" "$2"; echo row >"$3"', [volume, output, table]);
+    const args = ["127.0.0.1", "0", volume, volume];
+    const env = { TMPDIR: folder, MUSTER_BACKUP_DIR: output, TABLE: table };
+    const script = backupScript("mysql");
+    await bash(script, args, env);
+    assertEquals(Deno.readTextFileSync(`${output}/configured/table`), "row\n");
+
+    const writer = 'cp() { command cp "$@"; echo row >>"$TABLE"; }\n';
+    await assertRejects(() => bash(writer + script, args, env), Error, "files changed");
+  }));
+
+Deno.test(
+  "MariaDB or MySQL with a random root password keeps its logins",
+  NEEDS_MYSQL,
+  () =>
+    inFolder(async (folder) => {
+      await using server = await DatabaseServer.start("mariadb");
+      const { env } = expand("mysql", server, { env: { MYSQL_RANDOM_ROOT_PASSWORD: "yes" } });
+      // Any Bash script can stand in for the entrypoint.
+      await bash(":", [], { ...env, MYSQL_HOME: folder });
+      const [, initFile = ""] = /init-file="(.*)"/.exec(Deno.readTextFileSync(`${folder}/my.cnf`))!;
+      await server.restart({ init_file: initFile });
+      await server.query("create table counts as select 1 as n");
+
+      // Root's password is wrong, so only the new login can work.
+      const backup = await backUp(server, folder, { MYSQL_ROOT_PASSWORD: "unknown" });
+      await server.query("update counts set n = 2");
+      await restore(server, backup);
+      assertEquals(await server.query("select n from counts"), [{ n: 1 }]);
+    }),
+);
+
+/** A Redis server on loopback, which ends when it is disposed. */
+async function startRedis(
+  directory: string,
+  flags: string[],
+): Promise<{ kind: string; port: number; directory: string; ask: Ask } & AsyncDisposable> {
+  const port = freePort();
+  const settings = ["--bind", "127.0.0.1", "--port", `${port}`, "--repl-diskless-sync-delay", "0"];
+  const child = new Deno.Command("redis-server", {
+    args: [...settings, "--requirepass", PASSWORD, ...flags],
+    cwd: directory,
+    stdout: "null",
+  }).spawn();
+  const ask: Ask = async (...words) => {
+    const command = ["redis-cli", "-p", `${port}`, ...words];
+    return (await outputOf(command, "/", { REDISCLI_AUTH: PASSWORD })).trim();
+  };
+  await secondsUntil("Redis answers", async () => await ask("ping").catch(String) === "PONG");
+  const stop = async () => {
+    child.kill();
+    await child.status;
+  };
+  return { kind: "redis", port, directory, ask, [Symbol.asyncDispose]: stop };
+}
+
+type Ask = (...words: string[]) => Promise<string>;
+
+const NEEDS_REDIS = { ignore: !hasCommands("redis-server", "redis-cli") };
+
+for (const appendonly of ["no", "yes"]) {
+  Deno.test(
+    `Redis with appendonly ${appendonly} starts on its backup`,
+    NEEDS_REDIS,
+    () =>
+      inFolder(async (folder) => {
+        const flags = ["--appendonly", appendonly, "--dbfilename", "own.rdb"];
+        const program = { command: ["--requirepass", PASSWORD] };
+        const volume = await Deno.makeTempDir({ dir: folder });
+        Deno.writeTextFileSync(`${volume}/users.acl`, "kept");
+        const backups: string[] = [];
+        {
+          await using server = await startRedis(volume, flags);
+          await server.ask("set", "answer", "42");
+          backups.push(await backUp(server, folder, {}, program));
+        }
+        const stopped = { kind: "redis", port: freePort(), directory: volume };
+        backups.push(await backUp(stopped, folder, {}, program));
+        for (const backup of backups) {
+          await using restored = await startRedis(backup, flags);
+          assertEquals(await restored.ask("get", "answer"), "42");
+          assertEquals(Deno.readTextFileSync(`${backup}/users.acl`), "kept");
+        }
+      }),
+  );
+}
+
+Deno.test(
+  "a backup of Redis finds its password, or fails",
+  NEEDS_REDIS,
+  () =>
+    inFolder(async (folder) => {
+      await using server = await startRedis(await Deno.makeTempDir({ dir: folder }), []);
+      Deno.writeTextFileSync(`${folder}/key`, `${PASSWORD}\n`);
+      Deno.writeTextFileSync(`${folder}/redis.conf`, `port 1\nrequirepass "${PASSWORD}"\n`);
+      const script = 'redis-server --requirepass "$KEY" --save ""';
+      const rows: { command: string[]; env?: Record<string, string> }[] = [
+        { command: ["sh", "-c", script], env: { KEY: PASSWORD } },
+        { command: ["sh", "-c", 'eval "$SCRIPT"'], env: { KEY: PASSWORD, SCRIPT: script } },
+        { command: ["sh", "-c", `exec redis-server --requirepass "$(cat "${folder}/key")"`] },
+        { command: ["redis-server", `${folder}/redis.conf`] },
+        { command: ["start"], env: { REDIS_PASSWORD_FILE: `${folder}/key` } },
+        { command: ["start"], env: { REDISCLI_AUTH: PASSWORD } },
+      ];
+      for (const { command, env = {} } of rows) {
+        const backup = await backUp(server, folder, env, { command });
+        assert(Deno.statSync(`${backup}/dump.rdb`).size > 0, command.join(" "));
+      }
+      const wrong = () => backUp(server, folder, { REDIS_PASSWORD: "wrong" });
+      await assertRejects(wrong, Error, "cannot log in");
+      const elsewhere = { ...server, directory: await Deno.makeTempDir({ dir: folder }) };
+      const misplaced = () => backUp(elsewhere, folder, { REDIS_PASSWORD: PASSWORD });
+      await assertRejects(misplaced, Error, "is not in the volume");
+    }),
+);

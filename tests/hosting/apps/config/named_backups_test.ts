@@ -1,0 +1,81 @@
+import { assert, assertEquals, assertThrows } from "@std/assert";
+import {
+  type Application,
+  foreignSyntaxWarnings,
+  readApplication,
+} from "../../../../lib/hosting/apps/config/mod.ts";
+
+const PRIVATE = { db: { tcp: { port: 15_000 } } };
+
+function read(backup: unknown, fields: object = {}): Application {
+  const volumes = { data: { path: "/data", backup } };
+  return readApplication({ name: "shop", image: "db", volumes, programs: PRIVATE, ...fields });
+}
+
+function named(...ports: number[]): object {
+  const programs = { web: {}, db: { ports } };
+  return { project: "shop", names: { db: { program: "shop/db", ports } }, programs };
+}
+
+Deno.test("a named backup becomes a command that finds its server", () => {
+  const rows = [
+    { backup: { database: "postgres" }, args: ["postgres", "", "15000", "/data", ""] },
+    {
+      backup: { database: "mysql", directory: "/data/db/" },
+      fields: named(33_060, 3306),
+      args: ["mysql", "db", "3306", "/data", "/data/db"],
+    },
+    {
+      backup: { database: "postgres", port: 6000 },
+      fields: named(5432, 6000),
+      args: ["postgres", "db", "6000", "/data", ""],
+    },
+  ];
+  for (const { backup, fields, args } of rows) {
+    const application = read(backup, fields);
+    assertEquals((application.volumes?.["data"]?.backup as string[]).slice(3), args);
+    assertEquals(application.volumes?.["data"]?.backupProgram, "db");
+    assertEquals(readApplication(application), application);
+  }
+  assertEquals(read("postgres").volumes, { data: { path: "/data", backup: "postgres" } });
+});
+
+Deno.test("a named backup that cannot work is refused", () => {
+  const two = { programs: { ...PRIVATE, other: { tcp: { port: 15_001 } } } };
+  const rows = [
+    { backup: {}, message: "backup.database is missing" },
+    { backup: { database: "mariadb" }, message: '"postgres", "mysql" or "redis"' },
+    { backup: { databse: "mysql" }, message: 'did you mean "database"' },
+    { backup: { database: "mysql", directory: "/data/../x" }, message: "expected /data or a path" },
+    { backup: { database: "redis", directory: "/data" }, message: "is not needed" },
+    { backup: { database: "redis" }, fields: { programs: { db: {} } }, message: 'needs "tcp"' },
+    { backup: { database: "redis" }, fields: named(1, 2), message: "backup.port is missing" },
+    { backup: { database: "redis" }, fields: two, message: "backupProgram is missing" },
+  ];
+  for (const { backup, fields, message } of rows) {
+    assertThrows(() => read(backup, fields), TypeError, message);
+  }
+});
+
+Deno.test("MySQL gets a login for backups only if root's is not known", () => {
+  const rows = [
+    { fields: { env: { MYSQL_RANDOM_ROOT_PASSWORD: "no" } }, hasLogin: true },
+    { fields: { secrets: ["MARIADB_ROOT_PASSWORD_HASH"] }, hasLogin: true },
+    { fields: { env: { MYSQL_ROOT_HOST: "localhost" } }, hasLogin: true },
+    { fields: { env: { MYSQL_ROOT_HOST: "%", MYSQL_RANDOM_ROOT_PASSWORD: "" } }, hasLogin: false },
+    { fields: { secrets: ["MYSQL_ROOT_PASSWORD"] }, hasLogin: false },
+  ];
+  for (const { fields, hasLogin } of rows) {
+    const application = read({ database: "mysql" }, fields);
+    assertEquals("env" in application.programs["db"]!, hasLogin, JSON.stringify(fields));
+    assertEquals(foreignSyntaxWarnings(application), []);
+  }
+});
+
+Deno.test("the password of Redis is no argument of its backup", () => {
+  const db = { ...PRIVATE.db, command: "redis-server --requirepass ${KEY}", substitute: ["KEY"] };
+  const application = read({ database: "redis" }, { programs: { db } });
+  assertEquals(application.programs["db"]?.["env"], { MUSTER_BACKUP_PASSWORD: "${KEY}" });
+  assert(!JSON.stringify(application.volumes).includes("KEY}"));
+  assertEquals(foreignSyntaxWarnings(application), []);
+});
