@@ -3,13 +3,9 @@ import { until } from "../machines/shell.ts";
 import { postgres } from "./catalog.ts";
 import type { Fleet } from "./fleet.ts";
 
-const BACKUP = "PGPASSWORD=$POSTGRES_PASSWORD pg_basebackup -h 127.0.0.1 -p 15432 -U postgres " +
-  "-c fast -D $MUSTER_BACKUP_DIR";
-/** Like the official image, ours has no `pg_hba.conf` rule that admits `pg_basebackup`. */
-const ALLOW_BACKUPS = "echo host replication postgres all scram-sha-256 >> $PGDATA/pg_hba.conf";
 const DATABASE = {
   secrets: ["POSTGRES_PASSWORD"],
-  volumes: { data: { path: "/var/lib/postgresql/data", backup: BACKUP } },
+  volumes: { data: { path: "/var/lib/postgresql/data", backup: { database: "postgres" } } },
   programs: { postgres: { tcp: { port: 15432 }, check: "pg_isready -h 127.0.0.1" } },
 };
 
@@ -42,7 +38,6 @@ export async function provePostgres(fleet: Fleet): Promise<void> {
   await laptop.run("muster undeploy client");
   lab.passed('another image reaches it through "uses"');
 
-  await laptop.run(`muster exec db -- sh -c '${ALLOW_BACKUPS}'`);
   await fleet.registry.stop();
   await fleet.machine("add grace");
   await laptop.run("muster volume move db/data grace");

@@ -8,7 +8,7 @@ import { type Group, volumesFor } from "./groups.ts";
 import { ownWordsOf, type Stack } from "./stack.ts";
 import { fieldOf } from "./values.ts";
 
-/** Those fields by volume, except a `backup` from `x-muster`. It notes the databases without any. */
+/** Those fields by volume, except a `backup` from `x-muster`. It notes missed databases. */
 export function backupFieldsOf(group: Group, stack: Stack): Map<string, JsonObject> {
   const live = objectOf(fieldOf(stack.liveFiles ?? {}, group.name));
   const backups = new Map<string, JsonObject>();

@@ -25,7 +25,7 @@ async function bash(script: string, args: string[], env?: Record<string, string>
   if (!success) throw new Error(new TextDecoder().decode(stderr));
 }
 
-/** What a deploy makes of a named backup: its command, and the variables of the server's program. */
+/** A named backup's command, and the variables of the server's program. */
 function expand(
   database: string,
   { port, directory }: { port: number; directory: string },
