@@ -208,7 +208,7 @@ async function showProject(
     context.output.err(sanitize(`The lines of ${app} are missing: ${message}`));
   }
   const code = report(context, search.silent, !follows);
-  if (!follows) return logs.refused.size > 0 ? EXIT.failed : code;
+  if (!follows) return await logs.lacksService(project) ? EXIT.failed : code;
   const ended = new AbortController();
   void logs.track(search, project, ended.signal);
   await print(session, search, search.follow(signal)).finally(() => ended.abort());

@@ -3,7 +3,7 @@ import { type Clock, ClusterError, sleep } from "../../base/core/mod.ts";
 import type { LogFilter } from "../../hosting/logs/mod.ts";
 import { LogSearch, type SearchOptions } from "../../hosting/logs/search/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
-import { peekProjectApps } from "../commands/apps/mod.ts";
+import { peekProjectApps, peekProjectServers } from "../commands/apps/mod.ts";
 import { LOGS_LOOK_MS } from "../limits.ts";
 
 /** Opens the logs that the token may read, which may be those of only some of the applications. */
@@ -35,6 +35,13 @@ export class ProjectLogs {
     if (search === undefined) throw this.refused.values().next().value;
     for (const other of others) search.include(other);
     return search;
+  }
+
+  /** Whether logs were refused, other than those of the project's database servers. */
+  async lacksService(project: string): Promise<boolean> {
+    if (this.refused.size === 0) return false;
+    const servers = await peekProjectServers(this.#access, project);
+    return this.refused.keys().some((app) => !servers.includes(app));
   }
 
   /** For `--follow`: updates the search as the project's applications change, until aborted. */

@@ -15,6 +15,7 @@
  * | the replicated table and its records        | `app_table.ts`, `records.ts`      |
  * | whether one host is a choice or a loss      | `first_host.ts`                   |
  * | what a project's later deploys keep         | `stored_choices.ts`               |
+ * | a server that has replaced a program        | `redirects.ts`                    |
  * | the records that a held cluster begins with | `restored_apps.ts`                |
  * | operators' requests and views               | `protocol/`                       |
  * | messages between members and the master     | `sync.ts`                         |
@@ -66,6 +67,7 @@ export {
 } from "./dependencies.ts";
 export type { ProxyPortOptions } from "./peers/mod.ts";
 export * from "./records.ts";
+export { redirectOf } from "./redirects.ts";
 export { withoutOldMembers } from "./restored_apps.ts";
 export { isSharedSecret, namedSecrets, programSecrets, proxySecrets } from "./secret_scope.ts";
 export type * from "./sync.ts";

@@ -268,6 +268,20 @@ export interface Addresses {
   readonly ports: readonly number[];
 }
 
+/** Says that a server has replaced one of an application's programs: see `redirects.ts`. */
+export interface Redirect {
+  /** The replaced program, as `APP/PROGRAM`. */
+  readonly program: string;
+  /** The server's program, likewise. */
+  readonly target: string;
+  /** When it was replaced, in Unix milliseconds. */
+  readonly since: number;
+  /** The application's `lastRelease` at that time. */
+  readonly lastRelease: number;
+  /** Set once an admin has ended it. It then only keeps a move from overwriting the server. */
+  readonly isEnded?: true;
+}
+
 /** All that the cluster stores about an application. */
 export interface AppRecord {
   /** The application's name. */
@@ -310,6 +324,8 @@ export interface AppRecord {
   readonly undeployedDigests?: Readonly<Record<string, string>> | null;
   /** The choices of the release that was live then, if it had made any. */
   readonly undeployedChoices?: StoredChoices | null;
+  /** While it is in effect, `live` is `null`. */
+  readonly redirect?: Redirect | null;
   /** The addresses that it had at its last undeploy, for a later purge. */
   readonly formerAddresses?: Addresses;
   /** By number, for the live release and that of a rollout, unless tags alone decide. */

@@ -1,5 +1,5 @@
 import { type Millis, type NodeId, RESERVED_TAG_PREFIX } from "../../base/core/mod.ts";
-import type { PeerMember, SharedProgram } from "../web/mod.ts";
+import type { PeerMember, RouteRedirect, SharedProgram } from "../web/mod.ts";
 import type { AppReport, Assignment } from "./rollout/mod.ts";
 
 /** The master's service for members that accept deploys: it takes a {@linkcode SyncRequest}. */
@@ -58,6 +58,8 @@ export interface SyncReply {
   readonly sources: readonly NodeId[];
   /** Sent with the assignments, if the member needs its proxy port. */
   readonly peers?: PeerDirectory | undefined;
+  /** Sent with the assignments, if a server has replaced a program in one of their projects. */
+  readonly redirects?: readonly RouteRedirect[] | undefined;
 }
 
 /** Whose proxies a member's proxy works with. The member stores it, to start without a master. */

@@ -1,6 +1,6 @@
 /** What the records say about backups: ages, problems and the schedule. */
 import { backupCommandOf, type VolumeOptions } from "../apps/config/mod.ts";
-import { type AppRecord, releaseOf, type VolumeRecord } from "../apps/mod.ts";
+import { type AppRecord, redirectOf, releaseOf, type VolumeRecord } from "../apps/mod.ts";
 import { formatAge, type Metric, type Millis } from "../../base/core/mod.ts";
 import { type BackupRecord, scheduleOf } from "./backups_table.ts";
 import { FAILED_RUN_PAUSE_MS, LATE_VOLUME_MS } from "./limits.ts";
@@ -59,7 +59,9 @@ export function volumesOf(record: AppRecord): RecordedVolume[] {
   );
   return Object.entries(record.volumes ?? {}).map(([name, volume]) => {
     const options = declared.get(name) ?? { path: volume.path, backup: !volume.isLeftOut };
-    const leftOut = exclusionReason(volume, options);
+    const leftOut = redirectOf(record)
+      ? "its data has moved to a server"
+      : exclusionReason(volume, options);
     return { app: record.name, name, volume, options, leftOut };
   });
 }

@@ -19,7 +19,12 @@ export function programOfRoute(route: string): string {
  * Compose project, so that a host name never leads to an application of another project.
  */
 export function portRoute(program: string, project: string | undefined, port: number): string {
-  return `${program} ${project ?? ""}:${port}`;
+  return `${portRoutePrefix(program, project)}${port}`;
+}
+
+/** What every {@linkcode portRoute} of a program starts with. */
+export function portRoutePrefix(program: string, project: string | undefined): string {
+  return `${program} ${project ?? ""}:`;
 }
 
 /**

@@ -33,5 +33,5 @@
 export { ownExecutable, runProxy } from "./proxy_entry.ts";
 export { createProxy } from "./proxy_handle.ts";
 export type * from "./peer_plan.ts";
-export type { Relay, RelayHold, Relays, TcpWorker } from "./relay_types.ts";
+export type { Relay, RelayHold, Relays, RouteRedirect, TcpWorker } from "./relay_types.ts";
 export type * from "./types.ts";

@@ -1,6 +1,13 @@
 import { ClusterError, formatAddress } from "../../base/core/mod.ts";
 import type { Command, Reply } from "./messages.ts";
-import type { Relay, RelayFailures, RelayHold, Relays, TcpWorker } from "./relay_types.ts";
+import type {
+  Relay,
+  RelayFailures,
+  RelayHold,
+  Relays,
+  RouteRedirect,
+  TcpWorker,
+} from "./relay_types.ts";
 import type { ProxyContext } from "./types.ts";
 
 /** What the relays need from the owner of the proxy process. */
@@ -15,6 +22,7 @@ export interface RelayHost extends Pick<ProxyContext, "warn"> {
 
 /** The node's side of private ports. It keeps their state, and sends all of it on each change. */
 export class RelayHandle implements Relays {
+  redirects: readonly RouteRedirect[] = [];
   readonly #host: RelayHost;
   readonly #holds = new Set<readonly Relay[]>();
   /** By program and port. */
@@ -90,7 +98,10 @@ export class RelayHandle implements Relays {
 
   /** Sends the state. The report that has the reply also has the failures. */
   send(): Promise<Reply> {
-    const relays = [...this.#holds].flat();
+    const relays = [...this.#holds].flat().map((relay) => {
+      const redirect = this.redirects.find(({ prefix }) => relay.program.startsWith(prefix));
+      return redirect === undefined ? relay : { ...relay, program: redirect.target };
+    });
     const workers = [...this.#workers.values()];
     const expected = [...this.#expected].map(({ program }) => program);
     return this.#host.ask({ type: "relays", relays, workers, expected });

@@ -10,6 +10,14 @@ export interface Relay {
   readonly bind?: string;
 }
 
+/** Leads the relays of some routes to another program. */
+export interface RouteRedirect {
+  /** What those routes start with. */
+  readonly prefix: string;
+  /** The program that gets their connections, as `APP/NAME`. */
+  readonly target: string;
+}
+
 /** A ready worker of a program with `tcp` or `ports`. */
 export interface TcpWorker {
   /** As in {@linkcode Relay}. */
@@ -47,6 +55,8 @@ export interface RelayHold extends Disposable {
 export interface Relays {
   /** Whether any is held. */
   readonly isNeeded: boolean;
+  /** They apply to all relays, also to those that are open, from the next `hold` on. */
+  redirects: readonly RouteRedirect[];
   /**
    * Opens relays, or shares those that are open. Resolves once the proxy has tried to bind them.
    *

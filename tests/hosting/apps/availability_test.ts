@@ -133,11 +133,17 @@ Deno.test("an application may need the servers in its names, unless it only runs
     app("seed", ["db", "proxy", "web"], { once: true }),
   ];
   const input = { programs: [], members: [], drained: [], previous: undefined, isRolling: false };
-  const liveOf = (name: string) => apps.find((each) => each.name === name);
-  assertEquals(
+  const records = new Map(apps.map((application) => {
+    const live = { live: { release: 1 }, releases: [{ number: 1, application }], rollouts: [] };
+    return [application.name, { ...live, project: "shop" } as never];
+  }));
+  const guesses = () =>
     apps.map((application) =>
-      assessRelease({ application, input, standby: undefined }, [], liveOf).uses
-    ),
-    [[], ["db/main"], ["db/main"], []],
-  );
+      assessRelease({ application, input, standby: undefined }, [], records).uses
+    );
+  assertEquals(guesses(), [[], ["db/main"], ["db/main"], []]);
+  const redirect = { program: "db/main", target: "pg/postgres" };
+  records.set("db", { project: "shop", live: null, releases: [], rollouts: [], redirect } as never);
+  records.set("pg", { project: "shop" } as never);
+  assertEquals(guesses().slice(1), [["pg/postgres"], ["pg/postgres"], []]);
 });

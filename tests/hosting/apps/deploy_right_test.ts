@@ -35,6 +35,8 @@ const OPERATIONS: Record<AppOp, "shop" | "shop,blog" | ""> = {
   "set-needs": "shop",
   "plan-undo": "shop",
   pause: "",
+  redirect: "",
+  "end-redirect": "",
 };
 
 function allows(needs: readonly Need[], rules: readonly string[] = ["deploy:shop"]): boolean {

@@ -62,7 +62,14 @@ export class AppClient implements AsyncDisposable {
    */
   async askNew<
     Request extends AppRequest<
-      "drain" | "leftovers" | "lock-project" | "maintenance" | "project" | "prune"
+      | "drain"
+      | "leftovers"
+      | "lock-project"
+      | "maintenance"
+      | "project"
+      | "prune"
+      | "redirect"
+      | "end-redirect"
     >,
   >(
     request: Request,

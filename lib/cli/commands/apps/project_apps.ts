@@ -60,8 +60,25 @@ export async function peekProjectApps(
   access: ClusterAccess,
   project: string,
 ): Promise<string[] | undefined> {
+  const view = await peekProject(access, project);
+  return view && appNamesOf(view);
+}
+
+/** Likewise, the servers that have replaced its programs. The project's deploy tokens lack them. */
+export async function peekProjectServers(
+  access: ClusterAccess,
+  project: string,
+): Promise<string[]> {
+  const view = await peekProject(access, project);
+  return view?.apps.flatMap(({ redirect }) => redirect?.server ?? []) ?? [];
+}
+
+async function peekProject(
+  access: ClusterAccess,
+  project: string,
+): Promise<ProjectView | undefined> {
   const timeoutMs = Math.min(access.timeoutMs, PROJECT_CHECK_MS);
   const call = { service: APPS_SERVICE, body: { op: "project", project }, timeoutMs };
   return await access.client.call(call)
-    .then((view) => appNamesOf(view as unknown as ProjectView), () => undefined);
+    .then((view) => view as unknown as ProjectView, () => undefined);
 }

@@ -44,6 +44,7 @@ export const postgresCommand: Command = {
     create: () => Promise.resolve(createCommand),
     link: () => Promise.resolve(linkCommand),
     unlink: () => Promise.resolve(unlinkCommand),
+    detach: () => import("./detach.ts").then(({ detachCommand }) => detachCommand),
     status: () => Promise.resolve(statusCommand),
     shell: () => Promise.resolve(shellCommand),
     import: () => Promise.resolve(importCommand),

@@ -175,10 +175,11 @@ export async function acceptDeploys(
       processes,
       isolates: isolation !== undefined,
       tcpHost,
-      nameRelays: new NameRelays(
-        node.ports.random,
-        async (relays) => await (await workers.proxy()).relays.hold(relays),
-      ),
+      nameRelays: new NameRelays(node.ports.random, async (relays, redirects) => {
+        const proxy = await workers.proxy();
+        proxy.relays.redirects = redirects;
+        return await proxy.relays.hold(relays);
+      }),
       nodeAddress: () => node.local.ownAddress.local,
       workers,
       peers,

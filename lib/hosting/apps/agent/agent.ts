@@ -7,6 +7,7 @@ import {
   type NodeId,
   sleep,
 } from "../../../base/core/mod.ts";
+import type { RouteRedirect } from "../../web/mod.ts";
 import type { CronDependencies } from "../cron/mod.ts";
 import type { KeptRelease } from "../disk_usage/mod.ts";
 import { DEPLOY_CALL_MS, DEPLOY_RETRY_MS, DEPLOY_TICK_MS, REPORT_WAIT_MS } from "../limits.ts";
@@ -31,6 +32,8 @@ const FORMAT = 1;
 const ISOLATED_FORMAT = 2;
 /** Added to either while it holds a placement or maintenance, which older versions would ignore. */
 const WITH_PLACEMENT = 2;
+/** Added while it holds a redirect or a pause. Ignoring either could write to outdated data. */
+const WITH_GUARDS = 8;
 
 /** Sends a report to the master. */
 export type Sync = (request: SyncRequest, timeoutMs: number, signal: AbortSignal) => Promise<Json>;
@@ -55,6 +58,7 @@ export class Agent {
   readonly #over = new AbortController();
   readonly #running = new Set<Promise<void>>();
   #peers: PeerDirectory | undefined;
+  #redirects: readonly RouteRedirect[] | undefined;
   #sources: readonly NodeId[] = [];
   /** Aborted when the report that the master holds is out of date. */
   #poll = new AbortController();
@@ -82,13 +86,17 @@ export class Agent {
   /** Reads the saved state. */
   async load(): Promise<Record<string, LocalState>> {
     const saved = await this.#dependencies.store.load() ?? { format: FORMAT, apps: {} };
-    const { format, apps, peers }: Record<string, unknown> = isJsonObject(saved) ? saved : {};
-    const isFormat = (base: number) => format === base || format === base + WITH_PLACEMENT;
+    const { format, apps, peers, redirects }: Record<string, unknown> = isJsonObject(saved)
+      ? saved
+      : {};
+    const plain = Number(format) > WITH_GUARDS ? Number(format) - WITH_GUARDS : format;
+    const isFormat = (base: number) => plain === base || plain === base + WITH_PLACEMENT;
     if (![FORMAT, ISOLATED_FORMAT].some(isFormat) || !isJsonObject(apps)) {
       const reason = "The applications in the data directory are from a newer version of Muster";
       throw new ClusterError("STORE_FAILED", reason);
     }
     this.#peers = peers as PeerDirectory | undefined;
+    this.#redirects = redirects as RouteRedirect[] | undefined;
     const states = apps as unknown as Record<string, LocalState>;
     if (format === this.#formatOf(states)) return states;
     // Without its sandbox, a release is installed again from the verified files.
@@ -100,13 +108,16 @@ export class Agent {
   }
 
   #write(apps: Record<string, LocalState>): Promise<void> {
-    const state = { format: this.#formatOf(apps), apps, peers: this.#peers };
+    const format = this.#formatOf(apps);
+    const state = { format, apps, peers: this.#peers, redirects: this.#redirects };
     return this.#dependencies.store.save(state as unknown as Json);
   }
 
   #formatOf(apps: Record<string, LocalState>): number {
     const states = Object.values(apps);
-    const base = this.#dependencies.isolates && states.length > 0 ? ISOLATED_FORMAT : FORMAT;
+    const plain = this.#dependencies.isolates && states.length > 0 ? ISOLATED_FORMAT : FORMAT;
+    const hasGuards = this.#redirects ?? states.some(({ pause }) => pause !== undefined);
+    const base = hasGuards ? plain + WITH_GUARDS : plain;
     return states.some(({ running, isInMaintenance }) => running?.placement ?? isInMaintenance)
       ? base + WITH_PLACEMENT
       : base;
@@ -114,6 +125,7 @@ export class Agent {
 
   /** Starts the saved applications, which needs no master, and then catches up. */
   start(saved: Record<string, LocalState>): void {
+    if (this.#redirects) this.#track(this.#dependencies.nameRelays.redirect(this.#redirects));
     for (const [name, state] of Object.entries(saved)) this.#add(name, state);
     this.#dependencies.peers.follow(this.#peers);
     this.#tellDrained();
@@ -281,6 +293,8 @@ export class Agent {
         this.#masterAcceptsNeedsRestart = reply.acceptsNeedsRestart === true;
         if (reply.assignments !== undefined) {
           this.#setPeers(reply.peers);
+          // Before the assignments, which may start the clients of a replaced database.
+          this.#setRedirects(reply.redirects);
           this.#assign(reply.assignments);
         }
         for (const { reconciler } of this.#apps.values()) {
@@ -306,6 +320,16 @@ export class Agent {
     this.#dependencies.peers.follow(this.#peers = directory);
     this.#save().catch((error) => {
       const message = `Cannot store which members may reach the proxy port: ${messageOf(error)}`;
+      this.#dependencies.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
+    });
+  }
+
+  #setRedirects(redirects: readonly RouteRedirect[] | undefined): void {
+    if (JSON.stringify(redirects) === JSON.stringify(this.#redirects)) return;
+    this.#redirects = redirects;
+    const applied = this.#dependencies.nameRelays.redirect(redirects ?? []);
+    Promise.all([applied, this.#save()]).catch((error) => {
+      const message = `Cannot record where host names lead: ${messageOf(error)}`;
       this.#dependencies.node.events.emit({ event: "warning", code: "STORE_FAILED", message });
     });
   }

@@ -17,7 +17,7 @@ import type { AgentDependencies } from "./dependencies.ts";
 import type { LocalState } from "./local_state.ts";
 import { programReport } from "./program_reports.ts";
 
-/** The `obstacle` of an application that a command on its project has paused. */
+/** The `obstacle` of an application that is paused. */
 const PAUSED = "it is paused";
 
 /**
@@ -34,7 +34,7 @@ export class LocalApp {
   readonly move: AppMove;
   /** Whether the programs of `state.running` have been started since the node has. */
   isStarted: boolean;
-  /** Why those programs are stopped instead: a pause, or a volume that cannot be used here. */
+  /** Why those programs are stopped instead: a pause, or a volume cannot be used here. */
   obstacle: string | undefined;
   readonly #dependencies: AgentDependencies;
   readonly #plans: AppPlans;
@@ -52,6 +52,8 @@ export class LocalApp {
   #coming: readonly AppProgram[] = [];
   /** The directory of `state.running`, once it has been started. */
   #directory = "";
+  /** The pause that is on disk, and that every later change of the programs sees. */
+  #storedPause: number | undefined;
   /** Serializes the changes of its programs. */
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -212,19 +214,26 @@ export class LocalApp {
     this.#dependencies.save().catch(() => {});
   }
 
-  /** Likewise for a pause. The `restart` that it calls for waits until it is stored. */
-  recordPause(isPaused: true | undefined): void {
-    if (isPaused === this.state.isPaused) return;
-    if (isPaused) this.state.isPaused = true;
-    else delete this.state.isPaused;
-    this.#dependencies.save().catch(() => {});
+  /** Likewise for its pause. It resolves once that is stored, and no earlier start is running. */
+  async recordPause(pause: number | undefined): Promise<void> {
+    if (pause === this.state.pause && pause === this.#storedPause) return;
+    this.state.pause = pause;
+    this.#storedPause = undefined;
+    await this.#dependencies.save();
+    await this.#inTurn(() => Promise.resolve());
+    if (pause === this.state.pause) this.#storedPause = pause;
   }
 
-  /** Whether a pause has stopped its programs, and its commands have ended. */
-  get isPaused(): boolean {
-    const hasStopped = this.state.running === null || this.obstacle === PAUSED;
+  /** The id of its pause, once nothing of it runs here, or would after a reboot. */
+  get completePause(): number | undefined {
     const hasCommands = [...this.#held].some(({ isUpkeep }) => !isUpkeep);
-    return this.state.isPaused === true && hasStopped && !hasCommands;
+    return this.#active.length > 0 || hasCommands ? undefined : this.#storedPause;
+  }
+
+  /** Whether the programs have yet to follow the start or the end of a pause. */
+  get hasPauseChanged(): boolean {
+    const isPaused = this.state.pause !== undefined;
+    return this.isStarted && this.state.running !== null && isPaused !== (this.obstacle === PAUSED);
   }
 
   /** The programs of the running release that are placed on this member. */
@@ -243,7 +252,8 @@ export class LocalApp {
 
   /** Whether an `obstacle` stops programs that should run here. */
   get isBlocked(): boolean {
-    return this.obstacle !== undefined && !this.#plans.isSpare(this.state.running);
+    if (this.obstacle === undefined || this.obstacle === PAUSED) return false;
+    return !this.#plans.isSpare(this.state.running);
   }
 
   /** The supervised programs that it has, and those with `cron` that are running. */
@@ -266,7 +276,7 @@ export class LocalApp {
       .concat(waiting, [...new Set(runs)].map((name) => ({ name, isReady: false })));
   }
 
-  /** Whether its volumes or a pause now call for a `restart`. A check that fails stops no program. */
+  /** Whether its volumes now call for a `restart`. A check that fails stops no program. */
   async haveVolumesChanged(): Promise<boolean> {
     return this.isStarted && await this.#obstacleTo(this.state.running, this.#directory)
       .then((obstacle) => obstacle !== this.obstacle, () => false);
@@ -332,8 +342,9 @@ export class LocalApp {
     if (deployment === null) {
       throw new ClusterError("APP_NOT_FOUND", `${here} runs no release of ${this.name}`);
     }
-    if (this.state.isPaused && !isUpkeep) {
-      throw new ClusterError("UNAVAILABLE", `${this.name} is paused, and runs no command`);
+    if (this.state.pause !== undefined && !isUpkeep) {
+      const reason = `${here} cannot run a command of ${this.name}: ${PAUSED}`;
+      throw new ClusterError("UNAVAILABLE", reason, { retryable: false });
     }
     const { release, release: { number, files } } = deployment;
     this.installer.checkUsable(release, this.isStarted);
@@ -366,7 +377,7 @@ export class LocalApp {
 
   /** Why its programs are stopped here, or which one is failing. */
   problem(): string | undefined {
-    if (this.#plans.isSpare(this.state.running)) return undefined;
+    if (this.#plans.isSpare(this.state.running) || this.obstacle === PAUSED) return undefined;
     if (this.obstacle) return firstWords(this.obstacle, OUTPUT_LINE_CHARACTERS);
     return (this.relays.problem && firstWords(this.relays.problem, OUTPUT_LINE_CHARACTERS)) ??
       this.#dependencies.workers.problemOf(this.name);
@@ -375,7 +386,7 @@ export class LocalApp {
   /** Why the programs that are placed here must not run. It throws if that cannot be told. */
   async #obstacleTo(deployment: Deployment | null, directory: string): Promise<string | undefined> {
     if (deployment === null) return undefined;
-    if (this.state.isPaused) return PAUSED;
+    if (this.state.pause !== undefined) return PAUSED;
     const { release } = deployment;
     if (release.application.volumes === undefined || !this.#plans.placed(deployment)[0]) {
       return undefined;

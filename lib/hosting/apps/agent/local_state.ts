@@ -24,8 +24,8 @@ export interface LocalState {
   isDrained?: true;
   /** Set while the application is in maintenance mode. */
   isInMaintenance?: true;
-  /** Set while it is paused. Only the master ends that. */
-  isPaused?: true;
+  /** The id of the application's pause. Only the master ends it, also after a reboot. */
+  pause?: number | undefined;
   /** Set if this member is not allowed to vote. It then forwards no HTTP requests to others. */
   isUntrusted?: boolean | undefined;
 }

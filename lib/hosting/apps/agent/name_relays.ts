@@ -14,6 +14,7 @@ import {
   Semaphore,
 } from "../../../base/core/mod.ts";
 import { portRoute } from "../../routes/mod.ts";
+import type { RouteRedirect } from "../../web/mod.ts";
 import type { Relay, RelayHold } from "../../workers/mod.ts";
 import { type Application, DEFAULT_TCP_HOST, namedPrograms } from "../config/mod.ts";
 import { FIRST_NAME_PORT, NAME_PORT_ATTEMPTS, NAME_PORT_RANGE } from "../limits.ts";
@@ -26,9 +27,15 @@ interface Assigned {
   holds: number;
 }
 
+/** Holds relays in the proxy, and replaces its redirects. */
+export type OpenRelays = (
+  relays: readonly Relay[],
+  redirects: readonly RouteRedirect[],
+) => Promise<RelayHold>;
+
 /** Assigns ports of 127.0.0.1 to routes, and holds their relays. */
 export class NameRelays {
-  readonly #open: (relays: readonly Relay[]) => Promise<RelayHold>;
+  readonly #open: OpenRelays;
   readonly #byRoute = new Map<string, Assigned>();
   readonly #byPort = new Map<number, Assigned>();
   /** The ports that applications have asked for by number. */
@@ -37,9 +44,9 @@ export class NameRelays {
   readonly #opening = new Semaphore(1);
   /** Goes round the range, so that a released port is reused as late as possible. */
   #cursor: number;
+  #redirects: readonly RouteRedirect[] = [];
 
-  /** @param open holds relays in the proxy. */
-  constructor(random: Random, open: (relays: readonly Relay[]) => Promise<RelayHold>) {
+  constructor(random: Random, open: OpenRelays) {
     this.#open = open;
     // A random start avoids the ports of other nodes here, and of a killed node's last sandboxes.
     this.#cursor = randomBelow(random, NAME_PORT_RANGE);
@@ -48,6 +55,15 @@ export class NameRelays {
   /** Keeps these ports from being assigned. */
   reserve(ports: readonly { readonly port: number }[]): void {
     for (const { port } of ports) this.#reserved.add(port);
+  }
+
+  /** Replaces the redirects. Every later hold has them, even if this fails for the open relays. */
+  redirect(redirects: readonly RouteRedirect[]): Promise<void> {
+    this.#redirects = redirects;
+    return this.#opening.run(async () => {
+      if (!this.#byRoute.values().some(({ holds }) => holds > 0)) return;
+      using _ = await this.#open([], this.#redirects);
+    });
   }
 
   /** Holds the relays of an application's names, and the `fixed` ones, whose ports it has set. */
@@ -124,7 +140,7 @@ export class NameRelays {
         port,
         program: route,
       }));
-      return withRelease(await this.#open([...fixed, ...named]), release);
+      return withRelease(await this.#open([...fixed, ...named], this.#redirects), release);
     } catch (error) {
       release();
       throw error;

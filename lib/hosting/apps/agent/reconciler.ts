@@ -55,6 +55,8 @@ export class Reconciler {
   #problem: string | undefined;
   /** Why the programs could not follow their placement. */
   #placementProblem: string | undefined;
+  /** Set from the start of a pause until the programs have been started again. */
+  #isAway = false;
   #failures = 0;
   #retryAt: Millis = 0;
 
@@ -62,6 +64,7 @@ export class Reconciler {
   constructor(node: NodeContext, local: LocalApp, changed: () => void) {
     this.#node = node;
     this.local = local;
+    this.#isAway = local.state.pause !== undefined;
     this.#changed = changed;
   }
 
@@ -96,11 +99,19 @@ export class Reconciler {
     this.local.sites.record(assignment);
     this.local.move.record(assignment);
     this.local.recordDrain(assignment.isDrained);
-    this.local.recordPause(assignment.isPaused);
-    void this.local.maintenance.record(assignment.isInMaintenance)?.then(this.#changed);
+    this.local.recordPause(assignment.pause)
+      .then(this.#changed, (error) => this.#warn("cannot store its pause", error));
+    this.#isAway ||= assignment.pause !== undefined;
+    this.#followMaintenance();
     const isPointless = (this.#working?.goal ?? goal) !== goal;
     if (isPointless || assignment.task?.step === "stop") this.#working?.abort.abort();
     this.#onAssigned.emit();
+  }
+
+  /** Visitors get the maintenance page during a pause too. */
+  #followMaintenance(): void {
+    const isOn = this.#isAway || this.#assignment?.isInMaintenance;
+    void this.local.maintenance.record(isOn)?.then(this.#changed);
   }
 
   /** The releases whose files must stay: those in the table, and those in use here. */
@@ -114,7 +125,7 @@ export class Reconciler {
 
   /** What the master needs to know. */
   report(): AppReport {
-    const { name: app, state: { running, installed }, isStarted } = this.local;
+    const { name: app, state: { running, installed }, isStarted, completePause } = this.local;
     const outcome = this.#outcomes.get(this.#assignment?.task?.key ?? "");
     const problem = this.isCurrent ? this.#placementProblem ?? this.local.problem() : this.#problem;
     const programs = this.local.programReports();
@@ -127,7 +138,7 @@ export class Reconciler {
       ...outcome && { outcome },
       ...problem && { problem },
       ...this.local.maintenance.isShown && { isInMaintenance: true },
-      ...this.local.isPaused && !this.#working && { isPaused: true },
+      ...completePause !== undefined && { pause: completePause },
       ...(this.#assignment?.run?.placement || hasStops) && { programs },
     };
   }
@@ -163,11 +174,15 @@ export class Reconciler {
     while (!over.aborted) {
       const seen = this.#assignment;
       const hasVolumes = this.local.state.running?.release.application.volumes !== undefined;
-      const mayBeBlocked = hasVolumes || this.local.state.isPaused || this.local.obstacle;
-      const isOutdated = Boolean(mayBeBlocked) && await this.local.haveVolumesChanged();
+      const isOutdated = this.local.hasPauseChanged ||
+        (hasVolumes && await this.local.haveVolumesChanged());
       const isActive = this.#node.phase === "member" && !over.aborted;
       const work = isActive ? this.#next(isOutdated) : undefined;
       if (work === undefined) {
+        if (this.#isAway && this.local.state.pause === undefined && seen === this.#assignment) {
+          this.#isAway = false;
+          this.#followMaintenance();
+        }
         const waitMs = isActive && this.isCurrent && !hasVolumes
           ? LONGEST_CATCH_UP_RETRY_MS
           : DEPLOY_TICK_MS;
@@ -190,8 +205,8 @@ export class Reconciler {
     await nextEvent(this.#node.ports.clock, this.#onAssigned, waitMs, over);
   }
 
-  #next(haveVolumesChanged: boolean): Work | undefined {
-    if (haveVolumesChanged) {
+  #next(isOutdated: boolean): Work | undefined {
+    if (isOutdated) {
       const run = (signal: AbortSignal) =>
         this.#attempt(() => this.local.restart(signal, this.#changed), signal);
       return { goal: undefined, run };
@@ -204,7 +219,8 @@ export class Reconciler {
       return { goal, run: (signal) => this.#perform(task, signal) };
     }
     if (this.isCurrent || this.#node.ports.clock.now() < this.#retryAt) return undefined;
-    const catchesUp = assignment !== undefined && task === undefined && this.#hasTriedToStart;
+    const catchesUp = assignment !== undefined && task === undefined && this.#hasTriedToStart &&
+      assignment.pause === undefined;
     if (catchesUp) {
       return { goal: goalOf(assignment), run: (signal) => this.#catchUp(assignment.run, signal) };
     }

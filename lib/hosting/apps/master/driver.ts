@@ -31,6 +31,7 @@ import {
   waitOf,
 } from "../rollout/mod.ts";
 import { directoryOf } from "../peers/mod.ts";
+import { routeRedirects, withoutObsoleteRedirect } from "../redirects.ts";
 import type { SyncReply } from "../sync.ts";
 import { Moves, movingVolume } from "../volumes/mod.ts";
 import { declaredByOthers, gatesFor, usedPorts, withFittingOutput } from "./checks/mod.ts";
@@ -227,10 +228,13 @@ export class Driver {
     const answerIn = (apps: ReadonlyMap<string, AppRecord>) => {
       const assignments = assignmentsIn(apps);
       const peers = directoryOf(from, [...apps.values()], hosts);
-      return { assignments, peers, stamp: stampOf(assignments) + (JSON.stringify(peers) ?? "") };
+      const routes = routeRedirects(assignments.flatMap(({ app }) => apps.get(app) ?? []), apps);
+      const redirects = routes.length > 0 ? routes : undefined;
+      const stamps = [stampOf(assignments), JSON.stringify(peers), JSON.stringify(redirects)];
+      return { assignments, peers, redirects, stamp: stamps.join("") };
     };
     const apps = await this.until((apps) => answerIn(apps).stamp !== known, waitMs, signal);
-    const { assignments, peers, stamp } = answerIn(apps);
+    const { assignments, peers, redirects, stamp } = answerIn(apps);
     // A member that gossip has not introduced yet would be told to remove everything.
     if (this.#dependencies.membership.record(from) === undefined) {
       throw new ClusterError("NOT_READY", "The master does not know this member yet");
@@ -243,7 +247,7 @@ export class Driver {
       sources,
       acceptsNeedsRestart: true,
       ...!this.roster.isTrusted(from) && { isUntrusted: true },
-      ...stamp !== known && { assignments, ...peers && { peers } },
+      ...stamp !== known && { assignments, ...peers && { peers }, ...redirects && { redirects } },
     };
   }
 
@@ -376,6 +380,8 @@ export class Driver {
     if (lost.length < (record.lostSecrets?.length ?? 0)) {
       return await this.write(record, { ...record, lostSecrets: lost });
     }
+    const tidied = withoutObsoleteRedirect(record, this.#dependencies.table.copy.apps);
+    if (tidied !== record) return await this.write(record, tidied);
     const withStandby = this.standbys.step(record);
     if (withStandby !== record) return await this.write(record, this.placer.step(withStandby));
     const moved = this.#moves.step(record, (id) => this.roster.host(id));

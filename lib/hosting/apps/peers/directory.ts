@@ -8,6 +8,7 @@ import { copiedVolume, copyId } from "../copies/mod.ts";
 import { type Application, proxiedPrograms } from "../config/mod.ts";
 import { isEligible, type Tags } from "../placement/mod.ts";
 import { type AppRecord, holdersOf } from "../records.ts";
+import { redirectOf } from "../redirects.ts";
 import { applicationsOf } from "../secret_users.ts";
 import type { PeerDirectory } from "../sync.ts";
 
@@ -46,11 +47,16 @@ export function directoryOf(
 function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedProgram[] {
   // `approved` lists the members that may run an application although they may not vote.
   const approvedIn = ({ approved }: AppRecord): NodeId[] => approved.map(({ id }) => id);
+  const replacedBy = (target: string): string[] =>
+    all.flatMap((other) => redirectOf(other) ?? []).filter((each) => each.target === target)
+      .map(({ program }) => program);
   // The approved members of the program's own application, and of those that may connect to it.
   const usersOf = (program: string): NodeId[] =>
     all.filter(({ approved }) => approved.length > 0).filter((other) =>
       other === record ||
-      applicationsOf(other).some(({ application }) => reaches(application, program, record))
+      applicationsOf(other).some(({ application }) =>
+        reaches(application, program, replacedBy(program), record)
+      )
     ).flatMap(approvedIn);
   const proxied = applicationsOf(record).flatMap(({ application }) => proxiedPrograms(application));
   const distinct = new Map(proxied.map((each) => [`${each.kind} ${each.program}`, each]));
@@ -70,13 +76,20 @@ function sharedPrograms(record: AppRecord, all: readonly AppRecord[]): SharedPro
 /**
  * Whether an application may connect to `program`, which belongs to `owner`. It may if it lists the
  * program in `uses`, or if both are in one project and a host name in its `names` leads to ports of
- * the program.
+ * the program, or of one that it has `replaced`.
  */
-function reaches(application: Application, program: string, owner: AppRecord): boolean {
+function reaches(
+  application: Application,
+  program: string,
+  replaced: readonly string[],
+  owner: AppRecord,
+): boolean {
   const { uses = [], names = {}, project } = application;
   if (uses.includes(program)) return true;
   return project === owner.project &&
-    Object.values(names).some((each) => each.program === program && each.ports?.length);
+    Object.values(names).some((each) =>
+      [program, ...replaced].includes(each.program) && each.ports?.length
+    );
 }
 
 /** The members that run a program or may take it over, as when a replica or a volume moves. */

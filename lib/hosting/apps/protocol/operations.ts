@@ -21,6 +21,7 @@ import {
   type RightsRule,
   type Shape,
   type Signatures,
+  string,
   tagged,
 } from "../../../base/core/shapes/mod.ts";
 import type { DrainView } from "./drain_views.ts";
@@ -33,7 +34,7 @@ import {
   PURGED_NAMES,
   RESTORED_PARTS,
 } from "./limits.ts";
-import type { ProjectView } from "./project_views.ts";
+import type { ProjectView, RedirectPlan } from "./project_views.ts";
 import type { VariablesView } from "./variable_views.ts";
 import type { AppList, AppView, DeployPlan, ResumeView, RolloutView } from "./views.ts";
 import type { VolumeList } from "./volume_views.ts";
@@ -270,6 +271,25 @@ export const APP_OPERATIONS = {
       off: boolean,
     }),
     reply: reply<{ running: string[]; away: string[] }>("`{running, away}`"),
+    rights: ["admin"],
+    audited: true,
+  }),
+  redirect: operation({
+    description: "Leads the host names for a program to a server, and undeploys the program. " +
+      "If it runs, that needs `lock`, and the `stamp` of a dry run with its clients paused.",
+    request: object({
+      project,
+      program: matching("APP/PROGRAM", /^[a-z0-9][a-z0-9_-]{0,62}\/[^\s\p{Cc}]{1,128}$/u),
+      server: app,
+    }, { isDryRun: boolean, lock, stamp: string }),
+    reply: reply<RedirectPlan>("`{isDone, clients, stamp}`"),
+    rights: ["admin"],
+    audited: true,
+  }),
+  "end-redirect": operation({
+    description: "Lets the program that an undeployed server has replaced be deployed again.",
+    request: object({ server: app }),
+    reply: reply<{ app: string }>("`{app}`"),
     rights: ["admin"],
     audited: true,
   }),

@@ -18,8 +18,10 @@ export interface ProjectRestore {
   readonly done: string[];
 }
 
-/** Why no member runs an application. Exactly one field is set. */
+/** Why no member runs an application. Either `lock` or `restore` is set. */
 export interface Pause {
+  /** Tells it from the application's other pauses. Members confirm it by that. */
+  readonly id: number;
   /** The pause ends by itself with this lock. */
   readonly lock?: ProjectLock;
   /** The pause lasts until it is lifted, since the data may be half restored. */
@@ -98,6 +100,25 @@ export interface ProjectApp {
   readonly change?: ProjectChange;
   /** Set while it is paused. */
   readonly pause?: Pause;
+  /** Set if a server has replaced its program. It is then not deployed, and cannot be. */
+  readonly redirect?: {
+    /** The replaced program, as `APP/PROGRAM`. */
+    readonly program: string;
+    /** The server's application. */
+    readonly server: string;
+    /** When it was replaced, in Unix milliseconds. */
+    readonly since: number;
+  };
+}
+
+/** What it takes to replace a program with a server. */
+export interface RedirectPlan {
+  /** Whether the server has replaced it. */
+  readonly isDone: boolean;
+  /** The applications with a host name for it, which must be paused if it runs. */
+  readonly clients: readonly string[];
+  /** Set while all members have paused them. It changes if anything may have written since. */
+  readonly stamp?: string;
 }
 
 /** A member that accepts deploys. */

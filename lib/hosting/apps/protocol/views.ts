@@ -269,6 +269,8 @@ export interface AppView extends Partial<AvailabilityView> {
   readonly isPaused?: true;
   /** Set while no member that is up has the files of the live release. */
   readonly lacksFiles?: true;
+  /** The programs that it has replaced, as `APP/PROGRAM`. Their host names lead to it. */
+  readonly serves?: readonly string[];
   /** Set while it is in maintenance. */
   readonly maintenance?: MaintenanceView;
   /** The releases that are kept, newest first. */

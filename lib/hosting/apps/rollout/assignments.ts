@@ -75,8 +75,8 @@ export interface Assignment {
   readonly isDrained?: true;
   /** Set while the application is in maintenance. */
   readonly isInMaintenance?: true;
-  /** Set while the member must run no program or command of the application. */
-  readonly isPaused?: true;
+  /** The id of its pause, in which the member keeps `run` and its sites, but starts no process. */
+  readonly pause?: number;
 }
 
 /** What a build with outputs has made. */
@@ -115,8 +115,8 @@ export interface AppReport {
   readonly problem?: string | undefined;
   /** Set while its proxy answers with the maintenance page. */
   readonly isInMaintenance?: boolean;
-  /** Set once it has stored a pause, and all programs and commands have ended. */
-  readonly isPaused?: boolean;
+  /** The id of a pause that is on its disk, once no process of the application is left. */
+  readonly pause?: number | undefined;
   /** The programs that it has; only if it was sent a placement, or if one of them is stopped. */
   readonly programs?: readonly ProgramReport[] | undefined;
 }
@@ -159,8 +159,8 @@ export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Ass
     keep,
     ...volumes && { volumes },
     ...record.standby && { standby: record.standby },
-    ...(record.maintenance || record.pause) && { isInMaintenance: true as const },
-    ...record.pause && { isPaused: true as const },
+    ...record.maintenance && { isInMaintenance: true as const },
+    ...record.pause && { pause: record.pause.id },
   };
   if (stray?.node === node) return { ...idle, task: { ...strayTask(stray), to: idle.run } };
   const state = rollout?.members.find(({ id }) => id === node)?.state ?? "away";
@@ -191,23 +191,12 @@ export function identityOf(deployment: Deployment | null): string {
 /** A string that changes whenever the assignments do. */
 export function stampOf(assignments: readonly Assignment[]): string {
   return assignments.map((
-    {
-      app,
-      run,
-      task,
-      keep,
-      isDrained,
-      isInMaintenance,
-      isPaused,
-      liveSites,
-      standby,
-      volumes = {},
-    },
+    { app, run, task, keep, isDrained, isInMaintenance, liveSites, pause, standby, volumes = {} },
   ) =>
     [app, identityOf(run), task?.key, keep.map(({ number }) => number)]
       .concat(run?.placement ? JSON.stringify(run.placement) : [], isDrained ? "drained" : [])
       .concat(isInMaintenance ? "maintenance" : [], liveSites && !run ? "reserved" : [])
-      .concat(isPaused ? "paused" : [], JSON.stringify(standby) ?? [])
+      .concat(JSON.stringify(standby) ?? [], pause === undefined ? [] : `pause ${pause}`)
       .concat(Object.values(volumes).map(({ id, epoch }) => `${id}/${epoch}`))
       .concat(Object.values(volumes).flatMap(({ copies }) => JSON.stringify(copies) ?? [])).join(
         " ",

@@ -458,7 +458,18 @@ function lastReleaseOf(record: AppRecord): Partial<AppRecord> {
   };
 }
 
-function end(record: AppRecord, rollout: Rollout, { wallTime }: Observed): AppRecord {
+/** Ends the undeploy that has just started. The members stop its programs as they catch up. */
+export function undeployedAtOnce(record: AppRecord): AppRecord {
+  const rollout = rolloutOf(record);
+  invariant(rollout?.kind === "undeploy", "only an undeploy needs no member");
+  return end(record, rollout, { wallTime: rollout.startedAt });
+}
+
+function end(
+  record: AppRecord,
+  rollout: Rollout,
+  { wallTime }: Pick<Observed, "wallTime">,
+): AppRecord {
   const { kind, to, failure } = rollout;
   if (failure !== null) return afterFailure(record, rollout, wallTime);
   const done = { ...rollout, step: "done", endedAt: wallTime } as const;

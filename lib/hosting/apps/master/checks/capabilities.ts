@@ -89,7 +89,9 @@ export function gatesFor(record: AppRecord): Set<TableKind> {
   }
   if (applications.some(servesRoot) || copiedVolume(record)) versions.push("0.6.0");
   const volumes = Object.values(record.volumes ?? {});
-  if (volumes.some((each) => each.hasImageUsers || each.replacement?.conversion)) {
+  if (
+    record.redirect || volumes.some((each) => each.hasImageUsers || each.replacement?.conversion)
+  ) {
     versions.push("0.8.0");
   }
   return new Set(versions.map((version) => VERSIONS[version].gate));

@@ -22,7 +22,7 @@ export interface Owner {
  */
 export function ownerOf(record: AppRecord, secrets: AppSecrets | undefined): Owner | undefined {
   const { name, project = null, volumes = {}, rollouts: [latest] } = record;
-  if (isDeployed(record)) return { project, through: "releases" };
+  if (isDeployed(record) || record.redirect) return { project, through: "releases" };
   // A volume gets its path in a deploy, so one that was only restored or adopted has none.
   if (Object.values(volumes).some(({ path }) => path !== "")) {
     return { project, through: "volumes" };

@@ -118,7 +118,7 @@ const syncRequest = object({
       }),
       problem: text(OUTPUT_LINE_CHARACTERS),
       isInMaintenance: boolean,
-      isPaused: boolean,
+      pause: integer(0),
       programs: array(programReport, REPORTED_PROGRAMS),
     }),
     // A member that was away may still have applications that others have replaced.

@@ -14,6 +14,7 @@
  * | requests to drain a member                      | `drains.ts`           |
  * | reading a project, and staging its secrets      | `projects.ts`         |
  * | a project's lock, order and pauses              | `project_commands.ts` |
+ * | letting a server replace a program              | `redirects.ts`        |
  * | listing and deleting what outlasts an undeploy  | `purge.ts`            |
  * | what other applications use of that             | `references.ts`       |
  * | ending the hold of a restored cluster           | `resume.ts`           |

@@ -46,9 +46,8 @@ export class ProjectCommands {
   /** Begins or ends a pause, and names the members that may still run the application. */
   async pause(request: AppRequest<"pause">, signal: AbortSignal): Promise<AppReply<"pause">> {
     const { app, lock, restore, off } = request;
-    const pause = off ? null : restore ? { restore } : { lock };
     await this.#update(lock, app, async (record) => {
-      if (pause === null) return { ...record, pause };
+      if (off) return { ...record, pause: null };
       // A pause that ends by itself must not replace one that guards half-restored data.
       if (restore === undefined && record.pause?.restore) checkNotPaused(record);
       if (!record.pause) {
@@ -56,7 +55,8 @@ export class ProjectCommands {
         this.#versions.check("apps-0.8", "A pause needs", record.approved);
         await this.#dependencies.state.log?.enable(APP_FIELDS_0_8_GATE);
       }
-      return { ...record, pause };
+      const id = record.pause?.id ?? record.version;
+      return { ...record, pause: restore ? { id, restore } : { id, lock } };
     });
     await this.#driver.awaitReports(signal);
     const running = unpausedHosts(
@@ -86,7 +86,9 @@ export function unpausedHosts(record: AppRecord, { roster }: Driver): Host[] {
   if (record.live === null) return [];
   return roster.hosts().filter((host) =>
     isAdmitted(record, host) &&
-    !host.reports.some(({ app, isPaused }) => app === record.name && isPaused)
+    !host.reports.some(({ app, pause }) =>
+      app === record.name && record.pause && pause === record.pause.id
+    )
   );
 }
 

@@ -11,6 +11,7 @@ import {
   type ProjectView,
 } from "../../protocol/mod.ts";
 import { type AppRecord, hasVolumes, isDeployed, releaseOf, rolloutOf } from "../../records.ts";
+import { appOfProgram, redirectOf } from "../../redirects.ts";
 import { isSharedSecret, namedSecrets } from "../../secret_scope.ts";
 import { storedChoicesOf } from "../../stored_choices.ts";
 import { named, pathOf } from "../../volumes/mod.ts";
@@ -40,7 +41,7 @@ export async function projectView(
     .filter((record) => ownerOf(record, secrets)?.project === project);
   // A former application counts only if empty: data under its name may be for another project.
   const isEmpty = (record: AppRecord) =>
-    !isDeployed(record) && !hasVolumes(record) && !secrets?.origins(record.name).length;
+    !countsTowardLimit(record) && !secrets?.origins(record.name).length;
   const formerApps = [...apps.values()].filter((each) => each.project === project && isEmpty(each))
     .map(({ name }) => name).sort();
   const older = versions.lacking("apps-0.8", hosts);
@@ -74,6 +75,7 @@ function projectApp(record: AppRecord): ProjectApp {
   };
   const choices = storedChoicesOf(record);
   const { needs, change, pause } = record;
+  const redirect = redirectOf(record);
   return {
     name: record.name,
     isDeployed: isDeployed(record),
@@ -84,6 +86,13 @@ function projectApp(record: AppRecord): ProjectApp {
     ...change &&
       { change: { deploy: change.deploy, at: change.at, from: change.from, to: change.to } },
     ...pause && { pause },
+    ...redirect && {
+      redirect: {
+        program: redirect.program,
+        server: appOfProgram(redirect.target),
+        since: redirect.since,
+      },
+    },
     ...rollout && { rollout: rolloutView(record, rollout, false) },
   };
 }

@@ -28,6 +28,7 @@ import {
   releaseOf,
   rolloutOf,
 } from "../../records.ts";
+import { checkNotReplaced, redirectsIn } from "../../redirects.ts";
 import type { VolumePlan } from "../../volumes/mod.ts";
 import {
   checkForwarded,
@@ -133,6 +134,7 @@ export class ReleaseChecks {
     const isDeploy = kind === "deploy";
     const owner = ownerOf(before, this.#dependencies.secrets);
     checkProject(owner, application, isDeploy && !this.#isRestricted);
+    checkNotReplaced(before);
     this.checkReady(before);
     checkSameEnvironment(before, application);
     if (this.#isRestricted) this.#checkDeployToken(apps, proposal);
@@ -299,13 +301,16 @@ export class ReleaseChecks {
       members.filter(({ id }) => !this.#driver.roster.isTrusted(id)),
     );
     if (next.maintenance && nodes.length > 0) this.#versions.checkMaintenance(next);
+    if (redirectsIn(record.project, this.#dependencies.table.copy.apps).length > 0) {
+      this.#versions.check("apps-0.8", 'A project with "replicated" needs', next.approved);
+    }
     return next;
   }
 }
 
 /** Whether a record counts toward the limit of `APPS` applications. */
 export function countsTowardLimit(record: AppRecord): boolean {
-  return isDeployed(record) || hasVolumes(record);
+  return isDeployed(record) || hasVolumes(record) || Boolean(record.redirect);
 }
 
 /**

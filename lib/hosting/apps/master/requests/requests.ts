@@ -13,6 +13,7 @@ import { serveDrain } from "./drains.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { ReleaseChecks } from "./release_checks.ts";
 import { PurgeRequests } from "./purge.ts";
+import { RedirectRequests } from "./redirects.ts";
 import { Resumption } from "./resume.ts";
 import { lostSecretNotes } from "../secret_versions.ts";
 import { checkIdle } from "../starts.ts";
@@ -174,6 +175,15 @@ export class OperatorRequest {
         return await this.#rollouts.planUndo(request, apps);
       case "pause":
         return await this.#projects.pause(request, this.#operator.signal);
+      case "redirect": {
+        const { principal, signal } = this.#operator;
+        return await new RedirectRequests(this.#dependencies, this.#driver).redirect(request, {
+          principal,
+          user: null,
+        }, signal);
+      }
+      case "end-redirect":
+        return await new RedirectRequests(this.#dependencies, this.#driver).end(request);
       case "resume": {
         if (request.app !== undefined) findDeployed(apps, request.app);
         const { principal, signal } = this.#operator;

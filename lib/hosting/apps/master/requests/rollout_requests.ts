@@ -8,6 +8,7 @@ import {
   type RolloutView,
 } from "../../protocol/mod.ts";
 import { type AppRecord, inProjectOf, type Rollout, rolloutOf } from "../../records.ts";
+import { checkNotReplaced } from "../../redirects.ts";
 import { checkPorts, checkStaysProtected, type Room } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { countsTowardLimit, type Proposal, type ReleaseChecks } from "./release_checks.ts";
@@ -67,6 +68,7 @@ export class RolloutRequests {
 
   /** Starts the rollout of an earlier release. */
   async rollback(request: AppRequest<"rollback">, apps: Records): Promise<RolloutView> {
+    checkNotReplaced(apps.get(request.app));
     const before = findDeployed(apps, request.app);
     const repeated = this.#repeated(before, request);
     if (repeated !== undefined) return repeated;

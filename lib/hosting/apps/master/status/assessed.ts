@@ -17,6 +17,8 @@ import {
   writtenTags,
 } from "../../placement/mod.ts";
 import type { PlacementView, StandbyView } from "../../protocol/mod.ts";
+import { type AppRecord, releaseOf } from "../../records.ts";
+import { appOfProgram, targetOf } from "../../redirects.ts";
 
 /** A release that is live, or that a deploy would make live. */
 export interface ReleaseState {
@@ -44,7 +46,7 @@ const MODES: Readonly<Record<InstanceCount["mode"], string>> = {
 export function assessRelease(
   release: ReleaseState,
   critical: readonly NodeId[],
-  liveOf: (app: string) => Application | undefined,
+  apps: ReadonlyMap<string, AppRecord>,
 ): Assessed {
   const { application, input, standby } = release;
   const successor = standby && { canTakeOver: canTakeOver(release) };
@@ -56,7 +58,7 @@ export function assessRelease(
   });
   return {
     programs,
-    uses: [...application.uses ?? [], ...serversOf(application, liveOf)],
+    uses: [...application.uses ?? [], ...serversOf(application, apps)],
     release,
   };
 }
@@ -68,16 +70,21 @@ export function assessRelease(
  */
 function serversOf(
   application: Application,
-  liveOf: (app: string) => Application | undefined,
+  apps: ReadonlyMap<string, AppRecord>,
 ): string[] {
   // An application whose programs all have `once` runs nothing that a failure could interrupt.
   if (programsOf(application).every(({ isOnce }) => isOnce)) return [];
-  const ownerOf = (program: string) => program.split("/")[0] as string;
+  const liveOf = (program: string) => {
+    const record = apps.get(appOfProgram(program));
+    return record && releaseOf(record, record.live)?.application;
+  };
   const hasNameForIt = (other: Application | undefined) =>
-    Object.values(other?.names ?? {}).some(({ program }) => ownerOf(program) === application.name);
+    Object.values(other?.names ?? {}).some(({ program }) =>
+      appOfProgram(program) === application.name
+    );
   return namedPrograms(application)
-    .filter(({ program, ports }) => ports.length > 0 && !hasNameForIt(liveOf(ownerOf(program))))
-    .map(({ program }) => program);
+    .filter(({ program, ports }) => ports.length > 0 && !hasNameForIt(liveOf(program)))
+    .map(({ program }) => targetOf(program, application.project, apps));
 }
 
 /** Whether a standby has both the files and the release that it needs to take over by itself. */

@@ -127,10 +127,7 @@ export class Assessment {
   }
 
   #assessRelease(release: ReleaseState): Assessed {
-    return assessRelease(release, this.#critical, (app) => {
-      const record = this.#apps.get(app);
-      return record && releaseOf(record, record.live)?.application;
-    });
+    return assessRelease(release, this.#critical, this.#apps);
   }
 }
 

@@ -45,6 +45,7 @@ import { bindWarnings, forwardNotes, sharedHosts, siblingsView } from "../checks
 import { imageView } from "./images.ts";
 import { problemsOf } from "./problems.ts";
 import { awaitsHosts } from "../../first_host.ts";
+import { appOfProgram, redirectOf } from "../../redirects.ts";
 import { getsSecret } from "../../secret_scope.ts";
 import { isPlaced, type Placement } from "../../placement/mod.ts";
 import type { Host } from "../members/mod.ts";
@@ -147,10 +148,13 @@ export function appView(
   const forwarders = hosts
     .filter((host) => host.isTrusted && host.isPresent && reportOf(host)?.release)
     .map(({ id, name }) => ({ id, name }));
+  const serves = all.flatMap((other) => redirectOf(other) ?? [])
+    .filter(({ target }) => appOfProgram(target) === name).map(({ program }) => program);
   const view: AppView = {
     name,
     ...record.project && { project: record.project },
     ...siblingsView(record, all),
+    ...serves.length > 0 && { serves },
     live: live?.number ?? null,
     releases: record.releases.map((release) => releaseView(record, release)),
     rollout: latest === undefined ? null : rolloutView(record, latest, showsOutput),

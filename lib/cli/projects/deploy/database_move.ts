@@ -1,0 +1,62 @@
+/**
+ * Lets a database server replace a service of a project, and moves the service's data if it has any.
+ *
+ *     pause the clients ─► copy and compare ─► redirect ─► start the clients
+ *
+ * The redirect is one commit, and the pause ends with the project's lock. If the command dies, the
+ * master therefore starts the clients again: on the server if that commit was made, and otherwise on
+ * the service, which the move has only read. The master refuses the commit unless the pause has
+ * lasted on every member, so no write can come between the copy and the redirect.
+ */
+import { ClusterError } from "../../../base/core/mod.ts";
+import type { AppRequest, RedirectPlan } from "../../../hosting/apps/protocol/mod.ts";
+import { type AppSession, lockOf, pauseApps, unpauseApp } from "../../commands/apps/mod.ts";
+import type { Deployment } from "./deployment.ts";
+import { REDIRECT_OUTAGE_MS } from "./limits.ts";
+
+/** A program of a project, and the server that is to replace it. */
+export type Redirection = Pick<AppRequest<"redirect">, "project" | "program" | "server">;
+
+/** Throws what the master has against a redirect. It changes nothing, and needs no server yet. */
+export function checkRedirect(session: AppSession, wanted: Redirection): Promise<RedirectPlan> {
+  return session.askNew({ op: "redirect", ...wanted, isDryRun: true }, 'deploy with "replicated"');
+}
+
+/** Redirects a program that does not run, and has no data to move. It is safe to repeat. */
+export async function redirect(session: AppSession, wanted: Redirection): Promise<void> {
+  await session.ask({ op: "redirect", ...wanted });
+}
+
+/**
+ * Moves a running program's data to a server that is ready. The session needs the project's lock.
+ *
+ * @param copy replaces the server's data with the program's, and throws unless the two compare
+ * equal. `fence` is greater for a later command, so the server can refuse one that has stalled.
+ */
+export async function moveDatabase(
+  { session }: Pick<Deployment, "session" | "args" | "context">,
+  wanted: Redirection,
+  copy: (fence: number) => Promise<unknown>,
+): Promise<void> {
+  const lock = lockOf(session);
+  const { clients, isDone } = await checkRedirect(session, wanted);
+  if (isDone) return;
+  try {
+    if (clients.length > 0) session.say(`Pausing ${clients.join(", ")}`);
+    await pauseApps(session, clients);
+    const stamp = await confirmPause(session, wanted);
+    await copy(session.lock!.token);
+    await session.ask({ op: "redirect", ...wanted, lock, stamp }, REDIRECT_OUTAGE_MS);
+    session.say(`${wanted.server} now serves the clients; the old volume stays`);
+  } finally {
+    // If this fails, the pauses end with the lock.
+    for (const app of clients) await unpauseApp(session, app).catch(() => {});
+  }
+}
+
+/** The master's proof that no client runs. It no longer matches once one could have. */
+async function confirmPause(session: AppSession, wanted: Redirection): Promise<string> {
+  const { stamp } = await checkRedirect(session, wanted);
+  if (stamp !== undefined) return stamp;
+  throw new ClusterError("ROLLOUT_CONFLICT", `The clients of ${wanted.program} have changed`);
+}

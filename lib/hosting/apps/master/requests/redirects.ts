@@ -1,0 +1,198 @@
+/** The requests that let a database server replace a program (see `redirects.ts`), or end that. */
+import { ClusterError } from "../../../../base/core/mod.ts";
+import { heldError } from "../../../../cluster/state/mod.ts";
+import { APP_FIELDS_0_8_GATE } from "../../app_table.ts";
+import { privatePortsOf, publishedPortsOf } from "../../config/mod.ts";
+import type { AppRequest, Author, RedirectPlan } from "../../protocol/mod.ts";
+import { type AppRecord, hasVolumes, isDeployed, releaseOf, rolloutOf } from "../../records.ts";
+import { appOfProgram, redirectOf } from "../../redirects.ts";
+import { undeployedAtOnce } from "../../rollout/mod.ts";
+import { checkProject, MemberVersions, ownerOf } from "../checks/mod.ts";
+import type { Driver, MasterDependencies } from "../driver.ts";
+import { checkProjectLock } from "../project_lock.ts";
+import { newRecord, started } from "../starts.ts";
+import { checkQuiet } from "../volumes/mod.ts";
+import { findDeployed, type Records } from "./find_app.ts";
+import { unpausedHosts } from "./project_commands.ts";
+
+type Request = AppRequest<"redirect">;
+
+/** Serves one request about a redirect. */
+export class RedirectRequests {
+  readonly #dependencies: MasterDependencies;
+  readonly #driver: Driver;
+
+  constructor(dependencies: MasterDependencies, driver: Driver) {
+    this.#dependencies = dependencies;
+    this.#driver = driver;
+  }
+
+  /** Commits a redirect. The driver's lock keeps rollouts and the end of a pause from racing it. */
+  async redirect(request: Request, by: Author, signal: AbortSignal): Promise<RedirectPlan> {
+    // A new master learns from the members' reports that they are still paused.
+    await this.#driver.awaitReports(signal);
+    return await this.#driver.inTurn(async (apps) => {
+      const { project, program, server, isDryRun } = request;
+      const old = apps.get(appOfProgram(program)) ?? newRecord(appOfProgram(program));
+      const clients = clientsOf(request, apps);
+      const plan = { clients: clients.map(({ name }) => name) };
+      if (redirectOf(old)?.target.startsWith(`${server}/`)) return { ...plan, isDone: true };
+      this.#checkPossible(request, old, clients);
+      if (isDryRun) {
+        const stamp = this.#confirmedStamp(request, old, clients);
+        return { ...plan, isDone: false, ...stamp && { stamp } };
+      }
+
+      const target = targetIn(findDeployed(apps, server), request);
+      if (isDeployed(old)) await this.#checkUnchanged(request, stampOf(old, clients));
+      await this.#dependencies.state.log?.enable(APP_FIELDS_0_8_GATE);
+      const since = Math.floor(this.#dependencies.node.ports.clock.wallTime());
+      const redirect = { program, target, since, lastRelease: old.lastRelease };
+      await this.#driver.write(old, { ...this.#undeployed(old, by, since), project, redirect });
+      return { ...plan, isDone: true };
+    });
+  }
+
+  /** Ends the redirect to a server, and returns the application that may run again. */
+  end({ server }: AppRequest<"end-redirect">): Promise<{ app: string }> {
+    return this.#driver.inTurn(async (apps) => {
+      const old = apps.values().find(({ redirect }) => redirect?.target.startsWith(`${server}/`));
+      if (!old?.redirect) {
+        throw new ClusterError("APP_NOT_FOUND", `${server} has replaced no service of a project`);
+      }
+      // Its open connections would go on writing, while new ones reach the old program.
+      if (isDeployed(apps.get(server) ?? newRecord(server))) {
+        const reason = `${server} still runs: first run muster undeploy ${server}`;
+        throw new ClusterError("BAD_REQUEST", `${reason}, which keeps its data`);
+      }
+      await this.#driver.write(old, { ...old, redirect: { ...old.redirect, isEnded: true } });
+      return { app: old.name };
+    });
+  }
+
+  /** The checks that need neither the server nor a pause, and so precede both. */
+  #checkPossible(request: Request, old: AppRecord, clients: readonly AppRecord[]): void {
+    const { secrets, membership, hold, state } = this.#dependencies;
+    const { roster } = this.#driver;
+    checkProject(ownerOf(old, secrets), { name: old.name, project: request.project });
+    const approved = clients.flatMap((client) => client.approved);
+    new MemberVersions(membership, roster).check("apps-0.8", '"replicated" needs', approved);
+    state.log?.checkKnown(APP_FIELDS_0_8_GATE);
+    if (hold.holds(`app:${old.name}`)) throw heldError("No database is replaced");
+    checkQuiet(old);
+    checkLosesNoData(request, old);
+    if (!isDeployed(old)) return;
+    checkOnlyNamesReach(request, old);
+    for (const client of clients) checkQuiet(client);
+  }
+
+  /**
+   * Refuses a move while a member is away, and returns its stamp once all have paused the clients.
+   * They stay paused for as long as the stamp stays the same, even if they are cut off later.
+   */
+  #confirmedStamp(
+    request: Request,
+    old: AppRecord,
+    clients: readonly AppRecord[],
+  ): string | undefined {
+    if (!isDeployed(old)) return undefined;
+    const away = this.#driver.roster.hosts().filter(({ isPresent }) => !isPresent);
+    if (away.length > 0) {
+      const reason = `its clients cannot be stopped on ${
+        away.map(({ name }) => name).join(", ")
+      }. ` +
+        "Start that, or use muster remove for a member that is gone for good";
+      throw refusal(request, reason);
+    }
+    const mayRun = (client: AppRecord) =>
+      !client.pause || unpausedHosts(client, this.#driver).length > 0;
+    return clients.some(mayRun) ? undefined : stampOf(old, clients);
+  }
+
+  /** Throws unless the old data is as it was copied, and no later command has begun a copy. */
+  async #checkUnchanged(request: Request, stamp: string): Promise<void> {
+    const { lock, project } = request;
+    if (lock?.project !== project || stamp !== request.stamp) {
+      throw refusal(request, "it may have changed since its data was copied. Deploy again");
+    }
+    await checkProjectLock(this.#dependencies, lock);
+  }
+
+  /** A rollout could fail or be canceled, and would then bring the old program back. */
+  #undeployed(old: AppRecord, by: Author, startedAt: number): AppRecord {
+    const id = this.#dependencies.node.ports.ids.next();
+    return undeployedAtOnce(started(old, { id, kind: "undeploy", to: null, by, startedAt }, []));
+  }
+}
+
+/** The applications with a name for the program in any release, since a member may be behind. */
+function clientsOf({ project, program }: Request, apps: Records): AppRecord[] {
+  return [...apps.values()].filter((record) =>
+    record.name !== appOfProgram(program) &&
+    [...record.releases, rolloutOf(record)?.pending ?? []].flat().some(({ application }) =>
+      application.project === project &&
+      Object.values(application.names ?? {}).some((name) => name.program === program)
+    )
+  );
+}
+
+/** A string that changes with the old program's release or volumes, or with a client's pause. */
+function stampOf(old: AppRecord, clients: readonly AppRecord[]): string {
+  const epochs = Object.values(old.volumes ?? {}).map(({ epoch }) => epoch);
+  const pauses = clients.map(({ name, pause }) => [name, pause?.id]);
+  return JSON.stringify([old.rollouts[0]?.id, epochs, pauses]);
+}
+
+/** The server's program that gets the connections, as `APP/PROGRAM`. */
+function targetIn(server: AppRecord, request: Request): string {
+  const application = releaseOf(server, server.live)?.application;
+  const [port, ...others] = application === undefined ? [] : privatePortsOf(application);
+  if (port !== undefined && others.length === 0 && server.project === request.project) {
+    return port.program;
+  }
+  throw refusal(request, `${server.name} is not a live server of the project ${request.project}`);
+}
+
+/** Refuses to leave the old volume behind unread, or to overwrite what a server has served. */
+function checkLosesNoData(request: Request, old: AppRecord): void {
+  const { name, redirect } = old;
+  if (redirectOf(old)) throw refusal(request, `${redirect?.target} has replaced it already`);
+  // The old program has not run since the redirect ended, so the server's data is the latest.
+  if (
+    redirect?.lastRelease === old.lastRelease && appOfProgram(redirect.target) === request.server
+  ) {
+    return;
+  }
+  if (redirect) {
+    const server = appOfProgram(redirect.target);
+    const reason = `${server} still has the data from before it was detached. Save what you need ` +
+      `of that, and delete it with muster undeploy ${server} --purge`;
+    throw refusal(request, reason);
+  }
+  if (old.live !== null || !(hasVolumes(old) || isDeployed(old))) return;
+  const reason = `it does not run, so its data cannot be moved. First deploy without ` +
+    `"replicated", or delete the data with muster undeploy ${name} --purge`;
+  throw refusal(request, reason);
+}
+
+/** Refuses writers that a pause of the program's clients would not stop. */
+function checkOnlyNamesReach(request: Request, old: AppRecord): void {
+  const application = releaseOf(old, old.live)?.application;
+  if (application === undefined) return;
+  const programs = Object.keys(application.programs).map((name) => `${old.name}/${name}`);
+  if (programs.join() !== request.program) {
+    throw refusal(
+      request,
+      `${old.name} has to be only that program, and has ${programs.join(", ")}`,
+    );
+  }
+  const [fixed] = [...privatePortsOf(application), ...publishedPortsOf(application)];
+  if (fixed === undefined) return;
+  const reason = `clients outside the project could write through the hosts' port ${fixed.port} ` +
+    `during the move. First deploy without that port, and without "replicated"`;
+  throw refusal(request, reason);
+}
+
+function refusal({ program, server }: Request, reason: string): ClusterError {
+  return new ClusterError("BAD_REQUEST", `Cannot replace ${program} with ${server}: ${reason}`);
+}
