@@ -101,6 +101,18 @@ export const POSTGRES_COMMAND_MS = 120_000;
 export const INIT_SCRIPTS_BYTES = 64 * 2 ** 20;
 /** Milliseconds for a member to list its PostgreSQL packages, which starts Python. */
 export const HOST_SOFTWARE_MS = 40_000;
+/** Bytes of a service's answer to its survey, for one database. That fits thousands of findings. */
+export const SURVEY_BYTES = 4 << 20;
+/** Databases of a service that can be moved. Each takes a command and seconds of the pause. */
+export const SURVEY_DATABASES = 200;
+/** Milliseconds of a move's estimated pause for stopping and starting the clients. */
+export const MOVE_RESTART_MS = 30_000;
+/** Milliseconds more for each database. `docs/reference/postgres-moving.md` has the method. */
+export const MOVE_DATABASE_MS = 2_000;
+/** Milliseconds more for each table, index, view and sequence. */
+export const MOVE_RELATION_MS = 10;
+/** Bytes of a database that are dumped, loaded and compared in a millisecond. */
+export const MOVE_BYTES_PER_MS = 5_000;
 /** Milliseconds for a switchover: its script waits for five minutes, and then the copies return. */
 export const POSTGRES_SWITCHOVER_MS = 420_000;
 /** Milliseconds for which the link given to a browser is valid: enough for a slow first start. */

@@ -38,7 +38,7 @@ def main(command: str, *words: str) -> None:
         Rollout().await_reload()
     elif command == "backup":
         files.back_up(Path(os.environ["MUSTER_BACKUP_DIR"], "pg"))
-    elif command in ("archive", "links", "loading", "service", "usage"):
+    elif command in ("archive", "links", "loading", "moving", "service", "usage"):
         importlib.import_module(f"{command}.commands").main(*words)
     else:
         raise Failure(f"this release has no command {command}: run muster postgres update")

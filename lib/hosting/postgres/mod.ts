@@ -14,6 +14,7 @@
  * | applications' roles and databases          | `links/`                                 |
  * | importing, copying and dropping databases  | `loading/`                               |
  * | standing in for a Compose service          | `service/`                               |
+ * | moving all of a Compose service's data     | `moving/`                                |
  * | archiving the WAL                          | `archive/`                               |
  * | recovering to a point in time              | `replay/`                                |
  * | sizes, connections and slow queries        | `usage/`                                 |
@@ -31,6 +32,7 @@ import { type Packed, packTexts } from "../apps/files/mod.ts";
 import { MODULES as archive } from "./archive/mod.ts";
 import { MODULES as links } from "./links/mod.ts";
 import { MODULES as loading } from "./loading/mod.ts";
+import { MODULES as moving, SURVEY_SCRIPT } from "./moving/mod.ts";
 import { MODULES as replay } from "./replay/mod.ts";
 import { MODULES as service } from "./service/mod.ts";
 import { MODULES as usage } from "./usage/mod.ts";
@@ -75,7 +77,7 @@ export interface TemplateOptions {
   readonly project?: string | undefined;
 }
 
-export { LINK_KEY };
+export { LINK_KEY, SURVEY_SCRIPT };
 
 /** The command for the system's Python. Another one on the `PATH` would lack Patroni's packages. */
 export const PYTHON: readonly string[] = ["/usr/bin/python3", "-B"];
@@ -106,7 +108,7 @@ const SCRIPTS = {
   software,
   store,
 };
-const PACKAGES = { archive, links, loading, replay, service, usage };
+const PACKAGES = { archive, links, loading, moving, replay, service, usage };
 const ARCHIVE = {
   path: "archive",
   flush: [...PYTHON, "admin.py", "archive", "flush"],

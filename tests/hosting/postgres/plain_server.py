@@ -44,14 +44,15 @@ def start(**settings: str) -> None:
         MUSTER_GENERATION="0",
         MUSTER_TCP_HOST="127.0.0.1",
     )
-    if not DATA.exists():
+    is_new = not DATA.exists()
+    if is_new:
         _initialize()
     with (DATA / "postgresql.conf").open("a") as file:
         for name, value in {**SETTINGS, **settings}.items():
             escaped = value.replace("\\", "\\\\").replace("'", "''")
             file.write(f"{name} = '{escaped}'\n")
     run("pg_ctl", "start", "-D", str(DATA), "--timeout=300", "--log=server.log")
-    if USER != "postgres":
+    if is_new and USER != "postgres":
         query("postgres:///template1", f'ALTER DATABASE postgres RENAME TO "{USER}"')
     query(PRIMARY, f'REVOKE ALL ON DATABASE "{USER}", template1 FROM PUBLIC')
 

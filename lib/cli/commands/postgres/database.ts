@@ -8,9 +8,10 @@ import {
   type CopyView,
   EXEC_SERVICE,
   type ExecOutput,
+  type ExecRequest,
   type ExecResult,
 } from "../../../hosting/apps/protocol/mod.ts";
-import { ClusterError, type Millis } from "../../../base/core/mod.ts";
+import { ClusterError, type Json, type Millis } from "../../../base/core/mod.ts";
 import { openStream, type Stream, type StreamLimits } from "../../../base/streams/mod.ts";
 import type { AppSession } from "../apps/mod.ts";
 import { type Database, databaseIn, onceReported } from "../../programs/database_servers.ts";
@@ -47,20 +48,36 @@ export interface AdminRequest {
   readonly member?: string | undefined;
 }
 
-/** A run of `admin.py`. Disposing of it stops the script. */
-export class AdminScript implements AsyncDisposable {
+/** A command in an application. Disposing of it stops the command. */
+export class RemoteScript implements AsyncDisposable {
   /** Takes the script's standard input. */
   readonly stream: Stream<ExecOutput, ExecResult>;
   /** Set once `lines` has seen the script exit. */
   exitCode: number | undefined;
   readonly #purpose: string;
+  readonly #outputBytes: number;
 
-  constructor({ client }: AppSession, request: AdminRequest, limits: StreamLimits) {
-    const { app, words, member } = request;
-    const command = [...PYTHON, "admin.py", ...words];
-    const call = { service: EXEC_SERVICE, body: { app, command, ...member && { member } } };
+  /** `outputBytes` bounds the output of a command that is not ours. */
+  constructor(
+    { client }: AppSession,
+    request: ExecRequest,
+    purpose: string,
+    limits: StreamLimits,
+    outputBytes: number = Infinity,
+  ) {
+    const call = { service: EXEC_SERVICE, body: request as unknown as Json };
     this.stream = openStream(limits, (options) => client.call({ ...call, ...options }));
-    this.#purpose = request.purpose;
+    this.#purpose = purpose;
+    this.#outputBytes = outputBytes;
+  }
+
+  /** Sends the whole standard input in the background. If the script ends early, `lines` says why. */
+  feed(input: Uint8Array): void {
+    const send = async () => {
+      for (const piece of base64Pieces(input)) await this.stream.send(piece);
+      this.stream.end();
+    };
+    send().catch(() => {});
   }
 
   /** Yields the lines of stdout as they arrive. If the script fails, throws with its stderr. */
@@ -68,7 +85,12 @@ export class AdminScript implements AsyncDisposable {
     const decoder = new TextDecoder();
     const errors: Uint8Array<ArrayBuffer>[] = [];
     let unfinished = "";
+    let receivedBytes = 0;
     for await (const { out = "", err } of this.stream) {
+      receivedBytes += out.length + (err?.length ?? 0);
+      if (receivedBytes > this.#outputBytes) {
+        throw new ClusterError("FAILED", `Cannot ${this.#purpose}: its output is too long`);
+      }
       if (err !== undefined) errors.push(Uint8Array.fromBase64(err));
       const text = decoder.decode(Uint8Array.fromBase64(out), { stream: true });
       const lines = (unfinished + text).split("\n");
@@ -90,6 +112,15 @@ export class AdminScript implements AsyncDisposable {
   }
 }
 
+/** A run of `admin.py`. */
+export class AdminScript extends RemoteScript {
+  constructor(session: AppSession, request: AdminRequest, limits: StreamLimits) {
+    const { app, words, member, purpose } = request;
+    const command = [...PYTHON, "admin.py", ...words];
+    super(session, { app, command, ...member && { member } }, purpose, limits);
+  }
+}
+
 /**
  * @internal Runs `admin.py`, and returns stdout. `timeoutMs` limits how long it is silent. Secrets
  * belong in `input`, since a process list shows the arguments.
@@ -99,12 +130,6 @@ export async function runAdmin(
   request: AdminRequest & { readonly timeoutMs: Millis | undefined; readonly input?: Uint8Array },
 ): Promise<string> {
   await using script = new AdminScript(session, request, { idleMs: request.timeoutMs ?? 0 });
-  // If the script ends early, `lines` reports why.
-  send(script, request.input ?? new Uint8Array()).catch(() => {});
+  script.feed(request.input ?? new Uint8Array());
   return (await Array.fromAsync(script.lines())).join("\n").trim();
-}
-
-async function send({ stream }: AdminScript, input: Uint8Array): Promise<void> {
-  for (const piece of base64Pieces(input)) await stream.send(piece);
-  stream.end();
 }

@@ -15,6 +15,7 @@
  * | what it gathers, and how it prints that     | `status_report.ts`, `status_text.ts` |
  * | `import`, `copy` and `drop`                 | `import.ts`, `copy.ts`, `drop.ts`    |
  * | loading a database                          | `load.ts`                            |
+ * | moving a Compose service's data to a server | `moving/`                            |
  * | `set`                                       | `set.ts`                             |
  * | `restore`                                   | `restore.ts`                         |
  * | a server that replaces a Compose service    | `service/`                           |
@@ -25,3 +26,6 @@
 export { postgresCommand } from "./command.ts";
 export { findDatabase, runAdmin } from "./database.ts";
 export * from "./service/mod.ts";
+export { describeFinding, type Finding, type FindingKind } from "./moving/findings.ts";
+export { type Move, type Moved, runMove, tryMove } from "./moving/move.ts";
+export { type Survey, type SurveyedService, surveyService } from "./moving/survey.ts";

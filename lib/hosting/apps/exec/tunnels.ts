@@ -40,6 +40,11 @@ export class Tunnels {
     const writer = new ChunkWriter(pipe, pipe.output);
     this.#open++;
     try {
+      if (tunnel === "hold") {
+        await writer.write({ host: relay.host, port: relay.port });
+        await aborted.promise;
+        signal.throwIfAborted();
+      }
       using connection = await Deno.connect({ hostname: relay.host, port: relay.port });
       const carried = carry(connection, call.incoming, (chunk) => writer.write(chunk));
       await Promise.race([carried, aborted.promise]);

@@ -40,9 +40,10 @@ export interface ExecRequest {
   readonly stop?: string | undefined;
   /**
    * Instead of a command: `find` returns the private port of `program`, and `connect` carries a
-   * connection to it.
+   * connection to it. `hold` sends the address of the member's relay to that port, and keeps the
+   * relay open until the stream ends.
    */
-  readonly tunnel?: "find" | "connect" | undefined;
+  readonly tunnel?: "find" | "connect" | "hold" | undefined;
   /** With `tunnel`: which of the program's `ports` it leads to. */
   readonly to?: number | undefined;
   /** The name that the client gives itself. Nothing verifies it. */
@@ -97,7 +98,7 @@ const request = object({ app: name, command: words }, {
   term: matching("the name of a terminal type", /^[\w.+-]{1,64}$/),
   detach: boolean,
   stop: name,
-  tunnel: matching('"find" or "connect"', /^(find|connect)$/),
+  tunnel: matching('"find", "connect" or "hold"', /^(find|connect|hold)$/),
   to: integer(1, 65_535),
   user: name,
 });

@@ -44,7 +44,8 @@ class RestoreFailure(Failure):
 
 
 class Dump:
-    def __init__(self, source: Source, progress: Progress) -> None:
+    def __init__(self, source: Source, progress: Progress, keeps_owners: bool = False) -> None:
+        self._skipped = () if keeps_owners else SKIPPED
         self._source = source
         self._progress = progress
         # Without --create, the list lacks the entry for the database's settings.
@@ -70,7 +71,8 @@ class Dump:
         login: Mapping[str, str],
         measure: Callable[[], int],
     ) -> None:
-        self._run([*flags, f"--dbname={login['PGDATABASE']}", *SKIPPED], entries, login, measure)
+        database = f"--dbname={login['PGDATABASE']}"
+        self._run([*flags, database, *self._skipped], entries, login, measure)
 
     def _read(self, flags: Sequence[str], entries: Sequence[Entry] | None) -> str:
         with unnamed_file() as output:

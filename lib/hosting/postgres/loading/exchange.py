@@ -70,7 +70,7 @@ def exchange(control: Any, plan: Plan, name: str, oid: int, search_path: str | N
                 control.execute("ROLLBACK")
             if not isinstance(error, ObjectInUse) or attempt == ATTEMPTS:
                 raise
-    _commit(control)
+    commit(control)
     return kept
 
 
@@ -146,7 +146,7 @@ def _ending_sessions(*oids: int) -> Iterator[None]:
             thread.join()
 
 
-def _commit(control: Any) -> None:
+def commit(control: Any) -> None:
     notices = control.connection.notices
     notices.clear()
     try:

@@ -50,7 +50,7 @@ def choose(
     control: Any, plan: Plan, wanted: Mapping[str, str], approved: Collection[str]
 ) -> dict[str, str]:
     """Returns the part of `wanted` to create. One that needs a superuser must be in `approved`."""
-    is_trusted = _available(control)
+    is_trusted = available(control)
     allowed = {name for name in is_trusted if is_trusted[name] or name in approved}
     refused = [name for name in wanted if name not in allowed and name not in OPTIONAL]
     if missing := [name for name in refused if name not in is_trusted]:
@@ -67,7 +67,7 @@ def choose(
 
 def create(cursor: Any, role: str, extensions: Mapping[str, str]) -> None:
     """Creates extensions and their schemas. `role` owns the schemas and the trusted extensions."""
-    is_trusted = _available(cursor)
+    is_trusted = available(cursor)
     for name, schema in extensions.items():
         if not column(cursor, "SELECT 1 FROM pg_namespace WHERE nspname = %s", schema):
             cursor.execute(f"CREATE SCHEMA {quote(schema)} AUTHORIZATION {quote(role)}")
@@ -88,7 +88,7 @@ def allow_dblink(cursor: Any, is_allowed: bool) -> None:
             cursor.execute(f"REVOKE EXECUTE ON FUNCTION {function} FROM PUBLIC")
 
 
-def _available(cursor: Any) -> dict[str, bool]:
+def available(cursor: Any) -> dict[str, bool]:
     """Maps each installed extension to whether a database's owner may create it."""
     cursor.execute(AVAILABLE)
     return dict(cursor.fetchall())

@@ -150,14 +150,14 @@ def _choose_contents(
 
 
 def _check_not_emptied(current: str, loaded: str) -> None:
-    if not _has_objects(loaded) and _has_objects(current):
+    if not has_objects(loaded) and has_objects(current):
         raise Failure(
             "the dump creates no tables or other objects:"
             f" to replace {current} with an empty database, add --allow-empty"
         )
 
 
-def _has_objects(database: str) -> bool:
+def has_objects(database: str) -> bool:
     with session_in(database) as cursor:
         return bool(column(cursor, HAS_OBJECTS)[0])
 

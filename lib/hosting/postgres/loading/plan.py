@@ -107,7 +107,7 @@ def make_plan(control: Any, request: Request) -> Plan:
     else:
         _check_unused(control, plan.name)
     current_size = size_of(control, name) if current else 0
-    _check_disks(control, request.copies, current_size if request.size is None else request.size)
+    check_disks(control, request.copies, current_size if request.size is None else request.size)
     return plan
 
 
@@ -177,7 +177,7 @@ def _check_unused(control: Any, name: str) -> None:
         raise Failure(f"the name {name} is in use: choose another, or drop that database")
 
 
-def _check_disks(control: Any, copies: dict[str, str], size: int) -> None:
+def check_disks(control: Any, copies: dict[str, str], size: int) -> None:
     wal = min(size, column(control, WAL_LIMIT)[0] or size)
     needed = size + wal + RESERVE_BYTES
     for copy, member in copies.items():

@@ -11,7 +11,7 @@ import sys
 import tarfile
 import tempfile
 import zlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from gzip import BadGzipFile, GzipFile
@@ -68,9 +68,15 @@ class Source:
             emit(step="Dumping the source")
             # Each member has its own address for private ports.
             login = {**json.load(sys.stdin), "PGHOST": os.environ["PGHOST"]}
-            command = ["pg_dump", "--format=custom", "--compress=1", "--no-sync", "-f", self.path]
-            progress.run(command, login, lambda: os.path.getsize(self.path), self.descriptors)
+            self.dump(login, progress)
         return self
+
+    def dump(self, login: Mapping[str, str], progress: Progress, *flags: str) -> None:
+        """Dumps the database of a login into this file."""
+        command = ["pg_dump", "--format=custom", "--compress=1", "--no-sync", "-f", self.path]
+        progress.run(
+            [*command, *flags], login, lambda: os.path.getsize(self.path), self.descriptors
+        )
 
     def touch(self) -> None:
         """Keeps the archive's pruning from deleting the directory as abandoned."""

@@ -93,13 +93,13 @@ def _discard(control: Any) -> None:
     for role in roles:
         temporary.lock_out(control, role)
     for database in column(control, DATABASES):
-        _drop_database(control, database)
+        drop_database(control, database)
     catalog.forget_dropped(control)
     if names := ", ".join(map(quote, roles)):
         control.execute(f"DROP OWNED BY {names}; DROP ROLE {names}")
 
 
-def _drop_database(control: Any, name: str) -> None:
+def drop_database(control: Any, name: str) -> None:
     # ALTER DATABASE would refuse one whose earlier DROP was interrupted.
     control.execute("UPDATE pg_database SET datistemplate = false WHERE datname = %s", [name])
     control.execute(f"DROP DATABASE {quote(name)} WITH (FORCE)")
@@ -119,7 +119,7 @@ def _replace_template(control: Any, service: Service) -> None:
         f'ALTER DATABASE template1 RENAME TO "{OLD_TEMPLATE}";'
         f'ALTER DATABASE "{NEW_TEMPLATE}" RENAME TO template1'
     )
-    _drop_database(control, OLD_TEMPLATE)
+    drop_database(control, OLD_TEMPLATE)
 
 
 def _admit(control: Any, user: str, password: str) -> None:

@@ -1,0 +1,1 @@
+"""Moves all databases and roles of a Compose service to this server."""
