@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
-from layout import Failure
+from layout import USER, Failure
 from links import catalog, extensions, logins
 from loading import temporary
 from loading.control import column, quote, session_in
@@ -83,6 +83,8 @@ def update(control: Any, service: Service) -> None:
     if (recorded.user, recorded.database) != (service.user, service.database):
         raise Failure(f"it was set up for {recorded.user} and the database {recorded.database}")
     progress.write(control, recorded._replace(phase="done"))
+    # After a move, the user could otherwise drop it, and every recovery needs it.
+    control.execute(f"ALTER DATABASE template1 OWNER TO {quote(USER)}")
     extensions.check_available(control, service.extensions)
     _admit(control, service.user, service.password)
     _create_databases(control, service)

@@ -92,26 +92,29 @@ function readLogin(
   env: Readonly<Record<string, string>>,
   refusals: ServiceRefusal[],
 ): Pick<PostgresService, "user" | "password" | "database"> {
-  const refuse = (name: string, reason: string) =>
+  const refuseVariable = (name: string, reason: string) =>
     refusals.push({ kind: "variable", name, reason });
   const user = env["POSTGRES_USER"] || "postgres";
   const database = env["POSTGRES_DB"] || user;
   const password = env["POSTGRES_PASSWORD"] ?? "";
   if (!isUsableName(user) || /^(pg_|public$|none$)/.test(user)) {
-    refuse("POSTGRES_USER", `is reserved, or has more than ${NAME_BYTES} bytes`);
+    refuseVariable("POSTGRES_USER", `is reserved, or has more than ${NAME_BYTES} bytes`);
   }
   if (env["POSTGRES_DB"] && (!isUsableName(database) || /^template[01]$/.test(database))) {
-    refuse("POSTGRES_DB", `is reserved, or has more than ${NAME_BYTES} bytes`);
+    refuseVariable("POSTGRES_DB", `is reserved, or has more than ${NAME_BYTES} bytes`);
   }
   for (const name of Object.keys(env).filter((each) => /^POSTGRES_\w+_FILE$/.test(each))) {
-    refuse(name, "names a file that only the container has");
+    refuseVariable(name, "names a file that only the container has");
   }
   const method = env["POSTGRES_HOST_AUTH_METHOD"] || "md5";
   if (!["md5", "password", "scram-sha-256"].includes(method)) {
     const advice = "remove it, and give the clients POSTGRES_PASSWORD";
-    refuse("POSTGRES_HOST_AUTH_METHOD", `cannot be ${method} on the host's network: ${advice}`);
+    refuseVariable(
+      "POSTGRES_HOST_AUTH_METHOD",
+      `cannot be ${method} on the host's network: ${advice}`,
+    );
   } else if (password === "" && env["POSTGRES_PASSWORD_FILE"] === undefined) {
-    refuse("POSTGRES_PASSWORD", "is missing");
+    refuseVariable("POSTGRES_PASSWORD", "is missing");
   }
   return { user, password, database };
 }
