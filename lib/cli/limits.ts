@@ -105,13 +105,13 @@ export const HOST_SOFTWARE_MS = 40_000;
 export const SURVEY_BYTES = 4 << 20;
 /** Databases of a service that can be moved. Each takes a command and seconds of the pause. */
 export const SURVEY_DATABASES = 200;
-/** Milliseconds of a move's estimated pause for stopping and starting the clients. */
+/** Milliseconds of a move's estimated pause, for stopping and starting the clients. */
 export const MOVE_RESTART_MS = 30_000;
 /** Milliseconds more for each database. `docs/reference/postgres-moving.md` has the method. */
 export const MOVE_DATABASE_MS = 2_000;
-/** Milliseconds more for each table, index, view and sequence. */
+/** Milliseconds more for each relation: a table, index, view or sequence. */
 export const MOVE_RELATION_MS = 10;
-/** Bytes of a database that are dumped, loaded and compared in a millisecond. */
+/** Bytes of a database that are dumped, loaded and compared in a millisecond, with a margin. */
 export const MOVE_BYTES_PER_MS = 5_000;
 /** Milliseconds for a switchover: its script waits for five minutes, and then the copies return. */
 export const POSTGRES_SWITCHOVER_MS = 420_000;

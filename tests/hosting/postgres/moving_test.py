@@ -64,7 +64,8 @@ ALTER TABLE parent ADD c int; INSERT INTO child VALUES (1, 2, 3); CREATE TABLE b
 CREATE TABLE parts (n int) PARTITION BY RANGE (n);
 CREATE TABLE part PARTITION OF parts FOR VALUES FROM (0) TO (9); INSERT INTO parts VALUES (1);
 CREATE FUNCTION total() RETURNS int8 LANGUAGE plpgsql AS 'BEGIN RETURN count(*) FROM orders; END';
-CREATE MATERIALIZED VIEW totals AS SELECT total(); ALTER TABLE totals OWNER TO app;
+ALTER FUNCTION total SET search_path = public; CREATE MATERIALIZED VIEW totals AS SELECT total();
+ALTER FUNCTION total RESET ALL; ALTER TABLE totals OWNER TO app;
 REVOKE CREATE ON SCHEMA public FROM PUBLIC;
 SELECT lo_from_bytea(7, 'large'), lo_create(8), lo_put(8, 9000, 'sparse');
 ALTER LARGE OBJECT 7 OWNER TO app; GRANT SELECT ON LARGE OBJECT 8 TO web
@@ -245,7 +246,7 @@ class Faults(Case):
     def test_the_trial_names_what_would_fail(self) -> None:
         self.refused("pg_buffercache need a superuser", extensions=[])
         source = {"host": "127.0.0.1", "port": PORT, "user": "postgres", "password": "wrong"}
-        self.refused("refuses its own login: password authentication failed", source=source)
+        self.refused("login to the service failed: password authentication failed", source=source)
         function = "CREATE FUNCTION f(int) RETURNS int LANGUAGE internal AS 'int4abs'"
         self.change("postgres", function, "DROP FUNCTION f")
         self.refused("in the database postgres: .*permission denied for language internal")

@@ -71,7 +71,7 @@ export class RemoteScript implements AsyncDisposable {
     this.#outputBytes = outputBytes;
   }
 
-  /** Sends the whole standard input in the background. If the script ends early, `lines` says why. */
+  /** Sends all standard input in the background. If the script ends early, `lines` says why. */
   feed(input: Uint8Array): void {
     const send = async () => {
       for (const piece of base64Pieces(input)) await this.stream.send(piece);

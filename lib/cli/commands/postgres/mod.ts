@@ -26,6 +26,4 @@
 export { postgresCommand } from "./command.ts";
 export { findDatabase, runAdmin } from "./database.ts";
 export * from "./service/mod.ts";
-export { describeFinding, type Finding, type FindingKind } from "./moving/findings.ts";
-export { type Move, type Moved, runMove, tryMove } from "./moving/move.ts";
-export { type Survey, type SurveyedService, surveyService } from "./moving/survey.ts";
+export * from "./moving/mod.ts";

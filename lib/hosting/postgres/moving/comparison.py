@@ -22,7 +22,8 @@ VALUE_SETTINGS = {
     "lc_monetary": "C",
     "quote_all_identifiers": "off",
     "row_security": "off",
-    "TimeZone": "UTC",
+    # Unlike "UTC", this needs no time zone database.
+    "TimeZone": "UTC0",
 }
 
 # The owner and privileges of each object, and what else shows that it has arrived. PostgreSQL's own

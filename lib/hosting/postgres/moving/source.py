@@ -70,7 +70,7 @@ class Service:
         try:
             cursor = connect(address, {**SETTINGS, "client_encoding": "UTF8"})
         except psycopg2.OperationalError as error:
-            raise Failure(f"the service refuses its own login: {cause_of(error)}") from error
+            raise Failure(f"the login to the service failed: {cause_of(error)}") from error
         with closing(cursor.connection):
             yield cursor
 

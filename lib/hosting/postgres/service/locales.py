@@ -28,6 +28,8 @@ def options(cursor: Any, encoding: str, locale: str) -> str:
         characters = "C.UTF-8" if known == "UTF8" else "C"
         sorting = f"LOCALE_PROVIDER icu ICU_LOCALE %(tag)s LC_COLLATE 'C' LC_CTYPE '{characters}'"
     # Like glibc, this ignores spaces, punctuation and symbols at first.
-    tag = f"{language.replace('_', '-')}-u-ka-shifted-kv-symbol" if "-" not in language else language
+    tag = (
+        f"{language.replace('_', '-')}-u-ka-shifted-kv-symbol" if "-" not in language else language
+    )
     values = {"encoding": encoding, "tag": tag}
     return str(cursor.mogrify(f"ENCODING %(encoding)s {sorting}", values).decode())

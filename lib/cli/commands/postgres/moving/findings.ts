@@ -36,14 +36,14 @@ const REFUSALS = {
 const WARNINGS = {
   "no-password": (name) => `the role ${name} has no password, and cannot log in without one`,
   "locale": (name) =>
-    `${name} becomes ICU's collation for that language, which orders some symbols differently`,
+    `${name} becomes ICU's collation for that language, which may order rare characters differently`,
   "unlogged": (name) => `the table ${name} is unlogged, so a failover empties it`,
   "materialized-view": (name) => `the materialized view ${name} is refreshed`,
 } satisfies Record<string, (name: string) => string>;
 
 const WORDS = { ...REFUSALS, ...WARNINGS };
 
-/** The kinds of {@linkcode Finding}. */
+/** @internal The kinds of {@linkcode Finding}. */
 export type FindingKind = keyof typeof WORDS;
 
 /** All kinds, for validation. */

@@ -47,7 +47,7 @@ interface MoveEvent {
 }
 
 /**
- * Rehearses a move without the rows, while the clients still run. It replaces nothing.
+ * @internal Rehearses a move without the rows, while the clients still run. It replaces nothing.
  *
  * @throws if the move would fail for its schemas, roles, extensions, version or size.
  */
@@ -60,7 +60,7 @@ export async function tryMove(
 }
 
 /**
- * Ends the service's sessions, replaces the server's databases and roles with its, and compares
+ * @internal Ends the service's sessions, copies its databases and roles to the server, and compares
  * them. The clients must be stopped. Once it returns, the server's synchronous standby has it all.
  *
  * @param options.fence grows with each command. The server refuses a smaller one than it has seen.

@@ -48,7 +48,7 @@ export interface Survey {
   /** The size of all databases. */
   readonly bytes: number;
   /** An estimate of how long the clients are stopped. */
-  readonly pauseMs: Millis;
+  readonly pauseMs: number;
   /** The databases' names. */
   readonly databases: readonly string[];
   /** The extensions in any database, which the hosts must have. */
@@ -93,7 +93,7 @@ const PSQL =
   'PGPASSWORD=${POSTGRES_PASSWORD:-$(cat "${POSTGRES_PASSWORD_FILE:-/dev/null}")} PGDATABASE=$1 ' +
   'exec psql -XAtqw -v ON_ERROR_STOP=1 -U "$2" -p "$3"';
 
-/** Reads a service, and changes nothing. Throws if it does not run. */
+/** @internal Reads a service, and changes nothing. Throws if it does not run. */
 export function surveyService(session: AppSession, service: SurveyedService): Promise<Survey> {
   const { app, program } = service;
   return surveyWith(service, async (command, input) => {
