@@ -32,10 +32,10 @@ const TOPICS: Catalog["topics"] = {
   },
   "Applications": {
     releases: async () => (await import("./apps/mod.ts")).releasesCommand,
-    rollback: async () => (await import("./apps/mod.ts")).rollbackCommand,
+    rollback: async () => (await import("./project/mod.ts")).rollbackCommand,
     exec: async () => (await import("./apps/mod.ts")).execCommand,
     tunnel: async () => (await import("./apps/mod.ts")).tunnelCommand,
-    volume: async () => (await import("./apps/mod.ts")).volumeCommand,
+    volume: async () => (await import("./project/mod.ts")).volumeCommand,
     disk: async () => (await import("./disk/mod.ts")).diskCommand,
     prune: async () => (await import("./disk/mod.ts")).pruneCommand,
     maintenance: async () => (await import("./apps/mod.ts")).maintenanceCommand,

@@ -1,4 +1,7 @@
 import type { Command } from "../command.ts";
+import type { CommandContext } from "../context.ts";
+import type { ParsedArguments } from "../arguments/flags.ts";
+import { PROJECT_FLAG, projectOf } from "../arguments/project_flag.ts";
 import { CLIENT_FLAGS } from "../arguments/flag_values.ts";
 import {
   GROUP_FLAG,
@@ -14,32 +17,42 @@ import { UsageError } from "../exit_code.ts";
 export const startCommand: Command = {
   name: "start",
   summary: "start a stopped program",
-  usage: ["start PROGRAM [--node NODE]", "start --group GROUP [--node NODE]"],
-  flags: [GROUP_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
+  usage: [
+    "start PROGRAM [--node NODE]",
+    "start --group GROUP [--node NODE]",
+    "start --project PROJECT",
+  ],
+  flags: [GROUP_FLAG, PROJECT_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
   details: "Also starts workers that are in crash backoff. The command fails if the first worker " +
     "fails to start, but the node keeps retrying.",
   examples: [
     ["muster start greet", "on all members that have it"],
+    ["muster start --project shop", "each service once those in its depends_on are ready"],
   ],
   arguments: [0, 1],
-  run: (args, context) => orderPrograms(args, context, "start", "started"),
+  run: (args, context) => order(args, context, "start", "started"),
 };
 
 /** `muster stop NAME`: stops a program. */
 export const stopCommand: Command = {
   name: "stop",
   summary: "stop a program gracefully",
-  usage: ["stop PROGRAM [--node NODE]", "stop --group GROUP [--node NODE]"],
-  flags: [GROUP_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
+  usage: [
+    "stop PROGRAM [--node NODE]",
+    "stop --group GROUP [--node NODE]",
+    "stop --project PROJECT",
+  ],
+  flags: [GROUP_FLAG, PROJECT_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
   details: "Calls in flight finish. Queued calls are rejected, and their callers try other " +
     "members. The program stays stopped, also across deploys, secret changes, restores, moves and " +
     "failovers, until muster start or until its node restarts.",
   examples: [
     ["muster stop greet", "on all members that run it"],
     ["muster stop greet --node node2", "on one member only"],
+    ["muster stop --project shop", "the services of a Compose file, clients first"],
   ],
   arguments: [0, 1],
-  run: (args, context) => orderPrograms(args, context, "stop", "stopped"),
+  run: (args, context) => order(args, context, "stop", "stopped"),
 };
 
 /** `muster restart NAME`: restarts a program. */
@@ -49,17 +62,19 @@ export const restartCommand: Command = {
   usage: [
     "restart PROGRAM [--rolling] [--node NODE]",
     "restart --group GROUP [--rolling] [--node NODE]",
+    "restart --project PROJECT [--rolling]",
   ],
-  flags: [ROLLING_FLAG, GROUP_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
+  flags: [ROLLING_FLAG, GROUP_FLAG, PROJECT_FLAG, NODE_FLAG, ...CLIENT_FLAGS],
   details: "Without --rolling, all members restart the program at the same time, after its calls " +
     "finish. New calls wait or go elsewhere, and crash counts are reset. To avoid the " +
     "interruption, use muster reload.",
   examples: [
     ["muster restart greet", "on all members that run it"],
     ["muster restart greet --rolling", "as the console does"],
+    ["muster restart --project shop", "one service at a time, databases first"],
   ],
   arguments: [0, 1],
-  run: (args, context) => orderPrograms(args, context, "restart", "restarted"),
+  run: (args, context) => order(args, context, "restart", "restarted"),
 };
 
 /** `muster scale NAME N`: changes a program's number of workers. */
@@ -86,3 +101,16 @@ export const scaleCommand: Command = {
     return operateProgram(args, context, { op: "scale", program, workers }, `scaled to ${text}`);
   },
 };
+
+async function order(
+  args: ParsedArguments,
+  context: CommandContext,
+  op: "start" | "stop" | "restart",
+  done: string,
+): Promise<number> {
+  const project = projectOf(args);
+  if (project === undefined) return await orderPrograms(args, context, op, done);
+  const other = ["group", "node"].find((flag) => args.text(flag) !== undefined);
+  if (other !== undefined) throw new UsageError(`--project takes no ${args.sourceOf(other)}`);
+  return await (await import("./project/mod.ts")).operateProject(args, context, project, op);
+}

@@ -84,7 +84,9 @@ class Replays(unittest.TestCase):
             elif segments.is_history(file.name):
                 shutil.copy(file, target)
 
-    def replay(self, unix_ms: int, without: str = "none") -> tuple[Any, list[str]]:
+    def replay(
+        self, unix_ms: int, without: str = "none", database: str | None = "shop"
+    ) -> tuple[Any, list[str]]:
         """Returns the report, and the dump's numbers."""
         # The path is too long for a Unix socket.
         with tempfile.TemporaryDirectory(prefix="long" * 30) as directory:
@@ -92,7 +94,10 @@ class Replays(unittest.TestCase):
             Path(directory, "archive", segments.archived_name(without)).unlink(missing_ok=True)
             variables = {"DIR": directory, "TIME": unix_ms, "LAST": self.last}
             environment = [f"MUSTER_REPLAY_{name}={value}" for name, value in variables.items()]
-            report = run("env", *environment, sys.executable, "-c", REPLAY, "shop")
+            command = ["env", *environment, sys.executable, "-c", REPLAY]
+            if database is None:
+                return json.loads(run(*command)), []
+            report = run(*command, database)
             rows = run("pg_restore", "--data-only", "--file=-", f"{directory}/out")
         return json.loads(report), re.findall(r"(?m)^\d+$", rows)
 
@@ -106,6 +111,10 @@ class Replays(unittest.TestCase):
 
     def test_a_database_is_whole_just_before_it_is_dropped(self) -> None:
         self.assertEqual(self.replay(self.before_drop)[1], ["4"])
+
+    def test_without_a_database_it_lists_those_of_that_time(self) -> None:
+        report, _ = self.replay(self.before_drop, database=None)
+        self.assertEqual([each["name"] for each in report["databases"]], ["shop"])
 
     def test_it_never_settles_for_an_earlier_time(self) -> None:
         with self.assertRaisesRegex(Failure, "the archive ends before that time"):

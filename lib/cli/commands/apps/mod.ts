@@ -18,6 +18,7 @@
  * | typed requests to the master                    | `app_client.ts`      |
  * | following a rollout, and the last line          | `app_session.ts`     |
  * | the applications that `--project` selects       | `project_apps.ts`    |
+ * | the order of those applications                 | `project_order.ts`   |
  * | one command on a project at a time              | `project_lock.ts`    |
  * | pausing a project's applications                | `project_pause.ts`   |
  * | cron programs and their runs, as text           | `cron_text.ts`       |
@@ -48,10 +49,11 @@ export { execCommand } from "./exec_command.ts";
 export { maintenanceCommand } from "./maintenance.ts";
 export * from "./project_apps.ts";
 export { lockProject } from "./project_lock.ts";
-export { lockOf, pauseApps, unpauseApp } from "./project_pause.ts";
+export * from "./project_order.ts";
+export { awayError, lockOf, pauseApps, unpauseApp } from "./project_pause.ts";
 export { resumeCommand } from "./resume.ts";
 export { tunnelCommand } from "./tunnel_command.ts";
-export { volumeCommand } from "./volume/mod.ts";
+export { awaitReady, volumeCommand, volumeRestoreCommand } from "./volume/mod.ts";
 
 /** See `deploy.ts`, which loads only when it is needed. */
 export async function deployRelease(

@@ -28,6 +28,7 @@ export async function runTask<Op extends keyof TaskResults>(
   context: CommandContext,
   op: Op,
   fields: { [Name in Exclude<keyof BackupOperations[Op][0], "task">]?: unknown } = {},
+  signal?: AbortSignal,
 ): Promise<TaskResults[Op]> {
   const ports = context.ports();
   const withinMs = timeoutOf(args);
@@ -39,11 +40,12 @@ export async function runTask<Op extends keyof TaskResults>(
     await client.askMaster(BACKUPS_SERVICE, body as Json, patience, TASK_POLL_MS)
       .catch(explained) as TaskView<TaskResults[Op]>;
   const check = op === "restore-volume" ? "muster volume list" : "muster status";
-  const isReplay = op === "plan-replay" || op === "replay";
+  const isReplay = op === "plan-restore" || op === "plan-replay" || op === "replay";
   let line = context.progress(op);
   try {
     let view = await ask(JSON.parse(JSON.stringify({ ...fields, op, task })));
     for (let shown = ""; view.progress !== undefined; view = await ask({ op: "follow", task })) {
+      signal?.throwIfAborted();
       const { step, bytes, totalBytes } = view.progress;
       // Each step has its own estimate.
       if (step !== shown) {

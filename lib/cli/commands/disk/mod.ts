@@ -15,3 +15,4 @@
 export { diskCommand } from "./command.ts";
 export type { DiskAnswers } from "./members.ts";
 export { pruneCommand } from "./prune.ts";
+export { askDisks } from "./members.ts";

@@ -42,6 +42,10 @@ export interface LoadRequest {
   readonly bytes?: number | undefined;
   /** Whether a source without any object may replace a database. */
   readonly mayBeEmpty?: boolean;
+  /** The role that gets the database if that has been dropped. By default one of its name. */
+  readonly owner?: string;
+  /** Set if a larger command asks for confirmation, and prints the report for `--json`. */
+  readonly isStep?: boolean;
 }
 
 /** A load that has been checked and confirmed. */
@@ -56,6 +60,8 @@ export interface Load {
   readonly request: JsonObject;
   /** False for the scripts of 0.7.0, which load only custom format. */
   readonly loadsAllFormats: boolean;
+  /** As in the request. */
+  readonly isStep: boolean;
 }
 
 /** Where the data comes from. */
@@ -104,7 +110,7 @@ export async function prepareLoad(
   session: AppSession,
   args: ParsedArguments,
   context: CommandContext,
-  { app, name, description, bytes, mayBeEmpty = true }: LoadRequest,
+  { app, name, description, bytes, mayBeEmpty = true, owner, isStep = false }: LoadRequest,
 ): Promise<Load> {
   const beside = args.text("as") ?? null;
   if (beside !== null && !/^[a-z\d][\w-]{0,62}$/i.test(beside)) {
@@ -114,7 +120,7 @@ export async function prepareLoad(
   }
   const { replication } = await findDatabase(session, app);
   const copies = Object.fromEntries(replication.copies.map(({ id, member }) => [id, member.name]));
-  const request = { server: app, name, beside, size: bytes ?? null, copies };
+  const request = { server: app, name, beside, size: bytes ?? null, copies, ...owner && { owner } };
   const { database, replacedBytes, warnings, loadsAllFormats = false }: Plan = JSON.parse(
     await runAdmin(session, {
       app,
@@ -124,7 +130,7 @@ export async function prepareLoad(
     }),
   );
   session.warn(warnings);
-  if (replacedBytes !== null) {
+  if (replacedBytes !== null && !isStep) {
     if (!loadsAllFormats && !mayBeEmpty) {
       session.warn([`${app} would accept an empty source, until muster postgres update ${app}`]);
     }
@@ -137,7 +143,7 @@ export async function prepareLoad(
     may_replace: replacedBytes !== null,
     ...loadsAllFormats && { may_be_empty: mayBeEmpty },
   };
-  return { session, args, context, app, database, request: confirmed, loadsAllFormats };
+  return { session, args, context, app, database, request: confirmed, loadsAllFormats, isStep };
 }
 
 /** Loads the data and prints the outcome. The report for `--json` includes `session.facts`. */
@@ -155,7 +161,9 @@ export async function runLoad(load: Load, source: LoadSource): Promise<Loaded> {
   // Watch the script and the input together: either may fail while the other is blocked on it.
   const loaded = await Promise.race([following, feed(script, source).then(() => following)]);
   report(load, loaded);
-  if (args.isOn("json")) context.output.out(jsonLine({ app, ...loaded, ...session.facts }));
+  if (args.isOn("json") && !load.isStep) {
+    context.output.out(jsonLine({ app, ...loaded, ...session.facts }));
+  }
   return loaded;
 }
 

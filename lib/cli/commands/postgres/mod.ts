@@ -24,6 +24,7 @@
  * @module
  */
 export { postgresCommand } from "./command.ts";
+export { type Load, prepareLoad, runLoad } from "./load.ts";
 export { findDatabase, runAdmin } from "./database.ts";
 export * from "./service/mod.ts";
 export * from "./moving/mod.ts";

@@ -6,9 +6,9 @@ import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
 import { EXIT } from "../../exit_code.ts";
 import { jsonLine, sanitize } from "../../terminal/mod.ts";
-import { type AppSession, findProject, isOver } from "../apps/mod.ts";
+import { type AppSession, findProject, isOver, lockProject, uses } from "../apps/mod.ts";
 import { ProjectPurge } from "./project_purge.ts";
-import { stopOrder, uses } from "./stop_order.ts";
+import { stopOrder } from "./stop_order.ts";
 
 /** One run of the command. */
 export class ProjectUndeploy {
@@ -35,7 +35,8 @@ export class ProjectUndeploy {
   /** Undeploys every application, and lists the volumes that stay. Returns the exit code. */
   async undeploy(): Promise<number> {
     const view = await findProject(this.#session, this.#project, "undeploy");
-    const planned = await this.#session.attempt(() => this.#plan(view));
+    await using held = new AsyncDisposableStack();
+    const planned = await this.#session.attempt(() => this.#plan(view, held));
     if (planned !== EXIT.done) return planned;
     const outcome = view.apps.some(({ isDeployed }) => isDeployed)
       ? "undeployed"
@@ -52,7 +53,8 @@ export class ProjectUndeploy {
   /** Lists the data, asks once, undeploys every application, and deletes. Returns the exit code. */
   async purge(): Promise<number> {
     const view = await findProject(this.#session, this.#project, "undeploy");
-    const planned = await this.#session.attempt(() => this.#plan(view));
+    await using held = new AsyncDisposableStack();
+    const planned = await this.#session.attempt(() => this.#plan(view, held));
     if (planned !== EXIT.done) return planned;
     const purge = await ProjectPurge.plan(this.#session, this.#project, view);
     const hasWork = await purge.confirm(this.#args, this.#context);
@@ -65,8 +67,9 @@ export class ProjectUndeploy {
     return code;
   }
 
-  /** Waits for any undeploy that an interrupted run has started, and orders the remaining ones. */
-  async #plan(view: ProjectView): Promise<void> {
+  /** Takes the lock, waits for any undeploy of an interrupted run, and orders the others. */
+  async #plan(view: ProjectView, held: AsyncDisposableStack): Promise<void> {
+    held.use(await lockProject(this.#session, this.#project, view));
     for (const { name, rollout } of view.apps) {
       if (rollout?.kind !== "undeploy") continue;
       await this.#session.branch(name).awaitRollout(name, rollout.number);

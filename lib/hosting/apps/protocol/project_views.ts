@@ -94,7 +94,7 @@ export interface ProjectApp {
   readonly choices?: StoredChoices;
   /** The rollout in progress, without output. */
   readonly rollout?: RolloutView;
-  /** The applications that start before it. Absent until a deploy of its Compose file says. */
+  /** See `AppView.needs`. */
   readonly needs?: readonly string[];
   /** Absent until a deploy of its Compose file has changed it. */
   readonly change?: ProjectChange;
@@ -144,6 +144,8 @@ export interface ProjectView {
    * certificates. Any project may take their names. Absent if there are none.
    */
   readonly formerApps?: readonly string[];
+  /** The `change` of those among them that have one, by name. */
+  readonly formerChanges?: Readonly<Record<string, ProjectChange>>;
   /** The members that accept deploys, up or not. Absent if the master is older than 0.8.0. */
   readonly hosts?: readonly ProjectHost[];
   /** Set while a member that may vote is older than 0.8.0. */

@@ -265,6 +265,8 @@ export interface AppView extends Partial<AvailabilityView> {
   readonly isHeld?: true;
   /** Whether it has only ever had the cluster's one host. Older masters omit it. */
   readonly awaitsHosts?: boolean;
+  /** The applications that start before it, by the last deploy of its Compose file. */
+  readonly needs?: readonly string[];
   /** Set while a command on its project has paused it. */
   readonly isPaused?: true;
   /** Set while no member that is up has the files of the live release. */

@@ -19,6 +19,7 @@ import { DrainWait } from "./drain_wait.ts";
 import { listRuns, restoreVolume, verifyRun } from "./reading.ts";
 import { Recovery } from "./recovery.ts";
 import { findReplay, replay } from "./replay.ts";
+import { planRestore } from "./restore_plan.ts";
 import { backUp, reportFailure } from "./run.ts";
 import { type BackupsDependencies, Session } from "./session.ts";
 import { setUp, turnOff } from "./setup.ts";
@@ -108,6 +109,9 @@ export class BackupMaster {
         return ["routine", async (task) => await verifyRun(await open(task), request)];
       case "forget":
         return ["routine", async (task) => await forget(await open(task), request)];
+      case "plan-restore":
+        // It waits its turn, behind any restore that an interrupted command has left.
+        return ["routine", async (task) => await planRestore(await open(task), request)];
       case "plan-replay":
         return ["parallel", async (task) => await findReplay(await open(task), request)];
       case "replay":

@@ -16,6 +16,7 @@
  * | deleting runs and parts                   | `deletion.ts`      |
  * | the state's file                          | `state_file.ts`    |
  * | listing, verifying and restoring a volume | `reading.ts`       |
+ * | checking a restore of a whole project     | `restore_plan.ts`  |
  * | fetching a restored cluster's data        | `recovery.ts`      |
  * | storing archives every minute             | `archives/`        |
  * | replaying an archive                      | `replay.ts`        |

@@ -1,3 +1,4 @@
+import type { AppRecord } from "../../apps/mod.ts";
 import { USER_POOL_TAG } from "../../apps/placement/mod.ts";
 import { userPoolAdvice } from "../../apps/protocol/mod.ts";
 import type { VolumeHost } from "../../apps/volumes/mod.ts";
@@ -19,6 +20,7 @@ import {
   runsOf,
   runView,
   selectRun,
+  type Snapshot,
   STATE_FILE,
   tagged,
   taggedNumber,
@@ -107,14 +109,17 @@ export async function restoreVolume(
   const warnings = await replaceVolume(session, source, target, tagged(snapshot, "volume")[0]);
   warnings.push(...selection.warnings);
   if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
-  const release = taggedNumber(snapshot, "release");
-  const live = record.live?.release;
-  if (release > 0 && live !== undefined && release !== live) {
-    warnings.push(
-      `The backup is from release ${release}, and ${live} is live: migrate has not run`,
-    );
-  }
+  warnings.push(...releaseWarnings(snapshot, record));
   return { run: runView(selection.run), member: target.name, warnings };
+}
+
+/** Warns if another release than the live one has written a volume's snapshot. */
+export function releaseWarnings(snapshot: Snapshot, { live }: AppRecord): string[] {
+  const release = taggedNumber(snapshot, "release");
+  if (release === 0 || live === null || release === live.release) return [];
+  return [
+    `The backup is from release ${release}, and ${live.release} is live: migrate has not run`,
+  ];
 }
 
 /**
@@ -129,12 +134,7 @@ export async function replaceVolume(
 ): Promise<string[]> {
   const { dependencies: { apps, archives, node }, task } = session;
   const kind = hasImageUsers && { hasImageUsers };
-  // This also refuses a member before 0.8.0, which would ignore that field and drop the owners.
-  if (hasImageUsers && !(USER_POOL_TAG in target.tags)) {
-    const advice = userPoolAdvice([target.name]);
-    const reason = `The backup of ${app}/${name} is for "users": "image", but ${advice}`;
-    throw new ClusterError("NOT_SUPPORTED", reason);
-  }
+  if (hasImageUsers) checkRestoresOwners(target, `${app}/${name}`);
   const { driver, restores } = await apps.onMaster();
   const copy = node.ports.ids.next();
   const id = volumeId ?? copy;
@@ -156,11 +156,19 @@ export async function replaceVolume(
   }
 }
 
+/** Refuses a member without a user pool. One before 0.8.0 has none, and would drop the owners. */
+export function checkRestoresOwners(target: VolumeHost, volume: string): void {
+  if (USER_POOL_TAG in target.tags) return;
+  const advice = userPoolAdvice([target.name]);
+  const reason = `The backup of ${volume} is for "users": "image", but ${advice}`;
+  throw new ClusterError("NOT_SUPPORTED", reason);
+}
+
 /**
  * The runs of this cluster, and of the clusters that it was restored from. Such a cluster may have
  * made further runs after the restored one. They are included only if a time or an id is given.
  */
-async function runsBy(
+export async function runsBy(
   { dependencies, restic }: Session,
   choice: RunChoice,
   onSkipped?: (problem: string) => void,
@@ -175,7 +183,8 @@ function isLatest({ at, id }: RunChoice): boolean {
   return at === undefined && id === undefined;
 }
 
-function noBackup(of: string, { at, id }: RunChoice, skipped?: string): ClusterError {
+/** The error for a choice that selects no run. */
+export function noBackup(of: string, { at, id }: RunChoice, skipped?: string): ClusterError {
   if (skipped !== undefined) return new ClusterError("FAILED", skipped);
   const when = at === undefined ? "" : ` from ${isoTime(at)} or earlier`;
   const which = id === undefined ? when : ` with the id ${id}`;

@@ -209,6 +209,13 @@ export interface TaskResults {
   };
   /** How many snapshots were deleted, and how many unexpired runs still hold a forgotten part. */
   readonly forget: { readonly deleted: number; readonly remaining: number };
+  /** The backup, the member that gets each volume, and each server's plan for `replay`. */
+  readonly "plan-restore": {
+    readonly run: RunView;
+    readonly volumes: readonly { app: string; volume: string; member: string; bytes: number }[];
+    readonly replays: readonly { app: string; volume: string; at: number; history: string }[];
+    readonly warnings: readonly string[];
+  };
   /** The exact time, the id of its history, and whether the volume still adds to that. */
   readonly "plan-replay": {
     readonly at: number;

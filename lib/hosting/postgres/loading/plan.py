@@ -76,6 +76,8 @@ class Request:
     may_replace: bool = False
     # Whether a dump without any object may replace a database that has some.
     may_be_empty: bool = False
+    # The role that gets a database which has been dropped. By default one of the same name.
+    owner: str | None = None
 
 
 @dataclass(frozen=True)
@@ -100,7 +102,8 @@ def make_plan(control: Any, request: Request) -> Plan:
     lock_database(control, request.beside or name)
     # Another load may have replaced it just before the lock.
     current = catalog.find(control, name)
-    plan = Plan(request.server, request.beside or name, current.owner if current else name, current)
+    owner = current.owner if current else request.owner or name
+    plan = Plan(request.server, request.beside or name, owner, current)
     _check_owner(control, plan)
     if plan.replaced and not request.beside:
         check_obstacles(control, plan.replaced)

@@ -1,8 +1,8 @@
-"""The `replay` command of a database's archive: `python3 -m replay.main DATABASE`.
+"""The `replay` command of a database's archive: `python3 -m replay.main [DATABASE]`.
 
 The node has put a base backup into $MUSTER_REPLAY_DIR/base, and the archived WAL up to the position
 $MUSTER_REPLAY_LAST into .../archive. This recovers them to $MUSTER_REPLAY_TIME, dumps one database
-into .../out, and prints a report as JSON.
+into .../out, and prints a report as JSON. Without a database, it only lists those of that time.
 """
 
 from __future__ import annotations
@@ -18,6 +18,8 @@ from typing import Any
 
 from archive.segments import timeline_of
 from layout import Failure, program
+from links import catalog
+from loading.control import size_of
 from sessions import TRANSIENT_ERRORS, connect, query, settings_for, startup_options
 
 from replay.server import SUPERUSER_SESSION, Server, recovered
@@ -30,12 +32,14 @@ DUMP_JOBS = min(4, os.cpu_count() or 1)
 LISTED_NAMES = 5
 
 
-def replay(directory: Path, last: str, unix_ms: int, database: str) -> dict[str, Any]:
+def replay(directory: Path, last: str, unix_ms: int, database: str | None) -> dict[str, Any]:
     data = directory / "base/pg"
     major = (data / "PG_VERSION").read_text().strip()
     with closing(unpack_records(directory / "archive", data, major, last)) as records:
         target = find_target(records, unix_ms)
     with recovered(data, major, timeline_of(last), target) as server:
+        if database is None:
+            return {"databases": _databases_in_use(server)}
         _allow_connections(server, database, data)
         cursor = connect(server.address(database), SUPERUSER_SESSION)
         with closing(cursor.connection):
@@ -47,6 +51,17 @@ def replay(directory: Path, last: str, unix_ms: int, database: str) -> dict[str,
     (directory / "out").touch()
     last_commit_at = unix_ms_of(target.last_commit) if target.last_commit else None
     return {"lastCommitAt": last_commit_at, "bytes": size, "warnings": warnings}
+
+
+def _databases_in_use(server: Server) -> list[dict[str, Any]]:
+    """Leaves out the databases that loads have left behind."""
+    cursor = connect(server.address(), SUPERUSER_SESSION)
+    with closing(cursor.connection):
+        return [
+            {"name": each.name, "owner": each.owner, "bytes": size_of(cursor, each.name)}
+            for each in catalog.databases(cursor)
+            if each.kind not in ("beside", "replaced", "loading")
+        ]
 
 
 def _allow_connections(server: Server, database: str, data: Path) -> None:
@@ -107,7 +122,7 @@ def _listed(rows: list[Any]) -> str:
     return names if len(rows) <= LISTED_NAMES else f"{names} and {len(rows) - LISTED_NAMES} more"
 
 
-def main(database: str) -> None:
+def main(database: str | None = None) -> None:
     os.umask(0o077)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("it was stopped"))
     directory = Path(os.environ["MUSTER_REPLAY_DIR"])

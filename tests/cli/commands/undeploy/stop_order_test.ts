@@ -1,6 +1,7 @@
 import { assertEquals, assertThrows } from "@std/assert";
 import type { JsonObject } from "../../../../lib/base/core/mod.ts";
-import { type OrderedApp, stopOrder } from "../../../../lib/cli/commands/undeploy/stop_order.ts";
+import type { OrderedApp } from "../../../../lib/cli/commands/apps/mod.ts";
+import { stopOrder } from "../../../../lib/cli/commands/undeploy/stop_order.ts";
 import { readApplication } from "../../../../lib/hosting/apps/config/mod.ts";
 import { imageView } from "../../../../lib/hosting/apps/master/status/images.ts";
 
@@ -37,4 +38,12 @@ Deno.test("uses overrides that order, and a cycle is refused", () => {
   const db = { name: "db", ...using("web") };
   assertEquals(orderOf({ name: "web", sites: SITES }, db), "db web");
   assertThrows(() => orderOf({ name: "web", ...using("db") }, db), Error, "cycle among web, db");
+});
+
+Deno.test("the stored order overrides the guess, and a server takes its service's place", () => {
+  const proxy = { name: "proxy", needs: ["web"] };
+  const web = { name: "web", sites: SITES, needs: ["db"] };
+  assertEquals(orderOf(web, proxy), "proxy web");
+  assertEquals(orderOf({ name: "pg-db", sites: SITES, serves: ["db/db"] }, web), "web pg-db");
+  assertEquals(orderOf(proxy, { ...web, ...using("proxy") }), "web proxy");
 });

@@ -20,3 +20,5 @@
  * @module
  */
 export { volumeCommand } from "./command.ts";
+export { awaitReady } from "./programs.ts";
+export { restoreCommand as volumeRestoreCommand } from "./restore_command.ts";

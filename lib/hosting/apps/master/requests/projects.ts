@@ -38,16 +38,22 @@ export async function projectView(
   const staged = secrets?.origins().filter(({ stagedBy }) => stagedBy === project) ?? [];
   const names = new Set([...apps.keys(), ...staged.map(({ app }) => app)]);
   const own = [...names].sort().map((name) => apps.get(name) ?? newRecord(name))
-    .filter((record) => ownerOf(record, secrets)?.project === project);
+    // A restore pauses former applications too, and must find them again after an interruption.
+    .filter((record) => (record.pause ? record : ownerOf(record, secrets))?.project === project);
   // A former application counts only if empty: data under its name may be for another project.
   const isEmpty = (record: AppRecord) =>
-    !countsTowardLimit(record) && !secrets?.origins(record.name).length;
+    !countsTowardLimit(record) && !record.pause && !secrets?.origins(record.name).length;
   const formerApps = [...apps.values()].filter((each) => each.project === project && isEmpty(each))
     .map(({ name }) => name).sort();
+  const formerChanges = formerApps.flatMap((name) => {
+    const { change } = projectApp(apps.get(name) as AppRecord);
+    return change ? [[name, change] as const] : [];
+  });
   const older = versions.lacking("apps-0.8", hosts);
   return {
     apps: own.map(projectApp),
     ...formerApps.length > 0 && { formerApps },
+    ...formerChanges.length > 0 && { formerChanges: Object.fromEntries(formerChanges) },
     hosts: hosts.map((host) => projectHost(host, older.includes(host.name))),
     ...versions.lacking("apps-0.8").length > 0 && { isUpgrading: true },
     canStoreSecrets: secrets !== undefined,

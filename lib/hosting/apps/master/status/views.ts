@@ -153,6 +153,7 @@ export function appView(
   const view: AppView = {
     name,
     ...record.project && { project: record.project },
+    ...record.needs && { needs: record.needs },
     ...siblingsView(record, all),
     ...serves.length > 0 && { serves },
     live: live?.number ?? null,

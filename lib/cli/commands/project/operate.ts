@@ -1,0 +1,78 @@
+/** `muster stop --project`, `start` and `restart`: the same as for each program, but in order. */
+import { CALL_TIMEOUT_MAX_MS, ClusterError } from "../../../base/core/mod.ts";
+import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
+import { membersWith, operateMembers } from "../../../messaging/client/surveys/mod.ts";
+import { withClient } from "../../access/with_client.ts";
+import type { ParsedArguments } from "../../arguments/flags.ts";
+import type { CommandContext } from "../../context.ts";
+import { awaitReady } from "../apps/mod.ts";
+import { checkRunnable, finishStep, type ProjectRun, runOnProject } from "./project_run.ts";
+
+const DONE = { stop: "stopped", start: "started", restart: "restarted" } as const;
+
+type Operation = keyof typeof DONE;
+
+/** Stops clients first, and otherwise begins with what they need. Returns the exit code. */
+export function operateProject(
+  args: ParsedArguments,
+  context: CommandContext,
+  project: string,
+  op: Operation,
+): Promise<number> {
+  return runOnProject({ args, context, project }, op, async (run) => {
+    checkRunnable(run);
+    const apps = run.apps.filter((app) => supervisedPrograms(app).length > 0);
+    if (op !== "stop") apps.reverse();
+    run.remaining.push(...apps.map(({ name }) => name));
+    for (const app of apps) {
+      // A deploy token may not operate a replicated database, but still its clients.
+      const isDone = await operateApp(run, app, op).then(() => true, (error) => {
+        if (ClusterError.from(error).code !== "FORBIDDEN") throw error;
+        return false;
+      });
+      if (isDone) finishStep(run, app.name);
+      if (isDone) run.session.say(`${app.name}: ${DONE[op]}`);
+    }
+    if (run.remaining.length > 0) {
+      throw new ClusterError("FORBIDDEN", `This token may not ${op} ${run.remaining.join(", ")}`);
+    }
+    if (op === "stop") run.session.warn(run.apps.flatMap(cronWarnings));
+    return DONE[op];
+  });
+}
+
+/** Operates an application's programs on all members. Unless they stop, waits until they serve. */
+export async function operateApp(run: ProjectRun, app: AppView, op: Operation): Promise<void> {
+  const { session, args, context } = run;
+  const programs = supervisedPrograms(app);
+  for (const program of op === "stop" ? programs.toReversed() : programs) {
+    session.signal.throwIfAborted();
+    const options = { clock: session.clock, isRolling: args.isOn("rolling") };
+    const results = await withClient(
+      args,
+      context,
+      (access) => operateMembers(access, { op, program }, options),
+      { eachMs: CALL_TIMEOUT_MAX_MS },
+    );
+    const { member, error } = results.find(({ error }) => error !== null) ?? {};
+    if (error) {
+      const message = `${program} is not ${DONE[op]} on ${member?.name}: ${error.message}`;
+      throw ClusterError.from({ ...error.toJSON(), message });
+    }
+    const dead = membersWith(results, "dead").map(({ name }) => name).join(", ");
+    if (dead) session.warn([`${program} is not ${DONE[op]} on ${dead}: dead or cut off`]);
+  }
+  if (op !== "stop") await awaitReady(run, app.name);
+}
+
+/** The programs that run all the time, each after those in its `after`. */
+function supervisedPrograms({ name, placement = [] }: AppView): string[] {
+  return placement.filter(({ mode }) => mode !== "cron").map(({ program }) => `${name}/${program}`);
+}
+
+function cronWarnings({ name, cron, maintenance }: AppView): string[] {
+  if (cron === undefined || maintenance) return [];
+  return [
+    `The cron programs of ${name} keep their schedules: muster maintenance ${name} holds them`,
+  ];
+}

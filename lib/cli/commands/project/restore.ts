@@ -1,0 +1,143 @@
+/**
+ * `muster volume restore --project`. The applications are paused in the cluster's state until all
+ * is restored. The pause names the backup and the parts that are done, so another run can continue.
+ */
+import { ClusterError } from "../../../base/core/mod.ts";
+import type { ProjectRestore } from "../../../hosting/apps/protocol/mod.ts";
+import { exactTime, type RunChoice } from "../../../hosting/backups/protocol/mod.ts";
+import { confirm } from "../../arguments/confirm.ts";
+import { hasFlag, type ParsedArguments } from "../../arguments/flags.ts";
+import { runChoice } from "../../arguments/repository_flags.ts";
+import type { CommandContext } from "../../context.ts";
+import { awaitReady, counted, lockOf, pauseApps, unpauseApp } from "../apps/mod.ts";
+import { runTask, timeText } from "../backups/mod.ts";
+import { runLoad } from "../postgres/mod.ts";
+import { finishStep, type ProjectRun, runOnProject } from "./project_run.ts";
+import { type DatabaseRestore, pausedApps, planRestore, type RestorePlan } from "./restore_plan.ts";
+
+/** Restores a volume or a database. */
+interface Step {
+  /** `APP/NAME`. */
+  readonly part: string;
+  /** What the plan says about it. */
+  readonly line: string;
+  run(): Promise<void>;
+}
+
+/** Returns the exit code. */
+export function restoreProject(
+  args: ParsedArguments,
+  context: CommandContext,
+  project: string,
+): Promise<number> {
+  const choice = runChoice(args, context);
+  return runOnProject({ args, context, project }, "volume restore", (run) => {
+    lockOf(run.session);
+    return hasFlag(args, "cancel") ? cancel(run) : restore(run, choice);
+  });
+}
+
+/** The first application has the progress, since it is paused first and started last. */
+function interruptedRestore(run: ProjectRun): ProjectRestore | undefined {
+  return pausedApps(run)
+    .flatMap((app) => run.view.apps.find(({ name }) => name === app)?.pause?.restore ?? [])[0];
+}
+
+async function restore(run: ProjectRun, choice: RunChoice): Promise<string> {
+  const { session, args, context, project } = run;
+  const interrupted = interruptedRestore(run);
+  // `--at 3h` may mean another backup by now, so only `--backup` starts over.
+  const continued = interrupted?.backup === (choice.id ?? interrupted?.backup)
+    ? interrupted
+    : undefined;
+  if (continued) session.say(`Continuing the restore of the backup ${continued.backup}`);
+  const done = [...continued?.done ?? []];
+  const plan = await planRestore(run, continued ? { id: continued.backup } : choice, done);
+  const { id: backup = "", startedAt } = plan.backup;
+  const title = `the backup ${backup} of ${timeText(startedAt)}`;
+  session.facts["backup"] = backup;
+  const steps = stepsOf(run, plan);
+  if (steps.length === 0 && !continued) {
+    throw new ClusterError("BAD_REQUEST", `Nothing of ${project} is in ${title}`);
+  }
+  for (const { line } of steps) session.say(line);
+  if (args.isOn("dry-run")) return "dry run, nothing was restored";
+
+  if (steps.length > 0) {
+    const what = counted(steps.length, "part");
+    await confirm(args, context, `stop ${project}, and replace ${what} of its data with ${title}`);
+    run.remaining.push(...steps.map(({ part }) => part));
+    await pauseApps(session, pausedApps(run), { backup, done });
+    session.say(`${project} is paused until the restore has finished`);
+  }
+  for (const { part, run: restorePart } of steps) {
+    await restorePart();
+    done.push(part);
+    await pauseApps(session, pausedApps(run).slice(0, 1), { backup, done });
+    finishStep(run, part);
+    session.say(`${part}: Restored`);
+  }
+  if (plan.volumes.length > 0) {
+    session.say("The replaced files stay as previous copies: see muster volume list");
+  }
+  await unpause(run);
+  return `restored from ${title}`;
+}
+
+function stepsOf(run: ProjectRun, { backup, volumes, databases }: RestorePlan): Step[] {
+  const { session, args, context } = run;
+  const volumeSteps = volumes.map(({ app, volume, member }): Step => ({
+    part: `${app}/${volume}`,
+    line: `The volume ${app}/${volume} returns to the backup ${backup.id}`,
+    async run(): Promise<void> {
+      const request = { app, volume, id: backup.id, node: member };
+      await runTask(args, context, "restore-volume", request, session.signal);
+    },
+  }));
+  const databaseSteps = databases.map((database): Step => {
+    const { replay: { app, at }, load: { database: name } } = database;
+    const line = `The database ${name} in ${app} returns to ${exactTime(at)}`;
+    return { part: `${app}/${name}`, line, run: () => restoreDatabase(run, database) };
+  });
+  return [...volumeSteps, ...databaseSteps];
+}
+
+async function restoreDatabase(
+  { session, args, context }: ProjectRun,
+  { replay, load }: DatabaseRestore,
+): Promise<void> {
+  const request = { ...replay, args: [load.database] };
+  const { member, path, output } = await runTask(args, context, "replay", request, session.signal);
+  session.warn(JSON.parse(output).warnings);
+  session.signal.throwIfAborted();
+  await runLoad(load, { type: "directory", member, path });
+}
+
+/** Starts each application once those that it needs are ready. */
+async function unpause(run: ProjectRun): Promise<void> {
+  const { session } = run;
+  const apps = pausedApps(run).toReversed();
+  const failures: unknown[] = [];
+  run.remaining.push(...apps);
+  for (const app of apps) {
+    await unpauseApp(session, app);
+    if (run.apps.some(({ name, live }) => name === app && live !== null)) {
+      // The data is whole again, and a paused application could take no deploy that fixes this.
+      await awaitReady(run, app).catch((error) => failures.push(error));
+      session.signal.throwIfAborted();
+      await session.branch(app).sayOverrides(app);
+    }
+    finishStep(run, app);
+  }
+  if (failures.length > 0) throw failures[0];
+}
+
+async function cancel(run: ProjectRun): Promise<string> {
+  const { args, context, project } = run;
+  const interrupted = interruptedRestore(run);
+  if (interrupted === undefined) return "no restore is in progress";
+  const done = interrupted.done.join(", ") || "nothing";
+  await confirm(args, context, `start ${project} half restored (finished: ${done})`);
+  await unpause(run);
+  return "the restore is given up";
+}

@@ -1,0 +1,182 @@
+/** Finds out what `muster volume restore --project` would do, and refuses what cannot finish. */
+import { ClusterError } from "../../../base/core/mod.ts";
+import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
+import type { AppView, DiskReport } from "../../../hosting/apps/protocol/mod.ts";
+import type { RunChoice, RunView, TaskResults } from "../../../hosting/backups/protocol/mod.ts";
+import { formatBytes } from "../../terminal/mod.ts";
+import { appNamesOf, awayError } from "../apps/mod.ts";
+import { runTask, timeText } from "../backups/mod.ts";
+import { askDisks } from "../disk/mod.ts";
+import { findDatabase, type Load, prepareLoad } from "../postgres/mod.ts";
+import { operateApp } from "./operate.ts";
+import { isServer, type ProjectRun } from "./project_run.ts";
+
+type BackupPlan = TaskResults["plan-restore"];
+
+/** A database of a replicated server, and how to get its data at the time of the backup. */
+export interface DatabaseRestore {
+  readonly replay: BackupPlan["replays"][number];
+  readonly load: Load;
+  readonly bytes: number;
+  /** The ids of the members that have a copy of the server. */
+  readonly members: readonly string[];
+}
+
+/** What is left to restore. */
+export interface RestorePlan {
+  readonly backup: RunView;
+  readonly volumes: BackupPlan["volumes"];
+  readonly databases: readonly DatabaseRestore[];
+}
+
+/** What `replay/main.py` prints without a database. */
+interface Listed {
+  readonly databases: readonly { name: string; owner: string; bytes: number }[];
+}
+
+/**
+ * The applications that must not run during the restore, clients first. A replicated database has
+ * to, and the service that it has replaced never runs again.
+ */
+export function pausedApps({ view, apps }: ProjectRun): string[] {
+  const exempt = [...apps.filter(isServer), ...view.apps.filter(({ redirect }) => redirect)];
+  const names = new Set([...apps.map(({ name }) => name), ...appNamesOf(view)]);
+  return [...names].filter((name) => !exempt.some((app) => app.name === name));
+}
+
+/** Plans all but the parts that are `done`. It changes nothing, but starts a stopped database. */
+export async function planRestore(
+  run: ProjectRun,
+  choice: RunChoice,
+  done: readonly string[],
+): Promise<RestorePlan> {
+  const { session, args, context } = run;
+  for (const { name, members } of run.apps) {
+    const away = members.filter(({ state }) => state === "away").map(({ name }) => name);
+    if (away.length > 0) throw awayError(name, away);
+  }
+  const request = { apps: pausedApps(run), done, ...choice, node: args.text("to") };
+  const servers = run.apps.filter(isServer);
+  for (const server of servers) await startServer(run, server);
+  const plan = await runTask(args, context, "plan-restore", {
+    ...request,
+    servers: servers.map(({ name }) => name),
+  }, session.signal).catch((error) => Promise.reject(withMoves(run, error)));
+  checkSameDatabases(run, plan.run);
+  session.warn(plan.warnings);
+  const databases: DatabaseRestore[] = [];
+  for (const replay of plan.replays) databases.push(...await planDatabases(run, replay, done));
+  const volumes = plan.volumes.filter(({ app }) => !wasReplaced(plan.run, app));
+  await checkRoom(run, volumes, databases);
+  return { backup: plan.run, volumes, databases };
+}
+
+/** A server replays its own archive, and so must run. */
+async function startServer(run: ProjectRun, server: AppView): Promise<void> {
+  const { name } = server;
+  const { replication: { copies } } = await findDatabase(run.session, name);
+  if (primaryOf(copies) !== undefined) return;
+  if (!copies.some(({ role }) => role === "stopped")) {
+    const reason = `${name} has no primary. If its data is lost, first run muster volume restore`;
+    throw new ClusterError("UNAVAILABLE", `${reason} ${name}/data`, { retryable: false });
+  }
+  run.session.say(`Starting ${name}, which replays its own archive`);
+  await operateApp(run, server, "start");
+}
+
+/** Adds to a refusal when each database has become replicated, since that may be its cause. */
+function withMoves({ view }: ProjectRun, error: unknown): unknown {
+  const { code, message } = ClusterError.from(error);
+  const notes = view.apps.flatMap(({ name, redirect }) =>
+    redirect && message.startsWith(`${redirect.server}: `) ? moveNote(name, redirect.since) : []
+  );
+  return notes.length === 0
+    ? error
+    : ClusterError.from({ code, message: `${message}. ${notes[0]}` });
+}
+
+function moveNote(app: string, since: number): string {
+  return `${app} is replicated since ${timeText(since)}, and earlier backups do not fit its server`;
+}
+
+/** Refuses a backup in which a database was in another place than it is now. */
+function checkSameDatabases({ view }: ProjectRun, backup: RunView): void {
+  for (const { name, redirect, isDeployed } of view.apps) {
+    const refusal = (reason: string) =>
+      new ClusterError("BAD_REQUEST", `Cannot restore the backup ${backup.id}: ${reason}`);
+    if (redirect && backup.startedAt < redirect.since) {
+      throw refusal(moveNote(name, redirect.since));
+    }
+    if (isDeployed && wasReplaced(backup, name)) {
+      throw refusal(`${name} was replicated then, so its volume in that backup is outdated`);
+    }
+  }
+}
+
+/** Whether a replicated server ran in a service's place at the time of a backup. */
+function wasReplaced({ parts }: RunView, app: string): boolean {
+  return parts.includes(`release:pg-${app}`) && !parts.includes(`release:${app}`);
+}
+
+/** A first replay proves that the archive works, and tells which databases there were. */
+async function planDatabases(
+  { session, args, context }: ProjectRun,
+  replay: DatabaseRestore["replay"],
+  done: readonly string[],
+): Promise<DatabaseRestore[]> {
+  const { app } = replay;
+  session.say(`Trying the archive of ${app} on a temporary server`);
+  const { output } = await runTask(
+    args,
+    context,
+    "replay",
+    { ...replay, args: [] },
+    session.signal,
+  );
+  const { databases }: Listed = JSON.parse(output);
+  const { replication } = await findDatabase(session, app);
+  const members = replication.copies.map(({ member }) => member.id);
+  const planned: DatabaseRestore[] = [];
+  for (const { name, owner, bytes } of databases) {
+    if (done.includes(`${app}/${name}`)) continue;
+    const request = { app, name, owner, bytes, description: "", isStep: true };
+    planned.push({
+      replay,
+      load: await prepareLoad(session, args, context, request),
+      bytes,
+      members,
+    });
+  }
+  return planned;
+}
+
+/** All replaced data stays, so each member needs room for the sum of what it gets. */
+async function checkRoom(
+  { session }: ProjectRun,
+  volumes: RestorePlan["volumes"],
+  databases: readonly DatabaseRestore[],
+): Promise<void> {
+  const copies = databases.flatMap(({ members, bytes }) =>
+    members.map((member) => ({ member, bytes }))
+  );
+  for (const [member, parts] of Map.groupBy([...volumes, ...copies], ({ member }) => member)) {
+    const { done: [answer], failed: [failure] } = await askDisks(
+      session.client,
+      { op: "usage" },
+      member,
+    );
+    if (answer === undefined) {
+      throw new ClusterError(
+        "FAILED",
+        `Cannot check the disk of ${failure?.name}: ${failure?.error}`,
+      );
+    }
+    const { disks } = answer.reply as unknown as DiskReport;
+    const disk = disks.find(({ mount }) => mount.endsWith("/volumes")) ?? disks[0];
+    const needed = parts.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (disk === undefined || needed <= disk.freeBytes) continue;
+    const reason = `The restore needs ${formatBytes(needed)} on ${answer.name}, which has ` +
+      `${formatBytes(disk.freeBytes)} free: see muster disk`;
+    throw new ClusterError("NO_SPACE", reason);
+  }
+}

@@ -1,0 +1,106 @@
+/**
+ * `muster rollback --project` undoes the project's last deploy. A rollback does not count as a
+ * deploy, so a repeated command finds the same one, and never goes back further.
+ */
+import { ClusterError, isoTime } from "../../../base/core/mod.ts";
+import type { AppView, ProjectApp, ProjectChange } from "../../../hosting/apps/protocol/mod.ts";
+import type { ParsedArguments } from "../../arguments/flags.ts";
+import type { CommandContext } from "../../context.ts";
+import { lockOf } from "../apps/mod.ts";
+import {
+  checkRunnable,
+  finishStep,
+  isServer,
+  type ProjectRun,
+  runOnProject,
+} from "./project_run.ts";
+
+/** An application that a deploy has changed, or tried to. */
+type ChangedApp = ProjectApp & { readonly change: ProjectChange };
+
+/** The release that an application returns to. */
+interface Return {
+  readonly app: string;
+  readonly release: number;
+}
+
+/** Returns the exit code. */
+export function rollBackProject(
+  args: ParsedArguments,
+  context: CommandContext,
+  project: string,
+): Promise<number> {
+  return runOnProject({ args, context, project }, "rollback", async (run) => {
+    const { session } = run;
+    checkRunnable(run);
+    lockOf(session);
+    const changed = lastDeployOf(run);
+    const startedAt = Math.min(...changed.map(({ change }) => change.at));
+    session.say(`The last deploy of ${project} began at ${isoTime(startedAt)}`);
+    const returns = await planReturns(run, changed);
+    if (returns.length === 0) {
+      return "nothing of that deploy is left to undo; muster rollback APP goes further back";
+    }
+    if (args.isOn("dry-run")) return "dry run, nothing has changed";
+    run.remaining.push(...returns.map(({ app }) => app));
+    for (const { app, release } of returns) {
+      await session.branch(app).rollOut({ op: "rollback", app, release, undo: true });
+      session.say(`${app}: Release ${release} is live`);
+      finishStep(run, app);
+    }
+    return `${run.done.join(", ")} rolled back`;
+  });
+}
+
+/** The applications of the last deploy that did more than run a job again. */
+function lastDeployOf({ project, view, apps }: ProjectRun): ChangedApp[] {
+  const hasOnlyRun = ({ name, live, change }: ChangedApp) =>
+    live?.release === change.to && apps.some((app) => app.name === name && isJob(app));
+  const former = Object.entries(view.formerChanges ?? {})
+    .map(([name, change]) => ({ name, isDeployed: false, volumes: [], change }));
+  const changed = [...view.apps, ...former]
+    .filter((app): app is ChangedApp => app.change !== undefined)
+    .filter((app) => !hasOnlyRun(app));
+  const last = Math.max(...changed.map(({ change }) => change.deploy));
+  if (changed.length > 0) return changed.filter(({ change }) => change.deploy === last);
+  throw new ClusterError(
+    "BAD_REQUEST",
+    `No deploy of a Compose file is on record for ${project}: use muster rollback APP`,
+  );
+}
+
+/** Whether all its programs run once in a deploy, and so not in a rollback. */
+function isJob({ once, placement = [] }: AppView): boolean {
+  return once !== undefined && placement.length === 0;
+}
+
+/** Has the master check each return, and prints it. They are in the order of a deploy. */
+async function planReturns(
+  { session, apps }: ProjectRun,
+  changed: readonly ChangedApp[],
+): Promise<Return[]> {
+  // A service that has moved to a replicated database is undeployed too, and must stay so.
+  const pruned = changed.find(({ isDeployed, redirect }) => !isDeployed && !redirect);
+  if (pruned !== undefined) throw refusal(`${pruned.name} has been undeployed`);
+  const returns: Return[] = [];
+  for (const deployed of apps.toReversed()) {
+    const { name: app, live } = deployed;
+    const { from: release, to } = changed.find(({ name }) => name === app)?.change ?? {};
+    if (release === undefined || live === release || isServer(deployed)) continue;
+    if (live !== to) throw refusal(`${app} has changed since, to release ${live}`);
+    if (release === null) {
+      session.warn([`That deploy has added ${app}, which stays until muster undeploy ${app}`]);
+      continue;
+    }
+    const { secrets } = await session.ask({ op: "plan-undo", app, release });
+    const values = secrets.length > 0 ? `, with the earlier ${secrets.join(", ")}` : "";
+    session.say(`${app} returns from release ${live} to ${release}${values}`);
+    returns.push({ app, release });
+  }
+  return returns;
+}
+
+function refusal(reason: string): ClusterError {
+  const advice = "Deploy the earlier Compose file, or use muster rollback APP";
+  return new ClusterError("BAD_REQUEST", `Cannot undo the last deploy: ${reason}. ${advice}`);
+}

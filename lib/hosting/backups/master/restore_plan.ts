@@ -1,0 +1,110 @@
+/** Checks that one backup can bring back several applications together. It changes nothing. */
+import { type AppRecord, releaseOf } from "../../apps/mod.ts";
+import { ClusterError, messageOf } from "../../../base/core/mod.ts";
+import { type BackupRequest, exactTime, type TaskResults } from "../protocol/mod.ts";
+import {
+  archiveHistories,
+  kindOf,
+  type Run,
+  runView,
+  selectRun,
+  taggedNumber,
+  volumePart,
+} from "../repository/mod.ts";
+import { type RecordedVolume, volumesOf } from "../status.ts";
+import { checkRestoresOwners, noBackup, releaseWarnings, runsBy } from "./reading.ts";
+import { findReplay } from "./replay.ts";
+import type { Session } from "./session.ts";
+
+type Plan = TaskResults["plan-restore"];
+
+/** Chooses the backup, and refuses unless each volume and archive can return to it. */
+export async function planRestore(
+  session: Session,
+  { apps, servers, node, done = [], ...choice }: BackupRequest<"plan-restore">,
+): Promise<Plan> {
+  const { driver, restores } = await session.dependencies.apps.onMaster();
+  const all = await driver.read();
+  const records = apps.flatMap((app) => all.get(app) ?? []);
+  const used = records.flatMap((record) =>
+    volumesOf(record).filter(({ name }) => uses(record, name))
+  );
+  let skipped: string | undefined;
+  const history = await runsBy(session, choice, (problem) => skipped = problem);
+  const selection = selectRun(history, choice);
+  if (selection === undefined) throw noBackup("", choice, skipped);
+  const { run, warnings } = selection;
+  if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
+  checkComplete(run, history, used.filter(({ leftOut }) => leftOut === undefined));
+  for (const { app, name, leftOut } of used) {
+    const isKept = !run.parts.has(volumePart(app, name));
+    if (isKept) warnings.push(`${app}/${name} stays as it is, because ${leftOut}`);
+  }
+
+  const volumes: Plan["volumes"][number][] = [];
+  // The backup's parts also name the volumes that have been deleted since.
+  for (const [part, snapshot] of run.parts) {
+    const [, app = "", name = ""] = /^volume:(.+)\/(.+)$/.exec(part) ?? [];
+    const record = records.find((each) => each.name === app);
+    if (record === undefined || !uses(record, name) || done.includes(`${app}/${name}`)) continue;
+    const { target } = await restores.plan({ app, name }, node);
+    if (kindOf(snapshot).hasImageUsers) checkRestoresOwners(target, `${app}/${name}`);
+    warnings.push(...releaseWarnings(snapshot, record).map((text) => `${app}/${name}: ${text}`));
+    volumes.push({ app, volume: name, member: target.id, bytes: taggedNumber(snapshot, "bytes") });
+  }
+
+  const replays: Plan["replays"][number][] = [];
+  for (const volume of servers.flatMap((app) => all.get(app) ?? []).flatMap(volumesOf)) {
+    const { at, history } = await replayFor(session, run, volume);
+    replays.push({ app: volume.app, volume: volume.name, at, history });
+    if (at === run.startedAt) continue;
+    warnings.push(
+      `The archive of ${volume.app} begins during this backup, so it returns to ${exactTime(at)}`,
+    );
+  }
+  return { run: runView(run), volumes, replays, warnings };
+}
+
+/** Whether the live release has a volume. Without a live release, the next one may have any. */
+function uses(record: AppRecord, volume: string): boolean {
+  const live = releaseOf(record, record.live)?.application;
+  return live === undefined || Object.hasOwn(live.volumes ?? {}, volume);
+}
+
+function checkComplete(run: Run, history: readonly Run[], needed: readonly RecordedVolume[]): void {
+  const missingIn = ({ parts }: Run) =>
+    needed.filter(({ app, name }) => !parts.has(volumePart(app, name)));
+  const missing = missingIn(run).map(({ app, name }) => `${app}/${name}`);
+  if (missing.length === 0) return;
+  const complete = history.findLast((other) => missingIn(other).length === 0);
+  const advice = complete
+    ? `the latest with all volumes is --backup ${runView(complete).id}`
+    : "none has all volumes, so restore them one by one";
+  const reason = `The backup ${runView(run).id} lacks ${missing.join(", ")}: ${advice}`;
+  throw new ClusterError("BAD_REQUEST", reason);
+}
+
+/**
+ * Plans the replay to the run's beginning. That needs an earlier base backup. If the run has the
+ * oldest, the nearest time is the end of that, which is as close as the run's other volumes are.
+ */
+async function replayFor(
+  session: Session,
+  run: Run,
+  { app, name }: RecordedVolume,
+): Promise<TaskResults["plan-replay"]> {
+  const request = { op: "plan-replay", task: "", app, volume: name } as const;
+  try {
+    return await findReplay(session, { ...request, at: run.startedAt });
+  } catch (cause) {
+    if (ClusterError.from(cause).code !== "BAD_REQUEST") throw cause;
+    const own = run.parts.get(volumePart(app, name));
+    const base = archiveHistories(await session.restic.listing(), [run.cluster])
+      .flatMap(({ bases }) => bases).find(({ snapshot }) => snapshot.id === own?.id);
+    const refusal = new ClusterError("BAD_REQUEST", `${app}: ${messageOf(cause)}`, { cause });
+    if (base === undefined) throw refusal;
+    return await findReplay(session, { ...request, at: base.time }).catch(() =>
+      Promise.reject(refusal)
+    );
+  }
+}

@@ -1,0 +1,117 @@
+/** A project's lock, and the pauses that depend on it, on a simulated cluster. */
+import { assertEquals } from "@std/assert";
+import "../../../../lib/cli/commands/project/mod.ts";
+import "../../../../lib/cli/commands/project/restore.ts";
+import "../../../../lib/cli/commands/project/rollback.ts";
+import { MemberVersions } from "../../../../lib/hosting/apps/master/checks/mod.ts";
+import { PROJECT_LOCK_MS } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { assertRun, DeployWorld, inject } from "../../../hosting/apps/deploy_world.ts";
+import type { Run } from "../../../support/cli_harness.ts";
+
+const HOST = ["--deploys", "--isolate"];
+
+/** The application `shop` of the project `store`, with two releases. */
+async function startWorld(hosts: number): Promise<DeployWorld> {
+  const world = await DeployWorld.of(Array(hosts).fill(HOST));
+  for (const version of ["v1", "v2"]) {
+    assertRun(await world.deploy({ version }, { project: "store" }), 0);
+  }
+  return world;
+}
+
+function ask(world: DeployWorld, request: object, ...flags: string[]): Promise<Run> {
+  return world.run("call", "muster.apps", JSON.stringify(request), ...flags);
+}
+
+/** Takes a lock, and never renews it. */
+async function take(
+  world: DeployWorld,
+  project: string,
+  app?: string,
+  ...flags: string[]
+): Promise<{ project: string; lease: number }> {
+  const run = await ask(world, { op: "lock-project", project, app }, ...flags);
+  assertRun(run, 0);
+  return { project, lease: JSON.parse(run.out).held.lease };
+}
+
+Deno.test("a deploy token holds its own project's lock, and is fenced once it is lost", async () => {
+  using world = await startWorld(1);
+  await world.succeed("role", "ci", "deploy:shop");
+  const token = ["--token", (await world.succeed("token", "create", "--role", "ci")).trim()];
+  const asToken = (request: object) => ask(world, request, ...token);
+
+  const foreign = await take(world, "blog");
+  const release = { op: "lock-project", release: true, ...foreign };
+  assertRun(await asToken(release), 4);
+  assertRun(await asToken({ ...release, app: "shop" }), 1, "blog has no application shop");
+  await asToken({ ...release, app: "shop", project: "store" });
+  assertRun(await world.run("locks"), 0, "muster-project/blog");
+
+  const lock = await take(world, "store", "shop", ...token);
+  const stop = await world.run("stop", "--project", "store", ...token);
+  assertRun(stop, 0, "Waiting for another deploy or command of store", "store: stopped");
+  assertEquals(world.running, "");
+
+  assertRun(await asToken({ op: "rollback", app: "shop", lock }), 1, "lost the lock of store");
+  const stage = { op: "stage", app: "shop", project: "store", values: { KEY: "late" }, lock };
+  const staged = await world.run("call", "muster.secrets", JSON.stringify(stage), ...token);
+  assertRun(staged, 1, "lost the lock of store");
+  assertEquals((await world.view()).live, 2);
+});
+
+Deno.test("a command keeps the lock through a change of master, and ends if it loses it", async () => {
+  using world = await startWorld(3);
+  // The command holds the lock while it waits for this rollout.
+  world.write({ version: "v3", hangs: "migrate" }, { project: "store" });
+  world.start(["deploy", "/shop"]);
+  await world.until(() => world.ran("migrate", "v3").length > 0, () => "migrate has not begun");
+  const restart = world.start(["restart", "--project", "store"]);
+  await world.machines.until(restart.line(/^Waiting for the rollout/));
+  const holder = async () => JSON.parse(await world.succeed("locks", "--json")).locks[0].holder;
+  const { lease } = await holder();
+  const others = [1, 2, 3].filter((machine) => !world.ran("migrate", "v3").includes(machine));
+  await world.succeed(
+    "transfer",
+    `node${others[0] === await world.master() ? others[1] : others[0]}`,
+  );
+  await world.machines.pass(2 * PROJECT_LOCK_MS);
+  assertEquals((await holder()).lease, lease);
+
+  assertRun(await ask(world, { op: "lock-project", project: "store", lease, release: true }), 0);
+  assertRun(await world.machines.until(restart.done), 1, "lost the lock", "nothing has changed");
+});
+
+Deno.test("a pause ends with its lock, unless it is for a restore", async () => {
+  using world = await startWorld(3);
+  const pause = { op: "pause", app: "shop" };
+  assertRun(await ask(world, { ...pause, lock: await take(world, "store") }), 0);
+  await world.runs("");
+  await world.runs("1:v2 2:v2 3:v2");
+
+  const restore = { backup: "abc-1", done: [] };
+  assertRun(await ask(world, { ...pause, restore, lock: await take(world, "store") }), 0);
+  await world.runs("");
+  const { length: starts } = world.started;
+  for (const machine of [1, 2, 3]) await world.reboot(machine);
+  await world.machines.pass(2 * PROJECT_LOCK_MS);
+  assertEquals(world.started.length, starts);
+  assertRun(await world.run("rollback", "shop"), 1, "paused until the restore of the backup abc-1");
+  const cancel = ["volume", "restore", "--project", "store", "--cancel"];
+  assertRun(await world.run(...cancel), 2, "half restored");
+  assertRun(await world.run(...cancel, "--yes"), 0, "the restore is given up");
+  await world.runs("1:v2 2:v2 3:v2");
+});
+
+Deno.test("with an older member, a command takes the lock itself", async () => {
+  using world = await startWorld(1);
+  await take(world, "store");
+  using _old = inject(
+    MemberVersions.prototype,
+    "lacking",
+    () => (capability) => capability === "apps-0.8" ? ["node9"] : [],
+  );
+  assertRun(await world.run("stop", "--project", "store"), 0, "Waiting for another", "stopped");
+  assertEquals(world.running, "");
+  assertRun(await world.run("rollback", "--project", "store"), 1, "upgrade the cluster first");
+});
