@@ -5,7 +5,7 @@ import type { AppSession } from "./app_session.ts";
 import { PAUSE_CHECK_MS, PAUSE_WAIT_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
 
 /**
- * Pauses one application after the other, each until every member has confirmed that. The pauses end
+ * Pauses one application after the other, and waits for every member to confirm it. The pauses end
  * with the session's lock, unless they are for a `restore`.
  */
 export async function pauseApps(

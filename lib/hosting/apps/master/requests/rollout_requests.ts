@@ -254,7 +254,7 @@ export class RolloutRequests {
   }
 }
 
-/** Records which deploy of its project has started a record's rollout, unless that is a rollback. */
+/** Records which deploy of its project has started the rollout, unless that is a rollback. */
 function withChange(record: AppRecord, deploy: number): AppRecord {
   const { kind, from, to, startedAt: at } = rolloutOf(record) as Rollout;
   if (kind === "rollback") return record;
