@@ -280,7 +280,7 @@ export class SecretsWriter {
     if (!isDryRun && put.length + drop.length > 0) {
       await this.#write(table, key, { revision: version, put, drop });
     }
-    return { changed, growth };
+    return { changed, added: added.map(([name]) => name), growth };
   }
 
   /**

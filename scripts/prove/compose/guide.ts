@@ -27,7 +27,7 @@ export async function proveGuide(fleet: Fleet): Promise<void> {
 
   await deploy();
   await change();
-  await replaceDatabase();
+  await replicateDatabase();
   await startNewProject();
   assertEquals(blocks, [], "The guide has further blocks");
 
@@ -57,29 +57,22 @@ export async function proveGuide(fleet: Fleet): Promise<void> {
     lab.passed("the notes outlast a new image, a refused rename, a rollback and an undeploy");
   }
 
-  async function replaceDatabase(): Promise<void> {
-    const advice = await laptop.refused("muster postgres create db");
+  async function replicateDatabase(): Promise<void> {
+    saveBlock("production.yaml");
+    const advice = await laptop.refused(`cd /srv/shop; ${DEPLOY}`);
     const install = /muster machine (upgrade --install [\w,-]+)/.exec(advice)?.[1];
     assert(install, advice);
     await fleet.machine(install);
-    await run("muster postgres create db");
-    saveBlock("production.yaml");
-    await run(DEPLOY);
+    assertMatch(await run(DEPLOY), /^The site may pause.*loses no commit/s);
     await visitor.check(servers);
-    await runBlock();
-    await visitor.check(servers);
-
-    await run(`sed -i 's/^  db:.*/  db: false/' production.yaml; ${DEPLOY} --prune`);
-    await visitor.check(servers);
-    assertNotMatch(await run("muster ps --project shop"), /shop-db/);
-    assertMatch(await run("muster postgres shell db shop-web -- -Atc 'TABLE migrations'"), /1\.4/);
+    assertNotMatch(await run("muster ps --project shop"), /(?<!pg-)shop-db/);
     assert((await listVolumes(laptop)).some(({ app }) => app === "shop-db"));
     lab.passed("muster postgres has replaced the database with every note; the old volume stays");
   }
 
   async function startNewProject(): Promise<void> {
     await run(`sed -i s/${DOMAIN}/${OTHER_DOMAIN}/ production.yaml`);
-    await run(`muster postgres link db staging-web; ${DEPLOY} --project staging`);
+    await run(`${DEPLOY} --project staging`);
     await new Visitor(notesAt({ ...site, hosts: [OTHER_DOMAIN] })).check(servers);
     await visitor.check(servers);
     lab.passed("a new project with another domain starts on muster postgres");

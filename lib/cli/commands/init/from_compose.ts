@@ -48,6 +48,14 @@ export async function initFromCompose(
     throw fail("it has settings that are refused, so nothing was written");
   }
 
+  const replicated = applications.find(({ server }) => server !== undefined)?.services[0];
+  if (replicated !== undefined) {
+    throw fail(
+      `${replicated} is replicated, which services.json cannot say. Keep deploying the Compose ` +
+        `file, or write ${replicated}: false in x-muster and see muster postgres link --help`,
+    );
+  }
+
   const directory = resolve(destination ?? project.directory);
   const tied = applications.find(({ file }) => usesLocalFiles(file));
   if (directory !== project.directory && tied !== undefined) {

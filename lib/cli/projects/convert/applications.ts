@@ -11,6 +11,7 @@ import { type Group, isPinned, nestedIn } from "./groups.ts";
 import { nestedVolumesEnv } from "./nested_volumes.ts";
 import { type Program, programOf } from "./programs.ts";
 import { type Secrets, SecretValues } from "./secret_values.ts";
+import { namedProgramOf } from "./servers.ts";
 import { dependsOn, type Service, type Stack } from "./stack.ts";
 import { sortedEntries, withoutEmpty } from "./values.ts";
 import { backupFieldsOf } from "./volume_backups.ts";
@@ -33,7 +34,7 @@ export function applicationOf(
     project: stack.project.name,
     image: main.image.field,
     users: group.hasImageUsers ? "image" : undefined,
-    names: namesOf(group, groups),
+    names: namesOf(group, groups, stack),
     uses: sortedSet(drafts.flatMap(({ service }) => service.options.uses ?? [])),
     volumes: volumesOf(group, stack),
     ephemeral: sortedSet(drafts.flatMap(({ ephemeral }) => ephemeral)),
@@ -119,11 +120,14 @@ function applicationOptionsOf(group: Group): JsonObject {
   return chosen;
 }
 
-function namesOf(group: Group, groups: readonly Group[]): JsonObject {
+function namesOf(group: Group, groups: readonly Group[], stack: Stack): JsonObject {
   const targets = new Map(
     groups.flatMap(({ name, drafts }) =>
       drafts.filter(({ runs }) => runs === "always")
-        .map(({ service, ports }) => [service, { program: `${name}/${service.name}`, ports }])
+        .map(({ service, ports }) => {
+          const program = name === group.name ? service.name : namedProgramOf(service, name, stack);
+          return [service, { program: `${name}/${program}`, ports }];
+        })
     ),
   );
   const names = group.drafts.flatMap((draft) =>

@@ -5,6 +5,7 @@ import type {
   ProjectHost,
   StoredChoices,
 } from "../../../hosting/apps/protocol/mod.ts";
+import type { PostgresService } from "../../commands/postgres/mod.ts";
 import type { Finding } from "../model/mod.ts";
 
 /** What the conversion knows besides the project's files. */
@@ -22,6 +23,8 @@ export interface ConvertOptions {
    * deploy keeps these *choices*. If they are unknown, no service gets the defaults for new ones.
    */
   readonly choices?: Readonly<Record<string, StoredChoices>>;
+  /** The program of each application that runs only one, or that a server has replaced. */
+  readonly programsWithData?: Readonly<Record<string, string>>;
   /** The applications that have volumes but no live release, as after a failed first deploy. */
   readonly undeployed?: readonly string[];
   /**
@@ -73,7 +76,28 @@ export interface ConvertedApplication {
   readonly hasStoredChoices?: boolean;
   /** The applications to deploy first. All of them come earlier in the conversion. */
   readonly needs: readonly string[];
+  /** Set if its service is `replicated`. This server is then deployed, and `file` is not. */
+  readonly server?: ConvertedServer | undefined;
 }
+
+/** The `muster postgres` server that takes the place of a service. */
+export interface ConvertedServer {
+  /** Its `major` is the one in the image's tag. It has the password, so it must never be printed. */
+  readonly service: Omit<PostgresService, "scripts">;
+  /** The program that the other services' `names` lead to. */
+  readonly program: string;
+  /** The port on which the service's own container listens. */
+  readonly port: number;
+  /** The image's `PG_MAJOR`, if the image is known. */
+  readonly imageMajor: number | undefined;
+  /** Empty if the service has data. */
+  readonly scripts: readonly InitScript[];
+}
+
+/** An SQL file that runs once. A `path` is relative to the project's directory. */
+export type InitScript =
+  & { readonly name: string }
+  & ({ readonly path: string } | { readonly text: string });
 
 /** What a plan says about a service. */
 export interface ConvertedService {
@@ -81,6 +105,8 @@ export interface ConvertedService {
   readonly name: string;
   /** The application that runs it. */
   readonly application: string;
+  /** If it is `replicated`, the server that runs in place of that application. */
+  readonly server?: string;
   /** Its program in that application. */
   readonly program: string;
   /** The image's reference, or the path of its Dockerfile. */
@@ -95,6 +121,8 @@ export interface ConvertedService {
   readonly dependencies: readonly string[];
   /** Whether it keeps its data in memory, and saves that to a volume only now and then. */
   readonly savesRarely: boolean;
+  /** Whether it is the server of the official PostgreSQL image, or of a well-known derived one. */
+  readonly isPostgres: boolean;
 }
 
 /** One way to reach a service. */

@@ -9,9 +9,11 @@ import { addressesOf, checkAddresses } from "./addresses.ts";
 import { applicationOf } from "./applications.ts";
 import { withChoices } from "./choices.ts";
 import type { Conversion, ConvertedService, ConvertOptions } from "./conversion.ts";
+import { dataStoreOf } from "./data_stores.ts";
 import { dependenciesOf, deployOrder } from "./deploy_order.ts";
 import { type Draft, draftServices } from "./drafts.ts";
 import { type Group, groupServices, volumesFor } from "./groups.ts";
+import { knownImageOf, serverNameOf, serverOf } from "./servers.ts";
 import { stackOf } from "./stack.ts";
 
 /**
@@ -28,6 +30,7 @@ export function convertProject(project: ComposeProject, options: ConvertOptions)
   const applications = order.map(([group, needs]) => ({
     ...applicationOf(withChoices(group, stack), groups, stack),
     needs: [...needs].map(({ name }) => name),
+    server: serverOf(group, stack),
   }));
   return {
     project: project.name,
@@ -41,11 +44,12 @@ export function convertProject(project: ComposeProject, options: ConvertOptions)
 }
 
 function summaryOf(draft: Draft, group: Group, drafts: readonly Draft[]): ConvertedService {
-  const volumes = volumesFor(draft, group)
+  const volumes = (draft.service.options.replicated ? [] : volumesFor(draft, group))
     .filter((volume) => draft.volumes.some(({ path }) => isWithin(path, volume.path)));
   return {
     name: draft.service.name,
     application: group.name,
+    ...draft.service.options.replicated && { server: serverNameOf(group.name) },
     program: draft.service.name,
     image: draft.image.label,
     runsOnce: draft.runs === "once",
@@ -55,5 +59,7 @@ function summaryOf(draft: Draft, group: Group, drafts: readonly Draft[]): Conver
     )),
     dependencies: dependenciesOf(draft, drafts),
     savesRarely: draft.savesRarely,
+    isPostgres: dataStoreOf(draft.service) !== undefined &&
+      knownImageOf(draft.service) !== undefined,
   };
 }

@@ -18,13 +18,16 @@ export interface DataStore {
 const REDIS_PORT = 6379;
 const KEEP_DATA = `If it has data, first ${APPEND_ONLY_STEPS}, or it starts empty`;
 
+/** The one kind that can be `replicated`. */
+export const POSTGRES: DataStore = {
+  image: /^(postgres(ql)?|postgis|pgvector|pgvecto-rs|pgautoupgrade|timescaledb(-ha)?)$/,
+  server: /(^|bin\/|exec |\.sh )postgres( |$)/m,
+  port: 5432,
+  data: /^\/(var\/lib|bitnami)\/postgresql(\/data|\/\d+\/docker)?$/,
+};
+
 const DATA_STORES: readonly DataStore[] = [
-  {
-    image: /^(postgres(ql)?|postgis|pgvector|pgvecto-rs|pgautoupgrade|timescaledb(-ha)?)$/,
-    server: /(^|bin\/|exec |\.sh )postgres( |$)/m,
-    port: 5432,
-    data: /^\/(var\/lib|bitnami)\/postgresql(\/data|\/\d+\/docker)?$/,
-  },
+  POSTGRES,
   {
     image: /^(mysql(-server)?|mariadb|percona(-server)?)$/,
     server: /\b(mysqld|mariadbd)\b/,
@@ -61,10 +64,16 @@ const DATA_STORES: readonly DataStore[] = [
 
 /** The server that a service runs: its image must match, and its command must not be a client's. */
 export function dataStoreOf(service: Service): DataStore | undefined {
-  const name = service.image.split("/").at(-1)?.split(/[:@]/)[0] ?? "";
+  if (service.options.replicated) return POSTGRES;
   const command = ownWordsOf(service).join(" ");
-  const store = DATA_STORES.find(({ image }) => image.test(name));
+  const store = dataStoreNamed(service.image);
   return /^(-|$)/.test(command) || store?.server.test(command) ? store : undefined;
+}
+
+/** The kind of server that an image has, to judge by its name. */
+export function dataStoreNamed(reference: string): DataStore | undefined {
+  const name = reference.split("/").at(-1)?.split(/[:@]/)[0] ?? "";
+  return DATA_STORES.find(({ image }) => image.test(name));
 }
 
 /**

@@ -6,6 +6,8 @@ export const SAFE_NAME_CHARACTERS = 63;
 export const SECRET_LABEL_CHARACTERS = 48;
 /** Characters before a host name that are searched for a scheme or key: more than either has. */
 export const CONTEXT_CHARACTERS = 64;
+/** Files among a database's init scripts: fewer than are examined of a mounted directory. */
+export const INIT_SCRIPTS = 200;
 /** Milliseconds that a service has to start, at least: Docker has no limit, and a JVM is slow. */
 export const SERVICE_START_MS = 120_000;
 /** The milliseconds for a service with a volume: as long as a node allows for setting one up. */

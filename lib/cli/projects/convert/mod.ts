@@ -16,6 +16,7 @@
  * | writing an application                     | `applications.ts`, `secret_values.ts`     |
  * | recording the volumes inside others        | `nested_volumes.ts`                       |
  * | writing its programs                       | `programs.ts`, `supervision.ts`           |
+ * | the server of a `replicated` service       | `servers.ts`, `server_files.ts`           |
  * | recognizing databases for backups          | `database_backups.ts`                     |
  * | each volume's `backup`                     | `volume_backups.ts`                       |
  * | names, small helpers, and bounds           | `values.ts`, `limits.ts`                  |
@@ -26,3 +27,4 @@ export { type Finding, optionLine, reportLines } from "../model/mod.ts";
 export type * from "./conversion.ts";
 export { convertProject } from "./convert_project.ts";
 export { type NestedVolume, nestedVolumesOf } from "./nested_volumes.ts";
+export { serverNameOf } from "./servers.ts";

@@ -34,11 +34,18 @@ export function stackOf(project: ComposeProject, options: ConvertOptions): Stack
   const all = project.services.map((service) => ({
     ...service,
     config: fieldOf(options.images, service.name),
-    report: reporter(findings, service.name),
+    report: service.options.replicated
+      ? onlyRefusals(reporter(findings, service.name))
+      : reporter(findings, service.name),
   }));
   const services = all.filter(({ state }) => state === "deployed");
   const absent = all.filter(({ state }) => state !== "deployed");
   return { ...options, project, services, absent, findings, report: reporter(findings, "") };
+}
+
+/** A replicated service has no container, so the usual remarks on that would mislead. */
+function onlyRefusals(report: Report): Report {
+  return (kind, setting, text) => kind === "refused" ? report(kind, setting, text) : undefined;
 }
 
 /** The words of a service's own `entrypoint` and `command`. */

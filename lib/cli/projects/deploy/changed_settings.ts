@@ -14,7 +14,7 @@ type KnownImage = Pick<ReleaseImage, "source" | "config">;
 
 /** An application that is about to be deployed. */
 export interface WantedApp
-  extends Pick<ConvertedApplication, "name" | "services" | "file" | "secrets"> {
+  extends Pick<ConvertedApplication, "name" | "services" | "file" | "secrets" | "server"> {
   /** Its image, once that is known. */
   readonly image?: KnownImage;
   /** The images that programs name themselves, each under the name of its first program. */

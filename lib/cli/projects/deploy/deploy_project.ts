@@ -53,7 +53,7 @@ export async function deployProject(
   if (args.isOn("json")) {
     context.output.out(jsonLine({ project: project.name, ...report, warnings, applications }));
   }
-  const advice = orderAdvice(applications);
+  const advice = rollouts?.hasServerFailed ? undefined : orderAdvice(applications);
   if (advice !== undefined) session.say(advice);
   session.say(`${project.name}: ${lastLine(applications, code, isDryRun)}`);
   return code;

@@ -28,6 +28,11 @@ export function labelOf({ services }: ConvertedApplication): string {
   return services.join(", ");
 }
 
+/** The application that is deployed for it, which for a replicated service is the server. */
+export function deployedNameOf({ name, server }: ConvertedApplication): string {
+  return server?.service.server ?? name;
+}
+
 /** The fields that an application's `plan` and `deploy` requests share. */
 export function requestFor(
   { args }: Deployment,

@@ -3,6 +3,7 @@
  * perhaps before those that it depends on exist, so the effects are combined here.
  */
 import type { ConvertedService } from "../convert/mod.ts";
+import { deployedNameOf } from "./deployment.ts";
 import type { PlannedApp, ProjectPlan } from "./plan.ts";
 
 /** From the worst down. `waits`: it stops, until its standby (a copy of its volumes) is filled. */
@@ -28,7 +29,9 @@ export function hostLossOf(service: ConvertedService, plan: ProjectPlan): string
   );
   const causes = new Set(others.filter(({ effect }) => effect === worst).map(({ name }) => name));
   if (worst === undefined || own.some(({ effect }) => effect === worst)) {
-    return ownText(service, appOf(service, plan), worst);
+    const app = appOf(service, plan);
+    if (app !== undefined) return ownText(service, app, worst);
+    return worst === "pauses" ? "fails over, and loses no commit" : "stops";
   }
   const names = [...causes].join(", ");
   if (worst === "waits") return `stops with ${names}, until that standby is ready`;
@@ -37,7 +40,8 @@ export function hostLossOf(service: ConvertedService, plan: ProjectPlan): string
 
 /** These applications, and those of the services that they depend on. */
 export function withDependencies(apps: readonly PlannedApp[], plan: ProjectPlan): PlannedApp[] {
-  const names = plan.conversion.services.filter((service) => apps.includes(appOf(service, plan)))
+  const names = plan.conversion.services
+    .filter(({ application }) => apps.some(({ name }) => name === application))
     .flatMap(({ name, dependencies }) => [name, ...dependencies]);
   return plan.apps.filter(({ services }) => services.some((name) => names.includes(name)));
 }
@@ -60,7 +64,12 @@ function ownText(
 }
 
 function ownLosses(service: ConvertedService, plan: ProjectPlan): Loss[] {
-  const { release, file } = appOf(service, plan);
+  const app = appOf(service, plan);
+  if (app === undefined) {
+    const server = plan.servers.find(({ name }) => name === service.application);
+    return [{ name: service.name, effect: server?.canFailOver ? "pauses" : "stops" }];
+  }
+  const { release, file } = app;
   return (release.plan.hostLoss?.risks ?? [])
     .filter(({ programs }) => programs.includes(service.program))
     .map(({ effect }) => ({
@@ -71,11 +80,17 @@ function ownLosses(service: ConvertedService, plan: ProjectPlan): Loss[] {
 
 /** Risks from other projects only: inside one, the master just guesses what a service needs. */
 function outsideLosses(service: ConvertedService, plan: ProjectPlan): Loss[] {
-  return (appOf(service, plan).release.plan.hostLoss?.risks ?? [])
+  return (appOf(service, plan)?.release.plan.hostLoss?.risks ?? [])
     .flatMap(({ effect, uses }) => uses.map((name) => ({ name, effect })))
-    .filter(({ name }) => !plan.apps.some((app) => name.startsWith(`${app.name}/`)));
+    .filter(({ name }) => !isInProject(name.split("/")[0] ?? "", plan));
 }
 
-function appOf({ application }: ConvertedService, { apps }: ProjectPlan): PlannedApp {
-  return apps.find(({ name }) => name === application) as PlannedApp;
+/** Whether an application is one of the file's, or the server of one. */
+export function isInProject(name: string, { conversion }: ProjectPlan): boolean {
+  return conversion.applications.some((app) => app.name === name || deployedNameOf(app) === name);
+}
+
+/** A replicated service has none. */
+function appOf({ application }: ConvertedService, { apps }: ProjectPlan): PlannedApp | undefined {
+  return apps.find(({ name }) => name === application);
 }

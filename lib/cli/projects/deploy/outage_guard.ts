@@ -33,9 +33,11 @@ export function findOutages(
   });
 }
 
-function lostOptions({ file }: WantedApp, { live }: ProjectApp): Outage[] {
+function lostOptions({ file, server }: WantedApp, { live }: ProjectApp): Outage[] {
   if (live?.application === undefined) return [];
-  const lost = optionsOf(live.application).difference(optionsOf(file));
+  // The server of a replicated service has standbys of its own.
+  const kept = optionsOf(server ? { ...file, standby: true } : file);
+  const lost = optionsOf(live.application).difference(kept);
   if (lost.size === 0) return [];
   return [{
     effect: `it would lose ${[...lost].join(", ")}`,

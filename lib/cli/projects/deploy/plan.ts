@@ -30,6 +30,7 @@ import {
   type ConvertOptions,
   convertProject,
   reportLines,
+  serverNameOf,
 } from "../convert/mod.ts";
 import { objectOf } from "../model/mod.ts";
 import type { ComposeProject } from "../read/mod.ts";
@@ -37,6 +38,7 @@ import { findHazards, type Hazard } from "./data_guard.ts";
 import {
   applicationOf,
   assumptionsOf,
+  deployedNameOf,
   type Deployment,
   errorAbout,
   requestFor,
@@ -45,6 +47,8 @@ import {
 import type { ProjectImages } from "./images.ts";
 import { rivalsInOlderError } from "./older_advice.ts";
 import { findOutages } from "./outage_guard.ts";
+import { findServerHazards, programsWithData, withoutReplicated } from "./server_guard.ts";
+import { compareServers, isReplicated, type PlannedServer, planServer } from "./server_plan.ts";
 
 /** A reason to deploy an application. */
 export type Change =
@@ -72,7 +76,9 @@ export interface PlannedApp extends ConvertedApplication {
 /** What a project's deploy would do. */
 export interface ProjectPlan {
   readonly conversion: Conversion;
-  /** In the order of the deploy. */
+  /** The replicated services. They are deployed first. */
+  readonly servers: readonly PlannedServer[];
+  /** The other applications, in the order of the deploy. */
   readonly apps: readonly PlannedApp[];
   /** The deployed applications whose services have left the file. */
   readonly orphans: readonly ProjectApp[];
@@ -118,6 +124,7 @@ export function convertOrRefuse(
     images,
     existingVolumes,
     liveFiles,
+    programsWithData: programsWithData(view?.apps ?? []),
     running,
     canStoreSecrets,
     ...choiceOptionsOf(target),
@@ -167,21 +174,31 @@ export async function planProject(
   checkHazards(
     deployment,
     "allow-empty",
-    findHazards(draft.applications, view.apps).filter((each) => !each.canBeAllowed),
+    findHazards(...withoutReplicated(draft.applications, view.apps))
+      .filter((each) => !each.canBeAllowed),
   );
-  const configs = await images.resolve(draft.applications).catch((error) => {
+  const serverHazards = findServerHazards(draft, view.apps);
+  checkHazards(deployment, "allow-empty", serverHazards);
+  const changes = await compareServers(deployment, draft, view);
+  const configs = await images.resolve(withImages(draft, view)).catch((error) => {
     throw withRenameAdvice(error, orphansOf(project, draft, view));
   });
   const conversion = convertOrRefuse(project, target, configs);
-  const compared = await compareSecrets(deployment, conversion);
+  const compared = await compareSecrets(deployment, withImages(conversion, view));
   const wanted = compared.map((app) => ({ ...app, ...images.imagesOf(app).fields }));
-  const hazards = findHazards(wanted, view.apps);
+  const hazards = findHazards(...withoutReplicated(wanted, view.apps));
   const outages = findOutages(wanted, view.apps);
   // Outages come first: a forgotten `-f` may cause both, and only their message suggests that.
   checkHazards(deployment, "allow-change", outages);
   checkHazards(deployment, "allow-empty", hazards);
+  const servers: PlannedServer[] = [];
+  for (const app of conversion.applications.filter(isReplicated)) {
+    servers.push(
+      await planServer(deployment, { ...app, change: changes.get(app.name) }, view),
+    );
+  }
   const apps: PlannedApp[] = [];
-  for (const app of compared) {
+  for (const app of compared.filter(({ server }) => server === undefined)) {
     apps.push(
       await planApp(deployment, app, view, images).catch((error) => {
         throw errorAbout(app, error);
@@ -190,11 +207,17 @@ export async function planProject(
   }
   return {
     conversion,
+    servers,
     apps,
     orphans: orphansOf(project, conversion, view),
-    allowed: [...outages, ...hazards],
+    allowed: [...outages, ...serverHazards, ...hazards],
     similarProjects: view.apps.length === 0 ? await findSimilar(deployment, conversion) : [],
   };
+}
+
+/** The applications whose images matter. Once a server has replaced a service, its image does not. */
+function withImages({ applications }: Conversion, { apps }: ProjectView): ConvertedApplication[] {
+  return applications.filter(({ name }) => !apps.some((app) => app.name === name && app.redirect));
 }
 
 /**
@@ -229,7 +252,8 @@ function checkAllowedNames({ args }: Deployment, { services }: Conversion): void
 
 function checkRoom({ project, applications }: Conversion, { apps, freeApps }: ProjectView): void {
   const placed = apps.filter(({ isDeployed, volumes }) => isDeployed || volumes.length > 0);
-  const added = applications.filter(({ name }) => !placed.some((app) => app.name === name));
+  const added = applications.map(deployedNameOf)
+    .filter((name) => !placed.some((app) => app.name === name));
   if (added.length <= freeApps) return;
   throw new ClusterError(
     "NO_SPACE",
@@ -264,7 +288,7 @@ function checkHazards(
 /** Learns which secrets have changed, and checks that all of them fit together. */
 async function compareSecrets(
   deployment: Deployment,
-  { applications }: Conversion,
+  applications: readonly ConvertedApplication[],
 ): Promise<ComparedApp[]> {
   const alongside = { count: 0, bytes: 0 };
   const compared: ComparedApp[] = [];
@@ -363,11 +387,17 @@ function orphansOf(
   view: ProjectView,
 ): ProjectApp[] {
   const disabled = disabledServices.map(plainName);
-  const isDisabled = ({ name, live }: ProjectApp) =>
-    [name.slice(project.length), ...Object.keys(live?.application?.["programs"] ?? {})]
-      .some((each) => disabled.includes(plainName(each)));
+  const isDisabled = ({ name, live, redirect }: ProjectApp) =>
+    [
+      name.slice(project.length),
+      ...Object.keys(live?.application?.["programs"] ?? {}),
+      ...redirect?.program.split("/").slice(1) ?? [],
+    ].some((each) => disabled.includes(plainName(each)));
+  const wanted = applications.flatMap((app) => [app.name, deployedNameOf(app)]);
+  const replacedBy = ({ name }: ProjectApp) =>
+    view.apps.find(({ redirect }) => redirect?.server === name);
   return view.apps.filter((app) =>
-    app.isDeployed && !applications.some(({ name }) => name === app.name) && !isDisabled(app)
+    app.isDeployed && !wanted.includes(app.name) && !isDisabled(replacedBy(app) ?? app)
   );
 }
 
@@ -398,8 +428,8 @@ async function findSimilar(
   const { volumes } = await session.ask({ op: "volumes" });
   const projects = new Set(volumes.flatMap((volume) => volume.project ?? []));
   return [...projects].filter((other) =>
-    stateful.every(({ name }) =>
-      volumes.some(({ app }) => app === other + name.slice(project.length))
+    stateful.map(({ name }) => other + name.slice(project.length)).every((name) =>
+      volumes.some(({ app }) => app === name || app === serverNameOf(name))
     )
   );
 }

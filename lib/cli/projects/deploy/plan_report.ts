@@ -18,9 +18,17 @@ import type { ComposeProject } from "../read/mod.ts";
 import { remarkInComposeTerms } from "./advice.ts";
 import { returningVolumes } from "./data_guard.ts";
 import { applicationOf } from "./deployment.ts";
-import { hostLossOf, withDependencies } from "./host_loss.ts";
+import { hostLossOf, isInProject, withDependencies } from "./host_loss.ts";
+import { REPLICATED_HOSTS } from "./limits.ts";
 import { remarksInOlderPlan } from "./older_advice.ts";
 import type { PlannedApp, ProjectPlan } from "./plan.ts";
+import {
+  moveLine,
+  type MoveReport,
+  movesOf,
+  serverNotes,
+  serverWarnings,
+} from "./server_report.ts";
 
 /** A row of the plan. The optional fields need a cluster. */
 interface ServiceReport extends ConvertedService {
@@ -31,6 +39,7 @@ interface ServiceReport extends ConvertedService {
 
 /** All that the plan says. It has no variables, commands or secrets. */
 export interface PlanReport {
+  readonly moves: readonly MoveReport[];
   readonly services: readonly ServiceReport[];
   readonly findings: readonly Finding[];
   readonly notes: readonly string[];
@@ -48,6 +57,7 @@ export function conversionReport(project: ComposeProject, conversion: Conversion
     volumes.map((volume) => `${name}: The volume ${volume.name} is at ${volume.path}`)
   );
   return {
+    moves: [],
     services,
     findings,
     notes: [...project.notes ?? [], ...volumes, ...projectNotes(conversion)],
@@ -62,11 +72,13 @@ export function planReport(
   plan: ProjectPlan,
   flags: { readonly isDryRun: boolean; readonly prunes: boolean },
 ): PlanReport {
-  const { conversion, apps } = plan;
+  const { conversion, apps, servers } = plan;
   const shown = apps.filter(({ changes }) =>
     flags.isDryRun || changes.some((each) => each !== "runs again")
   );
-  const quiet = apps.filter((app) => !shown.includes(app)).flatMap(({ services }) => services);
+  const shownServers = servers.filter(({ change }) => flags.isDryRun || change !== undefined);
+  const named = [...shown, ...shownServers].flatMap(({ services }) => services);
+  const quiet = conversion.services.map(({ name }) => name).filter((name) => !named.includes(name));
   // Advice on host loss is for new services, and for those with a standby (a copy of their volumes
   // on another member): that is of little use if a database that they depend on has none.
   const advised = shown.filter(({ changes, file }) =>
@@ -74,19 +86,14 @@ export function planReport(
   );
   const hasNew = apps.some(({ before }) => before?.live === undefined);
   return {
-    services: apps.flatMap((app) =>
-      conversion.services.filter(({ application }) => application === app.name).map((service) => ({
-        ...service,
-        changes: app.changes,
-        digest: app.images.get(service.name)?.image.digest,
-        ifHostFails: hostLossOf(service, plan),
-      }))
-    ),
+    moves: servers.flatMap(movesOf),
+    services: conversion.services.map((service) => rowOf(service, plan)),
     findings: conversion.findings.filter(({ service }) =>
-      shown.length > 0 && !quiet.includes(service)
+      named.length > 0 && !quiet.includes(service)
     ),
     notes: [
       ...project.notes ?? [],
+      ...servers.flatMap((server) => serverNotes(server, flags.isDryRun)),
       ...remarks(shown, notesOn),
       ...remarks(shown, pauseNotes),
       ...remarks(apps, keptImageNotes),
@@ -99,25 +106,39 @@ export function planReport(
         `which has the same services, use --project ${other}`
       ),
       ...plan.allowed.map(({ services, effect }) => `${services.join(", ")}: ${effect}`),
+      ...servers.flatMap(serverWarnings),
       ...remarks(shown, (app) => [...masterRemarks(app).warnings, ...uncheckedVolumes(app)]),
     ],
     advice: adviceOn(withDependencies(advised, plan), plan),
   };
 }
 
-/** A table of the services, and then the remarks. */
-export function planLines({ services, findings, notes, warnings, advice }: PlanReport): string[] {
+function rowOf(service: ConvertedService, plan: ProjectPlan): ServiceReport {
+  const app = plan.apps.find(({ name }) => name === service.application);
+  const server = plan.servers.find(({ name }) => name === service.application);
+  return {
+    ...service,
+    changes: app?.changes ?? (server?.change ? [server.change] : []),
+    digest: app?.images.get(service.name)?.image.digest,
+    ifHostFails: hostLossOf(service, plan),
+  };
+}
+
+/** Any pause of the site, a table of the services, and then the remarks. */
+export function planLines(report: PlanReport): string[] {
+  const { moves, services, findings, notes, warnings, advice } = report;
   const header = ["SERVICE", "IMAGE", "ADDRESS"];
   if (services[0]?.changes) header.push("CHANGE", "IF A HOST FAILS");
-  const rows = services.map(({ name, image, addresses, changes, ifHostFails = "" }) =>
+  const rows = services.map(({ name, image, server, addresses, changes, ifHostFails = "" }) =>
     [
       name,
-      image.replace(/(@sha256:\w{12})\w+/, "$1"),
+      server ? "(muster postgres)" : image.replace(/(@sha256:\w{12})\w+/, "$1"),
       addresses.map(({ address }) => address).join(" ") || "-",
       ...changes ? [changes.join(", ") || "none", ifHostFails] : [],
     ].map(sanitize)
   );
   const paragraphs = [
+    moves.map(moveLine),
     formatTable([header, ...rows]).split("\n"),
     [
       ...reportLines(findings),
@@ -156,17 +177,29 @@ function masterRemarks({ release: { plan } }: PlannedApp): PlanRemarks {
 function adviceOn(apps: readonly PlannedApp[], plan: ProjectPlan): string[] {
   const aboutCluster = apps.flatMap((app) => masterRemarks(app).clusterAdvice);
   const aboutServices = remarks(apps, (app) => [
-    ...masterRemarks(app).appAdvice[app.name] ?? [],
+    ...withReplicationAdvice(app, plan),
     ...imageVolumeAdvice(app, plan),
   ]);
   // A service may use applications outside the project, which have their own `services.json`.
   const aboutOthers = apps.flatMap((app) => Object.entries(masterRemarks(app).appAdvice))
-    .filter(([name]) => !plan.apps.some((app) => app.name === name))
+    .filter(([name]) => !isInProject(name, plan))
     .flatMap(([, advice]) => advice);
   return [
     ...new Set(aboutCluster.map(remarkText)),
     ...aboutServices,
     ...new Set(aboutOthers.map(remarkText)),
+  ];
+}
+
+/** The master's advice. For PostgreSQL, `replicated` takes the place of a standby. */
+function withReplicationAdvice(app: PlannedApp, { conversion }: ProjectPlan): readonly Remark[] {
+  const advice = masterRemarks(app).appAdvice[app.name] ?? [];
+  const [service, other] = conversion.services.filter((each) => each.application === app.name);
+  if (!service?.isPostgres || service.volumes.length === 0 || other !== undefined) return advice;
+  return [
+    `Add x-muster: { ${service.name}: { replicated: true } } for a failover that loses no commit; ` +
+    `that needs ${REPLICATED_HOSTS} hosts`,
+    ...advice.filter((each) => typeof each === "string" || each.code !== "STANDBY_MISSING"),
   ];
 }
 

@@ -1,9 +1,11 @@
 /** Carries out a project's plan, and says how far it got. */
 import { ClusterError, messageOf } from "../../../base/core/mod.ts";
 import { type AppSession, isOver } from "../../commands/apps/mod.ts";
-import { type Deployment, forEachApp, labelOf, sendSecrets } from "./deployment.ts";
+import { type Deployment, errorAbout, forEachApp, labelOf, sendSecrets } from "./deployment.ts";
 import type { ProjectImages } from "./images.ts";
 import type { PlannedApp, ProjectPlan } from "./plan.ts";
+import type { PlannedServer } from "./server_plan.ts";
+import { rollOutServer } from "./server_rollout.ts";
 
 /** The outcomes of an application, each with its words in the last line. */
 const OUTCOMES = {
@@ -35,6 +37,8 @@ export class ProjectRollouts {
   /** The session of each application whose turn has come. */
   readonly #sessions = new Map<string, AppSession>();
   readonly #failed = new Set<string>();
+  /** A server's rollout is only the first of its steps, so that does not tell its outcome. */
+  readonly #serverOutcomes = new Map<string, Outcome>();
 
   constructor(deployment: Deployment, plan: ProjectPlan) {
     this.#deployment = deployment;
@@ -43,8 +47,10 @@ export class ProjectRollouts {
 
   /** Pulls all images first, so that a registry's failure leaves every service as it is. */
   async run(images: ProjectImages, message: string): Promise<void> {
-    const { apps } = this.#plan;
+    const { apps, servers } = this.#plan;
     await images.pull(apps.filter(({ changes }) => changes.length > 0));
+    // Nothing else may roll out during a move, since that stops the project's other applications.
+    for (const server of servers) await this.#deployServer(server);
     // Unchanged applications take part, since one may link two others in the order.
     await forEachApp(apps, (app) => this.#deploy(app, images, message), ({ needs }) => needs);
     for (const { name: app } of this.#pruned) {
@@ -59,14 +65,39 @@ export class ProjectRollouts {
       ...changes.length === 0 && { outcome: "unchanged" as const },
       services,
     }));
+    const servers = this.#plan.servers.map((
+      { service: { server }, services, change, release },
+    ) => ({
+      ...this.#resultOf(server, release),
+      outcome: this.#serverOutcomes.get(server) ?? (change ? "pending" : "unchanged"),
+      services,
+    }));
     return [
+      ...servers,
       ...deployed,
       ...this.#pruned.map(({ name, live }) => this.#resultOf(name, live?.release)),
     ];
   }
 
+  /** Whether the server of a replicated service has failed. It depends on no other service. */
+  get hasServerFailed(): boolean {
+    return [...this.#serverOutcomes.values()].includes("failed");
+  }
+
   get #pruned(): ProjectPlan["orphans"] {
     return this.#deployment.args.isOn("prune") ? this.#plan.orphans : [];
+  }
+
+  async #deployServer(app: PlannedServer): Promise<void> {
+    const { server } = app.service;
+    const session = this.#branch(server, labelOf(app));
+    if (app.change === undefined) return await session.sayOverrides(server);
+    this.#serverOutcomes.set(server, "failed");
+    await rollOutServer(this.#deployment, session, app).catch((error) => {
+      if (session.signal.aborted) this.#serverOutcomes.set(server, "unknown");
+      throw errorAbout(app, error);
+    });
+    this.#serverOutcomes.set(server, "deployed");
   }
 
   async #deploy(app: PlannedApp, images: ProjectImages, message: string): Promise<void> {

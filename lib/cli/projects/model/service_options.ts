@@ -12,10 +12,12 @@ import { entriesOf, itemsOf, objectOf, stringOf, stringsOf } from "./json_values
 export interface ServiceOptions {
   readonly application?: string;
   readonly ephemeral?: readonly string[];
+  readonly extensions?: readonly string[];
   readonly imageHealthcheck?: boolean;
   readonly listen?: number | false;
   readonly names?: readonly string[];
   readonly once?: boolean;
+  readonly replicated?: boolean;
   readonly secrets?: readonly string[];
   readonly uses?: readonly string[];
   /** From `domain` and `http`, either of which puts the service behind the HTTP proxy. */
@@ -107,7 +109,7 @@ export const SECRET_NAME: RegExp = /^[A-Za-z_]\w{0,127}$/;
 
 /** The options, also inside `http`, `standby` and `tcp`, that take a number or a boolean. */
 const NOT_A_STRING =
-  /^(compress|forward|imageHealthcheck|listen|once|port|proxyProtocol|replicas|singleton|standby|workers|\w+Ms)$/;
+  /^(compress|forward|imageHealthcheck|listen|once|port|proxyProtocol|replicas|replicated|singleton|standby|workers|\w+Ms)$/;
 /** `[[BIND:]PORT:]LISTEN`. */
 const PUBLISHED = /^(?:(?:([\d.]+):)?(\d+):)?(\d+)$/;
 
@@ -130,6 +132,10 @@ const TYPES: Record<string, OptionType> = {
     expected: "a name like shop.example.com, or a list of names",
   },
   ephemeral: { accepts: (value) => isArrayOf(value, /^\//), expected: "a list like [/var/cache]" },
+  extensions: {
+    accepts: (value) => isArrayOf(value, /^\w[\w-]{0,62}$/),
+    expected: "a list of PostgreSQL extensions, like [vector]",
+  },
   http: { accepts: isJsonObject, expected: "a mapping like {port: 8080}" },
   imageHealthcheck: BOOLEAN,
   listen: {
@@ -142,6 +148,7 @@ const TYPES: Record<string, OptionType> = {
     accepts: (value) => Array.isArray(value) && isArrayOf(value.map(stringOf), PUBLISHED),
     expected: 'a list of TCP ports, like ["2222:22"]',
   },
+  replicated: BOOLEAN,
   secrets: {
     accepts: (value) => isArrayOf(value, SECRET_NAME),
     expected: "a list of names, like [DATABASE_URL]; muster secret set stores their values",
@@ -171,6 +178,9 @@ export const OPTION_NAMES: readonly string[] = [
 export function parseOptions(entry: unknown, report: Report): ServiceOptions {
   const valid = validOptions(entry, report);
   const { domain, http, tcp, publish, volumes, ...others } = valid;
+  if (valid["extensions"] !== undefined && valid["replicated"] !== true) {
+    report("ignored", "x-muster.extensions", "only a replicated service needs them listed");
+  }
   const pick = (names: readonly string[]) =>
     Object.fromEntries(Object.entries(valid).filter(([name]) => names.includes(name)));
   return {

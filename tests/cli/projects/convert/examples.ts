@@ -27,7 +27,8 @@ const PLAIN_IMAGE: ImageConfig = {
 
 /** The project `shop`. A service's image is `app`, unless it names another. */
 export interface Example
-  extends Pick<ConvertOptions, "choices" | "hosts" | "undeployed" | "liveFiles"> {
+  extends
+    Pick<ConvertOptions, "choices" | "hosts" | "undeployed" | "liveFiles" | "programsWithData"> {
   services: Record<string, JsonObject>;
   /** `x-muster`. */
   options?: unknown;
@@ -76,7 +77,8 @@ export function convert(example: Example): Conversion {
   const { choices = Object.fromEntries(names.map((name) => [`shop-${name}`, released])) } = example;
   const images = withDefaults(PLAIN_IMAGE, example.images);
   const options = { images, existingVolumes, canStoreSecrets, choices, hosts, undeployed };
-  return convertProject(projectOf(example), { ...options, liveFiles: example.liveFiles ?? {} });
+  const { liveFiles = {}, programsWithData = {} } = example;
+  return convertProject(projectOf(example), { ...options, liveFiles, programsWithData });
 }
 
 /** An example as Docker's parser would read it. */

@@ -56,7 +56,7 @@ Deno.test("a deploy fails if a concurrent one has replaced its staged secrets", 
     steps: { sayLeftOut: nothing, sendRelease: nothing },
   };
   const web = { ...app("web"), secrets: { KEY: "a" }, changes: ["secrets"], release: { plan: {} } };
-  const rollouts = new ProjectRollouts(deployment as never, { apps: [web] } as never);
+  const rollouts = new ProjectRollouts(deployment as never, { servers: [], apps: [web] } as never);
   const images = { pull: nothing, imagesOf: nothing };
   await assertRejects(() => rollouts.run(images as never, ""), ClusterError, "has changed KEY");
 });

@@ -25,7 +25,12 @@ const SITE: Example = {
 
 function planOf(example: Example, forecasts: Record<string, Forecast>) {
   const conversion = convert(example);
-  const apps = conversion.applications.map((app) => {
+  const servers = conversion.applications.flatMap(({ server, ...app }) => {
+    const canFailOver = forecasts[app.services[0]!]?.effect === "pauses";
+    const service = { ...server?.service, scripts: [] };
+    return server ? { ...app, service, change: "new", canFailOver } : [];
+  });
+  const apps = conversion.applications.filter(({ server }) => !server).map((app) => {
     const { name, services: programs } = app;
     const { effect, uses = [], isUnchanged } = forecasts[programs[0]!] ?? {};
     const risks = [{ effect, programs, uses: [] }, { effect: "stops", programs: [], uses }];
@@ -35,7 +40,7 @@ function planOf(example: Example, forecasts: Record<string, Forecast>) {
     const changes = isUnchanged ? [] : ["settings"];
     return { ...app, changes, images: new Map(), release: { plan, packed: { notes: [] } } };
   });
-  const plan = { conversion, apps, orphans: [], allowed: [], similarProjects: [] };
+  const plan = { conversion, servers, apps, orphans: [], allowed: [], similarProjects: [] };
   const report = planReport({} as never, plan as never, { isDryRun: false, prunes: false });
   const fates = Object.fromEntries(report.services.map((each) => [each.name, each.ifHostFails]));
   return { fates, text: planLines(report).join("\n") };
@@ -97,4 +102,22 @@ Deno.test("the plan says which services a deploy pauses", () => {
   const services = { ...SITE.services, docs: { container_name: "manual" } };
   assertMatch(planOf({ ...SITE, services }, {}).text, /cache, docs, web: A deploy pauses it/);
   assertNotMatch(planOf({ services: { web: {} } }, {}).text, /A deploy pauses/);
+});
+
+Deno.test("PostgreSQL is advised to be replicated, and then loses no commit", () => {
+  const db = {
+    image: "postgres:17",
+    environment: { POSTGRES_PASSWORD: "x" },
+    volumes: [volume("data", "/var/lib/postgresql/data")],
+  };
+  const services = { db, web: { depends_on: { db: {} } } };
+  const { text } = planOf({ services, options: { db: STANDBY } }, { db: { effect: "stops" } });
+  assertMatch(text, /db: Add x-muster: \{ db: \{ replicated: true \} \}/);
+  assertNotMatch(text, /standby: true/);
+  const example = { services, options: { db: { replicated: true } } };
+  assertEquals(planOf(example, { db: { effect: "pauses" } }).fates, {
+    db: "fails over, and loses no commit",
+    web: "pauses with db",
+  });
+  assertEquals(planOf(example, {}).fates, { db: "stops", web: "stops with db" });
 });

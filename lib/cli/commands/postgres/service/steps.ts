@@ -5,7 +5,7 @@ import {
   DATABASE_SOFTWARE_SERVICE,
   type HostSoftware,
 } from "../../../../hosting/apps/protocol/mod.ts";
-import { applicationOf, type TemplateOptions } from "../../../../hosting/postgres/mod.ts";
+import { applicationOf, LINK_KEY, type TemplateOptions } from "../../../../hosting/postgres/mod.ts";
 import type { ParsedArguments } from "../../../arguments/flags.ts";
 import type { CommandContext } from "../../../context.ts";
 import { HOST_SOFTWARE_MS, INIT_SCRIPTS_BYTES, POSTGRES_COMMAND_MS } from "../../../limits.ts";
@@ -123,7 +123,12 @@ async function askHosts(
   options: TemplateOptions,
 ): Promise<{ hosts: Hosts; refusals: ServiceRefusal[] }> {
   const application = applicationOf(options) as unknown as JsonObject;
-  const plan = await session.ask({ op: "plan", application, approve: [] });
+  const plan = await session.ask({
+    op: "plan",
+    application,
+    approve: [],
+    assumedSecrets: [LINK_KEY],
+  });
   const eligible = await eligibleHosts(session, plan, options);
   const hosts = new Map<string, HostSoftware>();
   const refusals: ServiceRefusal[] = [];

@@ -118,8 +118,9 @@ export function admitStaging<Result>(
     await secrets?.refresh();
     const record = apps.get(app) ?? newRecord(app);
     checkProject(ownerOf(record, secrets), { name: app, project });
-    // Staging gives a free name to a project, which only an admin may choose.
-    if (isRestricted && record.live === null) {
+    // Staging gives a free name to a project, which only an admin may choose. A deploy token
+    // may still compare the secrets that describe the server which has replaced an application.
+    if (isRestricted && record.live === null && !(isDryRun && record.redirect)) {
       throw new ClusterError("FORBIDDEN", `An admin must make the first deploy of ${app}`);
     }
     new MemberVersions(membership, driver.roster).check("apps-0.7", "A project needs");

@@ -1,0 +1,61 @@
+/** What a project's plan says about the servers of `replicated` services. */
+import { formatAge } from "../../../base/core/mod.ts";
+import { describeFinding } from "../../commands/postgres/mod.ts";
+import { formatBytes } from "../../terminal/mod.ts";
+import { optionLine } from "../convert/mod.ts";
+import { labelOf } from "./deployment.ts";
+import { REPLICATED_HOSTS } from "./limits.ts";
+import type { PlannedServer } from "./server_plan.ts";
+
+/** A move of a service's data to its server, during which its clients are stopped. */
+export interface MoveReport {
+  readonly service: string;
+  readonly server: string;
+  readonly databases: readonly string[];
+  readonly bytes: number;
+  /** An estimate. */
+  readonly pauseMs: number;
+}
+
+/** The move that a deploy would make for a service, if any. */
+export function movesOf(app: PlannedServer): MoveReport[] {
+  if (app.survey === undefined) return [];
+  const { databases, bytes, pauseMs } = app.survey;
+  return [{ service: labelOf(app), server: app.service.server, databases, bytes, pauseMs }];
+}
+
+/** The plan's first line. */
+export function moveLine({ service, server, bytes, pauseMs }: MoveReport): string {
+  return `The site may pause for about ${formatAge(pauseMs)}: the clients of ${service} stop ` +
+    `while its ${formatBytes(bytes)} of data move to ${server}`;
+}
+
+/** What differs from a container. The plan says that when the server is set up, and in a dry run. */
+export function serverNotes(app: PlannedServer, isDryRun: boolean): string[] {
+  const { name, change, major, service: { server, scripts, settings } } = app;
+  const isSetUp = change === "new" || change === "moves";
+  if (!isSetUp && !isDryRun) return [];
+  const line = optionLine(labelOf(app), "extensions: [NAME]");
+  const version = isSetUp && major !== undefined ? `, with the hosts' PostgreSQL ${major}` : "";
+  const notes = [
+    `It is the muster postgres server ${server}${version}`,
+    "Its user owns its databases, but is no superuser, since the server shares the host's " +
+    `network. For an extension that needs one, add ${line}`,
+  ];
+  if (scripts.length > 0) {
+    notes.push(`These run once: ${scripts.map(({ name }) => name).join(", ")}`);
+  }
+  if (settings["wal_level"] === "logical") {
+    notes.push(
+      "Its user cannot open a replication connection, as a tool that streams changes does",
+    );
+  }
+  if (change === "moves") notes.push(`The volumes of ${name} stay, but are no longer used`);
+  if (!app.canFailOver) notes.push(`It can fail over once ${REPLICATED_HOSTS} hosts have a copy`);
+  return notes.map((note) => `${labelOf(app)}: ${note}`);
+}
+
+/** What a move would change in the data. */
+export function serverWarnings(app: PlannedServer): string[] {
+  return (app.survey?.warnings ?? []).map((each) => `${labelOf(app)}: ${describeFinding(each)}`);
+}

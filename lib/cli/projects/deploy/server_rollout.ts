@@ -1,0 +1,39 @@
+/** Makes the server of a `replicated` service ready. Each step is safe to repeat after a failure. */
+import type { AppSession } from "../../commands/apps/mod.ts";
+import { applyService, ensureServer, runMove, tryMove } from "../../commands/postgres/mod.ts";
+import { moveDatabase, redirect } from "./database_move.ts";
+import { type Deployment, sendSecrets } from "./deployment.ts";
+import { type PlannedServer, redirectionOf, withRecord } from "./server_plan.ts";
+
+/** Returns once the service's name leads to the server, and that has the file's settings. */
+export async function rollOutServer(
+  deployment: Deployment,
+  session: AppSession,
+  app: PlannedServer,
+): Promise<void> {
+  const { args, context } = deployment;
+  const { service, change } = app;
+  await ensureServer(session, args, context, service);
+  if (change === "moves") {
+    await applyService(session, service, "receive");
+    await moveData({ ...deployment, session }, app);
+  }
+  await applyService(session, service, change === "new" ? "initialize" : "update");
+  if (change === "new") await redirect(session, redirectionOf(app));
+  // This comes last, so that the next deploy repeats whatever was interrupted.
+  await sendSecrets(deployment, withRecord(app), { op: "stage" });
+  session.say(`The server ${service.server} is ready`);
+}
+
+/** Tries the move without the rows first, so that most failures come before the pause. */
+async function moveData(deployment: Deployment, app: PlannedServer): Promise<void> {
+  const { context, session } = deployment;
+  const { name, server: { program, port }, service: { server, user, password, extensions } } = app;
+  const move = { server, source: { app: name, program, port }, user, password, extensions };
+  await tryMove(session, context, move);
+  await moveDatabase(
+    deployment,
+    redirectionOf(app),
+    (fence) => runMove(session, context, move, { fence, signal: session.signal }),
+  );
+}
