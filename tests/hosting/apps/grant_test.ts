@@ -172,7 +172,8 @@ const FREE_FEATURES = "schema cache cache.ttlMs cache.key cache.shared";
 const FREE: Record<string, string> = {
   "": `name $schema env secrets groups groups.*.singleton volumes volumes.*.path volumes.*.perMember
     install build build.command build.outputs migrate hookTimeoutMs environments environmentOf
-    ephemeral project formerProject users volumes.*.seed volumes.*.backupProgram`,
+    ephemeral project formerProject users volumes.*.seed volumes.*.backupProgram
+    volumes.*.backup.database volumes.*.backup.directory volumes.*.backup.port`,
   "image.": "args context target",
   "runtime.": "args context target",
   "programs.*.healthcheck.": "command fromImage intervalMs retries timeoutMs",

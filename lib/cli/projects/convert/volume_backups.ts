@@ -55,7 +55,7 @@ function reachableDatabaseOf(draft: Draft, group: Group): Database | NoBackup | 
   return missedBackup("expose does not list its port");
 }
 
-/** The command that version 0.8.0 wrote, while it fits. Replacing it would restart the database. */
+/** The command that a version without names wrote, while it fits. A new one causes a restart. */
 function keptBackupOf(
   live: JsonObject,
   liveVolume: JsonObject,

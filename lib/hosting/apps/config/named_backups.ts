@@ -52,19 +52,38 @@ type Wrong = (why: string) => TypeError;
  * @throws {TypeError} if the file does not tell which program is the server, or how to reach it.
  */
 export function withBackupCommands(file: ApplicationFile): ExpandedFile {
-  const volumes: Record<string, VolumeEntry> = { ...file.volumes };
-  const programs: Record<string, ProgramEntry> = { ...file.programs };
-  for (const [name, volume] of Object.entries(volumes)) {
+  let expanded = file;
+  for (const [name, { backupProgram: _chosen, ...volume }] of Object.entries(file.volumes ?? {})) {
     if (!isJsonObject(volume.backup)) continue;
     const backup = volume.backup as NamedBackup;
     const wrong: Wrong = (why) => new TypeError(`volumes.${name}.${why}`);
     const server = serverOf(file, name, backup, wrong);
     const { command, env } = expansionOf(file, server, backup, wrong);
-    const entry = programs[server.program] as ProgramEntry;
-    volumes[name] = { ...volume, backup: command, backupProgram: server.program };
-    if (env) programs[server.program] = { ...entry, env: { ...env, ...entry.env } };
+    if (env) expanded = withVariables(expanded, server.program, env);
+    // Version 0.7.0 has no `backupProgram`, so a release has it only if it makes a difference.
+    const program = differsFromHooks(expanded, server.program) && { backupProgram: server.program };
+    const entry: VolumeEntry = { ...volume, backup: command, ...program };
+    expanded = { ...expanded, volumes: { ...expanded.volumes, [name]: entry } };
   }
-  return { ...file, programs, ...file.volumes && { volumes } } as ExpandedFile;
+  return expanded as ExpandedFile;
+}
+
+/** Gives a program more variables. Those of the only program go where hooks get them too. */
+function withVariables(
+  file: ApplicationFile,
+  program: string,
+  env: Readonly<Record<string, string>>,
+): ApplicationFile {
+  if (Object.keys(file.programs).length === 1) return { ...file, env: { ...env, ...file.env } };
+  const entry = file.programs[program] as ProgramEntry;
+  const programs = { ...file.programs, [program]: { ...entry, env: { ...env, ...entry.env } } };
+  return { ...file, programs };
+}
+
+/** Whether a program has variables or files that a command without a program lacks. */
+function differsFromHooks({ programs }: ApplicationFile, program: string): boolean {
+  const { env, image, volumes, mounts } = programs[program] as ProgramEntry;
+  return Boolean(env ?? image ?? volumes ?? (Object.keys(programs).length > 1 && mounts));
 }
 
 function serverOf(

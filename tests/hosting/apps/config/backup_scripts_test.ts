@@ -31,13 +31,13 @@ function expand(
   { port, directory }: { port: number; directory: string },
   program: object = {},
 ): { command: string[]; env: Record<string, string> } {
-  const { volumes, programs } = readApplication({
+  const { volumes, env: added } = readApplication({
     name: "db",
     image: "db",
     volumes: { data: { path: directory, backup: { database } } },
     programs: { db: { tcp: { port }, ...program } },
   });
-  const env = { ...programs["db"]?.["env"] as object, MUSTER_TCP_HOST: "127.0.0.1" };
+  const env = { ...added, MUSTER_TCP_HOST: "127.0.0.1" };
   return { command: volumes?.["data"]?.backup as string[], env };
 }
 

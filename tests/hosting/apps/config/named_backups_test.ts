@@ -34,9 +34,11 @@ Deno.test("a named backup becomes a command that finds its server", () => {
   for (const { backup, fields, args } of rows) {
     const application = read(backup, fields);
     assertEquals((application.volumes?.["data"]?.backup as string[]).slice(3), args);
-    assertEquals(application.volumes?.["data"]?.backupProgram, "db");
+    assertEquals(application.volumes?.["data"]?.backupProgram, undefined);
     assertEquals(readApplication(application), application);
   }
+  const programs = { db: { ...PRIVATE.db, env: { POSTGRES_USER: "shop" } } };
+  assertEquals(read({ database: "postgres" }, { programs }).volumes?.["data"]?.backupProgram, "db");
   assertEquals(read("postgres").volumes, { data: { path: "/data", backup: "postgres" } });
 });
 
@@ -67,7 +69,7 @@ Deno.test("MySQL gets a login for backups only if root's is not known", () => {
   ];
   for (const { fields, hasLogin } of rows) {
     const application = read({ database: "mysql" }, fields);
-    assertEquals("env" in application.programs["db"]!, hasLogin, JSON.stringify(fields));
+    assertEquals("BASH_ENV" in (application.env ?? {}), hasLogin, JSON.stringify(fields));
     assertEquals(foreignSyntaxWarnings(application), []);
   }
 });
@@ -75,7 +77,7 @@ Deno.test("MySQL gets a login for backups only if root's is not known", () => {
 Deno.test("the password of Redis is no argument of its backup", () => {
   const db = { ...PRIVATE.db, command: "redis-server --requirepass ${KEY}", substitute: ["KEY"] };
   const application = read({ database: "redis" }, { programs: { db } });
-  assertEquals(application.programs["db"]?.["env"], { MUSTER_BACKUP_PASSWORD: "${KEY}" });
+  assertEquals(application.env, { MUSTER_BACKUP_PASSWORD: "${KEY}" });
   assert(!JSON.stringify(application.volumes).includes("KEY}"));
   assertEquals(foreignSyntaxWarnings(application), []);
 });

@@ -7,7 +7,7 @@
  * |---------------------------------------------------|-------------------|
  * | the arguments, other files, and a stopped server  | `prelude.sh`      |
  * | PostgreSQL                                        | `postgres.sh`     |
- * | logging in to MariaDB or MySQL                    | `mysql_common.sh` |
+ * | logging in to MariaDB or MySQL                    | `mysql_start.sh`  |
  * | creating a login there, if root's is not known    | `mysql_login.sh`  |
  * | MariaDB                                           | `mariadb.sh`      |
  * | MySQL                                             | `mysql.sh`        |
@@ -17,7 +17,7 @@
  */
 import mariadb from "./mariadb.sh" with { type: "text" };
 import mysql from "./mysql.sh" with { type: "text" };
-import mysqlCommon from "./mysql_common.sh" with { type: "text" };
+import mysqlStart from "./mysql_start.sh" with { type: "text" };
 import mysqlLogin from "./mysql_login.sh" with { type: "text" };
 import postgres from "./postgres.sh" with { type: "text" };
 import prelude from "./prelude.sh" with { type: "text" };
@@ -26,7 +26,7 @@ import redis from "./redis.sh" with { type: "text" };
 const SCRIPTS = {
   postgres: prelude + postgres,
   // Only MariaDB has the Aria engine.
-  mysql: `${prelude}${mysqlCommon}if [ -e "$data/aria_log_control" ]; then\n` +
+  mysql: `${prelude}${mysqlStart}if [ -e "$data/aria_log_control" ]; then\n` +
     `${mariadb}else\n${mysql}fi\n`,
   mysqlLogin,
   redis,
