@@ -109,7 +109,9 @@ async function optionsFor(
 ): Promise<TemplateOptions> {
   // `muster undeploy` keeps a server's volume, so its copies may still exist.
   const { volumes } = await session.ask({ op: "volumes", app: name });
-  return { name, project, on, copies: volumes[0]?.replication?.wanted ?? 3, port: freePort(apps) };
+  const copies = volumes[0]?.replication?.wanted ?? 3;
+  const port = apps.find((app) => app.name === name)?.privatePorts?.[0]?.port ?? freePort(apps);
+  return { name, project, on, copies, port };
 }
 
 async function describe(session: AppSession, { server }: PostgresService): Promise<Described> {
@@ -122,7 +124,8 @@ async function askHosts(
   session: AppSession,
   options: TemplateOptions,
 ): Promise<{ hosts: Hosts; refusals: ServiceRefusal[] }> {
-  const application = applicationOf(options) as unknown as JsonObject;
+  // A new server's secret does not exist yet, and the master would refuse a plan that names it.
+  const application = { ...applicationOf(options), secrets: [] } as unknown as JsonObject;
   const plan = await session.ask({
     op: "plan",
     application,
