@@ -5,7 +5,7 @@
  */
 import { EMPTIED_FILES, EMPTIED_PERCENT } from "./limits.ts";
 import { type Entry, lengthOf, listCommand, parseEntry, typeOf } from "./listing.ts";
-import { copyCommand, encodeRecords, failure, type Shell } from "./shell.ts";
+import { copyCommand, encodeRecords, failure, type Shell, unlockCommand } from "./shell.ts";
 
 /** The directory of the store in which the copies are made. */
 export const KEPT = "kept";
@@ -70,8 +70,7 @@ export async function copyToKept(
   });
   if (2 * bytes > roomBytes) return "they would take over half of its free space";
   const link = `find . ! -type d -links 1 -exec cp -Pl --parents -t "$OLDPWD/${to}" {} +`;
-  // tar adds files to these directories, and then restores their modes.
-  const unlock = `find ${to} -type d ! -perm -700 -exec chmod u+rwx {} ';'`;
+  const unlock = unlockCommand(to);
   const copy = copyCommand(from, to, shell);
   const outcome = await shell.attempt(
     `mkdir -p ${to} && (cd ${from} && ${link}) && ${unlock} && ${copy} && sync -f .`,

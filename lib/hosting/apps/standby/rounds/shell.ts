@@ -181,6 +181,16 @@ export function copyCommand(from: string, to: string, { hasImageUsers }: Ownersh
     " --warning=none && [ ! -e /tmp/failed ]";
 }
 
+/**
+ * A command that prepares the existing directories below `path` for `copyCommand`, which adds files
+ * to them and then restores their modes. It makes them writable. It also clears setgid, because tar
+ * would leave that inherited bit on a new directory with the mode 700.
+ */
+export function unlockCommand(path: string): string {
+  const open = "! -perm -700 -exec chmod u+rwx {} ';'";
+  return `find ${path} -type d '(' ${open} , -perm -2000 -exec chmod g-s {} + ')'`;
+}
+
 /** The error for a tool that has failed. */
 export function failure(purpose: string, { status, errors }: Outcome): Error {
   const reason = errors.trim().split("\n")[0] || `exit status ${status}`;

@@ -6,7 +6,14 @@ import { formatMebibytes } from "../../../../base/core/mod.ts";
 import { EARLY_STAGED_BYTES } from "./limits.ts";
 import { type Entry, typeOf } from "./listing.ts";
 import type { Plan } from "./plan.ts";
-import { copyCommand, encodeRecords, type Ownership, type Sandbox, Shell } from "./shell.ts";
+import {
+  copyCommand,
+  encodeRecords,
+  type Ownership,
+  type Sandbox,
+  Shell,
+  unlockCommand,
+} from "./shell.ts";
 
 /** Where the holder's sandboxes have the volumes, read-only. */
 export const LIVE = "/run/volumes";
@@ -96,8 +103,7 @@ function copyLargeCommand({ hasImageUsers }: Ownership): string {
   const preserved = `mode,timestamps${hasImageUsers ? ",ownership" : ""}`;
   return `cat >/tmp/large && ${VERSIONS} >/tmp/versions && xargs -0 cp -RP --parents` +
     ` --preserve=${preserved} --reflink=auto -t "$OLDPWD/${STAGE}" -- </tmp/large` +
-    // tar adds files to these directories, and then restores their modes.
-    ` && cd "$OLDPWD" && find ${STAGE} -type d ! -perm -200 -exec chmod u+w {} +`;
+    ` && cd "$OLDPWD" && ${unlockCommand(STAGE)}`;
 }
 
 function isLarge(entry: Entry | undefined): boolean {

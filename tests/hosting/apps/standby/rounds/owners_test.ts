@@ -12,7 +12,8 @@ const TREE = fileURLToPath(import.meta.resolve("../../../../support/round_trip/t
 const WITH_OWNERS = { files: { ...VOLUMES.files, hasImageUsers: true } } as const;
 const LIST_OWNERS = String.raw`find . ! -type s -printf '%U:%G %m %p\0' | sort -z | cat -v`;
 /** The id 1 has a name on the host, which must not matter. A change of owner clears setuid. */
-const SEVERAL_OWNERS = `mkdir private shared; echo secret >private/key; echo run >tool
+const SEVERAL_OWNERS = `mkdir private shared; mkdir -m 700 shared/empty
+  echo secret >private/key; echo run >tool; touch shared/file
   ln -s nowhere link; ln private/key twin; mkfifo pipe; head -c 9M /dev/urandom >private/large
   chown -R 999:998 private; chown -h 1:33 link pipe tool shared; chown 65535:70 .
   chmod 0 private/key; chmod 500 private; chmod 6755 tool; chmod 3770 shared; chmod 2750 .`;
@@ -68,6 +69,7 @@ test("owners and modes reach another range of ids, staged or not", async (pools,
 
   // These are staged in a pause: the large file by cp, and the others by tar.
   await pools.shell("echo more | tee -a private/large private/key >shared/new");
+  await pools.shell("mkdir plain; chmod u=rwx,go=,g-s plain");
   assert((await pair.send()).pausedMs > 0);
   await pools.assertCopy();
 
