@@ -88,7 +88,7 @@ test("a record that is empty or has a later format is left alone", async (pair) 
   Deno.writeTextFileSync(path, "");
   await assertRejects(() => pair.store.read(), Error, "is damaged");
   assertEquals(stored.format, 1);
-  Deno.writeTextFileSync(path, JSON.stringify({ ...stored, format: 2 }));
+  Deno.writeTextFileSync(path, JSON.stringify({ ...stored, format: 3 }));
   await assertRejects(() => pair.store.read(), Error, "upgrade");
   await assertRejects(() => pair.send(), Error, "upgrade");
 });
