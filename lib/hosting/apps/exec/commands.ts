@@ -113,9 +113,10 @@ export class Commands {
         for (const piece of base64Pieces(bytes)) await writer.write({ [stream]: piece });
       },
     };
+    const env: Record<string, string> = term === undefined ? {} : { TERM: term };
     const invocation = {
       command,
-      env: term === undefined ? {} : { TERM: term },
+      env,
       isDaemon: detach,
       stopTimeoutMs: COMMAND_GRACE_MS,
     };
