@@ -1,5 +1,6 @@
 /** A server replaces a project's database, on a simulated cluster whose clients write all along. */
 import { assert, assertEquals } from "@std/assert";
+import { pauseApps, unpauseApp } from "../../../lib/cli/commands/apps/mod.ts";
 import { DESK, type MachineProgram } from "../../cli/simulated_machines.ts";
 import { assertRun } from "./deploy_world.ts";
 import { RedirectWorld } from "./redirect_world.ts";
@@ -134,4 +135,44 @@ Deno.test("a member that is cut off during the switch stays paused, even after a
   cuts.heal();
   await world.writesTo("server", [1, 3]);
   await world.runs("2:pg-shop-db");
+});
+
+Deno.test("a failed copy, or a pause with a gap, leaves the clients on the old database", async () => {
+  using world = await RedirectWorld.start();
+  await world.deployAll();
+  world.onCopy = () => Promise.reject(new Error("The tables differ"));
+  assertRun(await world.move(), 1, "The tables differ");
+  await world.writesTo("old");
+  world.onCopy = async (stage, session) => {
+    if (stage === "ended") await pauseApps(session, ["shop-web"]);
+    else await unpauseApp(session, "shop-web");
+  };
+  assertRun(await world.move(), 1, "may have changed since its data was copied");
+  await world.writesTo("old");
+});
+
+Deno.test("a project's token can neither set nor end a redirect, and keeps its logs", async () => {
+  using world = await RedirectWorld.start();
+  await world.deployAll();
+  await world.succeed("role", "ci", "deploy:shop-*");
+  const token = ["--token", (await world.succeed("token", "create", "--role", "ci")).trim()];
+  assertRun(await world.move("move", ...token), 4);
+  assertRun(await world.move(), 0);
+  assertRun(await world.run("postgres", "detach", "pg-shop-db", ...token), 4);
+  assertRun(await world.run("maintenance", "pg-shop-db", ...token), 4);
+  assertRun(await world.deployApp("shop-db", {}, ...token), 1, "pg-shop-db replaced shop-db");
+  assertRun(await world.run("logs", "--project", "shop", ...token), 0, "pg-shop-db are missing");
+});
+
+Deno.test("a restored cluster keeps the redirect", async () => {
+  using world = await RedirectWorld.start();
+  await world.deployAll();
+  assertRun(await world.move(), 0);
+  await world.succeed("backup", "/backup");
+  for (const machine of [1, 2, 3]) world.process(machine).kill();
+  world.nodes.clear();
+  assertRun(await world.machines.run(["restore", "/backup", "--data", "/data4"]), 0);
+  await world.found(4, ["--deploys", "--isolate"]);
+  await world.until(() => world.savedState(4).redirects !== undefined, () => "no redirect");
+  assertRun(await world.deployApp("shop-db"), 1, "pg-shop-db replaced shop-db");
 });

@@ -36,7 +36,7 @@ export class RedirectWorld extends DeployWorld {
   /** The database that each machine has last written to. */
   readonly writers = new Map<number, "old" | "server">();
   /** Called once the copy has begun, and once it has ended. */
-  onCopy: (stage: "begun" | "ended") => void = () => {};
+  onCopy: (stage: "begun" | "ended", session: AppSession) => unknown = () => {};
   readonly #injected = new DisposableStack();
 
   static async start(seed = 1): Promise<RedirectWorld> {
@@ -65,12 +65,16 @@ export class RedirectWorld extends DeployWorld {
   }
 
   /** Starts the steps that a Compose deploy takes, on a machine of its own. */
-  startMove(how: "move" | "redirect" = "move", desk = DESK + 1): MachineProgram {
-    return this.start(["postgres", "copy", how, "a", "b"], desk);
+  startMove(
+    how: "move" | "redirect" = "move",
+    desk = DESK + 1,
+    ...flags: string[]
+  ): MachineProgram {
+    return this.start(["postgres", "copy", how, "a", "b", ...flags], desk);
   }
 
-  move(how: "move" | "redirect" = "move"): Promise<Run> {
-    return this.machines.until(this.startMove(how, DESK).done);
+  move(how: "move" | "redirect" = "move", ...flags: string[]): Promise<Run> {
+    return this.machines.until(this.startMove(how, DESK, ...flags).done);
   }
 
   async isRedirected(): Promise<boolean> {
@@ -131,8 +135,10 @@ export class RedirectWorld extends DeployWorld {
     return this.savedState(machine).redirects !== undefined;
   }
 
-  savedState(machine: number): { format: number; redirects?: unknown } {
-    return JSON.parse(this.machines.fileSystem(machine).text(`/data${machine}/apps/state.json`)!);
+  savedState(machine: number): { redirects?: unknown } {
+    return JSON.parse(
+      this.machines.fileSystem(machine).text(`/data${machine}/apps/state.json`) ?? "{}",
+    );
   }
 
   /** Takes over a command, since only a command gets a simulated machine's network and clock. */
@@ -142,10 +148,10 @@ export class RedirectWorld extends DeployWorld {
       const copy = async () => {
         const rows = [...this.rows.old];
         this.rows.server = [];
-        this.onCopy("begun");
+        await this.onCopy("begun", session);
         await new Promise<void>((done) => session.clock.setTimer(COPY_MS, done));
         this.rows.server = rows;
-        this.onCopy("ended");
+        await this.onCopy("ended", session);
       };
       return await session.attempt(async () => {
         const view = await session.ask({ op: "project", project: "shop" });

@@ -108,5 +108,23 @@ Deno.test(
         await host.muster("undeploy shop-db");
         assertEquals(await get("web", "api"), "shop-api");
       });
+
+      await step("a server takes over a name on every member, without a restart", async () => {
+        const tcp = { port: freePort() };
+        const untilServed = (from: keyof typeof sites) =>
+          secondsUntil(from, async () => await get(from, "db").catch(String) === "server", 90);
+        await deploy("server", "ada", {}, { tcp });
+        const wanted = {
+          op: "redirect",
+          project: "shop",
+          program: "shop-db/main",
+          server: "server",
+        };
+        await host.muster(`call ada muster.apps ${JSON.stringify(wanted)}`);
+        await untilServed("api");
+        await untilServed("web");
+        assertEquals((await host.shell("shop-api", "wget -qO- db")).trim(), "server");
+        await assertRejects(() => deploy("shop-db", "ada"), Error, "muster postgres detach");
+      });
     }),
 );
