@@ -1,16 +1,23 @@
 /**
- * Lets a database server replace a service of a project, and moves the service's data if it has any.
+ * Lets a database server replace a service of a project, and moves the service's data.
  *
  *     pause the clients ─► copy and compare ─► redirect ─► start the clients
  *
  * The redirect is one commit, and the pause ends with the project's lock. If the command dies, the
- * master therefore starts the clients again: on the server if that commit was made, and otherwise on
- * the service, which the move has only read. The master refuses the commit unless the pause has
+ * master therefore starts the clients again: on the server if that commit was made, and otherwise
+ * on the service, which the move has only read. The master refuses the commit unless the pause has
  * lasted on every member, so no write can come between the copy and the redirect.
  */
 import { ClusterError } from "../../../base/core/mod.ts";
 import type { AppRequest, RedirectPlan } from "../../../hosting/apps/protocol/mod.ts";
-import { type AppSession, lockOf, pauseApps, unpauseApp } from "../../commands/apps/mod.ts";
+import {
+  type AppSession,
+  awaitReady,
+  clientsFirst,
+  lockOf,
+  pauseApps,
+  unpauseApp,
+} from "../../commands/apps/mod.ts";
 import type { Deployment } from "./deployment.ts";
 import { REDIRECT_OUTAGE_MS } from "./limits.ts";
 
@@ -34,13 +41,15 @@ export async function redirect(session: AppSession, wanted: Redirection): Promis
  * equal. `fence` is greater for a later command, so the server can refuse one that has stalled.
  */
 export async function moveDatabase(
-  { session }: Pick<Deployment, "session" | "args" | "context">,
+  deployment: Pick<Deployment, "session" | "args" | "context">,
   wanted: Redirection,
   copy: (fence: number) => Promise<unknown>,
 ): Promise<void> {
+  const { session } = deployment;
   const lock = lockOf(session);
-  const { clients, isDone } = await checkRedirect(session, wanted);
-  if (isDone) return;
+  const plan = await checkRedirect(session, wanted);
+  if (plan.isDone) return;
+  const clients = await inStopOrder(session, plan.clients);
   try {
     if (clients.length > 0) session.say(`Pausing ${clients.join(", ")}`);
     await pauseApps(session, clients);
@@ -48,10 +57,20 @@ export async function moveDatabase(
     await copy(session.lock!.token);
     await session.ask({ op: "redirect", ...wanted, lock, stamp }, REDIRECT_OUTAGE_MS);
     session.say(`${wanted.server} now serves the clients; the old volume stays`);
-  } finally {
-    // If this fails, the pauses end with the lock.
-    for (const app of clients) await unpauseApp(session, app).catch(() => {});
+    for (const app of clients.toReversed()) {
+      await unpauseApp(session, app);
+      await awaitReady(deployment, app);
+    }
+  } catch (error) {
+    // If this fails too, the pauses end with the lock.
+    for (const app of clients.toReversed()) await unpauseApp(session, app).catch(() => {});
+    throw error;
   }
+}
+
+async function inStopOrder(session: AppSession, names: readonly string[]): Promise<string[]> {
+  const { apps } = await session.ask({ op: "list" });
+  return clientsFirst(apps.filter(({ name }) => names.includes(name))).map(({ name }) => name);
 }
 
 /** The master's proof that no client runs. It no longer matches once one could have. */
