@@ -82,7 +82,7 @@ export interface ConvertedApplication {
 
 /** The `muster postgres` server that takes the place of a service. */
 export interface ConvertedServer {
-  /** Its `major` is the one in the image's tag. It has the password, so it must never be printed. */
+  /** Its `major` comes from the image's tag. It has the password, so it must never be printed. */
   readonly service: Omit<PostgresService, "scripts">;
   /** The program that the other services' `names` lead to. */
   readonly program: string;

@@ -49,7 +49,7 @@ export function initScriptsOf({ mounts, service }: Draft, report: Report): InitS
   return [...scripts.values()].sort((one, other) => one.name < other.name ? -1 : 1);
 }
 
-/** The service's command, with the settings of its `config_file` first, since flags override those. */
+/** The service's command, with its `config_file`'s settings first, since flags override those. */
 export function commandWithConfig(draft: Draft, report: Report): readonly string[] {
   const { command } = draft.service;
   const at = command.findIndex((word) => CONFIG_FILE_ARGUMENT.test(word));

@@ -215,7 +215,7 @@ export async function planProject(
   };
 }
 
-/** The applications whose images matter. Once a server has replaced a service, its image does not. */
+/** The applications whose images matter, which are those that no server has replaced yet. */
 function withImages({ applications }: Conversion, { apps }: ProjectView): ConvertedApplication[] {
   return applications.filter(({ name }) => !apps.some((app) => app.name === name && app.redirect));
 }

@@ -66,9 +66,9 @@ export class ProjectRollouts {
       services,
     }));
     const servers = this.#plan.servers.map((
-      { service: { server }, services, change, release },
+      { service: { server }, services, change, live },
     ) => ({
-      ...this.#resultOf(server, release),
+      ...this.#resultOf(server, live?.release),
       outcome: this.#serverOutcomes.get(server) ?? (change ? "pending" : "unchanged"),
       services,
     }));
@@ -90,7 +90,7 @@ export class ProjectRollouts {
 
   async #deployServer(app: PlannedServer): Promise<void> {
     const { server } = app.service;
-    const session = this.#branch(server, labelOf(app));
+    const session = this.#branch(server, server);
     if (app.change === undefined) return await session.sayOverrides(server);
     this.#serverOutcomes.set(server, "failed");
     await rollOutServer(this.#deployment, session, app).catch((error) => {

@@ -1,11 +1,16 @@
 /**
- * Finds the edits of a Compose file after which a project would no longer use the data in the server
- * of a `replicated` service. Nothing here does I/O.
+ * Finds the edits of a Compose file after which a project would no longer use the data in the
+ * server of a `replicated` service. Nothing here does I/O.
  *
  * The cluster records a *redirect* on the application that the service would otherwise be.
  */
 import type { ProjectApp } from "../../../hosting/apps/protocol/mod.ts";
-import { type Conversion, type ConvertedApplication, optionLine } from "../convert/mod.ts";
+import {
+  type Conversion,
+  type ConvertedApplication,
+  optionLine,
+  serverNameOf,
+} from "../convert/mod.ts";
 import { objectOf } from "../model/mod.ts";
 import type { Hazard } from "./data_guard.ts";
 
@@ -70,12 +75,12 @@ export function withoutReplicated<App extends ConvertedApplication>(
   wanted: readonly App[],
   existing: readonly ProjectApp[],
 ): [wanted: App[], existing: ProjectApp[]] {
-  const replicated = existing.flatMap(({ name, redirect }) => {
-    const server = redirect?.server ??
-      wanted.find((app) => app.name === name)?.server?.service.server;
-    return server === undefined ? [] : [name, server];
-  });
-  const servers = wanted.map(({ server }) => server?.service.server);
+  const replicated = existing
+    .filter(({ name, redirect }) =>
+      redirect || wanted.some((app) => app.name === name && app.server)
+    )
+    .map(({ name }) => name);
+  const servers = [...wanted, ...existing].map(({ name }) => serverNameOf(name));
   return [
     wanted.filter(({ name }) => !replicated.includes(name)),
     existing.filter(({ name }) => !replicated.includes(name) && !servers.includes(name)),

@@ -6,7 +6,7 @@
  */
 import { join } from "node:path";
 import { ClusterError, messageOf } from "../../../base/core/mod.ts";
-import type { ProjectView } from "../../../hosting/apps/protocol/mod.ts";
+import type { ProjectApp, ProjectView } from "../../../hosting/apps/protocol/mod.ts";
 import {
   checkService,
   describeFinding,
@@ -38,7 +38,7 @@ export interface PlannedServer extends ReplicatedApp {
   readonly change: ServerChange | undefined;
   readonly service: PostgresService;
   /** The server's live release. */
-  readonly release: number | undefined;
+  readonly live: ProjectApp["live"];
   /** Whether the server outlasts the loss of any one host. */
   readonly canFailOver: boolean;
   /** The version that a new server gets. */
@@ -111,7 +111,7 @@ export async function planServer(
     const planned = {
       ...app,
       service: { ...server.service, scripts },
-      release: live?.release,
+      live,
       canFailOver: await canFailOver(deployment, server, view, live !== undefined),
     };
     return change === undefined ? planned : await withChecks(deployment, planned);
@@ -179,5 +179,5 @@ function explained(app: ReplicatedApp, error: unknown): unknown {
   if (!(error instanceof ClusterError) || error.code !== "FORBIDDEN") return errorAbout(app, error);
   const reason = `only an admin can create or change the server of a replicated service: have an ` +
     `admin deploy this file once`;
-  return errorAbout(app, new ClusterError("FORBIDDEN", reason, { cause: error }));
+  return errorAbout(app, new ClusterError("FORBIDDEN", reason));
 }

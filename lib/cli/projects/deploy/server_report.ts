@@ -3,6 +3,7 @@ import { formatAge } from "../../../base/core/mod.ts";
 import { describeFinding } from "../../commands/postgres/mod.ts";
 import { formatBytes } from "../../terminal/mod.ts";
 import { optionLine } from "../convert/mod.ts";
+import { objectOf } from "../model/mod.ts";
 import { labelOf } from "./deployment.ts";
 import { REPLICATED_HOSTS } from "./limits.ts";
 import type { PlannedServer } from "./server_plan.ts";
@@ -30,7 +31,7 @@ export function moveLine({ service, server, bytes, pauseMs }: MoveReport): strin
     `while its ${formatBytes(bytes)} of data move to ${server}`;
 }
 
-/** What differs from a container. The plan says that when the server is set up, and in a dry run. */
+/** What differs from a container, for a server that is being set up or in a dry run. */
 export function serverNotes(app: PlannedServer, isDryRun: boolean): string[] {
   const { name, change, major, service: { server, scripts, settings } } = app;
   const isSetUp = change === "new" || change === "moves";
@@ -55,7 +56,14 @@ export function serverNotes(app: PlannedServer, isDryRun: boolean): string[] {
   return notes.map((note) => `${labelOf(app)}: ${note}`);
 }
 
-/** What a move would change in the data. */
+/** What a move would change in the data, and what the deploy cannot change on a live server. */
 export function serverWarnings(app: PlannedServer): string[] {
-  return (app.survey?.warnings ?? []).map((each) => `${labelOf(app)}: ${describeFinding(each)}`);
+  const { live, survey, service: { server, on } } = app;
+  const warnings = survey?.warnings.map(describeFinding) ?? [];
+  const [program] = Object.values(objectOf(live?.application?.["programs"]));
+  const liveTags = objectOf(objectOf(program)["on"]);
+  if (program && Object.entries(on).some(([key, value]) => liveTags[key] !== value)) {
+    warnings.push(`A deploy does not change its hosts: run muster postgres update ${server} --on`);
+  }
+  return warnings.map((warning) => `${labelOf(app)}: ${warning}`);
 }

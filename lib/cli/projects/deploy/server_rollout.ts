@@ -1,8 +1,8 @@
-/** Makes the server of a `replicated` service ready. Each step is safe to repeat after a failure. */
+/** Makes the server of a `replicated` service ready. Each step is safe to repeat. */
 import type { AppSession } from "../../commands/apps/mod.ts";
 import { applyService, ensureServer, runMove, tryMove } from "../../commands/postgres/mod.ts";
 import { moveDatabase, redirect } from "./database_move.ts";
-import { type Deployment, sendSecrets } from "./deployment.ts";
+import { type Deployment, labelOf, sendSecrets } from "./deployment.ts";
 import { type PlannedServer, redirectionOf, withRecord } from "./server_plan.ts";
 
 /** Returns once the service's name leads to the server, and that has the file's settings. */
@@ -22,7 +22,7 @@ export async function rollOutServer(
   if (change === "new") await redirect(session, redirectionOf(app));
   // This comes last, so that the next deploy repeats whatever was interrupted.
   await sendSecrets(deployment, withRecord(app), { op: "stage" });
-  session.say(`The server ${service.server} is ready`);
+  session.say(`It is ready, as ${labelOf(app)}`);
 }
 
 /** Tries the move without the rows first, so that most failures come before the pause. */
