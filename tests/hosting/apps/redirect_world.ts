@@ -24,9 +24,9 @@ const FILES: Record<string, JsonObject> = {
 };
 
 /**
- * The project `shop`, whose web program writes rows on every member. Simulated machines have neither
- * images nor a proxy, so `names` and `tcp` are added after validation, and a writer looks up in its
- * member's saved state which database it reaches.
+ * The project `shop`, whose web program writes rows on every member. Simulated machines have
+ * neither images nor a proxy, so `names` and `tcp` are added after validation, and a writer looks
+ * up in its member's saved state which database it reaches.
  */
 export class RedirectWorld extends DeployWorld {
   /** The rows of the two databases. */
@@ -135,7 +135,7 @@ export class RedirectWorld extends DeployWorld {
     return this.savedState(machine).redirects !== undefined;
   }
 
-  savedState(machine: number): { redirects?: unknown } {
+  savedState(machine: number): { format: number; redirects?: unknown } {
     return JSON.parse(
       this.machines.fileSystem(machine).text(`/data${machine}/apps/state.json`) ?? "{}",
     );

@@ -13,6 +13,7 @@
  * | the secrets that hold a link's URLs         | `link_secrets.ts`                    |
  * | `status`                                    | `status.ts`                          |
  * | what it gathers, and how it prints that     | `status_report.ts`, `status_text.ts` |
+ * | `detach`                                    | `detach.ts`                          |
  * | `import`, `copy` and `drop`                 | `import.ts`, `copy.ts`, `drop.ts`    |
  * | loading a database                          | `load.ts`                            |
  * | moving a Compose service's data to a server | `moving/`                            |

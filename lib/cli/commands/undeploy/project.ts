@@ -1,6 +1,6 @@
 /** `muster undeploy --project`. It keeps no state: a repeated run acts on what is left. */
 import { ClusterError } from "../../../base/core/mod.ts";
-import type { AppView, ProjectView } from "../../../hosting/apps/protocol/mod.ts";
+import type { AppView, ProjectApp, ProjectView } from "../../../hosting/apps/protocol/mod.ts";
 import { contextSuffix } from "../../arguments/context_flag.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
@@ -42,11 +42,9 @@ export class ProjectUndeploy {
       ? "undeployed"
       : "already undeployed";
     const code = await this.#session.attempt(() => this.#stopAll());
-    const volumes = view.apps.flatMap((app) =>
-      app.volumes.map(({ name }) => `${app.name}/${name}`)
-    );
+    const volumes = view.apps.flatMap(volumesOf);
     this.#report(code === EXIT.done ? outcome : this.#unfinished(code, ""), { volumes });
-    if (code === EXIT.done && !this.#args.isOn("json")) await this.#sayWhatStays(volumes);
+    if (code === EXIT.done && !this.#args.isOn("json")) await this.#sayWhatStays(view);
     return code;
   }
 
@@ -118,8 +116,10 @@ export class ProjectUndeploy {
   }
 
   /** This goes to stderr, because scripts read the last line of stdout. */
-  async #sayWhatStays(volumes: readonly string[]): Promise<void> {
+  async #sayWhatStays({ apps }: ProjectView): Promise<void> {
     const { output } = this.#context;
+    // No deploy uses the volumes of an application that a server has replaced.
+    const volumes = apps.filter(({ redirect }) => !redirect).flatMap(volumesOf);
     await output.flush();
     const lines = [
       ...volumes.length > 0 ? ["These volumes stay, and the next deploy uses them again:"] : [],
@@ -132,6 +132,10 @@ export class ProjectUndeploy {
   #command(flags: string): string {
     return `muster undeploy --project ${this.#project}${flags}${contextSuffix(this.#args)}`;
   }
+}
+
+function volumesOf({ name: app, volumes }: ProjectApp): string[] {
+  return volumes.map(({ name }) => `${app}/${name}`);
 }
 
 /**
