@@ -124,8 +124,7 @@ async function askHosts(
   session: AppSession,
   options: TemplateOptions,
 ): Promise<{ hosts: Hosts; refusals: ServiceRefusal[] }> {
-  // A new server's secret does not exist yet, and the master would refuse a plan that names it.
-  const application = { ...applicationOf(options), secrets: [] } as unknown as JsonObject;
+  const application = applicationOf(options) as unknown as JsonObject;
   const plan = await session.ask({
     op: "plan",
     application,
