@@ -68,7 +68,7 @@ export function postgres(): TestImage {
   return {
     layers: [...debianWith("postgres"), topLayer],
     config: {
-      Env: [`${PATH}:/usr/lib/postgresql/17/bin`, "PGDATA=/var/lib/postgresql/data"],
+      Env: [`${PATH}:/usr/lib/postgresql/17/bin`, "PG_MAJOR=17", "PGDATA=/var/lib/postgresql/data"],
       Entrypoint: ["start"],
       Cmd: ["postgres"],
       ExposedPorts: { "5432/tcp": {} },

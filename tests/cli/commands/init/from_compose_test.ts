@@ -25,6 +25,12 @@ Deno.test("init writes a project's applications, with their secrets apart", {
     write("web.conf", "");
     write(".env", `PASSWORD='${PASSWORD}'`);
     assertMatch((await init("-f", `${folder}/root.yaml`)).err, /nothing was written/);
+    const db = "db: { image: postgres, environment: [POSTGRES_PASSWORD=x] }";
+    write("server.yaml", `services: { ${db} }\nx-muster: { db: { replicated: true } }`);
+    assertMatch(
+      (await init("-f", `${folder}/server.yaml`)).err,
+      /db is replicated.*Keep deploying/,
+    );
     assertMatch((await init(`${folder}/other`)).err, /shop-web needs files beside/);
 
     const { out } = await init();

@@ -1,6 +1,7 @@
 /** Edits that would part a project from the data in its server. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { findHazards } from "../../../../lib/cli/projects/deploy/data_guard.ts";
+import { findOutages } from "../../../../lib/cli/projects/deploy/outage_guard.ts";
 import {
   findServerHazards,
   withoutReplicated,
@@ -54,4 +55,11 @@ Deno.test("a renamed database does not start empty, whether or not it is replica
   assertMatch(hazardsOf({ services, options: { store: ON } }), /^it would start without/);
   assertMatch(hazardsOf({ services, options: { store: ON } }, [OLD]), /application: shop-db/);
   assertEquals(hazardsOf({ services, options: { store: { ...ON, application: "shop-db" } } }), "");
+});
+
+Deno.test("replicated can take the place of a standby", () => {
+  const appsWith = (db: object) => convert({ services: { db: DB }, options: { db } }).applications;
+  const live = { release: 1, application: appsWith({ standby: true })[0]!.file };
+  assertEquals(findOutages(appsWith({}), [{ ...OLD, live }]).length, 1);
+  assertEquals(findOutages(appsWith(ON), [{ ...OLD, live }]), []);
 });
