@@ -112,7 +112,7 @@ export const MOVE_DATABASE_MS = 2_000;
 /** Milliseconds more for each relation: a table, index, view or sequence. */
 export const MOVE_RELATION_MS = 10;
 /** Bytes of a database that are dumped, loaded and compared in a millisecond, with a margin. */
-export const MOVE_BYTES_PER_MS = 5_000;
+export const MOVE_BYTES_PER_MS = 10_000;
 /** Milliseconds for a switchover: its script waits for five minutes, and then the copies return. */
 export const POSTGRES_SWITCHOVER_MS = 420_000;
 /** Milliseconds for which the link given to a browser is valid: enough for a slow first start. */

@@ -61,6 +61,12 @@ ALTER TABLE private ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 CREATE POLICY own ON private TO app USING (who = current_user);
 CREATE TABLE parent (a int); CREATE TABLE child (b int) INHERITS (parent);
 ALTER TABLE parent ADD c int; INSERT INTO child VALUES (1, 2, 3); CREATE TABLE bare ();
+ALTER TABLE bare ADD id int GENERATED ALWAYS AS IDENTITY REFERENCES orders;
+CREATE TRIGGER quiet BEFORE UPDATE ON bare
+    FOR EACH ROW EXECUTE PROCEDURE suppress_redundant_updates_trigger();
+CREATE EXTENSION unaccent; CREATE TEXT SEARCH CONFIGURATION plain (COPY = simple);
+ALTER TEXT SEARCH CONFIGURATION plain ALTER MAPPING FOR word WITH unaccent, simple;
+CREATE TABLE no_columns (); INSERT INTO no_columns DEFAULT VALUES;
 CREATE TABLE parts (n int) PARTITION BY RANGE (n);
 CREATE TABLE part PARTITION OF parts FOR VALUES FROM (0) TO (9); INSERT INTO parts VALUES (1);
 CREATE FUNCTION total() RETURNS int8 LANGUAGE plpgsql AS 'BEGIN RETURN count(*) FROM orders; END';
@@ -97,7 +103,10 @@ def setUpModule() -> None:
     latin = "TEMPLATE template0 ENCODING LATIN1 LC_COLLATE 'C' LC_CTYPE 'C'"
     sql(old(), f"CREATE DATABASE {quote(ODD)} OWNER app {latin}")
     sql(old(ODD), "DROP SCHEMA public; CREATE SCHEMA s; CREATE TABLE s.t AS SELECT 'é' AS v")
+    sql(old(), "DROP SCHEMA public; CREATE SCHEMA public")
     sql(old(), "CREATE TABLE t AS SELECT 1 AS n")
+    # This one sorts as Alpine's en_US.utf8 does.
+    sql(old(), "CREATE DATABASE alpine TEMPLATE template0 LC_COLLATE 'C'")
     sql(old("template1"), "CREATE EXTENSION hstore")
 
 
@@ -166,14 +175,16 @@ class Essentials(Case):
             {kind for kind, _ in survey("shop") | survey("postgres")} - {"locale"},
             {"materialized-view"},
         )
-        moving("try")
+        # ICU must sort all of ASCII as glibc does.
+        for line in moving("try"):
+            self.assertNotRegex(line.get("warning", ""), "differently: [ -~]")
         self.assertEqual(sql(PRIMARY, "SELECT 1 FROM pg_database WHERE datname = 'shop'"), [])
         lingering = connect(old("shop"), {})
         lingering.execute("BEGIN; DELETE FROM orders")
         done = moving("move", fence=5)[-1]["done"]
         self.assertRaises(psycopg2.Error, lingering.execute, "COMMIT")
-        self.assertEqual(done["databases"], [ODD, "postgres", "shop", "template1"])
-        self.assertEqual((done["tables"], done["rows"]), (8, 1006))
+        self.assertEqual(done["databases"], ["alpine", ODD, "postgres", "shop", "template1"])
+        self.assertEqual((done["tables"], done["rows"]), (9, 1007))
 
         for statement in (
             "SELECT id, name::text, t::text, j, a, i, f::numeric FROM orders ORDER BY id",
@@ -182,6 +193,8 @@ class Essentials(Case):
             ORDER,
         ):
             self.assertEqual(sql(new("shop"), statement), sql(old("shop"), statement))
+        self.assertEqual(sql(new("alpine"), ORDER), sql(old("alpine"), ORDER))
+        self.assertEqual(sql(new("alpine"), "SELECT upper('é')"), [("É",)])
         self.assertEqual(sql(new(ODD), "TABLE s.t"), [("é",)])
         app = new("shop", "app", "app-secret")
         self.assertEqual(sql(app, "TABLE private"), [("app",)])
@@ -298,7 +311,7 @@ class Faults(Case):
             "INSERT INTO t VALUES (2)",
             "DELETE FROM t WHERE ctid <> (SELECT min(ctid::text)::tid FROM t)",
         )
-        self.assertEqual(moving("move")[-1]["done"]["rows"], 1007)
+        self.assertEqual(moving("move")[-1]["done"]["rows"], 1008)
         self.assertEqual(sql(PRIMARY, LEFTOVERS), [])
 
     def test_it_waits_for_the_standby(self) -> None:

@@ -61,6 +61,7 @@ class Move:
         self._check_disks()
         roles.create(self.control, source_roles)
         progress = Progress(self.replicas)
+        misplaced = set()
         for name, row in rows.items():
             with self._copy(source_roles, name, row) as copy:
                 self._load(copy, progress, "--schema-only")
@@ -70,10 +71,10 @@ class Move:
                     comparison.check_equal(
                         name, comparison.read_schema(old), comparison.read_schema(new)
                     )
-                    characters = collation.misplaced_characters(old, new, row["encoding"])
-            if characters and not row["datistemplate"]:
-                text = f"in {name}, ICU replaces {row['datcollate']}, and sorts these differently"
-                emit(warning=f"{text}: {' '.join(characters)}")
+                    misplaced.update(collation.misplaced_characters(old, new, row["encoding"]))
+        if misplaced:
+            characters = " ".join(sorted(misplaced))
+            emit(warning=f"the server sorts these sampled characters differently: {characters}")
         emit(done={})
 
     def run(self, fence: int) -> None:

@@ -4,6 +4,7 @@ SET default_transaction_read_only = on;
 SET search_path = pg_catalog, pg_temp;
 SET client_encoding = UTF8;
 SET role = none;
+SET statement_timeout = 0;
 
 WITH server_findings (kind, name) AS (
     SELECT 'superuser', rolname::text FROM pg_roles WHERE rolsuper AND rolname <> session_user
@@ -49,7 +50,8 @@ privileged (class, id) AS (
     UNION ALL SELECT tableoid, oid FROM pg_opfamily
     UNION ALL SELECT tableoid, oid FROM pg_ts_parser
     UNION ALL SELECT tableoid, oid FROM pg_ts_template
-    UNION ALL SELECT tableoid, oid FROM pg_cast WHERE castmethod = 'b'
+    UNION ALL SELECT tableoid, oid FROM pg_cast
+    WHERE castmethod = 'b' OR greatest(castsource, casttarget) < 16384
     UNION ALL SELECT p.tableoid, p.oid FROM pg_proc p JOIN pg_language l ON l.oid = prolang
     WHERE (proleakproof OR NOT lanpltrusted) AND prosrc <> 'aggregate_dummy'
         OR pronamespace = 'pg_catalog'::regnamespace
