@@ -43,6 +43,7 @@ export async function runTask<Op extends keyof TaskResults>(
   const isReplay = op === "plan-restore" || op === "plan-replay" || op === "replay";
   let line = context.progress(op);
   try {
+    signal?.throwIfAborted();
     let view = await ask(JSON.parse(JSON.stringify({ ...fields, op, task })));
     for (let shown = ""; view.progress !== undefined; view = await ask({ op: "follow", task })) {
       signal?.throwIfAborted();

@@ -214,7 +214,10 @@ export class RunContents {
     const host = holder && driver.roster.host(holder.id);
     if (movingTo) throw new Error(`it is being moved to ${movingTo.name}`);
     if (!host?.isPresent) throw new Error(`it is on ${holder?.name}, which is down or gone`);
-    const release = (await driver.read()).get(app)?.live?.release ?? 0;
+    const record = (await driver.read()).get(app);
+    // A later restore must not take a half-restored project for a whole one.
+    if (record?.pause?.restore) throw new Error("its project is being restored");
+    const release = record?.live?.release ?? 0;
     const format = volume.hasImageUsers ? IMAGE_USERS_TAG : TAG;
     const tags = this.#tags(part, { ...historyFields(volume), release }, format);
     const job = { op: "save-volume", app, name, volume, options, tags, isConcurrent } as const;

@@ -31,11 +31,17 @@ export async function planRestore(
   );
   let skipped: string | undefined;
   const history = await runsBy(session, choice, (problem) => skipped = problem);
-  const selection = selectRun(history, choice);
-  if (selection === undefined) throw noBackup("", choice, skipped);
+  const ownVolume = (part: string) => ownVolumeIn(records, part);
+  // Once all volumes have been deleted, the latest backups have none of them.
+  const isPurged = used.length === 0 && servers.length === 0;
+  const candidates = history.filter(({ parts }) => !isPurged || parts.keys().some(ownVolume));
+  const selection = selectRun(candidates, choice);
+  if (selection === undefined) throw noBackup(" with its volumes", choice, skipped);
   const { run, warnings } = selection;
   if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
-  checkComplete(run, history, used.filter(({ leftOut }) => leftOut === undefined));
+  const needed = used.filter(({ leftOut }) => leftOut === undefined)
+    .map(({ app, name }) => volumePart(app, name));
+  checkComplete(run, candidates, [...new Set([...needed, ...run.missed.filter(ownVolume)])]);
   for (const { app, name, leftOut } of used) {
     const isKept = !run.parts.has(volumePart(app, name));
     if (isKept) warnings.push(`${app}/${name} stays as it is, because ${leftOut}`);
@@ -44,9 +50,10 @@ export async function planRestore(
   const volumes: Plan["volumes"][number][] = [];
   // The backup's parts also name the volumes that have been deleted since.
   for (const [part, snapshot] of run.parts) {
-    const [, app = "", name = ""] = /^volume:(.+)\/(.+)$/.exec(part) ?? [];
-    const record = records.find((each) => each.name === app);
-    if (record === undefined || !uses(record, name) || done.includes(`${app}/${name}`)) continue;
+    const own = ownVolume(part);
+    if (own === undefined) continue;
+    const { record, record: { name: app }, name } = own;
+    if (done.includes(`${app}/${name}`)) continue;
     const { target } = await restores.plan({ app, name }, node);
     if (kindOf(snapshot).hasImageUsers) checkRestoresOwners(target, `${app}/${name}`);
     warnings.push(...releaseWarnings(snapshot, record).map((text) => `${app}/${name}: ${text}`));
@@ -71,10 +78,19 @@ function uses(record: AppRecord, volume: string): boolean {
   return live === undefined || Object.hasOwn(live.volumes ?? {}, volume);
 }
 
-function checkComplete(run: Run, history: readonly Run[], needed: readonly RecordedVolume[]): void {
-  const missingIn = ({ parts }: Run) =>
-    needed.filter(({ app, name }) => !parts.has(volumePart(app, name)));
-  const missing = missingIn(run).map(({ app, name }) => `${app}/${name}`);
+/** The volume that a backup's part holds, if one of these applications uses it. */
+function ownVolumeIn(
+  records: readonly AppRecord[],
+  part: string,
+): { record: AppRecord; name: string } | undefined {
+  const [, app, name = ""] = /^volume:(.+)\/(.+)$/.exec(part) ?? [];
+  const record = records.find((each) => each.name === app);
+  return record && uses(record, name) ? { record, name } : undefined;
+}
+
+function checkComplete(run: Run, history: readonly Run[], needed: readonly string[]): void {
+  const missingIn = ({ parts }: Run) => needed.filter((part) => !parts.has(part));
+  const missing = missingIn(run);
   if (missing.length === 0) return;
   const complete = history.findLast((other) => missingIn(other).length === 0);
   const advice = complete

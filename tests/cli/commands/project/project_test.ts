@@ -40,7 +40,7 @@ x-muster:
   db: { minHealthyMs: 0 }
   gate: { minHealthyMs: 0 }
   web: { minHealthyMs: 0, http: { port: PORT, bind: 127.0.0.1 } }
-`.replaceAll("    image:", "    stop_signal: SIGKILL\n    image:");
+`;
 
 const PAGE = "#!/bin/sh\nprintf '\\r\\n'; " +
   "echo $VERSION $PASSWORD $(wget -qO- http://db:6379/row) $(cat /uploads/file)";
@@ -77,9 +77,9 @@ class Shop {
     return output;
   }
 
-  deploy(version: string, expectedCode = 0): Promise<string> {
+  deploy(version: string, expectedCode = 0, flags = ""): Promise<string> {
     this.host.write("shop/.env", `VERSION=${version}\nPASSWORD=hunter2-${version}`);
-    return this.run(`deploy ${this.host.folder}/shop`, expectedCode);
+    return this.run(`deploy ${this.host.folder}/shop${flags}`, expectedCode);
   }
 
   async store(value: string): Promise<void> {
@@ -156,7 +156,7 @@ Deno.test(
         await host.start("--isolate");
         assertMatch(await shop.run("start --project shop", 1), /paused until the restore/);
         assertMatch(await shop.deploy("two", 1), /muster volume restore --project shop/);
-        await shop.run("backups run");
+        assertMatch(await shop.run("backups run", 1), /its project is being restored/);
         assertEquals(await shop.page(), 503);
       });
 
@@ -171,13 +171,18 @@ Deno.test(
         ]);
       });
 
+      await t.step("a backup that lacks a volume is refused", async () => {
+        const output = await shop.run("volume restore --project shop --yes", 1);
+        assertMatch(output, /lacks volume:shop-db\/rows.*--backup \w+-1\n.*nothing has changed/s);
+      });
+
       await t.step("a purged project comes back", async () => {
         const undeployed = await shop.run("undeploy --project shop --purge --yes");
         assertEquals(orderIn(undeployed, "Undeployed"), "gate web db");
-        await shop.run("volume restore --project shop --yes --at 0s", 130, /: Restored$/);
+        await shop.run("volume restore --project shop --yes", 130, /: Restored$/);
         await shop.run("volume restore --project shop --yes");
-        await shop.deploy("four");
-        assertMatch(`${await shop.page()}`, /^four hunter2-four \w+ \w+$/);
+        await shop.deploy("four", 0, " --pull");
+        assertEquals(await shop.page(), "four hunter2-four old old");
       });
     }),
 );
