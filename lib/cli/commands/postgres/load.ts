@@ -48,7 +48,7 @@ export interface LoadRequest {
   readonly isStep?: boolean;
 }
 
-/** A load that has been checked and confirmed. */
+/** @internal A load that has been checked and confirmed. */
 export interface Load {
   readonly session: AppSession;
   readonly args: ParsedArguments;
@@ -105,7 +105,7 @@ interface LoadEvent {
   readonly loaded?: Loaded;
 }
 
-/** Checks that the load can work, and asks before it replaces a database. Reads `LOAD_FLAGS`. */
+/** @internal Checks the load, and asks before it replaces a database. Reads `LOAD_FLAGS`. */
 export async function prepareLoad(
   session: AppSession,
   args: ParsedArguments,
@@ -146,7 +146,7 @@ export async function prepareLoad(
   return { session, args, context, app, database, request: confirmed, loadsAllFormats, isStep };
 }
 
-/** Loads the data and prints the outcome. The report for `--json` includes `session.facts`. */
+/** @internal Loads the data and prints the outcome. With `--json`, that has `session.facts`. */
 export async function runLoad(load: Load, source: LoadSource): Promise<Loaded> {
   const { session, args, context, app, request } = load;
   const directory = source.type === "directory" ? source : undefined;

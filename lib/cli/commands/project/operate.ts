@@ -12,7 +12,7 @@ const DONE = { stop: "stopped", start: "started", restart: "restarted" } as cons
 
 type Operation = keyof typeof DONE;
 
-/** Stops clients first, and otherwise begins with what they need. Returns the exit code. */
+/** @internal Stops clients first, or starts what they need first. Returns the exit code. */
 export function operateProject(
   args: ParsedArguments,
   context: CommandContext,

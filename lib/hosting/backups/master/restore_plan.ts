@@ -90,7 +90,7 @@ function ownVolumeIn(
 
 function checkComplete(run: Run, history: readonly Run[], needed: readonly string[]): void {
   const missingIn = ({ parts }: Run) => needed.filter((part) => !parts.has(part));
-  const missing = missingIn(run);
+  const missing = missingIn(run).sort();
   if (missing.length === 0) return;
   const complete = history.findLast((other) => missingIn(other).length === 0);
   const advice = complete

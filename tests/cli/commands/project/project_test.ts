@@ -71,7 +71,6 @@ class Shop {
     if (interruptAt) void program.line(interruptAt).then(() => program.signal(), () => {});
     const { code, out, err } = await program.done;
     const output = `${err}\n${out}`.trim();
-    if (Deno.env.get("SHOW")) console.log(`$ ${words}\n${output}`);
     assertEquals(code, expectedCode, output);
     assertNotMatch(output, /hunter2/);
     return output;
