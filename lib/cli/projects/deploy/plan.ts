@@ -427,6 +427,8 @@ async function findSimilar(
   if (stateful.length === 0) return [];
   const { volumes } = await session.ask({ op: "volumes" });
   const projects = new Set(volumes.flatMap((volume) => volume.project ?? []));
+  // A purged project counts as new, even once a restore has brought back its volumes.
+  projects.delete(project);
   return [...projects].filter((other) =>
     stateful.map(({ name }) => other + name.slice(project.length)).every((name) =>
       volumes.some(({ app }) => app === name || app === serverNameOf(name))

@@ -180,7 +180,7 @@ Deno.test(
         assertEquals(orderIn(undeployed, "Undeployed"), "gate web db");
         await shop.run("volume restore --project shop --yes", 130, /: Restored$/);
         await shop.run("volume restore --project shop --yes");
-        await shop.deploy("four", 0, " --pull");
+        assertNotMatch(await shop.deploy("four", 0, " --pull"), /starts without data/);
         assertEquals(await shop.page(), "four hunter2-four old old");
       });
     }),
