@@ -145,6 +145,7 @@ export const SLOW_TESTS: readonly string[] = [
   "hosting/logs/processes_test.ts",
   "hosting/postgres/archive_test.ts",
   "hosting/postgres/loading_test.ts",
+  "hosting/postgres/service_test.ts",
   "cli/commands/postgres/commands_test.ts",
   "cluster/membership/swim/cluster_test.ts",
   "cluster/membership/swim/return_watch_test.ts",

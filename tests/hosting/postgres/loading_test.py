@@ -256,7 +256,7 @@ class Essentials(Case):
         dump_of(f"CREATE TABLE t AS SELECT 'new' AS v; {PLACEHOLDER}")
         plain = dumped("")
         self.refuses(forged(plain, "\\! touch ran"), r"not run: remove \\! at line \d+$")
-        self.refuses(forged(plain, "SELECT 1 \\! touch ran\n;"), "syntax error")
+        self.refuses(forged(plain, "SELECT 1 \\! touch ran\n;"), r"not run: remove \\!")
         self.refuses(forged(plain, f"DROP DATABASE {self.app} (FORCE);"), "must be owner")
         self.refuses(plain[: plain.index(b"\\.\n") + 3], "truncated")
         self.assertEqual(list(Path().rglob("ran")), [])
