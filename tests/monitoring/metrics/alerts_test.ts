@@ -201,7 +201,7 @@ Deno.test({
       'muster_volume_has_primary{job="m",app="down"}': "1+0x340 0+0x30",
       'muster_volume_has_primary{job="m",app="failing-over"}': "1+0x367 0+0x2",
       'muster_volume_copies_missing{job="m",app="down"}': "1+0x370",
-      'muster_standby_ready{job="m",app="behind"}': "0+0x370",
+      'muster_standby_ready{job="alone",app="lost"}': "0+0x370",
       'muster_standby_ready{job="m",app="filling"}': "1+0x340 0+0x30",
       'muster_program_check_failing{program="frozen"}': "0+0x360 1+0x9",
       'muster_program_check_failing{program="slow"}': "0+0x367 1+0x2",
