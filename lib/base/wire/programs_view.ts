@@ -132,6 +132,8 @@ export interface CopyStatus {
   readonly needsRestart?: boolean;
   /** What it is waiting for, or what else needs attention. */
   readonly note?: string;
+  /** Set if the note only says that writes have one copy, which a cluster's first host expects. */
+  readonly noteCode?: "ONE_COPY";
 }
 
 /** The order in which copies are stopped: the unready ones first, and the primary last. */

@@ -2,14 +2,17 @@
  * Tells an application that has only ever had one host from one that has lost its others. The first
  * lacks its further replicas, standby and copies by the operator's choice, which is no problem.
  */
+import type { CopyStatus } from "../../base/wire/mod.ts";
 import type { AppRecord } from "./records.ts";
 
-/**
- * The note of a PostgreSQL primary that has no standby, which is expected on a first host. Servers
- * keep the scripts that they were deployed with, and those send no code with it.
- */
-export const ONE_COPY_NOTE =
+/** The `ONE_COPY` note of a PostgreSQL server whose scripts, from before 0.8.0, send no code. */
+export const OLD_ONE_COPY_NOTE =
   "commits are acknowledged with one copy, until it has a synchronous standby";
+
+/** Whether a copy's note only says that it has no standby, which is expected on a first host. */
+export function hasOneCopyNote({ note, noteCode }: Pick<CopyStatus, "note" | "noteCode">): boolean {
+  return noteCode === "ONE_COPY" || note === OLD_ONE_COPY_NOTE;
+}
 
 /** Whether the cluster has one host, and the application has lost nothing with another. */
 export function awaitsHosts(record: AppRecord, hosts: readonly unknown[]): boolean {

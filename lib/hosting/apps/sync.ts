@@ -52,7 +52,7 @@ export interface SyncReply {
   readonly assignments?: readonly Assignment[] | undefined;
   /** Set if the member may not vote. Without a copy of the log, it could not tell. */
   readonly isUntrusted?: boolean;
-  /** Whether a copy's report may have `needsRestart`, which an older master refuses. */
+  /** Whether a copy's report may have `needsRestart` and `noteCode`, which 0.7.0 refuses. */
   readonly acceptsNeedsRestart?: boolean;
   /** The members to fetch files from. */
   readonly sources: readonly NodeId[];

@@ -51,6 +51,7 @@ NEAR_BYTES = 16 << 20
 # With less free space than a few WAL segments, writes are about to fail.
 FULL_BYTES = 64 << 20
 START_FAILED = "PostgreSQL does not start: see muster logs"
+ONE_COPY = "commits are acknowledged with one copy, until it has a synchronous standby"
 
 # The end of the primary's WAL, and how much of that a standby has confirmed.
 WAL_OFFSETS_QUERY = """
@@ -156,7 +157,8 @@ class Monitor:
         if is_primary:
             self.failure = None
             note = self._durability_note() or self._note(state) or self._slot_warning
-            return True, self._refusal() or {"note": note}
+            code = "ONE_COPY" if note == ONE_COPY else None
+            return True, self._refusal() or {"note": note, "noteCode": code}
         return self._standby_answer(state, byte)
 
     def _standby_answer(self, state: dict[str, Any], byte: int) -> tuple[bool, dict[str, object]]:
@@ -204,9 +206,8 @@ class Monitor:
         if settings.get("synchronous_mode", True) is not True:
             return "synchronous_mode is not on, so a failover can lose commits"
         if not settings.get("synchronous_mode_strict"):
-            # On a first host the master ignores this sentence, so it must not hide another note.
-            alone = "commits are acknowledged with one copy, until it has a synchronous standby"
-            return self._note(self.state) or alone
+            # On a first host the master ignores this note, so it must not hide another.
+            return self._note(self.state) or ONE_COPY
         if roles.synchronous_standby(self.state):
             return None
         if roles.synchronous_clients(self.state):

@@ -1,12 +1,7 @@
 /** Follows a simulated cluster from one host to three, and back to one. */
-import {
-  assert,
-  assertEquals,
-  assertMatch,
-  assertNotMatch,
-  assertStringIncludes,
-} from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import type { JsonObject } from "../../../lib/base/core/mod.ts";
+import { forOlderMaster } from "../../../lib/hosting/apps/agent/program_reports.ts";
 import {
   type CopiedVolume,
   copyId,
@@ -14,10 +9,11 @@ import {
   withCopy,
   withoutCopy,
 } from "../../../lib/hosting/apps/copies/mod.ts";
-import { noteRedundancy, ONE_COPY_NOTE } from "../../../lib/hosting/apps/first_host.ts";
+import { noteRedundancy, OLD_ONE_COPY_NOTE } from "../../../lib/hosting/apps/first_host.ts";
 import { newRecord } from "../../../lib/hosting/apps/master/starts.ts";
 import type { AppRecord } from "../../../lib/hosting/apps/records.ts";
 import { volumeViews } from "../../../lib/hosting/apps/volumes/mod.ts";
+import { readAnswer } from "../../../lib/hosting/workers/programs/copy_probe.ts";
 import { volumeFaults } from "../../../lib/monitoring/problems/volume_rules.ts";
 import { METRICS_SERVICE } from "../../../lib/monitoring/metrics/mod.ts";
 import { prometheusText } from "../../../lib/monitoring/metrics/prometheus/mod.ts";
@@ -110,39 +106,61 @@ Deno.test("a host that is removed before it has run anything is not missed", asy
   assertEquals(await problemsOf(world), []);
 });
 
-Deno.test("copies are no problem on the first host, unless it has had others", () => {
-  const ada = { id: "1", name: "ada" };
-  const first = { id: "id", epoch: 0, kind: "copies", path: "data", holder: ada } as const;
-  const alone: CopiedVolume = { ...first, copies: newGeneration(3, ada, 0) };
-  const grown = withCopy(alone, { id: "2", name: "bob" }, 1);
-  const copy = {
-    id: copyId(alone, alone.copies.placed[0]!),
-    isPrimary: true,
-    isReady: true,
-    note: ONE_COPY_NOTE,
-  };
+const ADA = { id: "1", name: "ada" };
+const ALONE: CopiedVolume = {
+  id: "id",
+  epoch: 0,
+  kind: "copies",
+  path: "data",
+  holder: ADA,
+  copies: newGeneration(3, ADA, 0),
+};
+const ONE_COPY = { note: "it has no standby", noteCode: "ONE_COPY" };
+
+/** The state of a database whose volume has this history, and whose primary gives this answer. */
+function databaseState(history: readonly CopiedVolume[], hostCount: number, answer: JsonObject) {
+  const id = copyId(ALONE, ALONE.copies.placed[0]!);
+  const copy = { id, ...readAnswer(200, JSON.stringify(answer)) };
   const reports = [{ app: "db", programs: [{ copy }] }];
-  const host = { ...ada, isPresent: true, boot: "boot", reports, copies: [], tags: {} };
+  const host = { ...ADA, isPresent: true, boot: "boot", reports, copies: [], tags: {} };
+  const hosts = [host, { ...host, id: "2" }].slice(0, hostCount);
   const application = { volumes: { data: { path: "data", copies: 3 } }, programs: { app: DAEMON } };
-  const deployed = {
+  let record = {
     ...newRecord("db"),
     live: { release: 1 },
     releases: [{ number: 1, application }],
   } as unknown as AppRecord;
+  for (const data of history) record = noteRedundancy({ ...record, volumes: { data } });
+  const [volume] = volumeViews(record, hosts as never);
+  const faults = volumeFaults({ members: [] } as never, volume!, { down: [], justDown: [] });
+  return { codes: [...faults].map(({ code }) => code), replication: volume?.replication };
+}
+
+Deno.test("copies are no problem on the first host, unless it has had others", () => {
+  const grown = withCopy(ALONE, { id: "2", name: "bob" }, 1);
   const cases = [
-    { history: [alone], hosts: [host], codes: [] },
-    { history: [alone], hosts: [host, { ...host, id: "2" }], codes: ["COPY_MISSING"] },
-    { history: [alone, grown, withoutCopy(grown, "2")], hosts: [host], codes: ["COPY_MISSING"] },
+    { history: [ALONE], hostCount: 1, expected: [] },
+    { history: [ALONE], hostCount: 2, expected: ["COPY_MISSING"] },
+    { history: [ALONE, grown, withoutCopy(grown, "2")], hostCount: 1, expected: ["COPY_MISSING"] },
   ];
-  for (const { history, hosts, codes } of cases) {
-    let record = deployed;
-    for (const data of history) record = noteRedundancy({ ...record, volumes: { data } });
-    const [volume] = volumeViews(record, hosts as never);
-    const faults = volumeFaults({ members: [] } as never, volume!, { down: [], justDown: [] });
-    assertEquals([...faults].map(({ code }) => code), codes);
-    assertEquals(volume?.replication?.wanted, 3);
-    assertEquals(volume?.replication?.warnings.length, 2 * codes.length);
+  for (const { history, hostCount, expected } of cases) {
+    const { codes, replication } = databaseState(history, hostCount, ONE_COPY);
+    assertEquals(codes, expected);
+    assertEquals(replication?.wanted, 3);
+    assertEquals(replication?.warnings.length, 2 * expected.length);
   }
-  const monitor = new URL("../../../lib/hosting/postgres/monitor.py", import.meta.url);
-  assertStringIncludes(Deno.readTextFileSync(monitor), `"${ONE_COPY_NOTE}"`);
+});
+
+Deno.test("a first host shows a primary's notes, except that it is the only copy", () => {
+  const codesOf = (answer: JsonObject) => databaseState([ALONE], 1, answer).codes;
+  assertEquals(codesOf({ note: "its disk is full" }), ["APP_NOTE"]);
+  assertEquals(codesOf(ONE_COPY), []);
+  assertEquals(codesOf({ note: OLD_ONE_COPY_NOTE }), []);
+});
+
+Deno.test("a note's code is left out of the report to an older master", () => {
+  const copy = { id: "copy1", ...readAnswer(200, JSON.stringify(ONE_COPY)) };
+  const report = { programs: [{ name: "main", isReady: true, copy }] };
+  assertMatch(JSON.stringify(report), /noteCode/);
+  assertNotMatch(JSON.stringify(forOlderMaster(report as never)), /noteCode/);
 });

@@ -20,7 +20,7 @@ import type { AppRelays } from "./app_relays.ts";
 import type { AgentDependencies } from "./dependencies.ts";
 import { LocalApp } from "./local_app.ts";
 import type { LocalState } from "./local_state.ts";
-import { withoutNeedsRestart } from "./program_reports.ts";
+import { forOlderMaster } from "./program_reports.ts";
 import { Reconciler } from "./reconciler.ts";
 
 /** The version of the saved state. */
@@ -258,7 +258,7 @@ export class Agent {
 
   #reports(): SyncRequest["reports"] {
     const reports = [...this.#apps.values()].map(({ reconciler }) => reconciler.report());
-    return this.#masterAcceptsNeedsRestart ? reports : reports.map(withoutNeedsRestart);
+    return this.#masterAcceptsNeedsRestart ? reports : reports.map(forOlderMaster);
   }
 
   #changed(): void {

@@ -29,10 +29,10 @@ export function programReport({ plan }: AppProgram, view: ProgramView | undefine
 }
 
 /** A report as a master before 0.8.0 accepts it. */
-export function withoutNeedsRestart(report: AppReport): AppReport {
+export function forOlderMaster(report: AppReport): AppReport {
   const programs = report.programs?.map((program) => {
     if (program.copy === undefined) return program;
-    const { needsRestart: _needsRestart, ...copy } = program.copy;
+    const { needsRestart: _needsRestart, noteCode: _noteCode, ...copy } = program.copy;
     return { ...program, copy };
   });
   return programs === undefined ? report : { ...report, programs };

@@ -1,6 +1,6 @@
 import { type Application, hasImageUsers } from "../config/mod.ts";
 import { copyText, copyViews, primaryOf } from "../copies/mod.ts";
-import { awaitsHosts, ONE_COPY_NOTE } from "../first_host.ts";
+import { awaitsHosts, hasOneCopyNote } from "../first_host.ts";
 import { USER_POOL_TAG } from "../placement/mod.ts";
 import {
   expectedCopies,
@@ -129,7 +129,7 @@ function replicationOf(
     return { replication: { wanted, copies: stopped, warnings: [] }, ...isUsed && { problem } };
   }
   const isAlone = awaitsHosts(record, hosts);
-  const warnings = copies.filter(({ note }) => !isAlone || note !== ONE_COPY_NOTE)
+  const warnings = copies.filter((copy) => !isAlone || !hasOneCopyNote(copy))
     .flatMap((copy) => copyText(copy) ?? []);
   const replication: ReplicationView = {
     wanted,

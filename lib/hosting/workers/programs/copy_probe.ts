@@ -48,7 +48,8 @@ export function askCopy(
 
 /** Reads a worker's response. Its body is optional, and so is each field. */
 export function readAnswer(status: number | undefined, body: string): Answer {
-  const { ready, failing, canTakeOver, lagBytes, needsRestart, note } = tryParseObject(body) ?? {};
+  const { ready, failing, canTakeOver, lagBytes, needsRestart, note, noteCode } =
+    tryParseObject(body) ?? {};
   const isPrimary = status === 200;
   const isReady = ready !== false;
   return {
@@ -60,5 +61,6 @@ export function readAnswer(status: number | undefined, body: string): Answer {
     ...needsRestart === true && { needsRestart },
     ...typeof note === "string" && note !== "" &&
       { note: firstWords(note, COPY_NOTE_CHARACTERS) },
+    ...noteCode === "ONE_COPY" && { noteCode },
   };
 }

@@ -94,6 +94,7 @@ const programReport = object({ name: text(256), isReady: boolean }, {
     lagBytes: integer(0),
     needsRestart: boolean,
     note: text(COPY_NOTE_CHARACTERS),
+    noteCode: text(64),
   }),
   override: object({}, { isStopped: boolean, workers }),
 });
