@@ -88,6 +88,8 @@ export interface ConvertedServer {
   readonly program: string;
   /** The port on which the service's own container listens. */
   readonly port: number;
+  /** The untrusted extensions that a move may bring along, if the data has them. */
+  readonly movableExtensions: readonly string[];
   /** The image's `PG_MAJOR`, if the image is known. */
   readonly imageMajor: number | undefined;
   /** Empty if the service has data. */

@@ -28,7 +28,11 @@ export function mountedText({ mounts }: Draft, target: string): string | undefin
 }
 
 /** The scripts that the image would run on an empty volume. It ignores any other file there. */
-export function initScriptsOf({ mounts, service }: Draft, report: Report): InitScript[] {
+export function initScriptsOf(
+  { mounts, service }: Draft,
+  variables: Readonly<Record<string, string>>,
+  report: Report,
+): InitScript[] {
   const files = mounts.flatMap(filesOf).filter(({ target }) => isWithin(target, INIT_DIRECTORY));
   const remedy = `deploy ${service.name} once without replicated, and then move its data`;
   if (files.length > INIT_SCRIPTS) {
@@ -46,7 +50,15 @@ export function initScriptsOf({ mounts, service }: Draft, report: Report): InitS
       report("refused", "volumes", `${name} ${what}, and ${rule}: rewrite it, or ${remedy}`);
     }
   }
-  return [...scripts.values()].sort((one, other) => one.name < other.name ? -1 : 1);
+  return inShellOrder([...scripts.keys()], variables).flatMap((name) => scripts.get(name) ?? []);
+}
+
+/** The image's shell sorts by its locale. The default ignores case and punctuation at first. */
+function inShellOrder(names: string[], variables: Readonly<Record<string, string>>): string[] {
+  const locale = variables["LC_ALL"] || variables["LC_COLLATE"] || variables["LANG"] || "en_US";
+  const byCodePoint = names.toSorted();
+  if (/^(C|POSIX)\b/.test(locale)) return byCodePoint;
+  return byCodePoint.sort(new Intl.Collator("en", { ignorePunctuation: true }).compare);
 }
 
 /** The service's command, with its `config_file`'s settings first, since flags override those. */

@@ -12,11 +12,23 @@ import { commandWithConfig, initScriptsOf, mountedText } from "./server_files.ts
 import type { Service, Stack } from "./stack.ts";
 import { fieldOf, safeName } from "./values.ts";
 
-/** Well-known images, with the extensions that their users expect to find. */
-const KNOWN_IMAGES: readonly { readonly name: RegExp; readonly extensions: readonly string[] }[] = [
+/** A well-known PostgreSQL image. */
+interface KnownImage {
+  readonly name: RegExp;
+  /** The extensions that its users expect to find. */
+  readonly extensions: readonly string[];
+  /** Further ones that it creates unasked. They move with the data, but a new server lacks them. */
+  readonly extras?: readonly string[];
+}
+
+const KNOWN_IMAGES: readonly KnownImage[] = [
   { name: /^(.*\/library\/|library\/|docker\.io\/)?postgres$/, extensions: [] },
   { name: /(^|\/)(pgvector|ankane)\/pgvector$/, extensions: ["vector"] },
-  { name: /(^|\/)(postgis|imresamu)\/postgis$/, extensions: ["postgis"] },
+  {
+    name: /(^|\/)(postgis|imresamu)\/postgis$/,
+    extensions: ["postgis"],
+    extras: ["postgis_topology", "postgis_tiger_geocoder"],
+  },
 ];
 /** The variables that the image also reads from the file that `NAME_FILE` names. */
 const SETUP_VARIABLES = [
@@ -40,6 +52,12 @@ export function serverOf(group: Group, stack: Stack): ConvertedServer | undefine
   const obstacle = imageObstacle(service);
   if (obstacle !== undefined) return void report("refused", "x-muster.replicated", obstacle);
   checkService(draft, group, report);
+  const server = serverNameOf(group.name);
+  const { name: project } = stack.project;
+  if (server.startsWith(`${project}-`)) {
+    const text = `a token with deploy:${project}-* would control ${server}: use another --project`;
+    report("refused", "x-muster.replicated", text);
+  }
 
   const known = knownImageOf(service);
   const hasData = fieldOf(stack.programsWithData ?? {}, group.name) !== undefined;
@@ -47,30 +65,32 @@ export function serverOf(group: Group, stack: Stack): ConvertedServer | undefine
     const remedy = `list its extensions with ${optionLine(service.name, "extensions: [NAME]")}`;
     report("note", "image", `the server lacks what this image adds to PostgreSQL: ${remedy}`);
   }
-  const { refusals, port, ...read } = readService(
-    variablesOf(draft, report),
-    commandWithConfig(draft, report),
-  );
+  const variables = variablesOf(draft, report);
+  const { refusals, port, ...read } = readService(variables, commandWithConfig(draft, report));
   // An unknown image may turn out not to be PostgreSQL, which is then the better reason.
   const isPostgres = known !== undefined || service.config !== undefined || hasData;
   for (const refusal of isPostgres ? refusals : []) {
     report("refused", "x-muster.replicated", describeRefusal(refusal));
   }
   const tags = Object.entries(objectOf(service.options.programFields.on));
+  const extensions = [
+    ...new Set([...known?.extensions ?? [], ...service.options.extensions ?? []]),
+  ];
   return {
     service: {
       ...read,
-      server: serverNameOf(group.name),
-      project: stack.project.name,
+      server,
+      project,
       major: known?.major,
-      extensions: [...new Set([...known?.extensions ?? [], ...service.options.extensions ?? []])],
+      extensions,
       on: Object.fromEntries(tags.map(([key, value]) => [key, stringOf(value)])),
     },
     program: namedProgramOf(service, group.name, stack),
     port,
+    movableExtensions: [...extensions, ...known?.extras ?? []],
     imageMajor: parseInt(service.config?.env["PG_MAJOR"] ?? "") || undefined,
     // As in Docker, they do not run if there is data.
-    scripts: hasData ? [] : initScriptsOf(draft, report),
+    scripts: hasData ? [] : initScriptsOf(draft, variables, report),
   };
 }
 
@@ -83,12 +103,12 @@ export function namedProgramOf({ name, options }: Service, app: string, stack: S
 /** What the reference tells of a well-known PostgreSQL image. */
 export function knownImageOf(
   { image, build }: Service,
-): { readonly major: number | undefined; readonly extensions: readonly string[] } | undefined {
+): KnownImage & { readonly major: number | undefined } | undefined {
   const [repository = "", tag = ""] = image.replace(/@.*/, "").split(/:(?=[^/]*$)/);
   const known = KNOWN_IMAGES.find(({ name }) => name.test(repository));
   if (known === undefined || build !== undefined) return undefined;
   const major = Number(/(?:\bpg|^)(9|[1-9]\d)(?!\d)/.exec(tag)?.[1]) || undefined;
-  return { major, extensions: known.extensions };
+  return { ...known, major };
 }
 
 function imageObstacle({ image, build, config }: Service): string | undefined {

@@ -177,8 +177,7 @@ export async function planProject(
     findHazards(...withoutReplicated(draft.applications, view.apps))
       .filter((each) => !each.canBeAllowed),
   );
-  const serverHazards = findServerHazards(draft, view.apps);
-  checkHazards(deployment, "allow-empty", serverHazards);
+  checkHazards(deployment, "allow-empty", findServerHazards(draft, view.apps));
   const changes = await compareServers(deployment, draft, view);
   const configs = await images.resolve(withImages(draft, view)).catch((error) => {
     throw withRenameAdvice(error, orphansOf(project, draft, view));
@@ -186,7 +185,10 @@ export async function planProject(
   const conversion = convertOrRefuse(project, target, configs);
   const compared = await compareSecrets(deployment, withImages(conversion, view));
   const wanted = compared.map((app) => ({ ...app, ...images.imagesOf(app).fields }));
-  const hazards = findHazards(...withoutReplicated(wanted, view.apps));
+  const hazards = [
+    ...findServerHazards(conversion, view.apps),
+    ...findHazards(...withoutReplicated(wanted, view.apps)),
+  ];
   const outages = findOutages(wanted, view.apps);
   // Outages come first: a forgotten `-f` may cause both, and only their message suggests that.
   checkHazards(deployment, "allow-change", outages);
@@ -210,7 +212,7 @@ export async function planProject(
     servers,
     apps,
     orphans: orphansOf(project, conversion, view),
-    allowed: [...outages, ...serverHazards, ...hazards],
+    allowed: [...outages, ...hazards],
     similarProjects: view.apps.length === 0 ? await findSimilar(deployment, conversion) : [],
   };
 }

@@ -4,6 +4,7 @@
  *
  * The cluster records a *redirect* on the application that the service would otherwise be.
  */
+import { isWithin } from "../../../base/core/mod.ts";
 import type { ProjectApp } from "../../../hosting/apps/protocol/mod.ts";
 import {
   type Conversion,
@@ -12,7 +13,10 @@ import {
   serverNameOf,
 } from "../convert/mod.ts";
 import { objectOf } from "../model/mod.ts";
-import type { Hazard } from "./data_guard.ts";
+import { type Hazard, volumesOf } from "./data_guard.ts";
+
+/** Every image that derives from the official one has a volume here. */
+const POSTGRES_HOME = "/var/lib/postgresql";
 
 /** See `ConvertOptions.programsWithData`. */
 export function programsWithData(existing: readonly ProjectApp[]): Record<string, string> {
@@ -37,6 +41,7 @@ export function findServerHazards(
     const before = existing.find(({ name }) => name === app.name);
     if (before?.redirect) return redirectedHazards(app, before.redirect.server, existing);
     const isDatabase = app.server !== undefined ||
+      volumesOf(app.file).some(({ path }) => isWithin(path, POSTGRES_HOME)) ||
       services.some((each) => each.application === app.name && each.isPostgres);
     if (!left?.redirect || !isDatabase || before?.live) return [];
     const line = optionLine(app.services[0] ?? "", `replicated: true, application: ${left.name}`);

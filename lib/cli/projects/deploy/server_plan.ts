@@ -67,6 +67,11 @@ export function withRecord(app: ReplicatedApp): ReplicatedApp {
   return { ...app, secrets: { REPLICATED_SERVER: record } };
 }
 
+/** An application whose record matches no file, for as long as its server is being changed. */
+export function withVoidRecord(app: ReplicatedApp): ReplicatedApp {
+  return { ...app, secrets: { REPLICATED_SERVER: "changing" } };
+}
+
 /** Finds out how each replicated service would change, by its application. It needs no image. */
 export async function compareServers(
   deployment: Deployment,
@@ -124,11 +129,11 @@ async function withChecks(
   { session, project }: Deployment,
   app: PlannedServer,
 ): Promise<PlannedServer> {
-  const { name, server: { program, port, imageMajor }, service: { user, extensions } } = app;
+  const { program, port, imageMajor, movableExtensions } = app.server;
+  const { user, extensions } = app.service;
   const settings = Object.keys(app.service.settings);
-  const survey = app.change === "moves"
-    ? await surveyService(session, { app: name, program, port, user, extensions, settings })
-    : undefined;
+  const source = { app: app.name, program, port, user, extensions: movableExtensions, settings };
+  const survey = app.change === "moves" ? await surveyService(session, source) : undefined;
   const oldest = Math.max(app.service.major ?? imageMajor ?? 0, survey?.major ?? 0) || undefined;
   const service = { ...app.service, major: oldest };
   const { refusals, major } = await checkService(session, {

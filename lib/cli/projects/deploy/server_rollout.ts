@@ -3,7 +3,7 @@ import type { AppSession } from "../../commands/apps/mod.ts";
 import { applyService, ensureServer, runMove, tryMove } from "../../commands/postgres/mod.ts";
 import { moveDatabase, redirect } from "./database_move.ts";
 import { type Deployment, labelOf, sendSecrets } from "./deployment.ts";
-import { type PlannedServer, redirectionOf, withRecord } from "./server_plan.ts";
+import { type PlannedServer, redirectionOf, withRecord, withVoidRecord } from "./server_plan.ts";
 
 /** Returns once the service's name leads to the server, and that has the file's settings. */
 export async function rollOutServer(
@@ -13,6 +13,10 @@ export async function rollOutServer(
 ): Promise<void> {
   const { args, context } = deployment;
   const { service, change } = app;
+  // After a failure, the server may match neither this file nor the earlier one.
+  if (change === "settings" || change === "redeploy") {
+    await sendSecrets(deployment, withVoidRecord(app), { op: "stage" });
+  }
   await ensureServer(session, args, context, service);
   if (change === "moves") {
     await applyService(session, service, "receive");
@@ -28,8 +32,9 @@ export async function rollOutServer(
 /** Tries the move without the rows first, so that most failures come before the pause. */
 async function moveData(deployment: Deployment, app: PlannedServer): Promise<void> {
   const { context, session } = deployment;
-  const { name, server: { program, port }, service: { server, user, password, extensions } } = app;
-  const move = { server, source: { app: name, program, port }, user, password, extensions };
+  const { program, port, movableExtensions: extensions } = app.server;
+  const { server, user, password } = app.service;
+  const move = { server, source: { app: app.name, program, port }, user, password, extensions };
   await tryMove(session, context, move);
   await moveDatabase(
     deployment,

@@ -278,7 +278,11 @@ function newCopies(
     return { kind: "copies", path, ...marker, holder, copies };
   }
   if (found.length === 0) {
-    return { ...newVolume(planning, place, { kind: "copies", path }), copies };
+    // A project's server may be about to get a service's data, which the project's plan reports.
+    const noted = planning.application.project === undefined
+      ? planning
+      : { ...planning, notes: [] };
+    return { ...newVolume(noted, place, { kind: "copies", path }), copies };
   }
   notes.push(
     `The volume ${place.name} has files on ${namesOf(found)}, so nothing starts until you run ` +

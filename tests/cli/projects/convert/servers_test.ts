@@ -82,6 +82,25 @@ Deno.test("a password comes from its file, and init scripts are in the image's o
   ]);
 });
 
+Deno.test("init scripts sort as in the image's locale", () => {
+  const names = ["1-a.sql", "10-b.sql", "Data.sql", "create.sql", "init-db.sql", "init.sql"];
+  const files = Object.fromEntries(names.map((name) => [name, ""]));
+  const orderWith = (db: JsonObject) =>
+    serverIn(withDb({ ...db, volumes: [bind("init", INIT)] }, {}, {
+      paths: { init: { kind: "directory", files } },
+    })).scripts.map(({ name }) => name).join(" ");
+  assertEquals(orderWith({}), "10-b.sql 1-a.sql create.sql Data.sql init-db.sql init.sql");
+  assertEquals(orderWith({ image: "postgres:17-alpine" }), names.join(" "));
+  assertEquals(orderWith({ environment: { ...DB.environment, LC_ALL: "C" } }), names.join(" "));
+});
+
+Deno.test("a move keeps the extensions that the PostGIS image creates by itself", () => {
+  const { movableExtensions } = serverIn(
+    withDb({ image: "postgis/postgis" }, { extensions: ["a"] }),
+  );
+  assertEquals(movableExtensions, ["postgis", "a", "postgis_topology", "postgis_tiger_geocoder"]);
+});
+
 Deno.test("any value of a config_file is read back, and the command overrides the file", () => {
   const values = fc.stringMatching(/^[ -[\]-~]+$/);
   const property = fc.property(values, fc.constantFrom(" = ", "=", "\t"), (value, equals) => {
@@ -116,6 +135,11 @@ testRows([
     name: "clients keep their target when a replicated service is renamed",
     ...withDb({}, {}, { services: { web: {} }, programsWithData: { "shop-db": "old" } }),
     fields: { "shop-web.names.db.program": "shop-db/old" },
+  },
+  {
+    name: "a server's name is never one that the project's deploy token covers",
+    ...withDb({}, {}, { top: { name: "pg" } }),
+    refused: /deploy:pg-\*.*--project/,
   },
   { name: "an entrypoint is refused", ...withDb({ entrypoint: ["sh"] }), refused: /entrypoint/ },
   {

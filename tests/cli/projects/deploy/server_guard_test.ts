@@ -57,6 +57,12 @@ Deno.test("a renamed database does not start empty, whether or not it is replica
   assertEquals(hazardsOf({ services, options: { store: { ...ON, application: "shop-db" } } }), "");
 });
 
+Deno.test("a renamed database from a derived image does not start empty either", () => {
+  const services = { store: { ...DB, image: "acme/sql", volumes: [] } };
+  const images = { store: { env: { PG_MAJOR: "17" }, volumes: [PATH] } };
+  assertMatch(hazardsOf({ services, images }), /^it would start without.*application: shop-db/);
+});
+
 Deno.test("replicated can take the place of a standby", () => {
   const appsWith = (db: object) => convert({ services: { db: DB }, options: { db } }).applications;
   const live = { release: 1, application: appsWith({ standby: true })[0]!.file };
