@@ -18,7 +18,7 @@ export function Banner({ health }) {
   const pace = { pauseMs: () => APPS_MS, version: `${health.alive} ${health.mayFail}` };
   /** @type {Query<AppList>} */
   const query = useQuery(asks && "apps", undefined, undefined, pace);
-  const warnings = warningsOf(query);
+  const warnings = warningsOf(query, health);
   const isPending = asks && !query.data && health.level === "good";
   const level = warnings.length > 0 ? "doubtful" : isPending ? "neutral" : health.level;
   return h(
@@ -29,8 +29,11 @@ export function Banner({ health }) {
   );
 }
 
-/** @param {Query<AppList>} query */
-function warningsOf({ data, error }) {
+/**
+ * @param {Query<AppList>} query
+ * @param {ClusterHealth} health
+ */
+function warningsOf({ data, error }, { mayFail }) {
   const apps = data?.apps ?? [];
   if (error || apps.some(({ live, risks }) => live !== null && risks === undefined)) {
     return ["It is not known whether the applications would survive the loss of a member"];
@@ -47,8 +50,10 @@ function warningsOf({ data, error }) {
   if (unsure.length > 0) {
     warnings.push(`All or part of ${namesOf(unsure, "and")} is starting, or has not reported`);
   }
-  // For a cluster's first host, the sentence about its health says what more hosts would add.
-  const exposed = apps.filter((app) => !app.awaitsHosts && vitalMembers(app).length > 0);
+  // A first host needs no warning, unless the sentence about the quorum says that it may fail.
+  const exposed = apps.filter((app) =>
+    (!app.awaitsHosts || mayFail > 0) && vitalMembers(app).length > 0
+  );
   if (exposed.length > 0) {
     const hosts = exposed.flatMap(vitalMembers);
     const isOneHost = new Set(hosts.map(({ id }) => id)).size === 1;
