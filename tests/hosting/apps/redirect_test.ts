@@ -1,8 +1,10 @@
 /** A server replaces a project's database, on a simulated cluster whose clients write all along. */
-import { assert, assertEquals } from "@std/assert";
+import { assert, assertEquals, assertRejects, assertThrows } from "@std/assert";
+import { ClusterError, OUTCOME_UNKNOWN } from "../../../lib/base/core/mod.ts";
 import { pauseApps, unpauseApp } from "../../../lib/cli/commands/apps/mod.ts";
+import { Agent } from "../../../lib/hosting/apps/agent/agent.ts";
 import { DESK, type MachineProgram } from "../../cli/simulated_machines.ts";
-import { assertRun } from "./deploy_world.ts";
+import { assertRun, inject } from "./deploy_world.ts";
 import { RedirectWorld } from "./redirect_world.ts";
 
 Deno.test("a move keeps every row, and only an admin's two commands lead back", async () => {
@@ -144,12 +146,42 @@ Deno.test("a failed copy, or a pause with a gap, leaves the clients on the old d
   world.onCopy = () => Promise.reject(new Error("The tables differ"));
   assertRun(await world.move(), 1, "The tables differ");
   await world.writesTo("old");
+  world.onCopy = () => Promise.reject(new ClusterError("UNAVAILABLE", "Gone", OUTCOME_UNKNOWN));
+  const { err } = await world.move();
+  assertEquals(err.trim(), "muster: The copy was interrupted, and shop-db keeps serving: Gone");
   world.onCopy = async (stage, session) => {
     if (stage === "ended") await pauseApps(session, ["shop-web"]);
     else await unpauseApp(session, "shop-web");
   };
   assertRun(await world.move(), 1, "may have changed since its data was copied");
   await world.writesTo("old");
+});
+
+Deno.test("a move waits for the old database's commands, and refuses new ones", async () => {
+  // Simulated commands have no standard streams, so this asks the agents as `muster exec` does.
+  const agents: Agent[] = [];
+  using _agents = inject(Agent.prototype, "start", (start) =>
+    function (this: Agent, saved) {
+      agents.push(this);
+      start.call(this, saved);
+    });
+  using world = await RedirectWorld.start();
+  await world.deployAll();
+  const exec = () => agents[2]!.command("shop-db", {}, new AbortController().signal);
+  const session = await world.machines.until(exec());
+  const move = world.startMove();
+  await world.machines.pass(20_000);
+  // The site stays up meanwhile.
+  await world.writesTo("old");
+  const copied = copyStage(world, "ended").then(() => move.process.pause());
+  session[Symbol.dispose]();
+  await world.machines.until(copied);
+  await world.runs("2:pg-shop-db 3:shop-db");
+  await assertRejects(exec, Error, "it is paused");
+  assertThrows(() => agents[0]!.relaysOf("shop-db", false), Error, "it is paused");
+  move.process.resume();
+  assertRun(await world.machines.until(move.done), 0);
+  await world.writesTo("server");
 });
 
 Deno.test("a project's token can neither set nor end a redirect, and keeps its logs", async () => {
@@ -176,4 +208,16 @@ Deno.test("a restored cluster keeps the redirect", async () => {
   await world.found(4, ["--deploys", "--isolate"]);
   await world.until(() => world.savedState(4).redirects !== undefined, () => "no redirect");
   assertRun(await world.deployApp("shop-db"), 1, "pg-shop-db replaced shop-db");
+});
+
+Deno.test("a move does not end the pause of an interrupted restore", async () => {
+  using world = await RedirectWorld.start();
+  await world.deployAll();
+  const ask = async (request: object) =>
+    JSON.parse(await world.succeed("call", "node1", "muster.apps", JSON.stringify(request)));
+  const { held: { lease } } = await ask({ op: "lock-project", project: "shop" });
+  const restore = { backup: "abc-1", done: [] };
+  await ask({ op: "pause", app: "shop-web", lock: { project: "shop", lease }, restore });
+  assertRun(await world.move(), 1, "paused until the restore");
+  assertEquals((await ask({ op: "show", app: "shop-web" })).isPaused, true);
 });

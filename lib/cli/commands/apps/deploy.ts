@@ -202,7 +202,7 @@ function reportPlan(
   session.warn(plan.warnings);
   session.warn(environmentWarnings(local, plan));
   sayLeftOut(session, packed);
-  session.say(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
+  session.sayDetail(`${plan.app}: ${counted(files.count, "file")}, ${formatBytes(files.bytes)}`);
   sayHostLoss(session, plan);
   return notes;
 }

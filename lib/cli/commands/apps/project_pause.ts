@@ -1,27 +1,28 @@
 /** Pauses applications in the cluster's state, so that not even a restarted member runs them. */
 import { ClusterError, sleep } from "../../../base/core/mod.ts";
-import type { ProjectLock, ProjectRestore } from "../../../hosting/apps/protocol/mod.ts";
+import type { Pause, ProjectLock } from "../../../hosting/apps/protocol/mod.ts";
 import type { AppSession } from "./app_session.ts";
 import { PAUSE_CHECK_MS, PAUSE_WAIT_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
 
 /**
  * Pauses one application after the other, and waits for every member to confirm it. The pauses end
- * with the session's lock, unless they are for a `restore`.
+ * with the session's lock, unless they are for a `restore`. `kind` has those fields of `Pause`.
  */
 export async function pauseApps(
   session: AppSession,
   apps: readonly string[],
-  restore?: ProjectRestore,
+  kind: Pick<Pause, "restore" | "keepsPrograms"> = {},
 ): Promise<void> {
   for (const app of apps) {
-    const request = { op: "pause", app, lock: lockOf(session), ...restore && { restore } } as const;
+    const request = { op: "pause", app, lock: lockOf(session), ...kind } as const;
     const giveUpAt = session.clock.now() + PAUSE_WAIT_MS;
     while (true) {
       const { running, away } = await session.ask(request, ROLLOUT_OUTAGE_MS);
       if (running.length === 0) break;
       if (away.length > 0) throw awayError(app, away);
       if (session.clock.now() >= giveUpAt) {
-        throw new ClusterError("TIMEOUT", `${app} does not stop on ${running.join(", ")}`);
+        const reason = `${app} still has a program, a cron run or a muster exec on `;
+        throw new ClusterError("TIMEOUT", reason + running.join(", "));
       }
       await sleep(session.clock, PAUSE_CHECK_MS, session.signal);
     }

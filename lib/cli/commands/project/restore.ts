@@ -67,13 +67,13 @@ async function restore(run: ProjectRun, choice: RunChoice): Promise<string> {
     const what = counted(steps.length, "part");
     await confirm(args, context, `stop ${project}, and replace ${what} of its data with ${title}`);
     run.remaining.push(...steps.map(({ part }) => part));
-    await pauseApps(session, pausedApps(run), { backup, done });
+    await pauseApps(session, pausedApps(run), { restore: { backup, done } });
     session.say(`${project} is paused until the restore has finished`);
   }
   for (const { part, run: restorePart } of steps) {
     await restorePart();
     done.push(part);
-    await pauseApps(session, pausedApps(run).slice(0, 1), { backup, done });
+    await pauseApps(session, pausedApps(run).slice(0, 1), { restore: { backup, done } });
     finishStep(run, part);
     session.say(`${part}: Restored`);
   }

@@ -1,14 +1,14 @@
 /**
  * Lets a database server replace a service of a project, and moves the service's data.
  *
- *     pause the clients ─► copy and compare ─► redirect ─► start the clients
+ *     refuse exec and tunnels ─► pause the clients ─► copy and compare ─► redirect ─► start them
  *
  * The redirect is one commit, and the pause ends with the project's lock. If the command dies, the
  * master therefore starts the clients again: on the server if that commit was made, and otherwise
  * on the service, which the move has only read. The master refuses the commit unless the pause has
  * lasted on every member, so no write can come between the copy and the redirect.
  */
-import { ClusterError } from "../../../base/core/mod.ts";
+import { ClusterError, isInDoubt, messageOf } from "../../../base/core/mod.ts";
 import type { AppRequest, RedirectPlan } from "../../../hosting/apps/protocol/mod.ts";
 import {
   type AppSession,
@@ -50,11 +50,17 @@ export async function moveDatabase(
   const plan = await checkRedirect(session, wanted);
   if (plan.isDone) return;
   const clients = await inStopOrder(session, plan.clients);
+  const [old = ""] = wanted.program.split("/");
   try {
+    // This comes first, so that the site stays up while somebody's session ends.
+    session.say(`Closing ${old} to muster exec and muster tunnel`);
+    await pauseApps(session, [old], { keepsPrograms: true });
     if (clients.length > 0) session.say(`Pausing ${clients.join(", ")}`);
     await pauseApps(session, clients);
     const stamp = await confirmPause(session, wanted);
-    await copy(session.lock!.token);
+    await copy(session.lock!.token).catch((error) => {
+      throw withoutDoubt(error, old);
+    });
     await session.ask({ op: "redirect", ...wanted, lock, stamp }, REDIRECT_OUTAGE_MS);
     session.say(`${wanted.server} now serves the clients; the old volume stays`);
     for (const app of clients.toReversed()) {
@@ -63,9 +69,18 @@ export async function moveDatabase(
     }
   } catch (error) {
     // If this fails too, the pauses end with the lock.
-    for (const app of clients.toReversed()) await unpauseApp(session, app).catch(() => {});
+    for (const app of [old, ...clients.toReversed()]) {
+      await unpauseApp(session, app).catch(() => {});
+    }
     throw error;
   }
+}
+
+/** A copy that broke off has no effect that matters, since only the redirect serves its data. */
+function withoutDoubt(error: unknown, old: string): unknown {
+  if (!isInDoubt(error)) return error;
+  const reason = `The copy was interrupted, and ${old} keeps serving: ${messageOf(error)}`;
+  return new ClusterError("UNAVAILABLE", reason, { cause: error });
 }
 
 async function inStopOrder(session: AppSession, names: readonly string[]): Promise<string[]> {

@@ -208,7 +208,8 @@ export async function acceptDeploys(
   const applicationOf = (app: string) =>
     agent.applications().find(({ application }) => application.name === app)?.application;
   const commands = new Commands(node, processes, {
-    relayOf: (app, program, to) => agent.relaysOf(app).enter(program, to),
+    relayOf: (app, program, { to, tunnel }) =>
+      agent.relaysOf(app, tunnel === "hold").enter(program, to),
     applicationOf,
     workers: {
       of: (program) => workers.workersOf(program),

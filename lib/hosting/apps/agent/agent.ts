@@ -146,9 +146,11 @@ export class Agent {
     return await this.#local(app).command(wanted, signal, () => this.#changed());
   }
 
-  /** The private ports of `app`. */
-  relaysOf(app: string): AppRelays {
-    return this.#local(app).relays;
+  /** The private ports of `app`. During a pause, only a move of its data may `hold` one. */
+  relaysOf(app: string, isHold: boolean): AppRelays {
+    const local = this.#local(app);
+    if (!isHold) local.checkNotPaused("open a tunnel to");
+    return local.relays;
   }
 
   #local(app: string): LocalApp {

@@ -4,7 +4,7 @@ import { type AppProgram, isSupervised } from "../config/mod.ts";
 import { OUTPUT_LINE_CHARACTERS } from "../limits.ts";
 import { entryOf, type ProgramReport } from "../placement/mod.ts";
 import type { ReleaseContents, VolumeRecords } from "../records.ts";
-import type { Deployment } from "../rollout/mod.ts";
+import type { Assignment, Deployment } from "../rollout/mod.ts";
 import { isHeldElsewhere, named, UnusableVolume, type VolumeUse } from "../volumes/mod.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 import { AppInstaller } from "./app_installer.ts";
@@ -215,25 +215,39 @@ export class LocalApp {
   }
 
   /** Likewise for its pause. It resolves once that is stored, and no earlier start is running. */
-  async recordPause(pause: number | undefined): Promise<void> {
+  async recordPause({ pause, keepsPrograms }: Assignment): Promise<void> {
     if (pause === this.state.pause && pause === this.#storedPause) return;
     this.state.pause = pause;
+    this.state.keepsPrograms = keepsPrograms;
     this.#storedPause = undefined;
     await this.#dependencies.save();
     await this.#inTurn(() => Promise.resolve());
     if (pause === this.state.pause) this.#storedPause = pause;
   }
 
-  /** The id of its pause, once nothing of it runs here, or would after a reboot. */
+  /** The id of its pause, once nothing that it stops runs here, or would after a reboot. */
   get completePause(): number | undefined {
     const hasCommands = [...this.#held].some(({ isUpkeep }) => !isUpkeep);
-    return this.#active.length > 0 || hasCommands ? undefined : this.#storedPause;
+    const hasPrograms = this.#active.length > 0 && this.isStoppedByPause;
+    return hasPrograms || hasCommands ? undefined : this.#storedPause;
+  }
+
+  /** Whether a pause keeps its programs from running. */
+  get isStoppedByPause(): boolean {
+    return this.state.pause !== undefined && !this.state.keepsPrograms;
   }
 
   /** Whether the programs have yet to follow the start or the end of a pause. */
   get hasPauseChanged(): boolean {
-    const isPaused = this.state.pause !== undefined;
-    return this.isStarted && this.state.running !== null && isPaused !== (this.obstacle === PAUSED);
+    const hasStopped = this.obstacle === PAUSED;
+    return this.isStarted && this.state.running !== null && this.isStoppedByPause !== hasStopped;
+  }
+
+  /** Throws while it is paused. `action` completes "MEMBER cannot … APP". */
+  checkNotPaused(action: string): void {
+    if (this.state.pause === undefined) return;
+    const reason = `${this.#dependencies.node.self.name} cannot ${action} ${this.name}: ${PAUSED}`;
+    throw new ClusterError("UNAVAILABLE", reason, { retryable: false });
   }
 
   /** The programs of the running release that are placed on this member. */
@@ -342,10 +356,7 @@ export class LocalApp {
     if (deployment === null) {
       throw new ClusterError("APP_NOT_FOUND", `${here} runs no release of ${this.name}`);
     }
-    if (this.state.pause !== undefined && !isUpkeep) {
-      const reason = `${here} cannot run a command of ${this.name}: ${PAUSED}`;
-      throw new ClusterError("UNAVAILABLE", reason, { retryable: false });
-    }
+    if (!isUpkeep) this.checkNotPaused("run a command of");
     const { release, release: { number, files } } = deployment;
     this.installer.checkUsable(release, this.isStarted);
     const program = this.#plans.eligible(release).find(({ plan }) => plan.name === name);
@@ -386,7 +397,7 @@ export class LocalApp {
   /** Why the programs that are placed here must not run. It throws if that cannot be told. */
   async #obstacleTo(deployment: Deployment | null, directory: string): Promise<string | undefined> {
     if (deployment === null) return undefined;
-    if (this.state.pause !== undefined) return PAUSED;
+    if (this.isStoppedByPause) return PAUSED;
     const { release } = deployment;
     if (release.application.volumes === undefined || !this.#plans.placed(deployment)[0]) {
       return undefined;

@@ -26,6 +26,8 @@ export interface LocalState {
   isInMaintenance?: true;
   /** The id of the application's pause. Only the master ends it, also after a reboot. */
   pause?: number | undefined;
+  /** Set if that pause stops only commands and tunnels. */
+  keepsPrograms?: true | undefined;
   /** Set if this member is not allowed to vote. It then forwards no HTTP requests to others. */
   isUntrusted?: boolean | undefined;
 }

@@ -64,7 +64,7 @@ export class Reconciler {
   constructor(node: NodeContext, local: LocalApp, changed: () => void) {
     this.#node = node;
     this.local = local;
-    this.#isAway = local.state.pause !== undefined;
+    this.#isAway = local.isStoppedByPause;
     this.#changed = changed;
   }
 
@@ -99,13 +99,23 @@ export class Reconciler {
     this.local.sites.record(assignment);
     this.local.move.record(assignment);
     this.local.recordDrain(assignment.isDrained);
-    this.local.recordPause(assignment.pause)
-      .then(this.#changed, (error) => this.#warn("cannot store its pause", error));
-    this.#isAway ||= assignment.pause !== undefined;
+    this.#followPause(assignment);
     this.#followMaintenance();
     const isPointless = (this.#working?.goal ?? goal) !== goal;
     if (isPointless || assignment.task?.step === "stop") this.#working?.abort.abort();
     this.#onAssigned.emit();
+  }
+
+  #followPause(assignment: Assignment): void {
+    const { run, task, pause } = assignment;
+    if (run === null && task === undefined && pause === undefined) {
+      // It is to be removed, and stays paused until then. Nothing could remove its page afterwards.
+      this.#isAway = false;
+      return;
+    }
+    this.local.recordPause(assignment)
+      .then(this.#changed, (error) => this.#warn("cannot store its pause", error));
+    this.#isAway ||= this.local.isStoppedByPause;
   }
 
   /** Visitors get the maintenance page during a pause too. */
@@ -179,7 +189,7 @@ export class Reconciler {
       const isActive = this.#node.phase === "member" && !over.aborted;
       const work = isActive ? this.#next(isOutdated) : undefined;
       if (work === undefined) {
-        if (this.#isAway && this.local.state.pause === undefined && seen === this.#assignment) {
+        if (this.#isAway && !this.local.isStoppedByPause && seen === this.#assignment) {
           this.#isAway = false;
           this.#followMaintenance();
         }

@@ -2,7 +2,7 @@ import type { ImageUser } from "../../../base/core/mod.ts";
 import type { NewLine } from "../../logs/store/mod.ts";
 import type { RunningWorker } from "../../workers/mod.ts";
 import type { Application } from "../config/mod.ts";
-import type { TunnelEntrance } from "../protocol/mod.ts";
+import type { ExecRequest, TunnelEntrance } from "../protocol/mod.ts";
 import type { CommandWanted, LiveCommand } from "../live_command.ts";
 
 /** What `exec --worker` needs of its node. */
@@ -25,7 +25,11 @@ export interface CommandSource {
   /** Absent under `muster dev`, whose workers have no sandbox. */
   readonly workers?: WorkerSource;
   /** For a tunnel: this member's local port that leads to `APP/NAME`. Throws if there is none. */
-  relayOf?(app: string, program: string, to?: number): Promise<TunnelEntrance>;
+  relayOf?(
+    app: string,
+    program: string,
+    request: Pick<ExecRequest, "to" | "tunnel">,
+  ): Promise<TunnelEntrance>;
   /** Adds a line to its application's log. */
   log(line: NewLine): void;
 }

@@ -25,7 +25,7 @@ export class Tunnels {
       throw new ClusterError("NOT_SUPPORTED", "muster dev has its ports on this machine already");
     }
     const name = `${app}/${program}`;
-    const { relay, port, release, hold } = await this.#source.relayOf(app, name, to);
+    const { relay, port, release, hold } = await this.#source.relayOf(app, name, { to, tunnel });
     using _ = hold;
     if (tunnel === "find") return { port };
     if (this.#open >= TUNNELS_PER_MEMBER) {

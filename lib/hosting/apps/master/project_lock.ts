@@ -1,8 +1,8 @@
 /**
  * A project's lock, which the master takes and renews for a command. A deploy token therefore needs
- * no right to locks or leases. It is an ordinary lock, for which older commands wait too.
+ * no right to locks or leases. It is an ordinary lock, which `muster locks` lists.
  */
-import { ClusterError } from "../../../base/core/mod.ts";
+import { ClusterError, DELEGATED_PRINCIPAL } from "../../../base/core/mod.ts";
 import { resultOf, type SharedState } from "../../../cluster/state/mod.ts";
 import { lockKey } from "../../../cluster/state/store/mod.ts";
 import {
@@ -13,26 +13,36 @@ import {
   projectLockName,
 } from "../protocol/mod.ts";
 
-/** Takes, renews or releases a lock. `held` is `null` unless the caller has it afterwards. */
+/**
+ * Takes, renews or releases a lock. `held` is `null` unless the caller has it afterwards.
+ *
+ * @param client the caller's principal, in a secured cluster.
+ */
 export async function serveProjectLock(
   state: SharedState,
   { project, lease, release }: AppRequest<"lock-project">,
+  client: string | null,
 ): Promise<AppReply<"lock-project">> {
-  if (lease === undefined) return await acquire(state, project);
-  // The lease must be this project's, or a caller could end any lease of the cluster.
+  const owner = client === null ? {} : { principal: DELEGATED_PRINCIPAL + client };
+  if (lease === undefined) return await acquire(state, project, owner);
+  // A right to one project must not keep the lock of another.
   const token = await fencingTokenOf(state, { project, lease });
   if (token === undefined) return { held: null };
-  if (release) {
-    await state.endLease(lease);
-    return { held: null };
-  }
-  const { lost } = resultOf(await state.apply({ type: "keep-alive", leases: [lease] }));
-  return { held: lost.leases.length > 0 ? null : { lease, token } };
+  // Another owner's lease counts as lost, so a deploy token cannot end or prolong an admin's.
+  const { lost } = resultOf(await state.apply({ type: "keep-alive", leases: [lease], ...owner }));
+  if (lost.leases.length > 0) return { held: null };
+  if (release) await state.endLease(lease);
+  return { held: release ? null : { lease, token } };
 }
 
-async function acquire(state: SharedState, project: string): Promise<AppReply<"lock-project">> {
+async function acquire(
+  state: SharedState,
+  project: string,
+  owner: { readonly principal?: string },
+): Promise<AppReply<"lock-project">> {
   const name = projectLockName(project);
-  const { lease } = resultOf(await state.apply({ type: "lease-grant", ttlMs: PROJECT_LOCK_MS }));
+  const grant = { type: "lease-grant", ttlMs: PROJECT_LOCK_MS, ...owner } as const;
+  const { lease } = resultOf(await state.apply(grant));
   const { token } = resultOf(await state.apply({ type: "lock-acquire", name, lease, wait: false }));
   if (token !== undefined) return { held: { lease, token } };
   await state.endLease(lease);

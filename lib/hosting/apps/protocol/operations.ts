@@ -265,9 +265,11 @@ export const APP_OPERATIONS = {
   }),
   pause: operation({
     description: "Stops an application on all members until `lock` ends, or with `restore` " +
-      "until `off`. Repeat it until no member is `running` it.",
+      "until `off`. Repeat it until no member is `running` it. With `keepsPrograms`, it stops " +
+      "only new commands and tunnels.",
     request: object({ app, lock }, {
       restore: object({ backup: line(64), done: array(line(256), RESTORED_PARTS) }),
+      keepsPrograms: boolean,
       off: boolean,
     }),
     reply: reply<{ running: string[]; away: string[] }>("`{running, away}`"),
@@ -276,7 +278,7 @@ export const APP_OPERATIONS = {
   }),
   redirect: operation({
     description: "Leads the host names for a program to a server, and undeploys the program. " +
-      "If it runs, that needs `lock`, and the `stamp` of a dry run with its clients paused.",
+      "If it runs, that needs `lock`, and the `stamp` of a dry run with it and its clients paused.",
     request: object({
       project,
       program: matching("APP/PROGRAM", /^[a-z0-9][a-z0-9_-]{0,62}\/[^\s\p{Cc}]{1,128}$/u),

@@ -26,6 +26,8 @@ export interface Pause {
   readonly lock?: ProjectLock;
   /** The pause lasts until it is lifted, since the data may be half restored. */
   readonly restore?: ProjectRestore;
+  /** Set if its programs run on. Members then refuse only commands and tunnels. */
+  readonly keepsPrograms?: true;
 }
 
 /** The last deploy of its project that has changed an application, or tried to. */

@@ -77,6 +77,8 @@ export interface Assignment {
   readonly isInMaintenance?: true;
   /** The id of its pause, in which the member keeps `run` and its sites, but starts no process. */
   readonly pause?: number;
+  /** See `Pause.keepsPrograms`. */
+  readonly keepsPrograms?: true;
 }
 
 /** What a build with outputs has made. */
@@ -161,6 +163,7 @@ export function assignmentOf(record: AppRecord, node: NodeId, boot: string): Ass
     ...record.standby && { standby: record.standby },
     ...record.maintenance && { isInMaintenance: true as const },
     ...record.pause && { pause: record.pause.id },
+    ...record.pause?.keepsPrograms && { keepsPrograms: true as const },
   };
   if (stray?.node === node) return { ...idle, task: { ...strayTask(stray), to: idle.run } };
   const state = rollout?.members.find(({ id }) => id === node)?.state ?? "away";

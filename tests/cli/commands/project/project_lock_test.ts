@@ -1,10 +1,11 @@
 /** A project's lock, and the pauses that depend on it, on a simulated cluster. */
-import { assertEquals } from "@std/assert";
+import { assertEquals, assertMatch } from "@std/assert";
 import "../../../../lib/cli/commands/project/mod.ts";
 import "../../../../lib/cli/commands/project/restore.ts";
 import "../../../../lib/cli/commands/project/rollback.ts";
 import { MemberVersions } from "../../../../lib/hosting/apps/master/checks/mod.ts";
 import { PROJECT_LOCK_MS } from "../../../../lib/hosting/apps/protocol/mod.ts";
+import { Workers } from "../../../../lib/hosting/workers/mod.ts";
 import { assertRun, DeployWorld, inject } from "../../../hosting/apps/deploy_world.ts";
 import type { Run } from "../../../support/cli_harness.ts";
 
@@ -41,6 +42,7 @@ Deno.test("a deploy token holds its own project's lock, and is fenced once it is
   const token = ["--token", (await world.succeed("token", "create", "--role", "ci")).trim()];
   const asToken = (request: object) => ask(world, request, ...token);
 
+  const lockName = "muster-project/store";
   const foreign = await take(world, "blog");
   const release = { op: "lock-project", release: true, ...foreign };
   assertRun(await asToken(release), 4);
@@ -48,7 +50,17 @@ Deno.test("a deploy token holds its own project's lock, and is fenced once it is
   await asToken({ ...release, app: "shop", project: "store" });
   assertRun(await world.run("locks"), 0, "muster-project/blog");
 
+  const admins = await take(world, "store");
+  await asToken({ ...release, ...admins, app: "shop" });
+  assertRun(await world.run("locks"), 0, lockName);
+  await ask(world, { ...release, ...admins });
+
   const lock = await take(world, "store", "shop", ...token);
+  // A change of roles makes the master review the tokens' leases.
+  await world.succeed("role", "other", "deploy:blog");
+  await world.machines.pass(3_000);
+  const [{ holder }] = JSON.parse(await world.succeed("locks", lockName, "--json")).locks;
+  assertMatch(holder.owner, /^for:client:/);
   const stop = await world.run("stop", "--project", "store", ...token);
   assertRun(stop, 0, "Waiting for another deploy or command of store", "store: stopped");
   assertEquals(world.running, "");
@@ -101,6 +113,31 @@ Deno.test("a pause ends with its lock, unless it is for a restore", async () => 
   assertRun(await world.run(...cancel), 2, "half restored");
   assertRun(await world.run(...cancel, "--yes"), 0, "the restore is given up");
   await world.runs("1:v2 2:v2 3:v2");
+});
+
+Deno.test("the lock's next holder finds no pause of the former one", async () => {
+  using world = await startWorld(1);
+  const lock = await take(world, "store");
+  assertRun(await ask(world, { op: "pause", app: "shop", lock }), 0);
+  await world.runs("");
+  await world.machines.pass(2_000);
+  await ask(world, { op: "lock-project", ...lock, release: true });
+  await take(world, "store");
+  assertEquals(world.record?.pause, null);
+});
+
+Deno.test("an undeploy during a pause leaves no maintenance page behind", async () => {
+  using world = await startWorld(1);
+  let isShown = false;
+  using _proxy = inject(Workers.prototype, "setMaintenance", () => (_app, pages) => {
+    isShown = pages !== undefined;
+    return Promise.resolve();
+  });
+  const restore = { backup: "abc-1", done: [] };
+  await ask(world, { op: "pause", app: "shop", restore, lock: await take(world, "store") });
+  await world.until(() => isShown, () => "no page");
+  await world.succeed("undeploy", "shop");
+  await world.until(() => !isShown, () => "the page stays");
 });
 
 Deno.test("with an older member, a command takes the lock itself", async () => {

@@ -126,5 +126,29 @@ Deno.test(
         assertEquals((await host.shell("shop-api", "wget -qO- db")).trim(), "server");
         await assertRejects(() => deploy("shop-db", "ada"), Error, "muster postgres detach");
       });
+
+      await step("once and cron reach the server too", async () => {
+        const fetching = (name: string) => ["sh", "-c", `echo ${name} got $(wget -qO- db)`];
+        const programs = {
+          setup: { once: true, command: fetching("setup") },
+          job: { cron: "0 0 29 2 *", command: fetching("job") },
+        };
+        await deploy("shop-jobs", "ada", { names, programs });
+        await host.muster("schedule run shop-jobs/job");
+        await host.shown("logs shop-jobs", /setup got server[^]*(job got server)/);
+      });
+
+      await step("a pause shows the maintenance page, and refuses tunnels", async () => {
+        const ask = async (request: object) =>
+          JSON.parse(await host.muster(`call ada muster.apps ${JSON.stringify(request)}`));
+        const { held: { lease } } = await ask({ op: "lock-project", project: "shop" });
+        const restore = { backup: "abc-1", done: [] };
+        const pause = { op: "pause", app: "shop-api", lock: { project: "shop", lease } };
+        await ask({ ...pause, restore });
+        await secondsUntil("page", async () => /maintenance/i.test(await get("api", "db")), 40);
+        await assertRejects(() => host.muster("tunnel shop-api/main"), Error, "it is paused");
+        await host.muster("volume restore --project shop --cancel --yes");
+        await secondsUntil("api", async () => await get("api", "db") === "server", 40);
+      });
     }),
 );

@@ -1,6 +1,7 @@
 /** The requests by which a command takes a project's lock, and changes the project under it. */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import { APP_FIELDS_0_8_GATE } from "../../app_table.ts";
+import { DEPLOY_TICK_MS } from "../../limits.ts";
 import type { AppReply, AppRequest, ProjectLock } from "../../protocol/mod.ts";
 import { type AppRecord, isAdmitted } from "../../records.ts";
 import type { MemberVersions } from "../checks/mod.ts";
@@ -9,6 +10,7 @@ import type { Host } from "../members/mod.ts";
 import { checkProjectLock, serveProjectLock } from "../project_lock.ts";
 import { checkIdle, checkNotPaused } from "../starts.ts";
 import type { Records } from "./find_app.ts";
+import type { Operator } from "./operator.ts";
 
 /** Serves one such request. */
 export class ProjectCommands {
@@ -26,15 +28,25 @@ export class ProjectCommands {
   async lock(
     request: AppRequest<"lock-project">,
     apps: Records,
+    { principal, signal }: Operator,
   ): Promise<AppReply<"lock-project">> {
     const { project, app, lease } = request;
     // The caller may have no right but to deploy `app`.
     if (app !== undefined) recordIn(apps, project, app);
     if (lease === undefined) this.#versions.check("apps-0.8", "A project's lock needs");
-    const reply = await serveProjectLock(this.#dependencies.state, request);
-    // A request of the former holder may have passed its check, and still be writing.
-    if (lease === undefined && reply.held) await this.#driver.inTurn(() => Promise.resolve());
+    const reply = await serveProjectLock(this.#dependencies.state, request, principal);
+    if (lease === undefined && reply.held) await this.#awaitFormerHolder(project, signal);
     return reply;
+  }
+
+  async #awaitFormerHolder(project: string, signal: AbortSignal): Promise<void> {
+    // One of its requests may have passed the check of the lock, and still be writing.
+    await this.#driver.inTurn(() => Promise.resolve());
+    // Its pauses would refuse the new holder's rollouts, until the driver's next round ends them.
+    const hasNoPause = (apps: Records) =>
+      !apps.values().some((record) => record.project === project && record.pause?.lock);
+    this.#driver.changed();
+    await this.#driver.until(hasNoPause, DEPLOY_TICK_MS, signal);
   }
 
   /** Stores an application's place in the order. Older versions keep the field, and ignore it. */
@@ -45,7 +57,7 @@ export class ProjectCommands {
 
   /** Begins or ends a pause, and names the members that may still run the application. */
   async pause(request: AppRequest<"pause">, signal: AbortSignal): Promise<AppReply<"pause">> {
-    const { app, lock, restore, off } = request;
+    const { app, lock, restore, keepsPrograms, off } = request;
     await this.#update(lock, app, async (record) => {
       if (off) return { ...record, pause: null };
       // A pause that ends by itself must not replace one that guards half-restored data.
@@ -55,8 +67,11 @@ export class ProjectCommands {
         this.#versions.check("apps-0.8", "A pause needs", record.approved);
         await this.#dependencies.state.log?.enable(APP_FIELDS_0_8_GATE);
       }
-      const id = record.pause?.id ?? record.version;
-      return { ...record, pause: restore ? { id, restore } : { id, lock } };
+      // What members have confirmed of one kind of pause does not hold for the other.
+      const isSame = record.pause && !record.pause.keepsPrograms === !keepsPrograms;
+      const id = isSame ? record.pause.id : record.version;
+      const end = restore ? { restore } : { lock };
+      return { ...record, pause: { id, ...end, ...keepsPrograms && { keepsPrograms } } };
     });
     await this.#driver.awaitReports(signal);
     const running = unpausedHosts(

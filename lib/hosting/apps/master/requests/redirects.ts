@@ -10,7 +10,7 @@ import { undeployedAtOnce } from "../../rollout/mod.ts";
 import { checkProject, MemberVersions, ownerOf } from "../checks/mod.ts";
 import type { Driver, MasterDependencies } from "../driver.ts";
 import { checkProjectLock } from "../project_lock.ts";
-import { newRecord, started } from "../starts.ts";
+import { checkNotPaused, newRecord, started } from "../starts.ts";
 import { checkQuiet } from "../volumes/mod.ts";
 import { findDeployed, type Records } from "./find_app.ts";
 import { unpausedHosts } from "./project_commands.ts";
@@ -48,7 +48,13 @@ export class RedirectRequests {
       await this.#dependencies.state.log?.enable(APP_FIELDS_0_8_GATE);
       const since = Math.floor(this.#dependencies.node.ports.clock.wallTime());
       const redirect = { program, target, since, lastRelease: old.lastRelease };
-      await this.#driver.write(old, { ...this.#undeployed(old, by, since), project, redirect });
+      const undeployed = this.#undeployed(old, by, since);
+      await this.#driver.write(old, {
+        ...undeployed,
+        project,
+        redirect,
+        pause: null,
+      });
       return { ...plan, isDone: true };
     });
   }
@@ -79,6 +85,8 @@ export class RedirectRequests {
     new MemberVersions(membership, roster).check("apps-0.8", '"replicated" needs', approved);
     state.log?.checkKnown(APP_FIELDS_0_8_GATE);
     if (hold.holds(`app:${old.name}`)) throw heldError("No database is replaced");
+    // A move that fails ends its clients' pauses, and half-restored data would then be served.
+    for (const record of [old, ...clients]) if (record.pause?.restore) checkNotPaused(record);
     checkQuiet(old);
     checkLosesNoData(request, old);
     if (!isDeployed(old)) return;
@@ -87,8 +95,8 @@ export class RedirectRequests {
   }
 
   /**
-   * Refuses a move while a member is away, and returns its stamp once all have paused the clients.
-   * They stay paused for as long as the stamp stays the same, even if they are cut off later.
+   * Refuses a move while a member is away, and returns its stamp once all confirm the pauses.
+   * Those last for as long as the stamp stays the same, even on a member that is cut off later.
    */
   #confirmedStamp(
     request: Request,
@@ -104,9 +112,10 @@ export class RedirectRequests {
         "Start that, or use muster remove for a member that is gone for good";
       throw refusal(request, reason);
     }
-    const mayRun = (client: AppRecord) =>
-      !client.pause || unpausedHosts(client, this.#driver).length > 0;
-    return clients.some(mayRun) ? undefined : stampOf(old, clients);
+    const isPaused = (record: AppRecord) =>
+      record.pause && unpausedHosts(record, this.#driver).length === 0;
+    const isStopped = (client: AppRecord) => isPaused(client) && !client.pause?.keepsPrograms;
+    return isPaused(old) && clients.every(isStopped) ? stampOf(old, clients) : undefined;
   }
 
   /** Throws unless the old data is as it was copied, and no later command has begun a copy. */
@@ -136,10 +145,10 @@ function clientsOf({ project, program }: Request, apps: Records): AppRecord[] {
   );
 }
 
-/** A string that changes with the old program's release or volumes, or with a client's pause. */
+/** A string that changes with the old program's release or volumes, or with any of the pauses. */
 function stampOf(old: AppRecord, clients: readonly AppRecord[]): string {
   const epochs = Object.values(old.volumes ?? {}).map(({ epoch }) => epoch);
-  const pauses = clients.map(({ name, pause }) => [name, pause?.id]);
+  const pauses = [old, ...clients].map(({ name, pause }) => [name, pause?.id]);
   return JSON.stringify([old.rollouts[0]?.id, epochs, pauses]);
 }
 

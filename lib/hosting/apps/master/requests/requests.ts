@@ -97,7 +97,7 @@ export class OperatorRequest {
         ],
       );
       if (hold.holds(`app:${record.name}`)) return heldView(shown);
-      return record.pause ? pausedView(shown, record.pause) : shown;
+      return record.pause && !record.pause.keepsPrograms ? pausedView(shown, record.pause) : shown;
     };
     const volumes = this.#volumes(apps);
     const volumesOf = async (app: string) => this.#volumes(await this.#driver.read()).list({ app });
@@ -168,7 +168,7 @@ export class OperatorRequest {
         return withFilesOf(view, () => this.#operator.isViaVoter === true);
       }
       case "lock-project":
-        return await this.#projects.lock(request, apps);
+        return await this.#projects.lock(request, apps, this.#operator);
       case "set-needs":
         return await this.#projects.setNeeds(request);
       case "plan-undo":
