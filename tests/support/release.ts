@@ -69,8 +69,21 @@ async function unpack(tree: string, paths: readonly string[], target: string): P
   const staging = await Deno.makeTempDir({ dir: UNPACKED });
   const args = ["-c", 'git archive "$@" | tar -x -C "$0"', staging, tree, ...paths];
   const { success } = await new Deno.Command("sh", { args, cwd: TOP }).output();
+  if (success) await backportFirstByteLimit(tree, staging);
   // Another test file may be unpacking the same release: the first rename wins.
   if (success) await Deno.rename(staging, target).catch(() => {});
   await Deno.remove(staging, { recursive: true }).catch(() => {});
   if (!await exists()) throw new Error(`Cannot unpack release ${tree} from git`);
+}
+
+/**
+ * Two releases close a TLS connection whose first byte takes over 1 s, which a client on a busy
+ * machine exceeds. 0c841ad3 fixed that, and their tests get the same fix.
+ */
+async function backportFirstByteLimit(tree: string, directory: string): Promise<void> {
+  if (tree !== "be12f763" && tree !== "a27030e0") return;
+  const path = `${directory}/lib/io/tls/limits.ts`;
+  const source = await Deno.readTextFile(path);
+  const fixed = source.replace("TLS_FIRST_BYTE_MS = 1_000", "TLS_FIRST_BYTE_MS = 3_000");
+  await Deno.writeTextFile(path, fixed);
 }
