@@ -327,16 +327,19 @@ const NAMED_BACKUP_FIELDS: FieldTable<NamedBackup> = {
     ...oneOf("postgres", "mysql", "redis"),
     description: "The kind of server. `mysql` includes MariaDB, and `redis` includes Valkey.",
     isRequired: true,
+    since: "0.8.0",
   },
   port: {
     ...integer(1, 65_535),
     description: "Which of the server's ports in `names` to connect to.",
     whenAbsent: "the standard or only one, or else `tcp.port`",
+    since: "0.8.0",
   },
   directory: {
     ...string('a path in the volume, like "/var/lib/mysql/data"'),
     description: "The data directory of PostgreSQL, MySQL or MariaDB.",
     whenAbsent: "PostgreSQL's `PGDATA`, or else the volume's path",
+    since: "0.8.0",
   },
 };
 
