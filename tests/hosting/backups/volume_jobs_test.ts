@@ -142,6 +142,13 @@ test("a backup command that closes a pipe early runs once, as in sh", async (mem
   assertMatch(String(saved.note), /not checked/);
 });
 
+test("a backup command can give its run a warning", async (member) => {
+  const saved = await member.save(
+    'echo "muster: warning: no server"; date >"$MUSTER_BACKUP_DIR/a"',
+  );
+  assertEquals(saved.note, "no server");
+}, SETUPS.slice(-1));
+
 test("Git repositories that vanish during every read cause only a warning", async (member) => {
   const clone = () =>
     member.shell(

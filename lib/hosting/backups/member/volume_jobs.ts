@@ -35,6 +35,8 @@ const CONSISTENCY_ARGUMENT = "internal-backup-copies";
 const DENO_FLAGS = ["--quiet", "--no-config", "--no-lock", "--no-npm", "--allow-all", "--ext=js"];
 /** Gives all files to root. It skips those that root owns, since any `chown` clears setuid. */
 const CHOWN_TO_ROOT = "find . ( ! -user 0 -o ! -group 0 ) -exec chown -h 0:0 {} +".split(" ");
+/** The start of a line of a `backup` command's output that becomes a note of the run. */
+const WARNING_PREFIX = "muster: warning: ";
 
 type BackupCommand = NonNullable<ReturnType<typeof backupCommandOf>>;
 
@@ -229,7 +231,7 @@ export class VolumeJobs {
     return span ? [`span=${spanText(span)}`] : [];
   }
 
-  /** Runs a volume's `backup` command. Returns a warning if its pipelines were not checked. */
+  /** Runs a volume's `backup` command. Returns its warning, such as that of unchecked pipelines. */
   async #runCommand(
     job: Job<"save-volume">,
     { words, timeoutMs, program }: BackupCommand,
@@ -252,6 +254,7 @@ export class VolumeJobs {
     let warning = note;
     const print = (text: string) => {
       if (text === NO_PIPEFAIL) warning = text;
+      else if (text.startsWith(WARNING_PREFIX)) warning = text.slice(WARNING_PREFIX.length);
       else if (text.trim() !== "") last = `: ${text}`;
       this.#member.logs.add({ app, release, source: "backup", text });
     };

@@ -63,7 +63,7 @@ unset REDISCLI_AUTH VALKEYCLI_AUTH
 reply=$(ask ping) || reply=
 case $reply in
   '')
-    echo "The server does not answer, so its files are copied as they are"
+    echo "muster: warning: Redis did not answer on port $port, so its files were copied as they are"
     before=$(fingerprint)
     cp -a "$volume/." "$MUSTER_BACKUP_DIR"
     [ "$(fingerprint)" = "$before" ] || fail "files changed, but no server answers on port $port"
