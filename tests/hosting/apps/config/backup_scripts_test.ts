@@ -147,6 +147,23 @@ Deno.test(
       await server.query("update counts set n = 2");
       await restore(server, backup);
       assertEquals(await server.query("select n from counts"), [{ n: 1 }]);
+      // The restored server needs no init-file for the next backup.
+      await backUp(server, folder, { MYSQL_ROOT_PASSWORD: "unknown" });
+    }),
+);
+
+Deno.test(
+  "the login's init-file returns if my.cnf has outlasted it",
+  NEEDS_MYSQL,
+  () =>
+    inFolder(async (folder) => {
+      const hidden = { env: { MYSQL_RANDOM_ROOT_PASSWORD: "yes" } };
+      const { env } = expand("mysql", { port: 3306, directory: folder }, hidden);
+      const start = () => bash(":", [], { ...env, MYSQL_HOME: folder });
+      await start();
+      Deno.removeSync(`${folder}/.muster-backup.sql`);
+      await start();
+      assert(Deno.statSync(`${folder}/.muster-backup.sql`).size > 0);
     }),
 );
 

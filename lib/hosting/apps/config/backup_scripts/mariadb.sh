@@ -12,5 +12,6 @@ run --backup --protocol=tcp --host="$host" --port="$port" --user="$user" --datad
 run --prepare
 # Left in a restored volume, the tool's own files would get in the way of the next backup.
 rm -f "$target"/{xtrabackup_*,mariadb_backup_*,backup-my.cnf}
-# The tool leaves out the password of healthcheck.sh, and the version that last upgraded the tables.
-for file in "$data"/{.my*.cnf,*_upgrade_info,*.pem}; do cp -p "$file" "$target"; done
+# The tool leaves out the passwords of healthcheck.sh and of backups, and the version that last
+# upgraded the tables.
+for file in "$data"/{.my*.cnf,.muster-*.sql,*_upgrade_info,*.pem}; do cp -p "$file" "$target"; done

@@ -43,5 +43,5 @@ printf '%s\n' "SET GLOBAL clone_enable_compression = ON;" \
   "DATA DIRECTORY = '${clone//$quote/$quote$quote}';" | recipient
 mv "$clone"/* "$target"
 rmdir "$clone"
-# A clone lacks the server's id, its persisted settings and its certificates.
-for file in "$data"/{*auto.cnf,*.pem}; do cp -p "$file" "$target"; done
+# A clone lacks the server's id, its persisted settings, its certificates and the backups' password.
+for file in "$data"/{*auto.cnf,*.pem,.muster-*.sql}; do cp -p "$file" "$target"; done

@@ -4,7 +4,9 @@
 # only in the data directory, whose readers have all the data anyway.
 set -e
 unset BASH_ENV
-if [ -e "$MYSQL_HOME/my.cnf" ]; then exit; fi
+# MySQL initializes only an empty directory, but ignores names that start with a dot.
+file=$data/.muster-backup.sql
+if [ -e "$MYSQL_HOME/my.cnf" ] && [ -s "$file" ]; then exit; fi
 if server=$(command -v mariadbd); then
   grants=("RELOAD, PROCESS, LOCK TABLES, REPLICATION CLIENT ON *.*")
 else
@@ -12,13 +14,11 @@ else
   # The first backup installs the clone plugin.
   grants=("BACKUP_ADMIN, SELECT ON *.*" "INSERT ON mysql.plugin")
 fi
-if [[ $("$server" --print-defaults) == *--init[-_]file=* ]]; then
+if [[ $(env -u MYSQL_HOME "$server" --print-defaults) == *--init[-_]file=* ]]; then
   echo "muster: backups get no login, because the server has its own init-file" >&2
   exit
 fi
 
-# MySQL initializes only an empty directory, but ignores names that start with a dot.
-file=$data/.muster-backup.sql
 if [ ! -s "$file" ]; then
   mkdir -p "$data"
   # The prefix satisfies any password policy.
