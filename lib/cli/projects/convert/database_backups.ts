@@ -3,7 +3,12 @@
  * extend them, and says what their volume's `backup` is to name.
  */
 import { posix } from "node:path";
-import { DATABASE_PORTS, hidesRoot, type NamedBackup } from "../../../hosting/apps/config/mod.ts";
+import {
+  DATABASE_PORTS,
+  hidesRoot,
+  loginObstacle,
+  type NamedBackup,
+} from "../../../hosting/apps/config/mod.ts";
 import type { ImageConfig } from "../../../hosting/apps/protocol/mod.ts";
 
 /** A service that may be a database server. */
@@ -73,12 +78,18 @@ const ENGINES: readonly Engine[] = [
     port: (server) => optionOf(server, "-p|(?:--)?port") ?? server.environment["PGPORT"],
     obstacle: postgresObstacle,
   },
-  { ...MYSQL_LAYOUT, images: /^mariadb$/, versionVariables: ["MARIADB_VERSION"] },
+  {
+    ...MYSQL_LAYOUT,
+    images: /^mariadb$/,
+    versionVariables: ["MARIADB_VERSION"],
+    obstacle: mysqlObstacle,
+  },
   {
     ...MYSQL_LAYOUT,
     images: /^mysql$/,
     versionVariables: ["MYSQL_VERSION", "MYSQL_MAJOR"],
-    obstacle: ({ major }) => major === 5 ? "MySQL 5 has no clone plugin" : undefined,
+    obstacle: (server) =>
+      server.major === 5 ? "MySQL 5 has no clone plugin" : mysqlObstacle(server),
   },
   {
     database: "redis",
@@ -102,6 +113,8 @@ const STARTS_SERVER =
   /^$|^-|docker-entrypoint\.sh|(^|[;&\n]|\bexec|sh -\w*c)\s*(\S*\/)?(postgres|mysqld|mariadbd|(redis|valkey)-server)(\s|$)/;
 /** What may keep a backup from logging in to Redis, whose files are then read instead. */
 const REDIS_ACCESS = /\.conf\b|--(aclfile|user|include|tls-port|rename-command|sentinel)\b/;
+/** An empty `--save`, which turns off the snapshots of Redis. */
+const SAVES_NOTHING = /--save( (""|'')?)?( --|$)/;
 
 /** A service's database. It is `undefined` if reading the files is enough. */
 export function databaseOf(service: BackupSubject): Database | NoBackup | undefined {
@@ -137,9 +150,7 @@ function databaseIn(engine: Engine, server: Server): Database | NoBackup | undef
   if (path === undefined) return undefined;
   const port = Number(engine.port(server) ?? DATABASE_PORTS[database]);
   const hasPort = Number.isInteger(port) && port > 0;
-  if (database === "redis" && (!hasPort || REDIS_ACCESS.test(server.command.join(" ")))) {
-    return undefined;
-  }
+  if (database === "redis" && !(hasPort && suitsSnapshots(server))) return undefined;
   const obstacle = engine.obstacle?.(server);
   if (obstacle !== undefined) return missedBackup(obstacle);
   if (!hasPort) return missedBackup("its port is not known", database);
@@ -171,6 +182,18 @@ function postgresObstacle(server: Server): string | undefined {
   if (server.major === 9) return "PostgreSQL 9 has no temporary replication slots";
   if (optionOf(server, "(?:--)?wal[_-]level") === "minimal") return "its wal_level is minimal";
   return undefined;
+}
+
+function mysqlObstacle({ environment, command }: Server): string | undefined {
+  return hidesRoot(environment) ? loginObstacle(environment, command) : undefined;
+}
+
+/** Whether a backup can count on logging in to Redis, and the server is meant to keep its data. */
+function suitsSnapshots({ command }: Server): boolean {
+  const line = command.join(" ");
+  // A restored snapshot that the server never replaces would come back at every restart.
+  const isCache = SAVES_NOTHING.test(line) && !/--appendonly ["']?yes/.test(line);
+  return !isCache && !REDIS_ACCESS.test(line);
 }
 
 /** The value of an option on the server's command line. `names` is a regular expression. */

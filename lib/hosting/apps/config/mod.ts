@@ -54,7 +54,7 @@ export {
   type VolumeEntry,
   type VolumeOptions,
 } from "./fields.ts";
-export { DATABASE_PORTS, hidesRoot } from "./named_backups.ts";
+export { DATABASE_PORTS, hidesRoot, loginObstacle } from "./named_backups.ts";
 export { foreignSyntaxFaults, foreignSyntaxWarnings } from "./foreign_syntax.ts";
 export { loginsIn, registryLoginFault } from "./registry_login.ts";
 export { needsProxyPort, proxiedPrograms } from "./proxied_programs.ts";

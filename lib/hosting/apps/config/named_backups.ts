@@ -22,6 +22,9 @@ export const DATABASE_PORTS: Readonly<Record<NamedBackup["database"], number>> =
 const HIDES_ROOT =
   /^(MYSQL|MARIADB)_(RANDOM_ROOT_PASSWORD|ROOT_PASSWORD_HASH|ONETIME_PASSWORD)(_FILE)?$/;
 const LIMITS_ROOT = /^(MYSQL|MARIADB)_ROOT_HOST(_FILE)?$/;
+/** The variables and flags with which a server would not read the `init-file` of backups. */
+const LOGIN_VARIABLES = ["BASH_ENV", "MYSQL_HOME", "MARIADB_HOME"];
+const LOGIN_FLAGS = /--(init[-_]file|defaults-file|no-defaults)\b/;
 
 /** A file without named backups. */
 type ExpandedFile = ApplicationFile & {
@@ -80,10 +83,11 @@ function withVariables(
   return { ...file, programs };
 }
 
-/** Whether a program has variables or files that a command without a program lacks. */
+/** Whether a program has variables, files or a user that a command without a program lacks. */
 function differsFromHooks({ programs }: ApplicationFile, program: string): boolean {
-  const { env, image, volumes, mounts } = programs[program] as ProgramEntry;
-  return Boolean(env ?? image ?? volumes ?? (Object.keys(programs).length > 1 && mounts));
+  const { env, envFile, image, volumes, mounts, user } = programs[program] as ProgramEntry;
+  const hasOthers = Object.keys(programs).length > 1;
+  return [env, envFile, image, volumes, ...hasOthers ? [mounts, user] : []].some(Boolean);
 }
 
 function serverOf(
@@ -128,7 +132,7 @@ function expansionOf(
   const args = [database, host, String(port), path];
   if (database === "redis") {
     if (given !== undefined) throw wrong("backup.directory is not needed: Redis reports its own");
-    const { line, env } = redisCommandLine(file, program);
+    const { line, env } = redisCommandLine(wordsOf(file, program));
     return { command: ["sh", "-ec", backupScript(database), ...args, line], ...env && { env } };
   }
   const directory = given === undefined ? undefined : posix.join(given, ".");
@@ -137,7 +141,10 @@ function expansionOf(
   }
   const data = directory ?? (database === "postgres" ? "" : path);
   const command = ["bash", "-ec", backupScript(database), ...args, data];
-  if (database === "postgres" || canLogInAsRoot(file, program)) return { command };
+  const variables = variablesOf(file, program);
+  if (database === "postgres" || !hidesRoot(variables)) return { command };
+  const obstacle = loginObstacle(variables, wordsOf(file, program));
+  if (obstacle !== undefined) throw wrong(`backup cannot work, because ${obstacle}`);
   // The entrypoints are Bash scripts, so `BASH_ENV` runs first, whatever command an image has. The
   // server then reads `my.cnf` in `MYSQL_HOME`.
   const env = {
@@ -148,11 +155,19 @@ function expansionOf(
   return { command, env };
 }
 
-function canLogInAsRoot(file: ApplicationFile, program: string): boolean {
+/** A program's variables, with a placeholder for each secret. */
+function variablesOf(file: ApplicationFile, program: string): Record<string, string> {
   const { env, secrets = [] } = file.programs[program] as ProgramEntry;
   const secretNames = [...file.secrets === "*" ? [] : file.secrets ?? [], ...secrets];
   const unknown = Object.fromEntries(secretNames.map((name) => [name, "secret"]));
-  return !hidesRoot({ ...unknown, ...file.env, ...env });
+  return { ...unknown, ...file.env, ...env };
+}
+
+/** A program's `entrypoint` followed by its `command`. */
+function wordsOf({ image, programs }: ApplicationFile, program: string): string[] {
+  const split = image ? withImageCommands(programs as JsonObject) : programs;
+  const { entrypoint = [], command = [] } = split[program] as ProgramEntry;
+  return [entrypoint, command].flat();
 }
 
 /** Whether the variables of a MySQL or MariaDB image keep a backup from logging in as root. */
@@ -162,17 +177,21 @@ export function hidesRoot(variables: Readonly<Record<string, string>>): boolean 
   );
 }
 
+/** Why a server that hides root cannot create a login for backups either, if so. */
+export function loginObstacle(
+  variables: Readonly<Record<string, string>>,
+  command: readonly string[],
+): string | undefined {
+  const setting = LOGIN_VARIABLES.find((name) => name in variables) ??
+    LOGIN_FLAGS.exec(command.join(" "))?.[0];
+  return setting && `root cannot log in, and ${setting} prevents a separate login for backups`;
+}
+
 /**
  * The server's command, in which the script looks for the password. The argument of `--requirepass`
  * goes in a variable, which `substitute` fills, and which no process list shows.
  */
-function redisCommandLine(
-  { image, programs }: ApplicationFile,
-  program: string,
-): { line: string; env?: Record<string, string> } {
-  const split = image ? withImageCommands(programs as JsonObject) : programs;
-  const { entrypoint = [], command = [] } = split[program] as ProgramEntry;
-  const words = [entrypoint, command].flat();
+function redisCommandLine(words: string[]): { line: string; env?: Record<string, string> } {
   const flag = words.findLastIndex((word) => /^--requirepass( |$)/.test(word));
   // The prefix keeps the line from being one of the program's words, which get secrets substituted.
   if (flag === -1) return { line: ["exec", ...words].join(" ") };

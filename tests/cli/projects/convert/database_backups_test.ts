@@ -51,6 +51,12 @@ Deno.test("a database is found with its port, volume and data directory", () => 
     },
     { config: EXTENDS_VALKEY, volumes: ["/data"], expected: "6379 /data /data" },
     {
+      image: "redis",
+      command: ["--save", "", "--appendonly", "yes"],
+      volumes: ["/data"],
+      expected: "6379 /data /data",
+    },
+    {
       image: "postgres",
       environment: { PGDATA: "/data/pg/", PGPORT: "5433" },
       volumes: ["/data/p", "/data"],
@@ -78,6 +84,12 @@ Deno.test("a database is found with its port, volume and data directory", () => 
 
 Deno.test("a database that gets no backup command gets the reason", () => {
   const rows: (Partial<BackupSubject> & { reason: RegExp })[] = [
+    {
+      image: "mariadb",
+      environment: { MARIADB_RANDOM_ROOT_PASSWORD: "1" },
+      command: ["--init-file=/init.sql"],
+      reason: /--init-file/,
+    },
     { image: "mysql:5.7", reason: /no clone plugin/ },
     { image: "postgres:9.6", reason: /PostgreSQL 9/ },
     { image: "postgres", command: ["-c", "wal_level=minimal"], reason: /wal_level/ },
@@ -94,6 +106,8 @@ Deno.test("a database that gets no backup command gets the reason", () => {
 Deno.test("a service that keeps no database server in a volume needs no backup command", () => {
   const rows: Partial<BackupSubject>[] = [
     { image: "redis:7", volumes: ["/data"], command: ["--aclfile", "/etc/users.acl"] },
+    { image: "redis:7", volumes: ["/data"], command: ["--save", "", "--appendonly", "no"] },
+    { image: "redis:7", volumes: ["/data"], command: ["sh", "-c", 'redis-server --save ""'] },
     { config: { ...EXTENDS_POSTGRES, cmd: ["node", "server.js"] } },
     { config: { ...EXTENDS_POSTGRES, cmd: [], ports: [3000] } },
     { image: "postgres", volumes: ["/dumps"] },

@@ -37,9 +37,19 @@ Deno.test("a named backup becomes a command that finds its server", () => {
     assertEquals(application.volumes?.["data"]?.backupProgram, undefined);
     assertEquals(readApplication(application), application);
   }
-  const programs = { db: { ...PRIVATE.db, env: { POSTGRES_USER: "shop" } } };
-  assertEquals(read({ database: "postgres" }, { programs }).volumes?.["data"]?.backupProgram, "db");
   assertEquals(read("postgres").volumes, { data: { path: "/data", backup: "postgres" } });
+});
+
+Deno.test("a named backup gets its server's variables and user", () => {
+  const rows = [
+    { db: { ...PRIVATE.db, env: { POSTGRES_USER: "shop" } } },
+    { db: { ...PRIVATE.db, envFile: "db.env" } },
+    { db: { ...PRIVATE.db, user: "1000" }, web: {} },
+  ];
+  for (const programs of rows) {
+    const { volumes } = read({ database: "postgres" }, { programs });
+    assertEquals(volumes?.["data"]?.backupProgram, "db", JSON.stringify(programs));
+  }
 });
 
 Deno.test("a named backup that cannot work is refused", () => {
@@ -71,6 +81,22 @@ Deno.test("MySQL gets a login for backups only if root's is not known", () => {
     const application = read({ database: "mysql" }, fields);
     assertEquals("BASH_ENV" in (application.env ?? {}), hasLogin, JSON.stringify(fields));
     assertEquals(foreignSyntaxWarnings(application), []);
+  }
+});
+
+Deno.test("settings that keep MySQL from creating that login are refused by name", () => {
+  const rows = [
+    { env: { BASH_ENV: "/etc/profile" }, setting: "BASH_ENV" },
+    { env: { MYSQL_HOME: "/config" }, setting: "MYSQL_HOME" },
+    { command: ["--init-file", "/init.sql"], setting: "--init-file" },
+    { command: "mysqld --defaults-file=/my.cnf", setting: "--defaults-file" },
+  ];
+  for (const { env, setting, ...program } of rows) {
+    const programs = { db: { ...PRIVATE.db, ...program } };
+    const readWith = (root: object) =>
+      read({ database: "mysql" }, { programs, env: { ...env, ...root } });
+    assertThrows(() => readWith({ MYSQL_RANDOM_ROOT_PASSWORD: "1" }), TypeError, setting);
+    assert(readWith({ MYSQL_ROOT_PASSWORD: "known" }).volumes?.["data"]?.backup);
   }
 });
 
