@@ -1,4 +1,4 @@
-"""Sets up one server for a Compose service. Each test starts without a record of a setup."""
+"""Sets up one server for a Compose service. Each test starts after an unfinished setup."""
 
 from __future__ import annotations
 
@@ -17,12 +17,13 @@ from pathlib import Path
 from typing import Any
 
 import plain_server
-from layout import Failure, data_major
+from layout import VOLUME, Failure, data_major
 from links import catalog
-from plain_server import admin, sql
+from plain_server import admin, run, sql
 from psycopg2 import OperationalError
 from psycopg2.errors import InsufficientPrivilege
 from psycopg2.extensions import make_dsn
+from service import progress
 from sessions import PRIMARY, connect
 
 PASSWORD = "it's a \\ p%sswörd"
@@ -30,7 +31,7 @@ ORDER = "SELECT x FROM unnest(ARRAY['De Luca', 'apple', 'Dean']) x ORDER BY x"
 
 
 def setUpModule() -> None:
-    plain_server.start(log_statement="all")
+    plain_server.start(log_statement="all", shared_preload_libraries="pg_stat_statements")
 
 
 def request(scripts: dict[str, bytes] | None = None, **changes: Any) -> bytes:
@@ -41,17 +42,34 @@ def request(scripts: dict[str, bytes] | None = None, **changes: Any) -> bytes:
     return json.dumps({"service": service, "scripts": listed}).encode()
 
 
-def apply(mode: str, scripts: dict[str, bytes] | None = None, **changes: Any) -> None:
-    admin("service", mode, stdin=request(scripts, **changes))
+def apply(mode: str, scripts: dict[str, bytes] | None = None, **changes: Any) -> Any:
+    return json.loads(admin("service", mode, stdin=request(scripts, **changes)))
 
 
 def url(database: str = "postgres", user: str = "postgres", password: str = PASSWORD) -> str:
     return str(make_dsn(dbname=database, user=user, password=password))
 
 
+def schema_of(name: str) -> list[str]:
+    """The lines of a dump, without the random ones that guard psql."""
+    return [line for line in run("pg_dump", name).splitlines() if "restrict " not in line]
+
+
+def restore(name: str, is_dropped: bool = False) -> list[dict[str, Any]]:
+    """Loads a database from its own dump, as after a replay. Returns the events."""
+    run("pg_dump", "--format=directory", f"--file={VOLUME}/.muster-replayed-1", name)
+    if is_dropped:
+        sql(PRIMARY, f'DROP DATABASE "{name}" WITH (FORCE)')
+    fields = {"server": "db", "name": name, "beside": None, "size": 0, "copies": {}}
+    asked = json.dumps({**fields, "may_replace": True, "restores_service": True})
+    assert json.loads(admin("loading", "check", asked))["warnings"] == []
+    words = [asked, "directory", ".muster-replayed-1"]
+    return [json.loads(line) for line in admin("loading", "load", *words).splitlines()]
+
+
 class Services(unittest.TestCase):
     def setUp(self) -> None:
-        sql(PRIMARY, "DROP TABLE IF EXISTS muster.service")
+        progress.write(connect(), progress.Progress("postgres", "postgres", "initializing"))
 
     def test_the_default_user_is_no_superuser(self) -> None:
         apply("initialize", {"a.sql": b"CREATE TABLE t AS SELECT 1 AS n"})
@@ -75,7 +93,8 @@ class Services(unittest.TestCase):
             b"COMMENT ON EXTENSION earthdistance IS 'from a dump';\n"
             b"SELECT 'CREATE DATABASE \"B-b\"' WHERE true \\gexec\n"
             b'\\connect "B-b";\nCREATE EXTENSION pgcrypto; CREATE TABLE t (a text, b earth);\n'
-            b"COPY t (a) FROM stdin;\n\\N\n\\\\! true\n\\.\n"
+            b"COPY t (a) FROM stdin;\n\\N\n\\.\n"
+            b"COPY t (a) FROM STDIN WITH (FORMAT csv);\n\\! true\n\\.\n"
         )
         second = gzip.compress(b"CREATE TABLE t AS SELECT current_user::text -- the end")
         names = {"user": "My-App", "database": "My Data"}
@@ -87,6 +106,8 @@ class Services(unittest.TestCase):
         kinds = {each.name: each.kind for each in catalog.databases(connect())}
         self.assertEqual(kinds, {"My Data": "linked", "B-b": "other", "postgres": "other"})
         self.assertRaisesRegex(Failure, "Compose service", admin, "links", "unlink", "My-App")
+        drop = ("loading", "check-drop", "db", "My Data")
+        self.assertRaisesRegex(Failure, "Compose service", admin, *drop)
         self.assertEqual(admin("psql", "My Data", "-XAtc", "SELECT current_user"), "My-App")
 
     def test_scripts_create_roles_where_that_is_safe(self) -> None:
@@ -97,9 +118,50 @@ class Services(unittest.TestCase):
         else:
             apply("initialize", scripts)
             self.assertEqual(sql(url("a", "a", "in-script"), "TABLE t"), [])
-            sql(PRIMARY, "DROP TABLE muster.service")
+            self.setUp()
             apply("initialize", scripts)
         self.assertNotIn("in-script", Path("server.log").read_text())
+
+    def test_the_slowest_queries_have_nothing_from_a_script(self) -> None:
+        apply("initialize", {"a.sql": b"ALTER USER postgres PASSWORD 'tracked'"})
+        sql(PRIMARY, "CREATE EXTENSION IF NOT EXISTS pg_stat_statements")
+        self.assertNotIn("tracked", str(sql(PRIMARY, "SELECT query FROM pg_stat_statements")))
+
+    def test_data_without_a_record_is_never_discarded(self) -> None:
+        apply("initialize", {"a.sql": b"CREATE TABLE t AS SELECT 1"})
+        sql(PRIMARY, "DROP TABLE muster.service")
+        self.assertRaisesRegex(Failure, "databases that no deploy has made", apply, "initialize")
+        self.assertEqual(sql(url(), "TABLE t"), [(1,)])
+
+    def test_a_restore_keeps_the_owners_and_grants_of_all_roles(self) -> None:
+        apply("initialize", user="My-App", database="My-App")
+        # A move makes the user a member of each role.
+        sql(PRIMARY, 'CREATE ROLE "A b" ROLE "My-App"; CREATE ROLE reader ROLE "My-App"')
+        sql(PRIMARY, "CREATE DATABASE other OWNER reader")
+        objects = """
+            CREATE SCHEMA s AUTHORIZATION "A b"; CREATE TABLE s.mine ();
+            CREATE TABLE t (id serial); ALTER TABLE t OWNER TO "A b"; GRANT SELECT ON t TO reader;
+            CREATE FUNCTION f() RETURNS text SECURITY DEFINER LANGUAGE sql AS $$SELECT '
+ALTER TABLE s.mine OWNER TO reader;
+'$$;
+            ALTER FUNCTION f OWNER TO "A b"; ALTER TABLE s.mine OWNER TO "My-App";
+            ALTER DEFAULT PRIVILEGES FOR ROLE "A b" GRANT SELECT ON TABLES TO reader;
+            SELECT lo_create(7); ALTER LARGE OBJECT 7 OWNER TO "A b"
+        """
+        for name in ("My-App", "other"):
+            sql(make_dsn(dbname=name), objects)
+            before = schema_of(name)
+            events = restore(name)
+            self.assertEqual(schema_of(name), before)
+            self.assertEqual([each for each in events if "warning" in each], [])
+            self.assertEqual(events[-1]["loaded"]["tables"], 2)
+
+    def test_a_dropped_database_returns_to_the_service(self) -> None:
+        apply("initialize", {"a.sql": b"CREATE DATABASE more"})
+        restore("more", is_dropped=True)
+        self.assertEqual(sql(url("more"), ORDER), sql(url(), ORDER))
+        found = catalog.resolve(connect(), "more")
+        self.assertEqual((found.owner, found.kind), ("postgres", "other"))
 
     def test_a_failed_script_leaves_no_usable_server(self) -> None:
         for text, reason in {
@@ -138,7 +200,8 @@ class Services(unittest.TestCase):
         sql(url("moved", "mover"), "CREATE TABLE t AS SELECT 1")
         self.assertRaisesRegex(Failure, "move of data", apply, "initialize")
         for mode in ("receive", "update", "initialize"):
-            apply(mode, {"a.sql": b"DROP TABLE t"}, user="mover", database="moved")
+            outcome = apply(mode, {"a.sql": b"DROP TABLE t"}, user="mover", database="moved")
+            self.assertEqual(outcome, {"isJustComplete": mode == "update"})
         self.assertEqual(sql(url("moved", "mover"), "TABLE t"), [(1,)])
 
     def test_other_encodings(self) -> None:

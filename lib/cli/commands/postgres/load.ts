@@ -44,6 +44,8 @@ export interface LoadRequest {
   readonly mayBeEmpty?: boolean;
   /** The role that gets the database if that has been dropped. By default one of its name. */
   readonly owner?: string;
+  /** Whether the data comes from the server's own archive. */
+  readonly isRestore?: boolean;
   /** Set if a larger command asks for confirmation, and prints the report for `--json`. */
   readonly isStep?: boolean;
 }
@@ -110,17 +112,27 @@ export async function prepareLoad(
   session: AppSession,
   args: ParsedArguments,
   context: CommandContext,
-  { app, name, description, bytes, mayBeEmpty = true, owner, isStep = false }: LoadRequest,
+  wanted: LoadRequest,
 ): Promise<Load> {
+  const { app, name, description, bytes, mayBeEmpty = true, owner, isStep = false } = wanted;
   const beside = args.text("as") ?? null;
   if (beside !== null && !/^[a-z\d][\w-]{0,62}$/i.test(beside)) {
     throw new UsageError(
       'Invalid --as: expected a letter or digit, then up to 62 letters, digits, "_" and "-"',
     );
   }
-  const { replication } = await findDatabase(session, app);
+  const { view, replication } = await findDatabase(session, app);
   const copies = Object.fromEntries(replication.copies.map(({ id, member }) => [id, member.name]));
-  const request = { server: app, name, beside, size: bytes ?? null, copies, ...owner && { owner } };
+  const request = {
+    server: app,
+    name,
+    beside,
+    size: bytes ?? null,
+    copies,
+    // Older scripts refuse these fields.
+    ...owner && { owner },
+    ...wanted.isRestore && view.project !== undefined && { restores_service: true },
+  };
   const { database, replacedBytes, warnings, loadsAllFormats = false }: Plan = JSON.parse(
     await runAdmin(session, {
       app,

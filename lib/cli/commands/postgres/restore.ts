@@ -75,7 +75,12 @@ async function restore(args: ParsedArguments, context: CommandContext): Promise<
   const description = `its data of ${exactTime(at)} (${
     formatAge(Math.max(0, status.now - at))
   } ago)`;
-  const load = await prepareLoad(session, args, context, { app, name, description });
+  const load = await prepareLoad(session, args, context, {
+    app,
+    name,
+    description,
+    isRestore: true,
+  });
 
   session.say(`Recovering ${load.database} on a temporary server`);
   const request = { app, volume, at, history, args: [load.database] };

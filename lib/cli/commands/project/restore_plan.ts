@@ -139,7 +139,7 @@ async function planDatabases(
   const planned: DatabaseRestore[] = [];
   for (const { name, owner, bytes } of databases) {
     if (done.includes(`${app}/${name}`)) continue;
-    const request = { app, name, owner, bytes, description: "", isStep: true };
+    const request = { app, name, owner, bytes, description: "", isStep: true, isRestore: true };
     planned.push({
       replay,
       load: await prepareLoad(session, args, context, request),

@@ -45,7 +45,7 @@ def _check(request: Request) -> None:
     emit(
         database=plan.current.name if plan.current else request.name,
         replacedBytes=size_of(control, plan.name) if plan.replaced else None,
-        warnings=plan_warnings(control, plan),
+        warnings=plan_warnings(control, plan, request),
         loadsAllFormats=True,
     )
     # The load may start at once, and needs this session's lock.

@@ -12,6 +12,8 @@ from dataclasses import dataclass, field
 
 from layout import Failure
 
+from loading.statements import split
+
 # The database and its extensions exist before pg_restore runs, and its role may not own them.
 PREPARED_KINDS = ("COMMENT - EXTENSION", "DATABASE", "EXTENSION")
 # Kinds of entries that need a superuser, or connect a database to others.
@@ -50,6 +52,7 @@ IDENTIFIER = r'(\w+|"(?:[^"]|"")+")'
 CREATE_EXTENSION = re.compile(
     rf"^CREATE EXTENSION IF NOT EXISTS {IDENTIFIER} WITH SCHEMA {IDENTIFIER};$", re.MULTILINE
 )
+OWNER_CHANGE = re.compile(rf"ALTER .* OWNER TO {IDENTIFIER};", re.DOTALL)
 PRIVILEGE_STATEMENT = re.compile(
     r'^((?:GRANT|REVOKE|ALTER DEFAULT PRIVILEGES) (?:[^";]|"[^"]*")*);$', re.MULTILINE
 )
@@ -89,6 +92,13 @@ def parse_extensions(script: str) -> dict[str, str]:
 def parse_privileges(script: str) -> list[str]:
     """The statements in pg_dump's SQL for ACL entries, without its changes of the grantor."""
     return PRIVILEGE_STATEMENT.findall(script)
+
+
+def parse_owner_changes(script: str, owner: str) -> list[str]:
+    """The statements in pg_dump's SQL that give an object to another role than `owner`."""
+    sql = script.encode()
+    changes = (OWNER_CHANGE.fullmatch(piece.text.decode()) for piece in split(sql, 0, len(sql)))
+    return [each[0] for each in changes if each and _unquote(each[1]) != owner]
 
 
 def has(entries: Iterable[Entry], kind: str) -> bool:

@@ -6,6 +6,7 @@ from typing import Any
 
 from layout import Failure
 from links import catalog
+from service import progress
 
 from loading import temporary
 from loading.control import lock_database, open_control, quote, size_of
@@ -35,6 +36,9 @@ def _find_unused(control: Any, server: str, name: str) -> catalog.Database:
     database = catalog.find(control, name)
     if database is None or database.name != name:
         raise Failure(f"it is none of the databases that muster postgres status {server} lists")
+    service = progress.read(control)
+    if service and (name == service.database or service.user in database.apps):
+        raise Failure("it belongs to a Compose service, whose clients may use it")
     if database.apps:
         commands = " and ".join(f"muster postgres unlink {server} {app}" for app in database.apps)
         raise Failure(f"it is linked to an application: first run {commands}")

@@ -95,7 +95,7 @@ def _configure(control: Any, plan: Plan, name: str, oid: int, search_path: str |
 def _rename(control: Any, plan: Plan, name: str, oid: int) -> str | None:
     old = plan.replaced
     if old is None:
-        kind: catalog.Kind = "linked" if plan.name == plan.owner else "beside"
+        kind: catalog.Kind = "beside" if plan.is_beside and plan.name != plan.owner else "linked"
         catalog.record(control, oid, kind, plan.current.name if plan.current else plan.owner)
         with _ending_sessions(oid):
             control.execute(f"ALTER DATABASE {quote(name)} RENAME TO {quote(plan.name)}")

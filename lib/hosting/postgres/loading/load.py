@@ -25,7 +25,7 @@ HEROKU_PATH = f'"$user", public, {HEROKU_SCHEMA}'
 JOBS = 2
 AS_ADVICE = "With --as NAME, restore omits what needs a superuser, and constraints that fail"
 
-TABLE_COUNT = "SELECT count(*) FROM pg_tables WHERE tableowner = %s"
+TABLE_COUNT = "SELECT count(*) FROM pg_tables WHERE pg_has_role(%s, tableowner, 'USAGE')"
 # An object in a schema depends on it. Extensions do not count, since an unused database has some.
 HAS_OBJECTS = """
 SELECT EXISTS (SELECT FROM pg_largeobject_metadata) OR EXISTS (
@@ -101,7 +101,8 @@ class Attempt:
             staging.hand_over(control, role.name, plan.owner)
             if plan.replaced and not self.may_be_empty:
                 _check_not_emptied(plan.name, role.name)
-            privileges.apply(control, role.name, plan.owner, self._privileges(loader.has_omitted))
+            statements = self._privileges(loader.has_omitted)
+            privileges.apply(control, role.name, plan.service_user or plan.owner, statements)
             summary = _inspect(control, plan, role, oid)
             emit(step=f"{'Exchanging it with' if plan.replaced else 'Naming it'} {plan.name}")
             search_path = HEROKU_PATH if HEROKU_SCHEMA in self.extensions.values() else None
@@ -125,7 +126,15 @@ class Attempt:
         entries = [each for each in self.entries if each.is_a("ACL", "DEFAULT ACL")]
         statements = contents.parse_privileges(self.dump.script(entries))
         # An omitted policy may have limited what a GRANT allows.
-        return [each for each in statements if not has_omitted or each.endswith("FROM PUBLIC")]
+        kept = [each for each in statements if not has_omitted or each.endswith("FROM PUBLIC")]
+        return self._owner_changes(self.dump) + kept
+
+    def _owner_changes(self, dump: Dump) -> list[str]:
+        if self.plan.service_user is None:
+            return []
+        definitions = [each for each in self.entries if not each.is_a("TABLE DATA", "BLOBS")]
+        changes = contents.parse_owner_changes(dump.script(definitions), self.plan.owner)
+        return privileges.with_open_schemas(changes)
 
 
 def _choose_contents(
@@ -165,7 +174,7 @@ def has_objects(database: str) -> bool:
 def _inspect(control: Any, plan: Plan, role: Role, oid: int) -> dict[str, Any]:
     with session_in(role.name) as cursor:
         roles = column(cursor, POLICY_ROLES, plan.owner)
-        tables = column(cursor, TABLE_COUNT, plan.owner)[0]
+        tables = column(cursor, TABLE_COUNT, plan.service_user or plan.owner)[0]
     warn_of(f"some row security policies apply to other roles than {plan.owner}", roles)
     if plan.replaced:
         before = set(column(control, GRANTEES, plan.replaced.oid, plan.owner))

@@ -6,7 +6,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from layout import Failure
-from links import catalog
+from links import catalog, logins
+from service import progress
 
 from loading import temporary
 from loading.control import column, lock_database, session_in, size_of
@@ -78,6 +79,8 @@ class Request:
     may_be_empty: bool = False
     # The role that gets a database which has been dropped. By default one of the same name.
     owner: str | None = None
+    # Set for a restore on the server of a Compose service.
+    restores_service: bool = False
 
 
 @dataclass(frozen=True)
@@ -88,6 +91,11 @@ class Plan:
     owner: str
     # The database whose locale, settings and access it gets. `None` if that has been dropped.
     current: catalog.Database | None
+    # Whether `name` comes from `--as`.
+    is_beside: bool = False
+    # The user of a Compose service, if it has the rights of `owner`. It has those of all the
+    # service's roles, so it can give objects back to them.
+    service_user: str | None = None
 
     @property
     def replaced(self) -> catalog.Database | None:
@@ -103,7 +111,11 @@ def make_plan(control: Any, request: Request) -> Plan:
     # Another load may have replaced it just before the lock.
     current = catalog.find(control, name)
     owner = current.owner if current else request.owner or name
-    plan = Plan(request.server, request.beside or name, owner, current)
+    service = progress.read(control)
+    if service and request.restores_service and not logins.exists(control, owner):
+        owner = service.user
+    user = service.user if service and _has_rights(control, service.user, owner) else None
+    plan = Plan(request.server, request.beside or name, owner, current, bool(request.beside), user)
     _check_owner(control, plan)
     if plan.replaced and not request.beside:
         check_obstacles(control, plan.replaced)
@@ -133,7 +145,7 @@ def check_connections(control: Any, server: str) -> None:
         )
 
 
-def plan_warnings(control: Any, plan: Plan) -> list[str]:
+def plan_warnings(control: Any, plan: Plan, request: Request) -> list[str]:
     """What the operator should know before agreeing to replace a database."""
     if plan.replaced is None:
         return []
@@ -141,7 +153,8 @@ def plan_warnings(control: Any, plan: Plan) -> list[str]:
     if plan.name == plan.owner and (further := catalog.further_names(control, plan.owner)):
         warnings.append(f"the other databases of {plan.owner} are unchanged: {', '.join(further)}")
     with session_in(plan.name) as cursor:
-        if names := column(cursor, OWNED_BY_OTHERS, plan.owner):
+        keeps_owners = request.restores_service and plan.service_user is not None
+        if not keeps_owners and (names := column(cursor, OWNED_BY_OTHERS, plan.owner)):
             warnings.append(f"{plan.owner} will own what other roles own now: {listed(names)}")
         if names := column(cursor, NEVER_LOADED):
             warnings.append(f"these must be created again afterwards: {listed(names)}")
@@ -153,6 +166,11 @@ def current_extensions(plan: Plan) -> set[str]:
         return set()
     with session_in(plan.current.name) as cursor:
         return set(column(cursor, "SELECT extname FROM pg_extension"))
+
+
+def _has_rights(control: Any, member: str, role: str) -> bool:
+    statement = "SELECT pg_has_role(oid, %s, 'USAGE') FROM pg_roles WHERE rolname = %s"
+    return column(control, statement, role, member) == [True]
 
 
 def _check_owner(control: Any, plan: Plan) -> None:

@@ -2,6 +2,8 @@
 
 They name the application's role, so they run once that owns the objects, and with its rights. An
 imported file must never get here, since it could use those rights on the current database.
+
+A Compose service has several roles. Its user runs the statements, and first restores the owners.
 """
 
 from __future__ import annotations
@@ -17,6 +19,24 @@ from sessions import connect
 from loading.control import quote
 from loading.progress import warn_of
 from loading.temporary import session_settings, temporary_role
+
+# A new owner must be able to create objects in the schema. Nobody else can connect yet.
+ON_ALL_SCHEMAS = """
+DO $$DECLARE s regnamespace; BEGIN
+    FOR s IN SELECT oid FROM pg_namespace WHERE pg_has_role(nspowner, 'USAGE') LOOP
+        EXECUTE format('{}', s);
+    END LOOP;
+END$$
+"""
+OPEN_SCHEMAS = ON_ALL_SCHEMAS.format("GRANT CREATE ON SCHEMA %s TO PUBLIC")
+CLOSE_SCHEMAS = ON_ALL_SCHEMAS.format("REVOKE CREATE ON SCHEMA %s FROM PUBLIC")
+
+
+def with_open_schemas(owner_changes: Sequence[str]) -> list[str]:
+    """The schemas change their owners last, so that the same role opens and closes them."""
+    schemas = [each for each in owner_changes if each.startswith("ALTER SCHEMA ")]
+    others = [each for each in owner_changes if each not in schemas]
+    return [OPEN_SCHEMAS, *others, CLOSE_SCHEMAS, *schemas] if others else schemas
 
 
 def apply(control: Any, database: str, owner: str, statements: Sequence[str]) -> None:
@@ -35,7 +55,7 @@ def apply(control: Any, database: str, owner: str, statements: Sequence[str]) ->
                     cursor.execute(statement)
                     # On another role's object, the statement may only warn.
                     has_failed = bool(connection.notices)
-                except psycopg2.ProgrammingError:
+                except (psycopg2.ProgrammingError, psycopg2.NotSupportedError):
                     has_failed = True
                 if has_failed:
                     failed.append(statement)

@@ -68,12 +68,13 @@ def hand_over(control: Any, name: str, owner: str) -> None:
 
 
 def _locale_options(control: Any, plan: Plan) -> str:
-    """The options of CREATE DATABASE for the current database's encoding and collation."""
-    if plan.current is None:
-        return ""
+    """The options of CREATE DATABASE for the current database's encoding and collation.
+
+    If that has been dropped, they are those of any new database.
+    """
     # The columns differ between PostgreSQL's versions.
-    statement = "SELECT to_json(d) FROM pg_database d WHERE oid = %s"
-    row = column(control, statement, plan.current.oid)[0]
+    statement = "SELECT to_json(d) FROM pg_database d WHERE datname = %s"
+    row = column(control, statement, plan.current.name if plan.current else "template1")[0]
     provider = PROVIDERS[row["datlocprovider"]]
     options = {
         "encoding": row["encoding"],

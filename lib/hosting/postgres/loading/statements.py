@@ -25,7 +25,7 @@ TOKEN = re.compile(
 # What can end each kind of token. A doubled quote reads as two tokens, except after "E".
 ESCAPE_STRING = re.compile(rb"\\.|''|(')", re.DOTALL)
 COMMENT_MARK = re.compile(rb"/\*|\*/")
-COPY = re.compile(rb"COPY\s.*\sFROM\s+stdin\s*;", re.IGNORECASE | re.DOTALL)
+COPY = re.compile(rb"COPY\s.*\sFROM\s+stdin(\s.*|\(.*)?;", re.IGNORECASE | re.DOTALL)
 COPY_END = re.compile(rb"\n\\\.\r?\n")
 
 

@@ -32,6 +32,7 @@ def main(command: str) -> None:
     service = setup.Service(**request["service"])
     # This session is never opened again, so a failover cannot go unnoticed between two steps.
     control = connect(settings={**SETTINGS, **UNLOGGED})
+    was_done = progress.is_done(control)
     if command == "initialize":
         setup.initialize(control, service, [Script(**each) for each in request["scripts"]])
     elif command == "receive":
@@ -40,6 +41,7 @@ def main(command: str) -> None:
         setup.update(control, service)
     else:
         raise Failure(f"this release has no command {command}: run muster postgres update")
+    print(json.dumps({"isJustComplete": progress.is_done(control) and not was_done}))
 
 
 def _apply_settings(wanted: dict[str, str]) -> None:

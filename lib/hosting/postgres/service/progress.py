@@ -36,6 +36,11 @@ def read(cursor: Any) -> Progress | None:
     return Progress(*cursor.fetchone())
 
 
+def is_done(cursor: Any) -> bool:
+    progress = read(cursor)
+    return progress is not None and progress.phase == "done"
+
+
 def write(cursor: Any, progress: Progress) -> None:
     replace = "DELETE FROM muster.service; INSERT INTO muster.service VALUES (%s, %s, %s)"
     cursor.execute(TABLE + replace, progress)

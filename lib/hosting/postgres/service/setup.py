@@ -24,6 +24,8 @@ OLD_TEMPLATE = "muster.old_template"
 DATABASES = """
 SELECT datname FROM pg_database WHERE datname NOT IN (current_database(), 'template0', 'template1')
 """
+# A script may have passwords, which neither the log nor `muster postgres status` may show.
+UNRECORDED = {**UNLOGGED, "pg_stat_statements.track": "none"}
 ROLES = "SELECT rolname FROM pg_roles WHERE NOT rolsuper AND rolname !~ '^pg_'"
 
 
@@ -46,6 +48,8 @@ def initialize(control: Any, service: Service, scripts: Sequence[Script]) -> Non
     recorded = progress.lock(control)
     if recorded is not None and recorded.phase == "receiving":
         raise Failure("a move of data into it has begun: deploy again with that data, or purge it")
+    if recorded is None and column(control, DATABASES):
+        raise Failure("it has databases that no deploy has made: drop them, or purge it")
     if recorded is None or recorded.phase != "done":
         extensions.check_available(control, service.extensions)
         progress.write(control, Progress(service.user, service.database, "initializing"))
@@ -156,9 +160,9 @@ def _run_scripts(control: Any, service: Service, scripts: Sequence[Script]) -> N
         login = make_dsn(dbname=database, user=service.user, password=password)
         return connect(login, {"statement_timeout": "0"})
 
-    for name, value in UNLOGGED.items():
+    for name, value in UNRECORDED.items():
         control.execute(f"ALTER ROLE {role} SET {name} = '{value}'")
     for script in scripts:
         script.run(service.database, log_in)
-    for name in UNLOGGED:
+    for name in UNRECORDED:
         control.execute(f"ALTER ROLE {role} RESET {name}")
