@@ -43,6 +43,7 @@ import {
   notIsolated,
   parseAppRequest,
   parseDiskRequest,
+  parseSoftwareRequest,
   parseUsageRequest,
   PORT_CHECK_SERVICE,
   type ProjectView,
@@ -135,7 +136,8 @@ export class Apps implements Part {
       from: "anyone",
       needs: () => ADMIN_NEEDS,
       token: "direct-or-relayed",
-      serve: async () => await this.#accepted().databases.software() as unknown as Json,
+      serve: async (body) =>
+        await this.#accepted().databases.software(parseSoftwareRequest(body)) as unknown as Json,
     },
     [DISK_SERVICE]: {
       from: "anyone",

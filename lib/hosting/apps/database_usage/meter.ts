@@ -73,8 +73,9 @@ export class UsageMeter {
   }
 
   /** What this host has installed. It needs no server, so a plan can ask. */
-  async software(): Promise<HostSoftware> {
-    const start = { command: LIST_SOFTWARE, cwd: "/", stopTimeoutMs: MEASURE_GRACE_MS };
+  async software(settings: readonly string[]): Promise<HostSoftware> {
+    const command = [...LIST_SOFTWARE, ...settings];
+    const start = { command, cwd: "/", stopTimeoutMs: MEASURE_GRACE_MS };
     const { code, out } = await this.#run(start);
     if (code !== 0) throw new ClusterError("FAILED", `Its script exited with ${code}`);
     return readSoftware(out);

@@ -1,6 +1,7 @@
 /** The service that reports what is on a server of `muster postgres`, and how it is used. */
 import { ADMIN_NEEDS, type Need } from "../../../base/core/mod.ts";
-import { boolean, matching, object } from "../../../base/core/shapes/mod.ts";
+import { array, boolean, matching, object } from "../../../base/core/shapes/mod.ts";
+import { EXEC_WORDS } from "./limits.ts";
 
 /** The member with the primary serves this. It takes a {@linkcode UsageRequest}. */
 export const DATABASE_USAGE_SERVICE = "muster.database-usage";
@@ -14,6 +15,8 @@ export interface HostSoftware {
   readonly majors: Readonly<Record<string, readonly string[]>>;
   /** Patroni's version; `null` if it is missing, or a Python module that it needs. */
   readonly patroni: string | null;
+  /** For each major version, the names of the request's settings that it does not accept. */
+  readonly rejected: Readonly<Record<string, readonly string[]>>;
 }
 
 /** The body of a call of {@linkcode DATABASE_USAGE_SERVICE}. */
@@ -72,6 +75,14 @@ export interface QueryUsage {
 
 const app = matching("the name of an application", /^[\w-]{1,63}$/);
 const request = object({ app }, { text: boolean });
+const setting = matching("NAME=VALUE", /^[a-z]\w*=[^\0]*$/);
+const softwareRequest = object({}, { settings: array(setting, EXEC_WORDS) });
+
+/** Validates a call of {@linkcode DATABASE_SOFTWARE_SERVICE}, and returns the settings to try. */
+export function parseSoftwareRequest(body: unknown): readonly string[] {
+  softwareRequest(body, DATABASE_SOFTWARE_SERVICE);
+  return (body as { settings?: string[] }).settings ?? [];
+}
 
 /** Validates a request, or throws `BAD_REQUEST`. */
 export function parseUsageRequest(body: unknown): UsageRequest {

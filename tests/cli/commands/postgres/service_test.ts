@@ -4,8 +4,14 @@ import {
   chooseMajor,
   missingSoftware,
 } from "../../../../lib/cli/commands/postgres/service/hosts.ts";
-import { readSoftware } from "../../../../lib/hosting/apps/database_usage/software.ts";
+import { refusedScripts } from "../../../../lib/cli/commands/postgres/service/scripts.ts";
+import {
+  LIST_SOFTWARE,
+  readSoftware,
+} from "../../../../lib/hosting/apps/database_usage/software.ts";
 import rules from "../../../../lib/hosting/postgres/setting_rules.py" with { type: "text" };
+import { outputOf } from "../../../support/output_of.ts";
+import { NEEDS_PLAIN_SERVER } from "../../../support/plain_postgres.ts";
 
 const ENV = { POSTGRES_PASSWORD: "hunter2" };
 
@@ -45,6 +51,11 @@ Deno.test("what cannot work is refused by name, without the password", () => {
     { env: { POSTGRES_INITDB_ARGS: "--wal-segsize=64" }, name: "--wal-segsize" },
     { command: ["-c", "synchronous_commit=off"], name: "synchronous_commit" },
     { command: ["postgres", "--archive-command=cp %p /x"], name: "archive_command" },
+    { command: ["--shared_preload_libraries=a,/tmp/b"], name: "shared_preload_libraries" },
+    { command: ["--jit_provider=$libdir/../b"], name: "jit_provider" },
+    { command: ["--dynamic_library_path=/tmp:$libdir"], name: "dynamic_library_path" },
+    { command: ["--data_sync_retry=on"], name: "data_sync_retry" },
+    { command: ["--max_wal_senders=0"], name: "max_wal_senders" },
     { command: ["postgres", "-F"], name: "-F" },
     { command: ["sh", "-c", "PGPASSWORD=hunter2 exec postgres"], name: "sh" },
   ];
@@ -68,12 +79,17 @@ Deno.test("the hosts' packages decide the version, and each lack has its command
   const plan = (major: number | undefined, ...listings: string[]) => {
     const hosts = new Map(listings.map((text, index) => [`n${index}`, readSoftware(text)]));
     const chosen = chooseMajor(hosts, major);
-    const refusals = missingSoftware(hosts, { major, extensions: ["vector"] }, chosen);
+    const refusals = missingSoftware(
+      hosts,
+      { major, extensions: ["vector"], settings: {} },
+      chosen,
+    );
     return [chosen, ...refusals.map(describeRefusal)];
   };
   const full = "15 vector\n16 vector\n17 cube vector\npatroni 4.0.10\n";
   const install = "run muster machine upgrade --install";
   assertEquals(plan(13, full), [16]);
+  assertEquals(plan(13, "15 vector\n17 vector\npatroni 4.0.10\n"), [17]);
   assertEquals(plan(undefined, full), [17]);
   assertEquals(plan(16, full, "17 cube\npatroni 3.3.0"), [
     17,
@@ -88,4 +104,39 @@ Deno.test("the hosts' packages decide the version, and each lack has its command
     plan(16, "")[1],
     `PostgreSQL 16 or later is not installed on n0: ${install} postgresql,patroni,python3-etcd`,
   );
+});
+
+Deno.test("the hosts reject unknown and invalid settings", NEEDS_PLAIN_SERVER, async () => {
+  const settings = {
+    work_mem: "1MB",
+    timezone: "Mars/Tharsis",
+    nope: "1",
+    log_line_prefix: "a; $c",
+  };
+  const words = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
+  const hosts = new Map([["n0", readSoftware(await outputOf([...LIST_SOFTWARE, ...words], "/"))]]);
+  const service = { major: undefined, extensions: [], settings };
+  const refusals = missingSoftware(hosts, service, chooseMajor(hosts, undefined));
+  const names = refusals.filter(({ kind }) => kind === "setting").map(({ name }) => name);
+  assertEquals(names, ["timezone", "nope"]);
+});
+
+Deno.test("the plan refuses a psql command, and nothing that only looks like one", () => {
+  const check = (sql: string) =>
+    [...refusedScripts([{ name: "a.sql", bytes: new TextEncoder().encode(sql) }])]
+      .map(describeRefusal);
+  const harmless = [
+    "SELECT 'it''s\n\\i a', \"\\i\", date'\\';",
+    "-- it's \\i\n/* \\i ' */",
+    "DO $é$ $$ ' \n\\i a $é$; SELECT a$b$, $1, $$\\i$$;",
+    "\\set ON_ERROR_STOP on\n\\c other\n\\echo it's\nSELECT 1 \\gexec",
+  ];
+  const unsure = ["SELECT E'\\'\\i';", "/* /* */ \\i */", "COPY t FROM STDIN;\n\\N\n\\.\n"];
+  for (const first of harmless) {
+    for (const second of [...harmless, ...unsure]) assertEquals(check(`${first}\n${second}`), []);
+    const line = first.split("\n").length + 1;
+    assertEquals(check(`${first}\n\\set password 'hunter2'`), [
+      `the script a.sql uses psql's \\set at line ${line}, which is not supported`,
+    ]);
+  }
 });

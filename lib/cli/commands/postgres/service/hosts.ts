@@ -13,30 +13,32 @@ const ROLES_MAJOR = 16;
 
 /**
  * Chooses among the versions that are as new as the image's: the one that the most hosts have, and
- * then the closest. For an image without a version, it takes the newest.
+ * then the oldest that can create roles. For an image without a version, it takes the newest.
  */
 export function chooseMajor(hosts: Hosts, image: number | undefined): number | undefined {
   const installed = [...hosts.values()].flatMap(({ majors }) => Object.keys(majors).map(Number));
   const countOf = (major: number): number => installed.filter((each) => each === major).length;
-  const distanceOf = (major: number): number =>
-    image === undefined ? -major : Math.abs(major - Math.max(image, ROLES_MAJOR));
+  const rankOf = (major: number): number => {
+    if (major < ROLES_MAJOR) return Number.MAX_SAFE_INTEGER;
+    return image === undefined ? -major : major;
+  };
   return installed.filter((major) => major >= Math.max(image ?? 0, OLDEST_MAJOR))
-    .sort((a, b) => countOf(b) - countOf(a) || distanceOf(a) - distanceOf(b))[0];
+    .sort((a, b) => countOf(b) - countOf(a) || rankOf(a) - rankOf(b))[0];
 }
 
-/** What the hosts lack for a server of version `major`, which is `undefined` if none would do. */
+/** What the hosts lack or reject for version `major`, which is `undefined` if none would do. */
 export function missingSoftware(
   hosts: Hosts,
-  service: Pick<PostgresService, "major" | "extensions">,
+  service: Pick<PostgresService, "major" | "extensions" | "settings">,
   major: number | undefined,
 ): ServiceRefusal[] {
   const refusals: ServiceRefusal[] = [];
   const need = (
-    what: Pick<ServiceRefusal, "kind" | "name" | "install">,
+    what: Pick<ServiceRefusal, "kind" | "name" | "install"> & { reason?: string },
     isPresent: (host: HostSoftware) => boolean,
   ): void => {
     const lacking = [...hosts].filter(([, host]) => !isPresent(host)).map(([name]) => name);
-    if (lacking.length > 0) refusals.push({ ...what, reason: "is not installed", hosts: lacking });
+    if (lacking.length > 0) refusals.push({ reason: "is not installed", ...what, hosts: lacking });
   };
   const version = major ?? Math.max(service.major ?? 0, OLDEST_MAJOR);
   // A distribution has packages for only one version, and `postgresql` installs that.
@@ -54,6 +56,10 @@ export function missingSoftware(
     // PostgreSQL's own package may bring the extension.
     const isPresent = ({ majors }: HostSoftware) => majors[version]?.includes(name) ?? true;
     need({ kind: "extension", name, install: [packageOf(name, version)] }, isPresent);
+  }
+  for (const name of Object.keys(service.settings)) {
+    const reason = `is unknown to PostgreSQL ${version}, or has an invalid value`;
+    need({ kind: "setting", name, reason }, ({ rejected }) => !rejected[version]?.includes(name));
   }
   return refusals;
 }

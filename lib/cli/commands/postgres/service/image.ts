@@ -35,7 +35,8 @@ const IGNORED = new RegExp(
 /** Each pattern matches `NAME=VALUE`. They cover `FIXED` in `setting_rules.py`. */
 const REFUSED: readonly { readonly pattern: RegExp; readonly reason: string }[] = [
   {
-    pattern: /^(fsync|full_page_writes)=|^synchronous_commit=(?!remote_apply$)/,
+    pattern:
+      /^(fsync|full_page_writes)=|^data_sync_retry=(?!off$)|^synchronous_commit=(?!remote_apply$)/,
     reason: "would let the server lose commits",
   },
   {
@@ -43,8 +44,13 @@ const REFUSED: readonly { readonly pattern: RegExp; readonly reason: string }[] 
     reason: "cannot work: the server has no TLS, and Muster encrypts its traffic",
   },
   {
-    pattern: /^((config|hba|ident|promote_trigger)_file|include\w*)=/,
+    pattern: /^((config|hba|ident|promote_trigger)_file|include\w*|krb_server_keyfile)=/,
     reason: "names a file that only the container has",
+  },
+  {
+    pattern:
+      /^(\w+_library_path=|extension_control_path=|(\w+_libraries|jit_provider)=.*(?<!\$libdir)\/)/,
+    reason: "would load code from a path on the host: give only a library's name",
   },
   {
     pattern: /^(archive_|restore_command=)/,
@@ -54,7 +60,10 @@ const REFUSED: readonly { readonly pattern: RegExp; readonly reason: string }[] 
     pattern: /^(primary|recovery|synchronous_standby_names=|hot_standby=|wal_log_hints=)/,
     reason: "would break replication or failover",
   },
-  { pattern: /^wal_level=minimal$/i, reason: "would break replication" },
+  {
+    pattern: /^(wal_level=minimal|max_(wal_senders|replication_slots)=[0-2])$/i,
+    reason: "would break replication",
+  },
   { pattern: /^default_transaction_read_only=/, reason: "would keep the server from being set up" },
 ];
 /** The options of `initdb` that decide the encoding and the order of text. */

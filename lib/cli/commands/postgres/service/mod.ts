@@ -2,12 +2,13 @@
  * A server of `muster postgres` that stands in for the official PostgreSQL image of a Compose
  * service. Its side on the server is `lib/hosting/postgres/service`.
  *
- * | owns                                          | file       |
- * |-----------------------------------------------|------------|
- * | the description of a service, and refusals    | `model.ts` |
- * | reading the image's variables and command     | `image.ts` |
- * | whether the hosts have the packages           | `hosts.ts` |
- * | checking, deploying and setting up the server | `steps.ts` |
+ * | owns                                          | file         |
+ * |-----------------------------------------------|--------------|
+ * | the description of a service, and refusals    | `model.ts`   |
+ * | reading the image's variables and command     | `image.ts`   |
+ * | whether the hosts have the packages           | `hosts.ts`   |
+ * | checking init scripts before a server exists  | `scripts.ts` |
+ * | checking, deploying and setting up the server | `steps.ts`   |
  *
  * @module
  */

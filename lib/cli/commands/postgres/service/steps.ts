@@ -5,10 +5,12 @@ import {
   DATABASE_SOFTWARE_SERVICE,
   type HostSoftware,
 } from "../../../../hosting/apps/protocol/mod.ts";
+import { BACKUPS_SERVICE } from "../../../../hosting/backups/protocol/mod.ts";
 import { applicationOf, LINK_KEY, type TemplateOptions } from "../../../../hosting/postgres/mod.ts";
 import type { ParsedArguments } from "../../../arguments/flags.ts";
 import type { CommandContext } from "../../../context.ts";
-import { HOST_SOFTWARE_MS, INIT_SCRIPTS_BYTES, POSTGRES_COMMAND_MS } from "../../../limits.ts";
+import { HOST_SOFTWARE_MS, POSTGRES_COMMAND_MS } from "../../../limits.ts";
+import { backupStatus } from "../../../programs/database_servers.ts";
 import type { AppSession } from "../../apps/mod.ts";
 import { eligibleHosts } from "../cluster_fit.ts";
 import { databaseIn, findDatabase, runAdmin } from "../database.ts";
@@ -16,6 +18,7 @@ import { awaitReady, deployTemplate, freePort } from "../deploy.ts";
 import { reportChange } from "../set.ts";
 import { chooseMajor, type Hosts, missingSoftware } from "./hosts.ts";
 import { describeRefusal, type PostgresService, type ServiceRefusal } from "./model.ts";
+import { refusedScripts } from "./scripts.ts";
 
 /** The outcome of {@linkcode checkService}. */
 export interface ServiceCheck {
@@ -40,9 +43,10 @@ export async function checkService(
 ): Promise<ServiceCheck> {
   const { apps } = await session.ask({ op: "list" });
   const described = isDeployed(apps, service) ? await describe(session, service) : undefined;
-  const { hosts, refusals } = await askHosts(session, await optionsFor(session, apps, service));
+  const options = await optionsFor(session, apps, service);
+  const { hosts, refusals } = await askHosts(session, options, service.settings);
   const major = described?.major ?? chooseMajor(hosts, service.major);
-  refusals.push(...missingSoftware(hosts, service, major), ...oversizedScripts(service));
+  refusals.push(...missingSoftware(hosts, service, major), ...refusedScripts(service.scripts));
   if (described !== undefined) refusals.push(...conflictsWith(described, service));
   return { refusals, major };
 }
@@ -91,7 +95,19 @@ export async function applyService(
   const scripts = (mode === "initialize" ? service.scripts : [])
     .map(({ name, bytes }) => ({ name, encoded: bytes.toBase64() }));
   const wanted = { user, password, database, encoding, locale, extensions, major };
-  await run(mode, `set up ${app}`, { service: wanted, scripts });
+  const outcome = JSON.parse(await run(mode, `set up ${app}`, { service: wanted, scripts }));
+  if (outcome.isJustComplete) await startBackup(session, app);
+}
+
+/** A server's first backup starts with the server, and so lacks the service's roles and data. */
+async function startBackup(session: AppSession, app: string): Promise<void> {
+  const timeoutMs = POSTGRES_COMMAND_MS;
+  const status = await backupStatus(session.client, timeoutMs);
+  if (status instanceof ClusterError || status.settings === null) return;
+  const request = { op: "run", task: crypto.randomUUID() };
+  await session.client.askMaster(BACKUPS_SERVICE, request, { timeoutMs }).catch(() => {
+    session.warn([`No backup has the data of ${app} yet: run muster backups run`]);
+  });
 }
 
 /** Throws if another application has the server's name. */
@@ -119,10 +135,11 @@ async function describe(session: AppSession, { server }: PostgresService): Promi
   return JSON.parse(await runAdmin(session, { ...request, timeoutMs: POSTGRES_COMMAND_MS }));
 }
 
-/** Asks each member that could get a copy what it has installed. */
+/** Asks each member that could get a copy what it has installed, and if the settings are valid. */
 async function askHosts(
   session: AppSession,
   options: TemplateOptions,
+  given: PostgresService["settings"],
 ): Promise<{ hosts: Hosts; refusals: ServiceRefusal[] }> {
   const application = applicationOf(options) as unknown as JsonObject;
   const plan = await session.ask({
@@ -132,12 +149,16 @@ async function askHosts(
     assumedSecrets: [LINK_KEY],
   });
   const eligible = await eligibleHosts(session, plan, options);
+  // A name with a dot is always accepted, and its value may be an application's secret.
+  const settings = Object.entries(given).filter(([name]) => !name.includes("."))
+    .map(([name, value]) => `${name}=${value}`);
   const hosts = new Map<string, HostSoftware>();
   const refusals: ServiceRefusal[] = [];
   for (const { id, name } of plan.members.filter(({ id }) => eligible.includes(id))) {
     try {
       const call = { service: DATABASE_SOFTWARE_SERVICE, node: id, timeoutMs: HOST_SOFTWARE_MS };
-      hosts.set(name, await session.client.call({ ...call, body: {} }) as unknown as HostSoftware);
+      const software = await session.client.call({ ...call, body: { settings } });
+      hosts.set(name, software as unknown as HostSoftware);
     } catch (error) {
       const { code, message } = ClusterError.from(error);
       const reason = code === "UNKNOWN_SERVICE"
@@ -147,18 +168,6 @@ async function askHosts(
     }
   }
   return { hosts, refusals };
-}
-
-function oversizedScripts({ scripts }: PostgresService): ServiceRefusal[] {
-  let bytes = 0;
-  for (const script of scripts) {
-    bytes += script.bytes.length;
-    if (bytes <= INIT_SCRIPTS_BYTES) continue;
-    const reason = `brings the init scripts above ${INIT_SCRIPTS_BYTES / 2 ** 20} MiB: ` +
-      "load it with muster postgres import";
-    return [{ kind: "script", name: script.name, reason }];
-  }
-  return [];
 }
 
 /** What the file may not change once the server exists. */
