@@ -126,7 +126,9 @@ def _initialize(major: str) -> None:
         locale.append("--locale-provider=builtin")
     finish_swap()
     flags = ["-U", USER, "-E", "UTF8", "--data-checksums", "--auth=reject", *locale]
-    _run([program("initdb", major), "-D", str(NEW), *flags])
+    # A service's container does not have the host's time zone, which initdb would choose.
+    environment = None if USER == "postgres" else {"TZ": "UTC", **os.environ}
+    _run([program("initdb", major), "-D", str(NEW), *flags], environment=environment)
     if USER != "postgres":
         server = [program("postgres", major), "--single", "-D", str(NEW), "--exit_on_error=on"]
         _run([*server, "template1"], f'ALTER DATABASE postgres RENAME TO "{ADMIN_DATABASE}"\n')
@@ -237,9 +239,9 @@ def _options(settings: dict[str, str]) -> list[str]:
     return [f"--{name}={value}" for name, value in settings.items()]
 
 
-def _run(command: list[str], text: str = "") -> None:
-    code = subprocess.run(command, input=text.encode(), stdout=subprocess.DEVNULL).returncode
-    _check_exit(command, code)
+def _run(command: list[str], text: str = "", environment: dict[str, str] | None = None) -> None:
+    ended = subprocess.run(command, input=text.encode(), stdout=subprocess.DEVNULL, env=environment)
+    _check_exit(command, ended.returncode)
 
 
 def _check_exit(command: list[str], code: int) -> None:
