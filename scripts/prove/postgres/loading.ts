@@ -34,6 +34,11 @@ export const LOADING: Record<string, Scenario> = {
     await runPythonTests("loading_test");
   },
 
+  /** Writes, locks, kills and crashes during the move of a Compose service's data. */
+  async "move-faults"() {
+    await runPythonTests("moving_test.Faults");
+  },
+
   /** Imports a dump, undoes that, and copies the result to another server. */
   async "import-and-copy"(lab) {
     const sessions = await lab.superuser(SHOP_SESSIONS);

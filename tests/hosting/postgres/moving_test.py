@@ -18,18 +18,23 @@ import unittest
 from contextlib import closing
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import plain_server
 import psycopg2
-from layout import Failure, program
+from layout import Failure, data_major, program
 from loading.control import quote
+from loading.progress import RESERVE_BYTES
 from moving import target
+from moving.commands import Move
+from moving.source import Service
 from plain_server import admin, run, sql
 from psycopg2.errors import InsufficientPrivilege
 from psycopg2.extensions import make_dsn
 from sessions import PRIMARY, connect
 
 PORT = 15433
+HANG_SECONDS = 60
 PASSWORD = "it's a \\ p%ssword"
 ODD = 'odd = "%s" \'name'
 ORDER = "SELECT x FROM unnest(ARRAY['De Luca', 'apple', 'Dean', 'Zoe', 'émile']) x ORDER BY x"
@@ -153,6 +158,12 @@ class Case(unittest.TestCase):
         sql(old(database), statement)
         self.addCleanup(sql, old(database), undo)
 
+    def configure(self, lines: str) -> None:
+        """Appends to the source's postgresql.conf."""
+        file = Path("source/postgresql.conf")
+        self.addCleanup(file.write_text, file.read_text())
+        file.write_text(f"{file.read_text()}\n{lines}\n")
+
     def refused(self, pattern: str, command: str = "try", **changes: Any) -> None:
         self.assertRaisesRegex(Failure, pattern, moving, command, **changes)
         self.assertEqual(sql(PRIMARY, LEFTOVERS), [])
@@ -175,22 +186,21 @@ class Essentials(Case):
             {kind for kind, _ in survey("shop") | survey("postgres")} - {"locale"},
             {"materialized-view"},
         )
-        # ICU must sort all of ASCII as glibc does.
-        for line in moving("try"):
-            self.assertNotRegex(line.get("warning", ""), "differently: [ -~]")
+        moving("try")
         self.assertEqual(sql(PRIMARY, "SELECT 1 FROM pg_database WHERE datname = 'shop'"), [])
         lingering = connect(old("shop"), {})
         lingering.execute("BEGIN; DELETE FROM orders")
         done = moving("move", fence=5)[-1]["done"]
         self.assertRaises(psycopg2.Error, lingering.execute, "COMMIT")
-        self.assertEqual(done["databases"], ["alpine", ODD, "postgres", "shop", "template1"])
-        self.assertEqual((done["tables"], done["rows"]), (9, 1007))
+        self.assertEqual(done, {"databases": 5, "tables": 9, "rows": 1007})
 
         for statement in (
             "SELECT id, name::text, t::text, j, a, i, f::numeric FROM orders ORDER BY id",
             "SELECT lo_get(8)::text, upper('é')",
             "TABLE private ORDER BY 1",
             ORDER,
+            # ICU must sort all of ASCII as glibc does.
+            "SELECT 'a' || chr(n) || 'b' FROM generate_series(32, 126) n ORDER BY 1",
         ):
             self.assertEqual(sql(new("shop"), statement), sql(old("shop"), statement))
         self.assertEqual(sql(new("alpine"), ORDER), sql(old("alpine"), ORDER))
@@ -254,6 +264,43 @@ class Essentials(Case):
             "SUPERUSER of the role boss.*session_preload_libraries.*auto_explain.log_format"
         )
 
+    def test_the_survey_finds_what_a_dump_would_omit(self) -> None:
+        Path("source/extra.conf").write_text("seq_page_cost = 2")
+        self.configure("include 'extra.conf'\nmax_connections = 200")
+        Path("space").mkdir()
+        space = f"CREATE TABLESPACE space LOCATION '{Path('space').resolve()}'"
+        self.change("postgres", space, "DROP TABLESPACE space")
+        self.change(
+            "postgres",
+            "CREATE SUBSCRIPTION s CONNECTION '' PUBLICATION p"
+            " WITH (connect = false, slot_name = NONE)",
+            "DROP SUBSCRIPTION s",
+        )
+        self.change(
+            "postgres",
+            "CREATE FUNCTION f() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';"
+            "CREATE EVENT TRIGGER e ON sql_drop EXECUTE PROCEDURE f()",
+            "DROP EVENT TRIGGER e; DROP FUNCTION f",
+        )
+        for kind in ("LANGUAGE plpgsql", "SCHEMA pg_catalog"):
+            self.change(
+                "postgres",
+                f"REVOKE USAGE ON {kind} FROM PUBLIC",
+                f"GRANT USAGE ON {kind} TO PUBLIC",
+            )
+        self.assertEqual(
+            {each for each in survey("postgres") if each[0] != "locale"},
+            {
+                ("configuration", "seq_page_cost"),
+                ("configuration", "max_connections"),
+                ("tablespace", "space"),
+                ("subscription", "s"),
+                ("object", "event trigger e"),
+                ("grant", "language plpgsql"),
+                ("grant", "schema pg_catalog"),
+            },
+        )
+
 
 class Faults(Case):
     def test_the_trial_names_what_would_fail(self) -> None:
@@ -298,6 +345,66 @@ class Faults(Case):
             sql(old(), statement)
             self.assertIn(reason, script.communicate()[1].decode())
             self.assertEqual(script.returncode, 1)
+
+    def test_a_materialized_view_shows_only_the_rows_that_its_owner_may_see(self) -> None:
+        script = """
+        CREATE MATERIALIZED VIEW mine AS TABLE private; ALTER TABLE mine OWNER TO app;
+        CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM mine;
+        REFRESH MATERIALIZED VIEW mine; REFRESH MATERIALIZED VIEW counted
+        """
+        self.change("shop", script, "DROP MATERIALIZED VIEW mine CASCADE")
+        moving("move")
+        for address in (old("shop"), new("shop")):
+            self.assertEqual(sql(address, "SELECT * FROM mine, counted"), [("app", 1)])
+
+    def test_a_prepared_transaction_fails_the_move_before_the_dump(self) -> None:
+        self.change("postgres", "BEGIN; LOCK t; PREPARE TRANSACTION 'p'", "ROLLBACK PREPARED 'p'")
+        output = subprocess.run(
+            [sys.executable, "admin.py", "moving", "move"],
+            input=request(),
+            capture_output=True,
+            timeout=HANG_SECONDS,
+        )
+        self.assertEqual(output.stdout, b"")
+        self.assertIn(b"open or prepared transaction", output.stderr)
+
+    def test_a_lock_in_the_source_is_not_awaited_forever(self) -> None:
+        holder = connect(old(ODD), {})
+        self.addCleanup(holder.connection.close)
+        holder.execute("BEGIN; LOCK s.t")
+        self.refused("in the database odd.*timeout")
+
+    def test_the_trial_refuses_another_time_zone(self) -> None:
+        self.addCleanup(sql, old(), "SELECT pg_reload_conf()")
+        self.configure("timezone = '<+03>-3'")
+        sql(old(), "SELECT pg_reload_conf()")
+        while sql(old(), "SHOW timezone") != [("<+03>-3",)]:
+            time.sleep(0.05)
+        self.refused(r"TimeZone would change from '<\+03>-3' to")
+        for name in map(quote, (ODD, "postgres", "shop")):
+            statement = f"ALTER DATABASE {name} SET timezone = '<+03>-3'"
+            self.change("postgres", statement, f"ALTER DATABASE {name} RESET timezone")
+        moving("try")
+
+    def test_the_server_has_the_time_zone_of_a_container(self) -> None:
+        Path("fresh/data").mkdir(parents=True)
+        script = f"import files; files._initialize('{data_major()}')"
+        run("env", "-C", "fresh", "-u", "TZ", "PYTHONPATH=..", sys.executable, "-c", script)
+        self.assertRegex(Path("fresh/data/pg/postgresql.conf").read_text(), "\ntimezone = '?UTC")
+
+    def test_the_trial_refuses_an_older_server_and_a_full_disk(self) -> None:
+        service = Service("127.0.0.1", PORT, "postgres", PASSWORD)
+        control = target.open_exclusively()
+        self.addCleanup(control.connection.close)
+        move = Move(control, service, ["pg_buffercache"], {"copy0": "ada"})
+        with patch("moving.commands.data_major", return_value="9"):
+            self.assertRaisesRegex(Failure, "and the server only 9", move.rehearse)
+        with patch("loading.plan.free_bytes", return_value=RESERVE_BYTES + (1 << 20)):
+            self.assertRaisesRegex(Failure, "but ada has 513 MiB free", move.rehearse)
+            # The next move drops the databases of this one, so it needs no more space.
+            control.execute("SELECT pg_advisory_unlock_all()")
+            moving("move")
+            move._check_disks()
 
     def test_it_starts_again_after_a_kill_or_crash(self) -> None:
         for step in ("database postgres", "database shop", "Comparing", "done"):

@@ -1,17 +1,12 @@
-"""Chooses a moved database's locale, and reports how its order differs from the source's."""
+"""Chooses a moved database's locale, which sorts as the source's does."""
 
 from __future__ import annotations
 
-import string
-from difflib import SequenceMatcher
 from typing import Any
 
 from loading.control import column
 from loading.staging import PROVIDERS
 from service import locales
-
-SAMPLES = ["ab", *(f"a{each}b" for each in string.printable.strip() + " ")]
-UNICODE_SAMPLES = [f"a{each}b" for each in "áàâäåæçčéèêëíñóöøšßúüýžÄÉÖÜαΩаЯ中文あア한"]
 
 
 def options_for(control: Any, source: Any, row: dict[str, Any]) -> str:
@@ -30,14 +25,3 @@ def options_for(control: Any, source: Any, row: dict[str, Any]) -> str:
         f" {'ICU_RULES %(daticurules)s' if row.get('daticurules') else ''}"
     )
     return str(control.mogrify(options, row).decode())
-
-
-def misplaced_characters(source: Any, target: Any, encoding: str) -> list[str]:
-    """The sampled characters that sort differently in two databases."""
-    samples = SAMPLES + UNICODE_SAMPLES if encoding == "UTF8" else SAMPLES
-    statement = "SELECT sample FROM unnest(%s) sample ORDER BY 1"
-    before = column(source, statement, samples)
-    after = column(target, statement, samples)
-    blocks = SequenceMatcher(None, before, after, autojunk=False).get_matching_blocks()
-    kept = {each for start, _, size in blocks for each in before[start : start + size]}
-    return [each[1:-1] for each in samples if each not in kept and each[1:-1]]

@@ -1,4 +1,4 @@
-"""The server side of `lib/cli/commands/postgres/move.ts`: a move, and the trial that precedes it.
+"""The server side of `lib/cli/commands/postgres/moving/move.ts`: a move and its trial.
 
 The request comes on stdin, since it has the source's password.
 """
@@ -16,13 +16,13 @@ from typing import Any
 import psycopg2
 from layout import Failure, data_major
 from links import catalog
-from loading.control import column, quote, size_of
+from loading.control import column, quote
 from loading.exchange import commit
 from loading.plan import check_disks
 from loading.progress import Progress, emit
 from loading.temporary import PREFIX, discard, temporary_role
 
-from moving import collation, comparison, databases, roles, target
+from moving import comparison, databases, roles, target
 from moving.databases import Copy, reader_role, session_of
 from moving.source import Service
 
@@ -61,20 +61,15 @@ class Move:
         self._check_disks()
         roles.create(self.control, source_roles)
         progress = Progress(self.replicas)
-        misplaced = set()
         for name, row in rows.items():
             with self._copy(source_roles, name, row) as copy:
                 self._load(copy, progress, "--schema-only")
-                with self.service.session(name) as old, session_of(
-                    copy.role, copy.role.name
-                ) as new:
-                    comparison.check_equal(
-                        name, comparison.read_schema(old), comparison.read_schema(new)
-                    )
-                    misplaced.update(collation.misplaced_characters(old, new, row["encoding"]))
-        if misplaced:
-            characters = " ".join(sorted(misplaced))
-            emit(warning=f"the server sorts these sampled characters differently: {characters}")
+                with self.service.session(name) as cursor:
+                    schema = comparison.read_schema(cursor)
+                with session_of(copy.role, copy.role.name) as cursor:
+                    comparison.check_equal(name, schema, comparison.read_schema(cursor))
+                if any(each.startswith("relation ") for each in schema):
+                    copy.check_initdb_settings()
         emit(done={})
 
     def run(self, fence: int) -> None:
@@ -83,6 +78,8 @@ class Move:
         target.pass_fence(control, fence)
         target.check_unused(control)
         self.service.end_sessions()
+        # A client may have left a prepared transaction when it stopped.
+        self.service.check_no_open_writes()
         source_roles, rows = self._read_and_check()
         schema_marks = {name: self.service.schema_mark(name) for name in rows}
         target.empty(control, source_roles.user)
@@ -103,8 +100,7 @@ class Move:
         if self.service.write_mark() != mark:
             self._compare_with_source(loaded, schema_marks)
         counts = [count for each in loaded.values() for count in comparison.row_counts(each)]
-        size = sum(size_of(control, name) for name in rows)
-        emit(done={"databases": [*rows], "tables": len(counts), "rows": sum(counts), "bytes": size})
+        emit(done={"databases": len(rows), "tables": len(counts), "rows": sum(counts)})
 
     def _read_and_check(self) -> tuple[roles.Roles, dict[str, dict[str, Any]]]:
         major = self.service.major()
@@ -121,8 +117,10 @@ class Move:
         return source_roles, rows
 
     def _check_disks(self) -> None:
+        """The databases of an earlier attempt count as free space, since a move drops them."""
         with self.service.session() as cursor:
-            check_disks(self.control, self.replicas, int(column(cursor, SIZE)[0]))
+            growth = int(column(cursor, SIZE)[0]) - column(self.control, SIZE)[0]
+        check_disks(self.control, self.replicas, max(0, growth))
 
     @contextmanager
     def _copy(self, source_roles: roles.Roles, name: str, row: dict[str, Any]) -> Iterator[Copy]:

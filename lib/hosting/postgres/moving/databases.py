@@ -13,7 +13,7 @@ from links import catalog
 from loading import contents, extensions, search_path, sources, temporary
 from loading.control import column, quote, session_in, size_of
 from loading.dump import Dump, RestoreFailure
-from loading.loader import Loader
+from loading.loader import STRICT, Loader
 from loading.plan import Plan
 from loading.progress import Progress, listed
 from loading.temporary import Role, temporary_role
@@ -23,11 +23,12 @@ from sessions import connect, startup_options
 from moving import collation, roles
 from moving.comparison import VALUE_SETTINGS
 from moving.roles import Roles
-from moving.source import Service
+from moving.source import LOCK_WAIT_MS, READ_ONLY, Service
 
 # The server has no other clients yet, so a load may take more of it than that of `import`.
 JOBS = 4
 PRIVILEGES = ("CONNECT", "CREATE", "TEMPORARY")
+REFRESH = "MATERIALIZED VIEW DATA"
 
 DATABASES = """
 SELECT datname, to_jsonb(d) || jsonb_build_object(
@@ -44,6 +45,12 @@ SCHEMAS = """
 SELECT nspname, pg_get_userbyid(nspowner) FROM pg_namespace n
 WHERE nspname !~ '^(pg_|information_schema$)' AND NOT EXISTS (
     SELECT FROM pg_depend WHERE classid = n.tableoid AND objid = n.oid AND deptype = 'e')
+"""
+# initdb takes these from its environment, and they change what a client's statement stores. A
+# role's own setting hides the database's, and is moved with the role.
+INITDB_SETTINGS = """
+SELECT name, regexp_replace(reset_val, '^(Etc/)?(UTC|GMT)0?$', 'UTC', 'i') FROM pg_settings
+WHERE name IN ('DateStyle', 'TimeZone', 'default_text_search_config') AND source !~ 'user'
 """
 
 
@@ -100,12 +107,25 @@ class Copy:
     def load(self, progress: Progress, approved: Collection[str], *dump_flags: str) -> None:
         """`approved` are the extensions that may be created although they need a superuser."""
         with sources.opened("server") as file:
-            file.dump(self.service.login(self.name), progress, *dump_flags)
+            lock_wait = f"--lock-wait-timeout={LOCK_WAIT_MS}"
+            file.dump(self.service.login(self.name), progress, lock_wait, *dump_flags)
             dump = Dump(file, progress, keeps_owners=True)
             self._check_extensions(dump.extensions, approved)
             self._create(dump)
             self._fill(dump, progress)
         self._remove_scaffolding()
+
+    def check_initdb_settings(self) -> None:
+        with self.service.session(self.name, READ_ONLY) as old, session_in(self.role.name) as new:
+            old.execute(INITDB_SETTINGS)
+            new.execute(INITDB_SETTINGS)
+            on_server = dict(new.fetchall())
+            for name, value in old:
+                if value != on_server[name]:
+                    raise Failure(
+                        f"in the database {self.name}, {name} would change from '{value}' to"
+                        f" '{on_server[name]}': choose one with ALTER DATABASE … SET {name}"
+                    )
 
     def publish(self) -> int:
         """Gives the database its name and properties in the open transaction. Returns its OID."""
@@ -179,8 +199,13 @@ class Copy:
         loader = Loader(
             dump, progress, login, lambda: size_of(self.control, self.role.name), JOBS, False
         )
+        # `Loader` would refresh these before it enables row security, which reveals hidden rows.
+        refreshes = [each for each in entries if each.is_a(REFRESH)]
+        rest = [each for each in entries if not each.is_a("SCHEMA", REFRESH)]
         try:
-            loader.load([each for each in entries if not each.is_a("SCHEMA")], drops_checks=False)
+            loader.load(rest, drops_checks=False)
+            if refreshes:
+                dump.restore(refreshes, [STRICT, "--enable-row-security"], login, loader.measure)
         except RestoreFailure as error:
             # The details quote a row, which may have a password.
             raise Failure(re.sub(r" (DETAIL|CONTEXT): .*", "", str(error))) from None

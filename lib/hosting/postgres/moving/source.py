@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from typing import Any
@@ -16,15 +16,17 @@ from sessions import CONNECT_SECONDS, cause_of, connect, startup_options
 
 from moving.comparison import VALUE_SETTINGS
 
-SETTINGS = {
-    **VALUE_SETTINGS,
+# Without a limit, another session's lock could keep the clients stopped forever.
+LOCK_WAIT_MS = 30_000
+READ_ONLY = {
     "default_transaction_isolation": "read committed",
     "default_transaction_read_only": "on",
-    "lock_timeout": "0",
+    "lock_timeout": str(LOCK_WAIT_MS),
     "role": "none",
     "search_path": "pg_catalog",
     "statement_timeout": "0",
 }
+SETTINGS = {**READ_ONLY, **VALUE_SETTINGS}
 # Without this, libpq would offer the source the password of this server's superuser.
 NO_PASSWORD_FILE = "/dev/null/pgpass"
 END_SECONDS = 60
@@ -58,7 +60,9 @@ class Service:
     password: str = field(repr=False)
 
     @contextmanager
-    def session(self, database: str = "postgres") -> Iterator[Any]:
+    def session(
+        self, database: str = "postgres", settings: Mapping[str, str] = SETTINGS
+    ) -> Iterator[Any]:
         address = make_dsn(
             host=self.host,
             port=self.port,
@@ -68,7 +72,7 @@ class Service:
             passfile=NO_PASSWORD_FILE,
         )
         try:
-            cursor = connect(address, {**SETTINGS, "client_encoding": "UTF8"})
+            cursor = connect(address, {**settings, "client_encoding": "UTF8"})
         except psycopg2.OperationalError as error:
             raise Failure(f"the login to the service failed: {cause_of(error)}") from error
         with closing(cursor.connection):
@@ -101,11 +105,15 @@ class Service:
                     raise Failure(f"a session of the service has not ended in {END_SECONDS} s")
                 time.sleep(POLL_SECONDS)
 
-    def write_mark(self) -> str:
-        """A value that changes with every transaction that writes, including autovacuum's."""
+    def check_no_open_writes(self) -> None:
         with self.session() as cursor:
             if column(cursor, OPEN_WRITES):
                 raise Failure("the service has an open or prepared transaction that has written")
+
+    def write_mark(self) -> str:
+        """A value that changes with every transaction that writes, including autovacuum's."""
+        self.check_no_open_writes()
+        with self.session() as cursor:
             return str(column(cursor, "SELECT txid_current_snapshot()::text")[0])
 
     def schema_mark(self, database: str) -> list[Any]:

@@ -24,10 +24,12 @@ WITH server_findings (kind, name) AS (
     WHERE datname <> 'template0' AND (NOT datallowconn OR datconnlimit = -2)
     UNION ALL SELECT 'alter-system', name FROM pg_file_settings
     WHERE sourcefile ~ '/postgresql\.auto\.conf$'
-    -- The other lines of the data directory's postgresql.conf are from initdb and the image.
-    UNION ALL SELECT 'configuration', name FROM pg_file_settings
-    WHERE applied AND sourcefile = current_setting('data_directory') || '/postgresql.conf'
-        AND name !~* '^(listen_addresses|max_connections|shared_buffers|m.._wal_size|lc_.*|port)$'
+    -- The excluded lines are from initdb and the image. The trial checks those that affect data.
+    UNION SELECT 'configuration', name FROM pg_file_settings
+    WHERE current_setting('config_file') = current_setting('data_directory') || '/postgresql.conf'
+        AND sourcefile !~ '/postgresql\.auto\.conf$'
+        AND (name, setting) <> ('max_connections', '100')
+        AND name !~* '^(listen_addresses|shared_buffers|m.._wal_size|lc_.*|port)$'
         AND name !~* '^(dynamic_shared_memory_type|(log_)?timezone|datestyle|password_encryption)$'
         AND name !~* '^(default_text_search_config|autovacuum_worker_slots|unix_socket_.*)$'
     UNION ALL SELECT 'setting',
@@ -64,6 +66,8 @@ builtin_grants (class, id, acl, initial) AS (
         SELECT tableoid, oid, pronamespace, proacl, 'f', proowner FROM pg_proc
         UNION ALL SELECT tableoid, oid, relnamespace, relacl,
             CASE relkind WHEN 'S' THEN 's' ELSE 'r' END, relowner FROM pg_class
+        UNION ALL SELECT tableoid, oid, oid, nspacl, 'n', nspowner FROM pg_namespace
+        UNION ALL SELECT tableoid, oid, 0, lanacl, 'l', lanowner FROM pg_language
     ) objects (class, id, namespace, acl, type, owner)
         LEFT JOIN pg_init_privs ON (classoid, objoid, objsubid) = (class, id, 0)
     WHERE acl <> '{}' AND (namespace = 'pg_catalog'::regnamespace OR EXISTS (

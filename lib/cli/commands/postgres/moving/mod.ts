@@ -10,5 +10,5 @@
  * @module
  */
 export { describeFinding, type Finding, type FindingKind } from "./findings.ts";
-export { type Move, type Moved, runMove, tryMove } from "./move.ts";
+export { type Move, runMove, tryMove } from "./move.ts";
 export { type Survey, type SurveyedService, surveyService } from "./survey.ts";

@@ -26,16 +26,11 @@ export interface Move {
   readonly extensions: readonly string[];
 }
 
-/** What has been moved and compared. */
-export interface Moved {
-  /** The databases' names. */
-  readonly databases: readonly string[];
-  /** How many tables they have. */
+/** How much a move has copied and compared. */
+interface Moved {
+  readonly databases: number;
   readonly tables: number;
-  /** How many rows those have. */
   readonly rows: number;
-  /** Their size on the server. */
-  readonly bytes: number;
 }
 
 /** A line that `admin.py moving` prints. */
@@ -66,13 +61,15 @@ export async function tryMove(
  * @param options.fence grows with each command. The server refuses a smaller one than it has seen.
  * @throws unless the server has exactly the service's data. It can then be repeated.
  */
-export function runMove(
+export async function runMove(
   session: AppSession,
   context: CommandContext,
   move: Move,
   options: { readonly fence: number; readonly signal: AbortSignal },
-): Promise<Moved> {
-  return runScript(session, context, move, { command: "move", ...options });
+): Promise<void> {
+  const moved = await runScript(session, context, move, { command: "move", ...options });
+  const { databases, tables, rows } = moved;
+  session.say(`The copy is equal (databases: ${databases}, tables: ${tables}, rows: ${rows})`);
 }
 
 async function runScript(
