@@ -70,8 +70,8 @@ async function renew(
 }
 
 function needsUpgrade(error: unknown): boolean {
-  const { code, retryable, details, cause } = ClusterError.from(error);
-  if (code !== "NOT_READY") return false;
+  if (!(error instanceof ClusterError) || error.code !== "NOT_READY") return false;
+  const { retryable, details, cause } = error;
   return cause instanceof ClusterError
     ? cause.code === "BAD_REQUEST"
     : !retryable && details?.["missing"] !== undefined;

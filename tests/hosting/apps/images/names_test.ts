@@ -145,6 +145,7 @@ Deno.test(
         const restore = { backup: "abc-1", done: [] };
         const pause = { op: "pause", app: "shop-api", lock: { project: "shop", lease } };
         await ask({ ...pause, restore });
+        await ask({ op: "lock-project", ...pause.lock, release: true });
         await secondsUntil("page", async () => /maintenance/i.test(await get("api", "db")), 40);
         await assertRejects(() => host.muster("tunnel shop-api/main"), Error, "it is paused");
         await host.muster("volume restore --project shop --cancel --yes");
