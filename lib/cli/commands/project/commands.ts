@@ -30,8 +30,12 @@ const restoreCommand = withProject(apps.volumeRestoreCommand, {
   usage: ["volume restore --project PROJECT [--at TIME] [--backup ID] [--yes] [FLAGS]"],
   flags: [
     { name: "dry-run", summary: "with --project, only check and show what would be restored" },
-    { name: "cancel", summary: "with --project, give up an interrupted restore" },
-    YES_FLAG,
+    {
+      name: "cancel",
+      summary: "with --project, give up an interrupted restore",
+      ignoresVariable: true,
+    },
+    { ...YES_FLAG, ignoresVariable: true },
   ],
   details: "--project stops the project, restores all its volumes from one backup and its " +
     "replicated databases to the time of that backup, and starts it again. After an " +

@@ -1,7 +1,11 @@
 /** `muster stop --project`, `start` and `restart`: the same as for each program, but in order. */
 import { CALL_TIMEOUT_MAX_MS, ClusterError } from "../../../base/core/mod.ts";
 import type { AppView } from "../../../hosting/apps/protocol/mod.ts";
-import { membersWith, operateMembers } from "../../../messaging/client/surveys/mod.ts";
+import {
+  membersWith,
+  operateMembers,
+  UnknownProgram,
+} from "../../../messaging/client/surveys/mod.ts";
 import { withClient } from "../../access/with_client.ts";
 import type { ParsedArguments } from "../../arguments/flags.ts";
 import type { CommandContext } from "../../context.ts";
@@ -24,20 +28,21 @@ export function operateProject(
     const apps = run.apps.filter((app) => supervisedPrograms(app).length > 0);
     if (op !== "stop") apps.reverse();
     run.remaining.push(...apps.map(({ name }) => name));
+    const skipped: ClusterError[] = [];
     for (const app of apps) {
-      // A deploy token may not operate a replicated database, but still its clients.
-      const isDone = await operateApp(run, app, op).then(() => true, (error) => {
-        if (ClusterError.from(error).code !== "FORBIDDEN") throw error;
-        return false;
-      });
-      if (isDone) finishStep(run, app.name);
-      if (isDone) run.session.say(`${app.name}: ${DONE[op]}`);
+      try {
+        await operateApp(run, app, op);
+        finishStep(run, app.name);
+        run.session.say(`${app.name}: ${DONE[op]}`);
+      } catch (error) {
+        if (!maySkip(op, error)) throw error;
+        skipped.push(ClusterError.from(error));
+      }
     }
-    if (run.remaining.length > 0) {
-      throw new ClusterError("FORBIDDEN", `This token may not ${op} ${run.remaining.join(", ")}`);
-    }
-    if (op === "stop") run.session.warn(run.apps.flatMap(cronWarnings));
-    return DONE[op];
+    if (skipped.length > 0) throw skipped[0];
+    if (op !== "stop") return DONE[op];
+    run.session.warn(run.apps.flatMap(cronWarnings));
+    return `stopped until muster start --project ${project}, or until a node restarts`;
   });
 }
 
@@ -63,6 +68,15 @@ export async function operateApp(run: ProjectRun, app: AppView, op: Operation): 
     if (dead) session.warn([`${program} is not ${DONE[op]} on ${dead}: dead or cut off`]);
   }
   if (op !== "stop") await awaitReady(run, app.name);
+}
+
+/**
+ * Whether the other applications can go on after this error. A deploy token may not operate a
+ * replicated database, but still its clients. A program whose member is down cannot be stopped.
+ */
+function maySkip(op: Operation, error: unknown): boolean {
+  if (ClusterError.from(error).code === "FORBIDDEN") return true;
+  return op === "stop" && error instanceof UnknownProgram && error.silent.length === 0;
 }
 
 /** The programs that run all the time, each after those in its `after`. */

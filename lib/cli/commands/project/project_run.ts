@@ -26,6 +26,8 @@ export interface ProjectRun {
   readonly done: string[];
   /** The steps that are left, which the command sets once it begins to change something. */
   readonly remaining: string[];
+  /** The flags with which another run continues this one. The command adds to them. */
+  readonly flagsToContinue: string[];
 }
 
 /** Runs `work`, which returns the words for the last line. Returns the exit code. */
@@ -37,17 +39,19 @@ export async function runOnProject(
   await using session = await AppSession.open(args, context);
   const unlocked = await findProject(session, project, command);
   const progress: Pick<ProjectRun, "done" | "remaining"> = { done: [], remaining: [] };
+  const flagsToContinue: string[] = [];
   let outcome = "nothing has changed";
   const code = await session.attempt(async () => {
     await using _lock = await lockProject(session, project, unlocked);
     const apps = await idleApps(session, project);
     const view = await session.ask({ op: "project", project });
-    const working = work({ session, args, context, project, view, apps, ...progress });
-    outcome = await untilAborted(working, session.signal);
+    const run = { session, args, context, project, view, apps, flagsToContinue, ...progress };
+    outcome = await untilAborted(work(run), session.signal);
   });
   if (code !== EXIT.done && progress.done.length > 0) outcome = "done, but not all of it runs";
   if (code !== EXIT.done && progress.remaining.length > 0) {
-    const again = `muster ${command} --project ${project}${contextSuffix(args)}`;
+    const flags = ["--project", project, ...flagsToContinue].join(" ");
+    const again = `muster ${command} ${flags}${contextSuffix(args)}`;
     outcome = `not finished (${progress.remaining.join(", ")} left); to continue, run ${again}`;
   }
   if (args.isOn("json")) context.output.out(jsonLine({ project, ...progress, ...session.facts }));

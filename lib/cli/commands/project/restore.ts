@@ -6,9 +6,10 @@ import { ClusterError } from "../../../base/core/mod.ts";
 import type { ProjectRestore } from "../../../hosting/apps/protocol/mod.ts";
 import { exactTime, type RunChoice } from "../../../hosting/backups/protocol/mod.ts";
 import { confirm } from "../../arguments/confirm.ts";
-import { hasFlag, type ParsedArguments } from "../../arguments/flags.ts";
+import type { ParsedArguments } from "../../arguments/flags.ts";
 import { runChoice } from "../../arguments/repository_flags.ts";
 import type { CommandContext } from "../../context.ts";
+import { UsageError } from "../../exit_code.ts";
 import { awaitReady, counted, lockOf, pauseApps, unpauseApp } from "../apps/mod.ts";
 import { runTask, timeText } from "../backups/mod.ts";
 import { runLoad } from "../postgres/mod.ts";
@@ -31,9 +32,13 @@ export function restoreProject(
   project: string,
 ): Promise<number> {
   const choice = runChoice(args, context);
+  const other = ["dry-run", "at", "backup", "to"].find((flag) => args.text(flag) !== undefined);
+  if (args.isOn("cancel") && other !== undefined) {
+    throw new UsageError(`--cancel takes no ${args.sourceOf(other)}`);
+  }
   return runOnProject({ args, context, project }, "volume restore", (run) => {
     lockOf(run.session);
-    return hasFlag(args, "cancel") ? cancel(run) : restore(run, choice);
+    return args.isOn("cancel") ? cancel(run) : restore(run, choice);
   });
 }
 
@@ -46,14 +51,21 @@ function interruptedRestore(run: ProjectRun): ProjectRestore | undefined {
 async function restore(run: ProjectRun, choice: RunChoice): Promise<string> {
   const { session, args, context, project } = run;
   const interrupted = interruptedRestore(run);
-  // `--at 3h` may mean another backup by now, so only `--backup` starts over.
-  const continued = interrupted?.backup === (choice.id ?? interrupted?.backup)
-    ? interrupted
-    : undefined;
-  if (continued) session.say(`Continuing the restore of the backup ${continued.backup}`);
+  const startsOver = choice.id !== undefined && choice.id !== interrupted?.backup;
+  const continued = startsOver ? undefined : interrupted;
   const done = [...continued?.done ?? []];
-  const plan = await planRestore(run, continued ? { id: continued.backup } : choice, done);
+  const wanted = continued && choice.at === undefined ? { id: continued.backup } : choice;
+  const plan = await planRestore(run, wanted, done);
   const { id: backup = "", startedAt } = plan.backup;
+  // A repeated `--at 3h` may mean another backup by now, so only `--backup` starts over.
+  if (continued && continued.backup !== backup) {
+    const reason = `The restore of ${project} is unfinished, and --at selects another backup. ` +
+      `Use --backup ${continued.backup} to continue, or --backup ${backup} to start over`;
+    throw new ClusterError("BAD_REQUEST", reason);
+  }
+  if (continued) session.say(`Continuing the restore of the backup ${backup}`);
+  run.flagsToContinue.push("--backup", backup);
+  if (args.text("to") !== undefined) run.flagsToContinue.push(`--to ${args.text("to")}`);
   const title = `the backup ${backup} of ${timeText(startedAt)}`;
   session.facts["backup"] = backup;
   const steps = stepsOf(run, plan);
@@ -121,23 +133,28 @@ async function unpause(run: ProjectRun): Promise<void> {
   run.remaining.push(...apps);
   for (const app of apps) {
     await unpauseApp(session, app);
+    finishStep(run, app);
     if (run.apps.some(({ name, live }) => name === app && live !== null)) {
       // The data is whole again, and a paused application could take no deploy that fixes this.
       await awaitReady(run, app).catch((error) => failures.push(error));
       session.signal.throwIfAborted();
       await session.branch(app).sayOverrides(app);
     }
-    finishStep(run, app);
   }
   if (failures.length > 0) throw failures[0];
 }
 
 async function cancel(run: ProjectRun): Promise<string> {
-  const { args, context, project } = run;
+  const { session, args, context, project } = run;
   const interrupted = interruptedRestore(run);
   if (interrupted === undefined) return "no restore is in progress";
-  const done = interrupted.done.join(", ") || "nothing";
-  await confirm(args, context, `start ${project} half restored (finished: ${done})`);
+  const { backup, done } = interrupted;
+  const finished = done.length > 0 ? ` (finished: ${done.join(", ")})` : "";
+  await confirm(args, context, `start ${project}, which may be half restored${finished}`);
+  run.flagsToContinue.push("--cancel");
+  // Once a program runs, no part is as in the backup, so a later run must skip none of them.
+  const [app = ""] = pausedApps(run);
+  await session.ask({ op: "pause", app, lock: lockOf(session), restore: { backup, done: [] } });
   await unpause(run);
   return "the restore is given up";
 }

@@ -5,7 +5,7 @@ import type { AppView, DiskReport } from "../../../hosting/apps/protocol/mod.ts"
 import type { RunChoice, RunView, TaskResults } from "../../../hosting/backups/protocol/mod.ts";
 import { formatBytes } from "../../terminal/mod.ts";
 import { appNamesOf, awayError } from "../apps/mod.ts";
-import { runTask, timeText } from "../backups/mod.ts";
+import { runTask } from "../backups/mod.ts";
 import { askDisks } from "../disk/mod.ts";
 import { findDatabase, type Load, prepareLoad } from "../postgres/mod.ts";
 import { operateApp } from "./operate.ts";
@@ -55,20 +55,31 @@ export async function planRestore(
     const away = members.filter(({ state }) => state === "away").map(({ name }) => name);
     if (away.length > 0) throw awayError(name, away);
   }
-  const request = { apps: pausedApps(run), done, ...choice, node: args.text("to") };
   const servers = run.apps.filter(isServer);
   for (const server of servers) await startServer(run, server);
-  const plan = await runTask(args, context, "plan-restore", {
-    ...request,
+  const request = {
+    apps: pausedApps(run),
     servers: servers.map(({ name }) => name),
-  }, session.signal).catch((error) => Promise.reject(withMoves(run, error)));
-  checkSameDatabases(run, plan.run);
-  session.warn(plan.warnings);
+    done,
+    node: args.text("to"),
+    ...choice,
+  };
+  const plan = await runTask(args, context, "plan-restore", request, session.signal);
+  session.warn([...plan.warnings, ...outsideWarnings(run)]);
   const databases: DatabaseRestore[] = [];
   for (const replay of plan.replays) databases.push(...await planDatabases(run, replay, done));
-  const volumes = plan.volumes.filter(({ app }) => !wasReplaced(plan.run, app));
-  await checkRoom(run, volumes, databases);
-  return { backup: plan.run, volumes, databases };
+  await checkRoom(run, plan.volumes, databases);
+  return { backup: plan.run, volumes: plan.volumes, databases };
+}
+
+/** Names what the project uses without owning it, such as a server from `muster postgres link`. */
+function outsideWarnings({ apps }: ProjectRun): string[] {
+  const isOwn = (program: string) => apps.some(({ name }) => program.startsWith(`${name}/`));
+  return apps.flatMap(({ name, privatePorts = [] }) =>
+    privatePorts.filter(({ program }) => !isOwn(program)).map(({ program }) =>
+      `${name} uses ${program}, which is outside the project and is not restored`
+    )
+  );
 }
 
 /** A server replays its own archive, and so must run. */
@@ -80,42 +91,12 @@ async function startServer(run: ProjectRun, server: AppView): Promise<void> {
     const reason = `${name} has no primary. If its data is lost, first run muster volume restore`;
     throw new ClusterError("UNAVAILABLE", `${reason} ${name}/data`, { retryable: false });
   }
+  if (run.args.isOn("dry-run")) {
+    const reason = `${name} is stopped. A dry run needs it, but does not start it`;
+    throw new ClusterError("UNAVAILABLE", reason, { retryable: false });
+  }
   run.session.say(`Starting ${name}, which replays its own archive`);
   await operateApp(run, server, "start");
-}
-
-/** Adds to a refusal when each database has become replicated, since that may be its cause. */
-function withMoves({ view }: ProjectRun, error: unknown): unknown {
-  const { code, message } = ClusterError.from(error);
-  const notes = view.apps.flatMap(({ name, redirect }) =>
-    redirect && message.startsWith(`${redirect.server}: `) ? moveNote(name, redirect.since) : []
-  );
-  return notes.length === 0
-    ? error
-    : ClusterError.from({ code, message: `${message}. ${notes[0]}` });
-}
-
-function moveNote(app: string, since: number): string {
-  return `${app} is replicated since ${timeText(since)}, and earlier backups do not fit its server`;
-}
-
-/** Refuses a backup in which a database was in another place than it is now. */
-function checkSameDatabases({ view }: ProjectRun, backup: RunView): void {
-  for (const { name, redirect, isDeployed } of view.apps) {
-    const refusal = (reason: string) =>
-      new ClusterError("BAD_REQUEST", `Cannot restore the backup ${backup.id}: ${reason}`);
-    if (redirect && backup.startedAt < redirect.since) {
-      throw refusal(moveNote(name, redirect.since));
-    }
-    if (isDeployed && wasReplaced(backup, name)) {
-      throw refusal(`${name} was replicated then, so its volume in that backup is outdated`);
-    }
-  }
-}
-
-/** Whether a replicated server ran in a service's place at the time of a backup. */
-function wasReplaced({ parts }: RunView, app: string): boolean {
-  return parts.includes(`release:pg-${app}`) && !parts.includes(`release:${app}`);
 }
 
 /** A first replay proves that the archive works, and tells which databases there were. */

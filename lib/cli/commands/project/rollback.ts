@@ -80,13 +80,19 @@ async function planReturns(
   changed: readonly ChangedApp[],
 ): Promise<Return[]> {
   // A service that has moved to a replicated database is undeployed too, and must stay so.
-  const pruned = changed.find(({ isDeployed, redirect }) => !isDeployed && !redirect);
+  const pruned = changed.find(({ isDeployed, redirect, change }) =>
+    !isDeployed && !redirect && change.from !== null
+  );
   if (pruned !== undefined) throw refusal(`${pruned.name} has been undeployed`);
   const returns: Return[] = [];
   for (const deployed of apps.toReversed()) {
     const { name: app, live } = deployed;
     const { from: release, to } = changed.find(({ name }) => name === app)?.change ?? {};
-    if (release === undefined || live === release || isServer(deployed)) continue;
+    if (release === undefined || live === release) continue;
+    if (isServer(deployed)) {
+      session.warn([`That deploy has changed the database server ${app}, which stays as it is`]);
+      continue;
+    }
     if (live !== to) throw refusal(`${app} has changed since, to release ${live}`);
     if (release === null) {
       session.warn([`That deploy has added ${app}, which stays until muster undeploy ${app}`]);

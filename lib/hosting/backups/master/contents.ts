@@ -53,6 +53,8 @@ export class RunContents {
   /** How many volumes the last interim manifest has. */
   #interimVolumes = 0;
   readonly #notes: string[] = [];
+  /** The applications that were being restored when the run began. */
+  #restoring: readonly string[] = [];
 
   /** The releases of `previous` are reused, unless they have changed. */
   constructor(session: Session, run: Pick<Run, "number" | "startedAt">, previous: Run | undefined) {
@@ -68,6 +70,7 @@ export class RunContents {
     const session = this.#session;
     const { state, backends, certificates } = session.dependencies;
     const { apps, secrets } = await session.whenUnlocked(() => this.#saveState());
+    this.#restoring = apps.filter(({ pause }) => pause?.restore).map(({ name }) => name);
     await this.#discardFetched();
     const members = await this.#members();
     const live = apps.filter(({ live }) => live !== null);
@@ -215,8 +218,11 @@ export class RunContents {
     if (movingTo) throw new Error(`it is being moved to ${movingTo.name}`);
     if (!host?.isPresent) throw new Error(`it is on ${holder?.name}, which is down or gone`);
     const record = (await driver.read()).get(app);
-    // A later restore must not take a half-restored project for a whole one.
-    if (record?.pause?.restore) throw new Error("its project is being restored");
+    // A later restore must not take a half-restored project for a whole one. It returns databases
+    // to the time at which the run began, so that time counts too.
+    if (record?.pause?.restore || this.#restoring.includes(app)) {
+      throw new Error("its project is being restored");
+    }
     const release = record?.live?.release ?? 0;
     const format = volume.hasImageUsers ? IMAGE_USERS_TAG : TAG;
     const tags = this.#tags(part, { ...historyFields(volume), release }, format);

@@ -106,7 +106,9 @@ export async function restoreVolume(
   if (!selection || !snapshot) throw noBackup(` of ${app}/${name}`, choice, skipped);
   const bytes = taggedNumber(snapshot, "bytes");
   const source = { app, name, snapshot: snapshot.id, bytes, ...kindOf(snapshot) };
-  const warnings = await replaceVolume(session, source, target, tagged(snapshot, "volume")[0]);
+  const [volumeId] = tagged(snapshot, "volume");
+  const pause = record.pause?.restore && record.pause.id;
+  const warnings = await replaceVolume(session, source, target, { volumeId, pause });
   warnings.push(...selection.warnings);
   if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
   warnings.push(...releaseWarnings(snapshot, record));
@@ -130,7 +132,7 @@ export async function replaceVolume(
   session: Session,
   { app, name, snapshot, bytes, hasImageUsers }: VolumeCopy,
   target: VolumeHost,
-  volumeId?: string,
+  { volumeId, pause }: { volumeId?: string | undefined; pause?: number | undefined } = {},
 ): Promise<string[]> {
   const { dependencies: { apps, archives, node }, task } = session;
   const kind = hasImageUsers && { hasImageUsers };
@@ -146,7 +148,8 @@ export async function replaceVolume(
     // The times up to now then stay restorable. A broken volume must be replaced even so.
     await archives.flush(app, name, task.signal);
     task.tell(`waiting for the programs and commands of ${app} to stop`);
-    return await restores.replace({ app, name }, { node: target.id, copy, id }, task.signal);
+    const fetched = { node: target.id, copy, id, pause };
+    return await restores.replace({ app, name }, fetched, task.signal);
   } catch (error) {
     const volumes = [...(await driver.read()).values()].flatMap(volumesOf);
     if (!volumes.some(({ volume }) => volume.replacement)) {

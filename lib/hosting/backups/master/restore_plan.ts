@@ -1,5 +1,5 @@
 /** Checks that one backup can bring back several applications together. It changes nothing. */
-import { type AppRecord, releaseOf } from "../../apps/mod.ts";
+import { type AppRecord, redirectOf, releaseOf } from "../../apps/mod.ts";
 import { ClusterError, messageOf } from "../../../base/core/mod.ts";
 import { type BackupRequest, exactTime, type TaskResults } from "../protocol/mod.ts";
 import {
@@ -39,6 +39,7 @@ export async function planRestore(
   if (selection === undefined) throw noBackup(" with its volumes", choice, skipped);
   const { run, warnings } = selection;
   if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);
+  checkNoMoveSince(run, [...apps, ...servers], [...all.values()]);
   const needed = used.filter(({ leftOut }) => leftOut === undefined)
     .map(({ app, name }) => volumePart(app, name));
   checkComplete(run, candidates, [...new Set([...needed, ...run.missed.filter(ownVolume)])]);
@@ -86,6 +87,18 @@ function ownVolumeIn(
   const [, app, name = ""] = /^volume:(.+)\/(.+)$/.exec(part) ?? [];
   const record = records.find((each) => each.name === app);
   return record && uses(record, name) ? { record, name } : undefined;
+}
+
+/** Refuses a backup from before a service's data has moved to one of these applications. */
+function checkNoMoveSince(run: Run, apps: readonly string[], records: readonly AppRecord[]): void {
+  for (const record of records) {
+    const redirect = redirectOf(record);
+    if (redirect === undefined || redirect.since <= run.startedAt) continue;
+    if (!apps.some((app) => redirect.target.startsWith(`${app}/`))) continue;
+    const reason = `Cannot restore the backup ${runView(run).id}: ${record.name} has been ` +
+      `replicated since ${exactTime(redirect.since)}, and earlier backups do not fit its server`;
+    throw new ClusterError("BAD_REQUEST", reason);
+  }
 }
 
 function checkComplete(run: Run, history: readonly Run[], needed: readonly string[]): void {

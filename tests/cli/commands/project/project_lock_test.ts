@@ -6,10 +6,12 @@ import "../../../../lib/cli/commands/project/restore.ts";
 import "../../../../lib/cli/commands/project/rollback.ts";
 import { MemberVersions } from "../../../../lib/hosting/apps/master/checks/mod.ts";
 import { OperatorRequest } from "../../../../lib/hosting/apps/master/mod.ts";
+import { RolloutRequests } from "../../../../lib/hosting/apps/master/requests/rollout_requests.ts";
 import { PROJECT_LOCK_MS } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { Workers } from "../../../../lib/hosting/workers/mod.ts";
-import { assertRun, DeployWorld, inject } from "../../../hosting/apps/deploy_world.ts";
+import { assertRun, DAEMON, DeployWorld, inject } from "../../../hosting/apps/deploy_world.ts";
 import type { Run } from "../../../support/cli_harness.ts";
+import { DESK } from "../../simulated_machines.ts";
 
 const HOST = ["--deploys", "--isolate"];
 
@@ -169,4 +171,51 @@ Deno.test("with an older master, a command takes the lock itself", async () => {
   );
   assertRun(await world.run("undeploy", "--project", "store"), 0, "Waiting for another");
   assertEquals(world.running, "");
+});
+
+Deno.test("a rollback undoes a deploy whose new service has been undeployed", async () => {
+  using world = await startWorld(1);
+  const lock = await take(world, "store");
+  {
+    // Only the deploy of a Compose file sends the lock.
+    using _locked = inject(
+      RolloutRequests.prototype,
+      "deploy",
+      (deploy) =>
+        function (this: RolloutRequests, request, ...rest) {
+          return deploy.call(this, { ...request, lock }, ...rest);
+        },
+    );
+    assertRun(await world.deploy({ version: "v3" }, { project: "store" }), 0);
+    assertRun(await world.deploy({ version: "v3" }, { name: "mail", project: "store" }), 0);
+  }
+  const rollback = ["rollback", "--project", "store"];
+  assertRun(await world.run(...rollback, "--dry-run"), 0, "stays until muster undeploy mail");
+  await world.succeed("undeploy", "mail");
+  assertRun(await world.run(...rollback), 0, "store: shop rolled back");
+  assertEquals(world.running, "1:v2");
+});
+
+Deno.test("a service whose member is down does not keep the others from stopping", async () => {
+  using world = await DeployWorld.of([HOST, HOST, [...HOST, "--tag", "mail=yes"]]);
+  const programs = { app: { ...DAEMON, on: { mail: "yes" } } };
+  assertRun(await world.deploy({ version: "v1" }, { name: "mail", project: "store", programs }), 0);
+  assertRun(await world.deploy({ version: "v1" }, { project: "store" }), 0);
+  assertRun(await world.run("stop", "--project", "store"), 0, "or until a node restarts");
+  await world.succeed("start", "--project", "store");
+  world.process(3).kill();
+  await world.machines.pass(60_000);
+  assertRun(await world.run("stop", "--project", "store"), 1, "shop: stopped", "(mail left)");
+  assertEquals(world.running, "");
+});
+
+Deno.test("the variables of the project's flags do not change the plain commands", async () => {
+  using world = await startWorld(1);
+  const environment = { MUSTER_PROJECT: "store", MUSTER_YES: "1", MUSTER_CANCEL: "1" };
+  const access = ["--clusterip", "10.0.0.1", "--token", "@/data1/admin.token"];
+  const run = (...args: string[]) =>
+    world.machines.until(world.machines.start(DESK, [...args, ...access], { environment }).done);
+  assertRun(await run("stop", "shop/app"), 0, "node1: shop/app is stopped");
+  assertRun(await run("start"), 2, "Specify a program or a group");
+  assertRun(await run("volume", "restore", "shop"), 2, "APP/");
 });
