@@ -142,7 +142,7 @@ Deno.test(
         const plan = await shop.deploy(0, "--dry-run");
         assertMatch(plan, /^db +\S+store:1 +db:6379 +new +stops$/m);
         assertMatch(plan, /db: The volume rows is new: it starts without data on ada/);
-        assertMatch(plan, /x-muster: \{ db: \{ standby: true \} \}/);
+        assertMatch(plan, /Failover takes three hosts/);
         assertEquals(await shop.liveReleases(), {});
         assertNotMatch(await host.muster("secret list"), /shop/);
       });
@@ -292,7 +292,7 @@ Deno.test(
         await first.line(/^learner: .* has started/);
         shop.file = file.replace("9999", "9998");
         const second = shop.start([]);
-        await second.line(/^Waiting for another deploy of shop/);
+        await second.line(/^Waiting for another deploy or command of shop/);
         await host.muster("rollback shop-learner --cancel");
         await outputOf(first, 1);
         assertMatch(await outputOf(second, 0), /server deployed; learner unchanged$/);
