@@ -234,6 +234,10 @@ export const PROOFS: Readonly<Record<string, Proof>> = {
     needs: [...LAB, "apt-get", "micromamba", "openssl", "patroni"],
     short: ["django"],
   },
+  "replicated-service": {
+    script: "replicated_service.ts",
+    needs: [...LAB, "bwrap", "postgresql", "patroni", "docker-registry", "docker-compose"],
+  },
   restores: {
     script: "restores.ts",
     needs: [...LAB, "releases", "bwrap", "postgresql", "patroni", "apt-get", "micromamba"],
