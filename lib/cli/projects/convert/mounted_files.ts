@@ -79,12 +79,6 @@ export function pathMounts(
   const { kind, text } = local;
   const isSecret = setting === "secrets" || (kind === "file" && holdsSecrets(local, stack));
   if (isSecret && text !== undefined) return [{ type: "secret", target, content: text }];
-  if (local.relative === undefined && text && stack.canStoreSecrets) {
-    // A release has only the project's own files.
-    const note = `${shownPath(stack, source)} is outside the project, so it is stored as a secret`;
-    service.report("note", setting, note);
-    return [{ type: "secret", target, content: text }];
-  }
   const fault = mountFault(local, isSecret);
   if (fault !== undefined) {
     service.report("refused", setting, `${shownPath(stack, source)} ${fault}`);

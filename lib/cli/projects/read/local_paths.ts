@@ -1,5 +1,5 @@
 /** Examines the files and directories that a project mounts. */
-import { constants, lstatSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { lstatSync, readdirSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import type { ComposeModel } from "../model/mod.ts";
 import type { ProjectFiles } from "./files.ts";
@@ -18,9 +18,8 @@ export function localPathsOf(model: ComposeModel, files: ProjectFiles): Record<s
     .filter(({ type, source }) => type === "bind" && source !== "").map(({ source }) => source);
   const top = realpathSync(files.directory);
   const entries = [...new Set([...mounted, ...configFiles, ...secretFiles])].map((path) => {
-    const marks = { isSecret: secretFiles.includes(path), isSibling: isSibling(path, files) };
-    const local = examine(resolve(files.directory, path), top, marks);
-    return [path, marks.isSibling ? { ...local, isSibling: true } : local];
+    const local = examine(resolve(files.directory, path), top, secretFiles.includes(path));
+    return [path, isSibling(path, files) ? { ...local, isSibling: true } : local];
   });
   return Object.fromEntries(entries);
 }
@@ -34,15 +33,8 @@ function isSibling(path: string, { directory, text }: ProjectFiles): boolean {
   return /^\.\.\/[^.]/.test(steps) && text.includes(steps);
 }
 
-/**
- * Outside the project, only secrets and files beside it are read, because a service may mount `/`
- * or `/proc`. A program beside it is not, since it could not be run as a secret.
- */
-function examine(
-  path: string,
-  top: string,
-  { isSecret, isSibling }: Record<"isSecret" | "isSibling", boolean>,
-): LocalPath {
+/** Outside the project, only secrets are read, because a service may mount `/` or `/proc`. */
+function examine(path: string, top: string, isSecret: boolean): LocalPath {
   const steps = relative(top, withoutLinks(path));
   const isInside = !isAbsolute(steps) && steps.split(sep)[0] !== "..";
   const place = isInside ? { relative: steps.replaceAll(sep, "/") || "." } : {};
@@ -52,8 +44,7 @@ function examine(
     }
     const stat = statSync(path);
     if (stat.isFile()) {
-      const isProgram = (stat.mode & constants.S_IXUSR) !== 0;
-      const text = isInside || isSecret || (isSibling && !isProgram) ? readShortText(path) : null;
+      const text = isInside || isSecret ? readShortText(path) : null;
       return { kind: "file", ...place, ...text !== null && { text } };
     }
     if (!stat.isDirectory()) return { kind: "other", ...place };

@@ -39,7 +39,7 @@ export interface LocalPath {
   readonly isSibling?: true;
   /**
    * A file's exact contents, if they are short UTF-8 text. A file outside the project is read only
-   * if it is a secret, or is beside the project and not executable.
+   * if it is a secret.
    */
   readonly text?: string;
   /** A directory's shallowest files by their path in it, each with its `text` or `null`. */

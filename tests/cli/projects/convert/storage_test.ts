@@ -95,19 +95,6 @@ testRows([
     refused: /^.*\.\.\/b is outside the project.*$/,
   },
   {
-    name: "a text file beside the project is stored as a secret",
-    services: { web: { volumes: [bind("../a.conf", "/a.conf")] } },
-    paths: { "../a.conf": { kind: "file", isSibling: true, text: "hunter2" } },
-    noted: /\.\.\/a.conf is outside the project, so it is stored as a secret/,
-  },
-  {
-    name: "without secrets, a file beside the project is refused",
-    services: { web: { volumes: [bind("../a.conf", "/a.conf")] } },
-    paths: { "../a.conf": { kind: "file", isSibling: true, text: "hunter2" } },
-    canStoreSecrets: false,
-    refused: /\.\.\/a.conf is outside the project: copy it there/,
-  },
-  {
     name: "a service that reads a directory shares what another writes inside it",
     services: {
       proxy: { image: "nginx", volumes: [bind("data", "/www", { read_only: true })] },

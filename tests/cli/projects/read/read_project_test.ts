@@ -105,25 +105,6 @@ Deno.test(
 );
 
 Deno.test(
-  "outside the project, only a file beside it is read, unless that is a program",
-  { ignore },
-  () =>
-    inFolder(async (folder) => {
-      const sources = ["../files/a.conf", "../run.sh", "../.hidden", `${folder}/absolute`];
-      const volumes = sources.map((source, index) => `${source}:/${index}`);
-      Deno.writeTextFileSync(`${folder}/run.sh`, "text", { mode: 0o755 });
-      const { paths } = await read(`${folder}/shop`, {
-        "compose.yaml": JSON.stringify({ services: { web: { image: "web", volumes } } }),
-        "../files/a.conf": "text",
-        "../.hidden": "text",
-        "../absolute": "text",
-      });
-      const readPaths = Object.keys(paths).filter((path) => paths[path]?.text !== undefined);
-      assertEquals(readPaths, [`${folder}/files/a.conf`]);
-    }),
-);
-
-Deno.test(
   "secrets are found in a file that cannot be read without its variables",
   { ignore },
   () =>
