@@ -82,7 +82,8 @@ Deno.test("status reports backups beside its table, and claims none only if it k
   const ages = "Last complete backup: 1m5s ago\n  shop/data: 1m1s ago\n  shop/new: none\n" +
     "  shop/cache: left out (perMember)\nAdvice:\n  Backups: Partial\n    Next: muster backups list";
   const { code, out, err } = await runWith(["status"], cluster({ body }));
-  assertEquals([code, /backup/i.test(out), err], [0, false, ages]);
+  const [beforeOneHost] = err.split("\nOne host:");
+  assertEquals([code, /backup/i.test(out), beforeOneHost], [0, false, ages]);
   const json = JSON.parse((await runWith(["status", "--json"], cluster({ body }))).out);
   assertEquals([json.problems, json.backups], [[], body]);
   const said = async (...args: Parameters<typeof cluster>) =>
