@@ -21,7 +21,18 @@ export const OPERATION_SCENARIOS: Record<string, (page: Page, access: Access) =>
     // A cluster that has never had another host is not warned.
     await page.locator('#health[data-level="good"]', { hasText: "add two members" }).waitFor();
     const headers = { authorization: `Bearer ${admin}` };
-    const { apps: [shop] } = await (await fetch(`${url}api/v1/apps`, { headers })).json();
+    const get = async (path: string) => (await fetch(`${url}api/v1/${path}`, { headers })).json();
+
+    // With voters that accept no deploys, the sentence would say that any member may fail.
+    const members = await get("members");
+    const data = JSON.stringify({ ...members, health: { ...members.health, mayFail: 1 } });
+    const body = `event: members\ndata: ${data}\n\n`;
+    await page.route(/stream/, (route) => route.fulfill({ body }));
+    await page.reload();
+    await page.locator("#health", { hasText: "shop stops if ada fails" }).waitFor();
+    await page.unrouteAll();
+
+    const { apps: [shop] } = await get("apps");
     const json = { apps: [{ ...shop, awaitsHosts: false }] };
     await page.route("**/v1/apps", (route) => route.fulfill({ json }));
     await page.reload();
