@@ -7,6 +7,7 @@ import { withoutFailures } from "../machines/site.ts";
 import { Load } from "../../../tests/support/web_load.ts";
 import { notes } from "./catalog.ts";
 import {
+  assertNoPasswordShown,
   deployCommand,
   installStack,
   PASSWORD,
@@ -120,11 +121,5 @@ async function checkSecrets({ lab, laptop }: Fleet): Promise<void> {
     await laptop.run(`muster ps ${project} --json; muster releases ${project} --json
       ${deployCommand(stack)} --dry-run`);
   }
-  const texts = laptop.history.map(({ text }) => text);
-  for (const server of lab.servers) {
-    texts.push(await server.run("journalctl -q --all -o export; ps -eww -o args"));
-    const search = `grep -rsaoE '${PASSWORD.source}' /var/lib/muster /var/log /run /tmp`;
-    texts.push((await server.attempt(search)).stdout);
-  }
-  assertEquals(texts.flatMap((text) => text.split("\n")).filter((line) => PASSWORD.test(line)), []);
+  await assertNoPasswordShown(lab);
 }

@@ -1,12 +1,16 @@
 /** The users of a Directus site, who add rows and upload files through its REST API. */
 import { createHash, randomBytes } from "node:crypto";
+import type { IncomingMessage } from "node:http";
+import { request as httpsRequest } from "node:https";
+import { Readable } from "node:stream";
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "@std/assert";
 import type { Machine } from "../machines/machine.ts";
 import { until } from "../machines/shell.ts";
+import type { Site } from "../machines/site.ts";
 
 /** As in `directus/production.yaml` and `directus/compose.yaml`. */
-const PORT = 8055;
+const PLAIN_SITE: Site = { port: 8055, hosts: [] };
 const TOKEN = "a-token-of-the-proof";
 
 const REQUEST_MS = 10_000;
@@ -32,16 +36,23 @@ export interface Loss {
   readonly damage: "missing row" | "missing file" | "empty file" | "altered file";
 }
 
+/** A site, as one server serves it. */
+interface Endpoint extends Site {
+  readonly address: string;
+}
+
 /** One editor who adds rows and one who uploads files. Both use the servers in turn. */
 export class Editors implements AsyncDisposable {
   /** The servers that they use. */
   servers: readonly Machine[];
+  readonly #site: Site;
   #writes: Write[] = [];
   #working: Promise<unknown> | undefined;
   #isStopped = false;
 
-  constructor(servers: readonly Machine[]) {
+  constructor(servers: readonly Machine[], site: Site = PLAIN_SITE) {
     this.servers = servers;
+    this.#site = site;
   }
 
   /** The acknowledged writes that are not known to be lost, oldest first. */
@@ -51,13 +62,25 @@ export class Editors implements AsyncDisposable {
 
   /** Creates the collection, and starts writing. */
   async start(server: Machine): Promise<void> {
-    await until(() => request(server, "/server/ping"));
+    const endpoint = this.#endpointAt(server);
+    await until(() => request(endpoint, "/server/ping"));
     const fields = [{ field: "id", type: "string", schema: { is_primary_key: true } }];
     await request(
-      server,
+      endpoint,
       "/collections",
       JSON.stringify({ collection: "notes", schema: {}, fields }),
     );
+    this.resume();
+  }
+
+  /** Waits for the writes in flight, and sends no more. */
+  async pause(): Promise<void> {
+    this.#isStopped = true;
+    await this.#working;
+  }
+
+  resume(): void {
+    this.#isStopped = false;
     this.#working = Promise.all([this.#keepWriting("row"), this.#keepWriting("upload")]);
   }
 
@@ -77,14 +100,15 @@ export class Editors implements AsyncDisposable {
 
   /** Reads every write so far. Returns those that are lost, and forgets them. */
   async takeLosses(server: Machine): Promise<Loss[]> {
+    const endpoint = this.#endpointAt(server);
     const expected = [...this.#writes];
     const stored = new Set([
-      ...await listIds(server, "/items/notes"),
-      ...await listIds(server, "/files"),
+      ...await listIds(endpoint, "/items/notes"),
+      ...await listIds(endpoint, "/files"),
     ]);
     const losses: Loss[] = [];
     for (const write of expected) {
-      const damage = stored.has(write.id) ? await damageOfFile(server, write) : "missing row";
+      const damage = stored.has(write.id) ? await damageOfFile(endpoint, write) : "missing row";
       if (damage !== undefined) losses.push({ write, damage });
     }
     const lost = new Set(losses.map(({ write }) => write));
@@ -92,9 +116,12 @@ export class Editors implements AsyncDisposable {
     return losses;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#isStopped = true;
-    await this.#working;
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.pause();
+  }
+
+  #endpointAt({ address }: Machine): Endpoint {
+    return { ...this.#site, address };
   }
 
   async #keepWriting(kind: Write["kind"]): Promise<void> {
@@ -102,7 +129,8 @@ export class Editors implements AsyncDisposable {
       const server = this.servers[turn % this.servers.length] as Machine;
       const sentAt = performance.now();
       // A write that fails is in doubt, and may be stored or not.
-      const result = await (kind === "row" ? addRow : upload)(server).catch(() => undefined);
+      const write = kind === "row" ? addRow : upload;
+      const result = await write(this.#endpointAt(server)).catch(() => undefined);
       if (result) {
         this.#writes.push({ kind, ...result, server, sentAt, acknowledgedAt: performance.now() });
       }
@@ -111,31 +139,31 @@ export class Editors implements AsyncDisposable {
   }
 }
 
-async function addRow(server: Machine): Promise<{ id: string }> {
+async function addRow(endpoint: Endpoint): Promise<{ id: string }> {
   const id = crypto.randomUUID();
-  await request(server, "/items/notes", JSON.stringify({ id }));
+  await request(endpoint, "/items/notes", JSON.stringify({ id }));
   return { id };
 }
 
-async function upload(server: Machine): Promise<{ id: string; digest: string }> {
+async function upload(endpoint: Endpoint): Promise<{ id: string; digest: string }> {
   const bytes = new Uint8Array(randomBytes(UPLOAD_BYTES));
   const form = new FormData();
   form.set("file", new Blob([bytes]), "upload.bin");
-  const { data } = JSON.parse(await request(server, "/files", form));
+  const { data } = JSON.parse(await request(endpoint, "/files", form));
   return { id: data.id, digest: digestOf(bytes) };
 }
 
-async function listIds(server: Machine, path: string): Promise<string[]> {
+async function listIds(endpoint: Endpoint, path: string): Promise<string[]> {
   // Directus caches answers by their query, so each query is new.
   const query = `fields=id&limit=-1&filter[id][_neq]=${crypto.randomUUID()}`;
-  const { data } = JSON.parse(await until(() => request(server, `${path}?${query}`)));
+  const { data } = JSON.parse(await until(() => request(endpoint, `${path}?${query}`)));
   return data.map(({ id }: { id: string }) => id);
 }
 
-async function damageOfFile(server: Machine, write: Write): Promise<Loss["damage"] | undefined> {
+async function damageOfFile(endpoint: Endpoint, write: Write): Promise<Loss["damage"] | undefined> {
   if (write.kind === "row") return undefined;
   return await until(async () => {
-    const response = await send(server, `/assets/${write.id}`);
+    const response = await send(endpoint, `/assets/${write.id}`);
     const bytes = await readAvailable(response);
     // Directus does not tell a missing file from a forbidden one.
     if (response.status === 403) return "missing file";
@@ -154,22 +182,41 @@ async function readAvailable({ body }: Response): Promise<Uint8Array> {
 }
 
 /** Returns the body of a successful response. */
-async function request(server: Machine, path: string, body?: string | FormData): Promise<string> {
-  const response = await send(server, path, body);
+async function request(
+  endpoint: Endpoint,
+  path: string,
+  body?: string | FormData,
+): Promise<string> {
+  const response = await send(endpoint, path, body);
   const text = await response.text();
   assert(response.ok, `Status ${response.status} for ${path}: ${text}`);
   return text;
 }
 
-function send({ address }: Machine, path: string, body?: string | FormData): Promise<Response> {
+function send(endpoint: Endpoint, path: string, body?: string | FormData): Promise<Response> {
+  const { address, port, rootFile } = endpoint;
   const headers = new Headers({ authorization: `Bearer ${TOKEN}`, connection: "close" });
   if (typeof body === "string") headers.set("content-type", "application/json");
-  return fetch(`http://${address}:${PORT}${path}`, {
+  const message = new Request(`http://${address}:${port}${path}`, {
     method: body === undefined ? "GET" : "POST",
     headers,
     body: body ?? null,
     signal: AbortSignal.timeout(REQUEST_MS),
   });
+  return rootFile === undefined ? fetch(message) : fetchOverTls(message, endpoint, rootFile);
+}
+
+/** `fetch` cannot ask an address for the certificate of a name that does not lead there. */
+async function fetchOverTls(message: Request, site: Site, rootFile: string): Promise<Response> {
+  const [servername] = site.hosts;
+  const { method, signal, url } = message;
+  const headers = { ...Object.fromEntries(message.headers), host: servername };
+  const options = { method, signal, headers, servername, ca: Deno.readTextFileSync(rootFile) };
+  const body = await message.bytes();
+  const reply = await new Promise<IncomingMessage>((resolve, reject) => {
+    httpsRequest(url.replace("http", "https"), options, resolve).on("error", reject).end(body);
+  });
+  return new Response(Readable.toWeb(reply) as ReadableStream, { status: reply.statusCode! });
 }
 
 function digestOf(bytes: Uint8Array): string {

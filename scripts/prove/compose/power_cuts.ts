@@ -20,7 +20,7 @@ const UPLOADS = "directus-app";
 const APPS = [DATABASE, "directus-redis", UPLOADS];
 
 /** How long the site may take to return. On a busy machine, Directus starts slowly. */
-const RETURN_MS = 300_000;
+export const RETURN_MS = 300_000;
 /** The least time that a host stays away, which is more than a standby waits. */
 const AWAY_MS = 45_000;
 /** How long after a round each host loses power. A round starts every 10 s. */
@@ -114,7 +114,7 @@ export async function provePowerCuts(fleet: Fleet): Promise<void> {
 }
 
 /** The age of the last round that an application's standby has confirmed. */
-function roundAgeMs(volumes: readonly VolumeView[], app: string): number {
+export function roundAgeMs(volumes: readonly VolumeView[], app: string): number {
   const standby = volumes.find((volume) => volume.app === app)?.standby;
   assert(standby?.state === "ready", `The standby of ${app} is ${JSON.stringify(standby)}`);
   assert(typeof standby.ageMs === "number");
@@ -122,12 +122,12 @@ function roundAgeMs(volumes: readonly VolumeView[], app: string): number {
 }
 
 /** The longest time since `from` in which no write was acknowledged. */
-function longestGapMs(writes: readonly Write[], from: number): number {
+export function longestGapMs(writes: readonly Write[], from: number): number {
   const times = writes.map(({ acknowledgedAt }) => acknowledgedAt).filter((time) => time > from);
   return Math.max(...times.map((time, index) => time - (times[index - 1] ?? from)));
 }
 
-function describe(losses: readonly Loss[], cutAt: number): string {
+export function describe(losses: readonly Loss[], cutAt: number): string {
   const groups = Map.groupBy(losses, ({ write, damage }) => `${write.kind}s (${damage})`);
   const parts = Array.from(groups, ([label, group]) => {
     const oldestAt = Math.min(...group.map(({ write }) => write.acknowledgedAt));
@@ -140,6 +140,6 @@ function listed(items: readonly string[]): string {
   return items.join(", ") || "nothing";
 }
 
-function secondsOf(ms: number): string {
+export function secondsOf(ms: number): string {
   return (ms / 1_000).toFixed(1);
 }

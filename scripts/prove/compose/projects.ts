@@ -1,10 +1,12 @@
 /** Setting up the servers, and deploying Compose projects from the laptop. */
 import { assert, assertEquals } from "@std/assert";
+import type { ProblemList } from "../../../lib/monitoring/problems/mod.ts";
 import type { Fleet } from "../images/fleet.ts";
 import { ADMIN_ID } from "../machines/images.ts";
+import type { Lab } from "../machines/lab.ts";
 import type { Laptop } from "../machines/laptop.ts";
 import type { Machine } from "../machines/machine.ts";
-import { sh } from "../machines/shell.ts";
+import { sh, until } from "../machines/shell.ts";
 import type { Stack } from "./stacks.ts";
 
 /** Matches the passwords in `.env`. */
@@ -86,4 +88,26 @@ export async function withoutRestarts(
   await action();
   const after = await workersOn(servers, kind);
   assertEquals(before.filter((worker) => !after.includes(worker)), []);
+}
+
+/** Waits until `muster status` has no problem or advice, apart from those with `expected` codes. */
+export function awaitNoProblem(laptop: Laptop, expected = ["NO_CHANNEL"]): Promise<void> {
+  return until(async () => {
+    const status = JSON.parse(await laptop.run("muster status --json"));
+    const { problems, missing }: ProblemList = status.attention;
+    assertEquals(problems.filter(({ code }) => !expected.includes(code)), []);
+    // A single run cannot compare counters over time.
+    assertEquals(missing, ["counters"]);
+  });
+}
+
+/** Searches all output so far, and each server's journal, processes, releases and other files. */
+export async function assertNoPasswordShown(lab: Lab): Promise<void> {
+  const texts = lab.laptops.flatMap(({ history }) => history.map(({ text }) => text));
+  for (const server of lab.servers) {
+    texts.push(await server.run("journalctl -q --all -o export; ps -eww -o args"));
+    const search = `grep -rsaoE '${PASSWORD.source}' /var/lib/muster /var/log /run /tmp`;
+    texts.push((await server.attempt(search)).stdout);
+  }
+  assertEquals(texts.flatMap((text) => text.split("\n")).filter((line) => PASSWORD.test(line)), []);
 }

@@ -1,6 +1,7 @@
 /** The Compose projects of the proof. */
 import type { TestImage } from "../../../tests/support/images.ts";
 import { nginx, postgres } from "../images/catalog.ts";
+import { postgres as officialPostgres } from "../users/catalog.ts";
 import { mariadb, notes, redis } from "./catalog.ts";
 import { directus } from "./directus_image.ts";
 import { notesAt, type NoteSite } from "./visitor.ts";
@@ -8,7 +9,7 @@ import { notesAt, type NoteSite } from "./visitor.ts";
 /** A Compose project, with what it takes to run it. */
 export interface Stack {
   readonly name: string;
-  /** Has `compose.yaml`, and a `production.yaml` that gives every volume a standby. */
+  /** Has `compose.yaml`, and a `production.yaml` with its `x-muster`. */
   readonly directory: string;
   /** Its images, by their repository and tag in the registry. */
   readonly images: Readonly<Record<string, () => TestImage>>;
@@ -49,7 +50,7 @@ export const DIRECTUS: Stack = {
   directory: `${import.meta.dirname}/directus`,
   images: {
     "directus/directus:11": directus,
-    "library/postgres:17": postgres,
+    "library/postgres:17": officialPostgres,
     "library/redis:8": redis,
   },
 };

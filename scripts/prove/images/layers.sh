@@ -57,6 +57,7 @@ layer postgres 'postgresql-common gosu libnss-wrapper' '
 layer rails 'ruby-railties ruby-activerecord ruby-sqlite3 puma tzdata' ''
 layer python 'python3-psycopg2 python3-pymysql python3-redis' ''
 layer redis redis-server ''
+layer miniflux 'dbconfig-no-thanks miniflux' ''
 layer mariadb 'mariadb-server mariadb-backup' '
   rm -rf /var/lib/mysql/* /etc/mysql/mariadb.conf.d/*
   install -d -m 1777 /run/mysqld'

@@ -12,6 +12,7 @@ const LAYERS = cachePath("layers", SCRIPT);
 type LayerName =
   | "fpm"
   | "mariadb"
+  | "miniflux"
   | "nginx"
   | "node22"
   | "node24"

@@ -6,6 +6,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert, assertEquals } from "@std/assert";
+import type { NoteSite } from "../compose/visitor.ts";
 import type { Machine } from "./machine.ts";
 import { until } from "./shell.ts";
 
@@ -52,17 +53,27 @@ export async function writeProject(machine: Machine): Promise<void> {
   machine.write("/srv/ledger/services.json", JSON.stringify(SERVICES));
 }
 
-/** Writes rows through Django, and remembers those that it has acknowledged. */
+const LEDGER: NoteSite = {
+  add: (server, body) => request(server, { method: "POST", body }),
+  list: async (server) => JSON.parse(await request(server)),
+};
+
+/** Writes rows through Django or another site, and remembers those that it has acknowledged. */
 export class Rows {
+  readonly #site: NoteSite;
   readonly #acknowledged: string[] = [];
   #sent = 0;
+
+  constructor(site: NoteSite = LEDGER) {
+    this.#site = site;
+  }
 
   /** Waits until each server stores another row. No acknowledged row may be missing then. */
   async verify(servers: readonly Machine[]): Promise<void> {
     for (const server of servers) {
       await until(() => this.#write(server));
       const expected = new Set(this.#acknowledged);
-      const stored = new Set(JSON.parse(await until(() => request(server))));
+      const stored = new Set(await until(() => this.#site.list(server)));
       assertEquals([...expected.difference(stored)], [], "Acknowledged rows are lost");
     }
   }
@@ -102,7 +113,7 @@ export class Rows {
    * A clone for verifying a throwaway cluster. This object will not expect the rows written there.
    */
   clone(): Rows {
-    const copy = new Rows();
+    const copy = new Rows(this.#site);
     copy.#acknowledged.push(...this.#acknowledged);
     copy.#sent = this.#sent;
     return copy;
@@ -110,7 +121,7 @@ export class Rows {
 
   async #write(server: Machine): Promise<void> {
     const body = String(++this.#sent);
-    await request(server, { method: "POST", body });
+    await this.#site.add(server, body);
     this.#acknowledged.push(body);
   }
 }

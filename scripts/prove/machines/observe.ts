@@ -41,9 +41,13 @@ export function clusterOf(laptop: Laptop, servers: readonly Machine[]): Promise<
 }
 
 /** Waits for three ready database copies without warnings, and returns the primary's host. */
-export function settledPrimary(laptop: Laptop, servers: readonly Machine[]): Promise<Machine> {
+export function settledPrimary(
+  laptop: Laptop,
+  servers: readonly Machine[],
+  app = "db",
+): Promise<Machine> {
   return until(async () => {
-    const status = await laptop.run("muster postgres status db --json");
+    const status = await laptop.run(`muster postgres status ${app} --json`);
     const [{ copies, problems }]: [{ copies: CopyView[]; problems: string[] }] =
       JSON.parse(status).databases;
     assertEquals(problems, []);

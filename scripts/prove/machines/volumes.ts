@@ -5,12 +5,16 @@ import type { Laptop } from "./laptop.ts";
 import type { Machine } from "./machine.ts";
 import { until } from "./shell.ts";
 
-/** Waits until each standby is ready and has all writes so far, and returns the volumes. */
-export function awaitRounds(laptop: Laptop): Promise<VolumeView[]> {
+/**
+ * Waits until each standby is ready and has all writes so far, and returns the volumes.
+ *
+ * @param apps the applications to wait for. Default: all that have a volume.
+ */
+export function awaitRounds(laptop: Laptop, apps?: readonly string[]): Promise<VolumeView[]> {
   const startedAt = performance.now();
   return until(async () => {
     const elapsedMs = performance.now() - startedAt;
-    const volumes = await listVolumes(laptop);
+    const volumes = (await listVolumes(laptop)).filter(({ app }) => apps?.includes(app) ?? true);
     for (const { app, standby } of volumes) {
       const isCurrent = standby?.state === "ready" && (standby.ageMs ?? Infinity) < elapsedMs;
       assert(isCurrent, `The standby of ${app} is ${JSON.stringify(standby)}`);

@@ -1,0 +1,170 @@
+/**
+ * Turns `replicated` on for Miniflux under writes: once on one server that then grows to three, and
+ * then with a SIGKILL of the command, or of the master, at each step of the move.
+ *
+ * @module
+ */
+import { assert, assertEquals, assertMatch } from "@std/assert";
+import type { Fleet } from "../images/fleet.ts";
+import { CommandLineWatch } from "../machines/command_line_watch.ts";
+import { Rows } from "../machines/django.ts";
+import type { Machine } from "../machines/machine.ts";
+import { clusterOf, settledPrimary } from "../machines/observe.ts";
+import { sh, until } from "../machines/shell.ts";
+import { ADD_API_KEY, FEEDS } from "./miniflux.ts";
+import {
+  assertNoPasswordShown,
+  awaitNoProblem,
+  deployCommand,
+  installStack,
+  PASSWORD,
+  workersOn,
+} from "./projects.ts";
+
+const SERVER = "pg-feeds-db";
+const REPLICATE = deployCommand(FEEDS, "replicated.yaml");
+/** This cluster has neither alerts nor backups. */
+const ADVICE = ["NO_CHANNEL", "NO_BACKUPS"];
+/** Further rows, so that copying and comparing last long enough to be hit. */
+const BALLAST_ROWS = 300_000;
+const ADD_BALLAST =
+  `CREATE TABLE ballast AS SELECT n, md5(n::text) FROM generate_series(1, ${BALLAST_ROWS}) n`;
+
+/** A step of the move, and the shell condition that shows it. The deploy prints to `output`. */
+interface Step {
+  readonly name: string;
+  readonly condition: string;
+}
+
+const STEPS: readonly Step[] = [
+  { name: "the server's start", condition: "pgrep -f 'bin/patron[i]'" },
+  { name: "the server's setup", condition: "pgrep -f 'service receiv[e]'" },
+  { name: "the trial", condition: "pgrep -f 'moving tr[y]'" },
+  { name: "the pause", condition: "grep Pausing output" },
+  { name: "the copy", condition: "grep 'Moving the database postgres' output" },
+  { name: "the comparison", condition: "grep 'Comparing all rows' output" },
+  { name: "the clients' start", condition: "grep 'now serves the clients' output" },
+];
+
+type Victim = "command" | "master";
+
+/** Proves that the project always ends up on exactly one database, with every acknowledged row. */
+export async function proveDatabaseMove(fleet: Fleet): Promise<void> {
+  const { lab, laptop } = fleet;
+  const { servers } = lab;
+  let rows: Rows;
+  await fleet.server("ada");
+  await fleet.machine("init ada --install postgresql,patroni,python3-etcd");
+  using commandLines = await CommandLineWatch.start(PASSWORD, "password-00000000");
+
+  await startAfresh();
+  await moveOnOneServer();
+  await grow();
+  await tryOldVolume();
+  for (const victim of ["command", "master"] as const) {
+    for (const step of STEPS) await interrupt(victim, step);
+  }
+  assertEquals([...commandLines.matches], []);
+  await assertNoPasswordShown(lab);
+  lab.passed("no password is in a sampled command line, Muster's output, a log, or a node's file");
+
+  async function startAfresh(): Promise<void> {
+    await installStack(fleet, FEEDS);
+    await sql(`${ADD_API_KEY}; ${ADD_BALLAST}`);
+    rows = new Rows(FEEDS.site);
+  }
+
+  async function moveOnOneServer(): Promise<void> {
+    const summary = await rows.during(servers, () => laptop.run(REPLICATE));
+    const estimate = /may pause for about [^:]+/.exec(laptop.history.at(-1)!.text)?.[0];
+    assert(estimate, "The plan has no estimate");
+    assertEquals(await databaseInUse(), "server");
+    await awaitNoProblem(laptop, ADVICE);
+    lab.passed(`the data moves on one server. The plan: it ${estimate}. Then ${summary}`);
+  }
+
+  async function grow(): Promise<void> {
+    const summary = await rows.during([...servers], async () => {
+      await Promise.all([fleet.server("grace"), fleet.server("alan")]);
+      await fleet.machine("add grace alan");
+      await settledPrimary(laptop, servers, SERVER);
+    });
+    lab.passed(`two servers join, and get copies with no further command: ${summary}`);
+  }
+
+  async function tryOldVolume(): Promise<void> {
+    const summary = await rows.during(servers, async () => {
+      await laptop.refused(deployCommand(FEEDS), /its data is in pg-feeds-db/);
+      await laptop.refused(`${deployCommand(FEEDS)} --prune --allow-empty db`, /pg-feeds-db/);
+      await laptop.refused("muster rollback feeds-db");
+      await laptop.attempt("muster rollback --project feeds");
+    });
+    assertEquals(await databaseInUse(), "server");
+    lab.passed(`no removed line or rollback serves the old volume: ${summary}`);
+  }
+
+  /** A move that has got as far as the switch cannot be repeated, so the project is replaced. */
+  async function interrupt(victim: Victim, step: Step): Promise<void> {
+    if (await databaseInUse() === "server") {
+      await laptop.run("muster undeploy --project feeds --purge --yes");
+      await startAfresh();
+    }
+    let code = 0;
+    const summary = await rows.during(servers, async () => {
+      code = await deployAndKill(victim, step);
+    });
+    const database = await databaseInUse();
+    assert(code !== 0 || database === "server", "The deploy has succeeded without a move");
+    lab.passed(
+      `the ${victim} is killed at ${step.name}. Exit code ${code}; on the ${database}; ${summary}`,
+    );
+    if (database === "server") await repeatDeploy();
+  }
+
+  /** Returns the deploy's exit code. */
+  async function deployAndKill(victim: Victim, { condition }: Step): Promise<number> {
+    const master = await findMaster();
+    await laptop.run("cd /srv/feeds; rm -f ended; : > output");
+    const deploying = laptop.attempt(`${REPLICATE} > output 2>&1 & echo $! > pid
+      wait $! && code=0 || code=$?; touch ended; cat output; exit $code`);
+    await sh(`cd ${laptop.machine.root}/srv/feeds
+      until ${condition}; do [ ! -e ended ] || { cat output; exit 1; }; sleep 0.05; done`);
+    if (victim === "command") await laptop.run("kill -KILL $(cat /srv/feeds/pid)");
+    else await master.run("systemctl kill --signal KILL --kill-whom main muster");
+    return (await deploying).code;
+  }
+
+  async function repeatDeploy(): Promise<void> {
+    const summary = await rows.during(servers, async () => {
+      await clusterOf(laptop, servers);
+      await laptop.run(REPLICATE);
+      await settledPrimary(laptop, servers, SERVER);
+    });
+    assertEquals(await databaseInUse(), "server");
+    assertMatch(await laptop.run(`${REPLICATE} 2>&1`), /app, db unchanged|db, app unchanged/);
+    await awaitNoProblem(laptop, ADVICE);
+    lab.passed(`the repeated deploy succeeds: ${summary}`);
+  }
+
+  /** Only the container's user is a superuser. The container runs if and only if it is in use. */
+  function databaseInUse(): Promise<"container" | "server"> {
+    return until(async () => {
+      const facts = await sql("SELECT count(*), current_setting($$is_superuser$$) FROM ballast");
+      const [count, isSuperuser] = facts.split("|");
+      assertEquals(Number(count), BALLAST_ROWS);
+      const containers = await workersOn(servers, "databases");
+      assertEquals(containers.length, isSuperuser === "on" ? 1 : 0);
+      return isSuperuser === "on" ? "container" : "server";
+    });
+  }
+
+  async function findMaster(): Promise<Machine> {
+    const { members } = await clusterOf(laptop, servers);
+    const master = members.find(({ role }) => role === "master");
+    return servers.find(({ name }) => name === master?.name) as Machine;
+  }
+
+  function sql(statement: string): Promise<string> {
+    return laptop.run(`muster exec feeds-app -- sql '${statement.replaceAll("'", "'\\''")}'`);
+  }
+}

@@ -1,0 +1,3 @@
+x-muster:
+  app: { http: { port: 8080, bind: 0.0.0.0 } }
+  db: { replicated: true }
