@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { assert, assertEquals, assertMatch } from "@std/assert";
+import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import type { Fleet } from "../images/fleet.ts";
 import { CommandLineWatch } from "../machines/command_line_watch.ts";
 import { Rows } from "../machines/django.ts";
@@ -76,8 +76,11 @@ export async function proveDatabaseMove(fleet: Fleet): Promise<void> {
 
   async function moveOnOneServer(): Promise<void> {
     const summary = await rows.during(servers, () => laptop.run(REPLICATE));
-    const estimate = /may pause for about [^:]+/.exec(laptop.history.at(-1)!.text)?.[0];
-    assert(estimate, "The plan has no estimate");
+    const { stdout } = laptop.history.at(-1)!;
+    const estimate = /^The site (may pause for about [^:]+)/.exec(stdout)?.[1];
+    assert(estimate, "The plan does not begin with an estimate");
+    assertMatch(stdout, /Trying the move[^]*Pausing feeds-app/);
+    assertNotMatch(stdout, /pg-feeds-db: pg-feeds-db:/);
     assertEquals(await databaseInUse(), "server");
     await awaitNoProblem(laptop, ADVICE);
     lab.passed(`the data moves on one server. The plan: it ${estimate}. Then ${summary}`);

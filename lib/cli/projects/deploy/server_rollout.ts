@@ -35,6 +35,7 @@ async function moveData(deployment: Deployment, app: PlannedServer): Promise<voi
   const { program, port, movableExtensions: extensions } = app.server;
   const { server, user, password } = app.service;
   const move = { server, source: { app: app.name, program, port }, user, password, extensions };
+  session.say("Trying the move without rows, while the clients still run");
   await tryMove(session, context, move);
   await moveDatabase(
     deployment,
