@@ -6,7 +6,7 @@ import { EXEC_WORDS } from "./limits.ts";
 /** The member with the primary serves this. It takes a {@linkcode UsageRequest}. */
 export const DATABASE_USAGE_SERVICE = "muster.database-usage";
 
-/** Each member that accepts deploys serves this to admins. It returns a {@linkcode HostSoftware}. */
+/** Returns a {@linkcode HostSoftware} to admins, on each member that accepts deploys. */
 export const DATABASE_SOFTWARE_SERVICE = "muster.database-software";
 
 /** What a host has installed for `muster postgres`. */
