@@ -39,6 +39,7 @@ export class FakeWeb implements WebPorts {
     restarts: 0,
     relays: {
       isNeeded: false,
+      redirects: [],
       hold: () => Promise.reject(new Error("no relays")),
       setReady() {},
       drained: () => Promise.resolve(),
