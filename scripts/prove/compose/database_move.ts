@@ -37,7 +37,7 @@ interface Step {
 }
 
 const STEPS: readonly Step[] = [
-  { name: "the server's start", condition: "pgrep -f 'bin/patron[i]'" },
+  { name: "the server's start", condition: "grep 'The deploy of release' output" },
   { name: "the server's setup", condition: "pgrep -f 'service receiv[e]'" },
   { name: "the trial", condition: "pgrep -f 'moving tr[y]'" },
   { name: "the pause", condition: "grep Pausing output" },
