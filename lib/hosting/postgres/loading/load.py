@@ -150,7 +150,8 @@ def _choose_contents(
     if plan.replaced:
         lost = sorted(current - {*wanted, "plpgsql"})
         warn_of(f"{plan.name} loses the extensions that the dump lacks", lost)
-    if not contents.has(dump.entries, "TABLE DATA"):
+    # A restore of a project also brings back its empty databases, such as `postgres`.
+    if source.kind != "directory" and not contents.has(dump.entries, "TABLE DATA"):
         emit(warning="the dump has no table data")
     has_settings = plan.current and settings_of(control, plan.current.oid)
     if contents.has(dump.entries, "DATABASE PROPERTIES") and not has_settings:
