@@ -158,10 +158,18 @@ ALTER TABLE s.mine OWNER TO reader;
 
     def test_a_dropped_database_returns_to_the_service(self) -> None:
         apply("initialize", {"a.sql": b"CREATE DATABASE more"})
-        restore("more", is_dropped=True)
+        events = restore("more", is_dropped=True)
+        self.assertEqual([each for each in events if "warning" in each], [])
         self.assertEqual(sql(url("more"), ORDER), sql(url(), ORDER))
         found = catalog.resolve(connect(), "more")
         self.assertEqual((found.owner, found.kind), ("postgres", "other"))
+
+    def test_only_a_link_keeps_the_project_from_being_purged(self) -> None:
+        apply("initialize", {"a.sql": b"CREATE DATABASE more"})
+        admin("link", "blog")
+        report = json.loads(admin("links", "leftovers", "db"))
+        self.assertEqual(report["allDatabases"], ["blog", "more", "postgres"])
+        self.assertEqual(report["outsideProject"], ["blog"])
 
     def test_a_failed_script_leaves_no_usable_server(self) -> None:
         for text, reason in {

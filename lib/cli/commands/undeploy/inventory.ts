@@ -43,7 +43,8 @@ export async function takeInventory(
     });
   const linked = await Promise.all(servers.filter((name) => name !== app).map(itemsOn));
   const items = [...linked.flat(), ...itemsIn(leftovers)];
-  return { isDeployed, after, items, unknown, obstacle: await obstacleOf(session, app, leftovers) };
+  const obstacle = await obstacleOf(session, app, leftovers, scope);
+  return { isDeployed, after, items, unknown, obstacle };
 }
 
 /** Stops waiting for a read-only request. The request itself ends with the session. */
@@ -107,11 +108,15 @@ async function obstacleOf(
   session: AppSession,
   app: string,
   { isDeployed, volumes, users, servers }: Leftovers,
+  { alongside }: InventoryOptions,
 ): Promise<string | undefined> {
   if (!isDeployed && volumes.length === 0) return undefined;
   if (users.length > 0) return usedBy(users);
   if (!servers.includes(app)) return undefined;
   if (!isDeployed) return "it may hold the databases of other applications";
-  const { allDatabases } = await new Link(session, app, app).report();
-  return allDatabases[0] && `it still holds databases (${allDatabases.join(", ")})`;
+  const { allDatabases, outsideProject = allDatabases } = await new Link(session, app, app)
+    .report();
+  // The databases of a replicated service are purged with its whole project, and only then.
+  const held = alongside === undefined ? allDatabases : outsideProject;
+  return held[0] && `it still holds databases (${held.join(", ")})`;
 }

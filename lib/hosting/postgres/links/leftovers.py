@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+from service import progress
+
 from links import catalog, logins
 
 # The roles that are connected to one of these databases, or that can log in and own or were granted
@@ -50,7 +52,18 @@ def describe(cursor: Any, app: str) -> dict[str, Any]:
             for each in own
         ],
         "allDatabases": [each.name for each in everything],
+        "outsideProject": _outside_project(cursor, everything),
     }
+
+
+def _outside_project(cursor: Any, everything: list[catalog.Database]) -> list[str]:
+    """On the server of a project's service, only `link` gives a database to somebody else."""
+    is_of_service = progress.read(cursor) is not None
+    return [
+        each.name
+        for each in everything
+        if not is_of_service or catalog.recorded_owner(cursor, each.owner)
+    ]
 
 
 def _size(cursor: Any, oid: int) -> int:
