@@ -131,6 +131,7 @@ export function databaseOf(service: BackupSubject): Database | NoBackup | undefi
   if (engine.database === "mysql" && hidesRoot(environment) && !hidesRoot(service.environment)) {
     return missedBackup("its image hides root's password, and its environment does not say so");
   }
+  if (engine.database === "redis" && hasPasswordInImage(service, environment)) return undefined;
   const version = engine.versionVariables.map((name) => config?.env[name]).find(Boolean);
   return databaseIn(engine, { ...service, command, environment, major: versionIn(version ?? tag) });
 }
@@ -186,6 +187,16 @@ function postgresObstacle(server: Server): string | undefined {
 
 function mysqlObstacle({ environment, command }: Server): string | undefined {
   return hidesRoot(environment) ? loginObstacle(environment, command) : undefined;
+}
+
+/** Whether only the image's own command has the password of Redis. A backup cannot see that. */
+function hasPasswordInImage(
+  { config, command }: BackupSubject,
+  environment: Server["environment"],
+): boolean {
+  const inherited = [config?.entrypoint, command.length === 0 ? config?.cmd : []].flat();
+  const hasVariable = ["REDISCLI_AUTH", "REDIS_PASSWORD"].some((name) => name in environment);
+  return inherited.join(" ").includes("--requirepass") && !hasVariable;
 }
 
 /** Whether a backup can count on logging in to Redis, and the server is meant to keep its data. */

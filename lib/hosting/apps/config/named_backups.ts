@@ -132,7 +132,8 @@ function expansionOf(
   const args = [database, host, String(port), path];
   if (database === "redis") {
     if (given !== undefined) throw wrong("backup.directory is not needed: Redis reports its own");
-    const { line, env } = redisCommandLine(wordsOf(file, program));
+    const { substitute = [] } = file.programs[program] as ProgramEntry;
+    const { line, env } = redisCommandLine(wordsOf(file, program), substitute);
     return { command: ["sh", "-ec", backupScript(database), ...args, line], ...env && { env } };
   }
   const directory = given === undefined ? undefined : posix.join(given, ".");
@@ -191,13 +192,22 @@ export function loginObstacle(
  * The server's command, in which the script looks for the password. The argument of `--requirepass`
  * goes in a variable, which `substitute` fills, and which no process list shows.
  */
-function redisCommandLine(words: string[]): { line: string; env?: Record<string, string> } {
-  const flag = words.findLastIndex((word) => /^--requirepass( |$)/.test(word));
+function redisCommandLine(
+  words: string[],
+  secrets: readonly string[],
+): { line: string; env?: Record<string, string> } {
+  const flag = words.lastIndexOf("--requirepass");
+  if (flag !== -1) {
+    return {
+      line: '--requirepass "$MUSTER_BACKUP_PASSWORD"',
+      env: { MUSTER_BACKUP_PASSWORD: words[flag + 1] ?? "" },
+    };
+  }
+  // One word may have both the flag and the password, and a secret may stand for that word.
+  const settings = words.filter((word) =>
+    word.startsWith("--requirepass ") || secrets.some((name) => word === `\${${name}}`)
+  );
   // The prefix keeps the line from being one of the program's words, which get secrets substituted.
-  if (flag === -1) return { line: ["exec", ...words].join(" ") };
-  const password = words[flag]?.slice("--requirepass ".length) || (words[flag + 1] ?? "");
-  return {
-    line: '--requirepass "$MUSTER_BACKUP_PASSWORD"',
-    env: { MUSTER_BACKUP_PASSWORD: password },
-  };
+  const line = ["exec", ...words.filter((word) => !settings.includes(word))].join(" ");
+  return { line, ...settings.length > 0 && { env: { MUSTER_BACKUP_FLAGS: settings.join("\n") } } };
 }

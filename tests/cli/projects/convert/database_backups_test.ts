@@ -29,6 +29,8 @@ const EXTENDS_VALKEY: ImageConfig = {
   ports: [6379],
 };
 
+const WITH_PASSWORD = ["valkey-server", "--requirepass", "secret"];
+
 function backupOf(fields: Partial<BackupSubject>): ReturnType<typeof databaseOf> {
   const volumes = [PG, MYSQL];
   return databaseOf({ environment: {}, command: [], volumes, ...fields });
@@ -50,6 +52,12 @@ Deno.test("a database is found with its port, volume and data directory", () => 
       expected: `5432 ${PG} ${PG}/data`,
     },
     { config: EXTENDS_VALKEY, volumes: ["/data"], expected: "6379 /data /data" },
+    {
+      config: { ...EXTENDS_VALKEY, cmd: WITH_PASSWORD },
+      environment: { REDISCLI_AUTH: "secret" },
+      volumes: ["/data"],
+      expected: "6379 /data /data",
+    },
     {
       image: "redis",
       command: ["--save", "", "--appendonly", "yes"],
@@ -108,6 +116,8 @@ Deno.test("a service that keeps no database server in a volume needs no backup c
     { image: "redis:7", volumes: ["/data"], command: ["--aclfile", "/etc/users.acl"] },
     { image: "redis:7", volumes: ["/data"], command: ["--save", "", "--appendonly", "no"] },
     { image: "redis:7", volumes: ["/data"], command: ["sh", "-c", 'redis-server --save ""'] },
+    { config: { ...EXTENDS_VALKEY, cmd: WITH_PASSWORD }, volumes: ["/data"] },
+    { config: { ...EXTENDS_VALKEY, entrypoint: WITH_PASSWORD, cmd: [] }, volumes: ["/data"] },
     { config: { ...EXTENDS_POSTGRES, cmd: ["node", "server.js"] } },
     { config: { ...EXTENDS_POSTGRES, cmd: [], ports: [3000] } },
     { image: "postgres", volumes: ["/dumps"] },

@@ -243,6 +243,13 @@ Deno.test(
         const backup = await backUp(server, folder, env, { command });
         assert(Deno.statSync(`${backup}/dump.rdb`).size > 0, command.join(" "));
       }
+      // A Compose project stores the whole word as a secret.
+      const hidden = { command: ["redis-server", "${WORD}"], substitute: ["WORD"] };
+      const substituted = Object.entries(expand("redis", server, hidden).env).map((
+        [name, value],
+      ) => [name, value.replace("${WORD}", `--requirepass ${PASSWORD}`)]);
+      await backUp(server, folder, Object.fromEntries(substituted), hidden);
+      await backUp(server, folder, {}, { command: [`--requirepass "${PASSWORD}"`] });
       const wrong = () => backUp(server, folder, { REDIS_PASSWORD: "wrong" });
       await assertRejects(wrong, Error, "cannot log in");
       const elsewhere = { ...server, directory: await Deno.makeTempDir({ dir: folder }) };

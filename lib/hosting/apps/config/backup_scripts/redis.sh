@@ -29,10 +29,13 @@ password() {
   piece='"(\$\([^)]*\)|[^"])*"|'"'[^']*'"'|\$\([^)]*\)|[^ ;&|"'"']"
   word=$(printf '%s\n' "$line" | sed -nE "s/.*--requirepass +(($piece)+).*/\\1/p")
   file=$(printf '%s\n' "$line" | sed -nE 's/.* ([^ ]+\.conf)( .*|$)/\1/p')
+  # Redis reads the single argument "--requirepass X" as a further line of its configuration.
+  configured=$({ cat "$file" 2>/dev/null || :; printf '\n%s\n' "${MUSTER_BACKUP_FLAGS-}"; } |
+    sed -nE "s/^ *(--)?requirepass +[\"']?(.*[^\"'[:space:]]).*/\\2/p" | tail -n 1)
   if [ -n "$word" ]; then
     (eval "printf %s $word") 2>/dev/null
-  elif grep -qs '^ *requirepass ' "$file"; then
-    sed -nE "s/^ *requirepass +[\"']?(.*[^\"'[:space:]]).*/\\1/p" "$file" | tail -n 1
+  elif [ -n "$configured" ]; then
+    printf %s "$configured"
   elif [ -n "${REDIS_PASSWORD_FILE-}" ]; then
     cat "$REDIS_PASSWORD_FILE"
   else
