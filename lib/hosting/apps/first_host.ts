@@ -22,6 +22,19 @@ export function awaitsHosts(record: AppRecord, hosts: readonly unknown[]): boole
   return hosts.length === 1 && !hadOthers;
 }
 
+/**
+ * Whether a replicated volume lacks its further copies by choice. One that has lost them counts too
+ * once its primary takes writes alone, as after `muster postgres set --accept-one-copy`.
+ */
+export function hasOneCopyByChoice(
+  record: AppRecord,
+  hosts: readonly unknown[],
+  copies: readonly Pick<CopyStatus, "note" | "noteCode">[],
+): boolean {
+  const isAccepted = hosts.length === 1 && copies.length === 1 && copies.every(hasOneCopyNote);
+  return isAccepted || awaitsHosts(record, hosts);
+}
+
 /** Sets `wasRedundant` once there is a standby, a second copy or a second replica. */
 export function noteRedundancy(record: AppRecord): AppRecord {
   if (record.wasRedundant) return record;

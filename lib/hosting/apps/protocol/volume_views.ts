@@ -23,7 +23,7 @@ export interface CopyView extends Omit<CopyStatus, "isPrimary"> {
 export interface ReplicationView {
   /** How many copies there should be. */
   readonly wanted: number;
-  /** Set while the cluster has only ever had one host for it. The other copies follow the hosts. */
+  /** Set while it has one host and one copy by choice. The other copies follow the hosts. */
   readonly awaitsHosts?: true;
   /** The copies that have a member, in the order of their numbers. */
   readonly copies: readonly CopyView[];

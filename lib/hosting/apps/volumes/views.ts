@@ -1,6 +1,6 @@
 import { type Application, hasImageUsers } from "../config/mod.ts";
 import { copyText, copyViews, primaryOf } from "../copies/mod.ts";
-import { awaitsHosts, hasOneCopyNote } from "../first_host.ts";
+import { hasOneCopyByChoice, hasOneCopyNote } from "../first_host.ts";
 import { USER_POOL_TAG } from "../placement/mod.ts";
 import {
   expectedCopies,
@@ -128,7 +128,7 @@ function replicationOf(
     const problem = `the cluster does not know which copy is the latest: ${advice}`;
     return { replication: { wanted, copies: stopped, warnings: [] }, ...isUsed && { problem } };
   }
-  const isAlone = awaitsHosts(record, hosts);
+  const isAlone = hasOneCopyByChoice(record, hosts, copies);
   const warnings = copies.filter((copy) => !isAlone || !hasOneCopyNote(copy))
     .flatMap((copy) => copyText(copy) ?? []);
   const replication: ReplicationView = {

@@ -20,7 +20,7 @@ import {
 } from "../../copies/mod.ts";
 import { type Application, postgresUpdateNote, programsOf } from "../../config/mod.ts";
 import type { AppDependencies } from "../../dependencies.ts";
-import { awaitsHosts } from "../../first_host.ts";
+import { hasOneCopyByChoice } from "../../first_host.ts";
 import { COPY_FAILOVER_MS, DEPLOY_TICK_MS, UNKNOWN_MEMBER_MS } from "../../limits.ts";
 import { holderCandidates } from "../../placement/mod.ts";
 import type { CopyView, Failover } from "../../protocol/mod.ts";
@@ -89,7 +89,8 @@ export class CopyKeeper {
       const isUsed = named(releaseOf(record, record.live)?.application.volumes, volume);
       if (copied === undefined || !isUsed) continue;
       const copies = this.views(record);
-      const expected = awaitsHosts(record, this.#roster.hosts()) ? 1 : copied.copies.wanted;
+      const isAlone = hasOneCopyByChoice(record, this.#roster.hosts(), copies);
+      const expected = isAlone ? 1 : copied.copies.wanted;
       const missing = expected - copies.filter(({ isReady }) => isReady).length;
       yield ["muster_volume_copies_missing", missing, { app, volume }];
       yield ["muster_volume_has_primary", Number(primaryOf(copies) !== undefined), { app, volume }];
