@@ -38,7 +38,7 @@ async function metricsOf(world: DeployWorld): Promise<string> {
 /** Deploys to the only host, and checks that nothing complains of that. */
 async function deployAlone(world: DeployWorld, file: JsonObject): Promise<void> {
   const deploy = await world.deploy(V1, file);
-  assertRun(deploy, 0, "follow by themselves");
+  assertRun(deploy, 0, "that you have configured follow by themselves");
   assertNotMatch(deploy.out + deploy.err, /warning|needs|quorum/i);
   await world.machines.pass(60_000);
   assertEquals(await problemsOf(world), []);
@@ -141,14 +141,24 @@ Deno.test("copies are no problem on the first host, unless it has had others", (
   const cases = [
     { history: [ALONE], hostCount: 1, expected: [] },
     { history: [ALONE], hostCount: 2, expected: ["COPY_MISSING"] },
-    { history: [ALONE, grown, withoutCopy(grown, "2")], hostCount: 1, expected: ["COPY_MISSING"] },
+    { history: [ALONE, grown], hostCount: 1, expected: ["COPY_MISSING"] },
   ];
   for (const { history, hostCount, expected } of cases) {
     const { codes, replication } = databaseState(history, hostCount, ONE_COPY);
     assertEquals(codes, expected);
     assertEquals(replication?.wanted, 3);
-    assertEquals(replication?.warnings.length, 2 * expected.length);
+    assertEquals(replication?.warnings.length === 0, expected.length === 0);
   }
+});
+
+Deno.test("copies that were removed are missed, until the operator accepts one copy", () => {
+  const grown = withCopy(ALONE, { id: "2", name: "bob" }, 1);
+  const shrunk = [ALONE, grown, withoutCopy(grown, "2")];
+  const { codes, replication } = databaseState(shrunk, 1, { note: "writes wait for a standby" });
+  assertEquals(codes, ["COPY_MISSING"]);
+  assertEquals(databaseState(shrunk, 1, ONE_COPY).codes, []);
+  assertEquals(databaseState(shrunk, 2, ONE_COPY).codes, ["COPY_MISSING"]);
+  assertMatch(replication!.warnings.join(), /writes wait/);
 });
 
 Deno.test("a first host shows a primary's notes, except that it is the only copy", () => {

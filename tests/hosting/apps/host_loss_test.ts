@@ -107,6 +107,8 @@ Deno.test("a new volume goes beside one that its application depends on", async 
   await world.succeed("stop", "db/main");
   await world.machines.pass(3_000);
   assertEquals(await forecast(world, pool), ["No member that is up runs db/main"]);
+  const { out } = await world.deploy(V1, pool, "--dry-run", "--json");
+  assertEquals(JSON.parse(out).hostLoss.idle, ["db/main"]);
 });
 
 Deno.test("a first deploy warns of a host's loss only if its copies will not cover that", async () => {

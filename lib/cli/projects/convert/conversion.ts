@@ -123,6 +123,8 @@ export interface ConvertedService {
   readonly dependencies: readonly string[];
   /** Whether it keeps its data in memory, and saves that to a volume only now and then. */
   readonly savesRarely: boolean;
+  /** Whether it is a well-known database, cache or broker. */
+  readonly isDataStore: boolean;
   /** Whether it is the server of the official PostgreSQL image, or of a well-known derived one. */
   readonly isPostgres: boolean;
 }

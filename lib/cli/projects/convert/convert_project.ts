@@ -59,6 +59,7 @@ function summaryOf(draft: Draft, group: Group, drafts: readonly Draft[]): Conver
     )),
     dependencies: dependenciesOf(draft, drafts),
     savesRarely: draft.savesRarely,
+    isDataStore: dataStoreOf(draft.service) !== undefined,
     isPostgres: dataStoreOf(draft.service) !== undefined &&
       knownImageOf(draft.service) !== undefined,
   };

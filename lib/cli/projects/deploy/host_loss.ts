@@ -6,8 +6,11 @@ import type { ConvertedService } from "../convert/mod.ts";
 import { deployedNameOf } from "./deployment.ts";
 import type { PlannedApp, ProjectPlan } from "./plan.ts";
 
-/** From the worst down. `waits`: it stops, until its standby (a copy of its volumes) is filled. */
-const EFFECTS = ["stops", "waits", "pauses"] as const;
+/**
+ * From the worst down. `idle`: no member runs it, as after `muster stop`. `waits`: it stops, until
+ * its standby (a copy of its volumes) is filled.
+ */
+const EFFECTS = ["idle", "stops", "waits", "pauses"] as const;
 
 /** What the worst loss of one host would do to a service, or to a program in `uses`. */
 interface Loss {
@@ -34,6 +37,9 @@ export function hostLossOf(service: ConvertedService, plan: ProjectPlan): string
     return worst === "pauses" ? "fails over, and loses no commit" : "stops";
   }
   const names = [...causes].join(", ");
+  if (worst === "idle") {
+    return `needs ${names}, which ${causes.size > 1 ? "are" : "is"} not running`;
+  }
   if (worst === "waits") return `stops with ${names}, until that standby is ready`;
   return `${worst} with ${names}`;
 }
@@ -51,6 +57,7 @@ function ownText(
   { release, file }: PlannedApp,
   effect: Loss["effect"] | undefined,
 ): string {
+  if (effect === "idle") return "is not running";
   if (effect === "stops") return "stops";
   if (effect === "waits") return "stops, until its standby is ready";
   if (effect === "pauses") {
@@ -70,6 +77,9 @@ function ownLosses(service: ConvertedService, plan: ProjectPlan): Loss[] {
     return [{ name: service.name, effect: server?.canFailOver ? "pauses" : "stops" }];
   }
   const { release, file } = app;
+  if (release.plan.hostLoss?.idle?.includes(`${app.name}/${service.program}`)) {
+    return [{ name: service.name, effect: "idle" }];
+  }
   return (release.plan.hostLoss?.risks ?? [])
     .filter(({ programs }) => programs.includes(service.program))
     .map(({ effect }) => ({

@@ -85,8 +85,12 @@ export function planReport(
     flags.isDryRun || changes.includes("new") || file["standby"]
   );
   const hasNew = apps.some(({ before }) => before?.live === undefined);
+  const restarts = apps.filter((app) =>
+    app.before?.live && app.changes.length > 0 && stopsFirst(app)
+  )
+    .flatMap(({ services }) => services);
   return {
-    moves: servers.flatMap(movesOf),
+    moves: servers.flatMap((server) => movesOf(server, restarts)),
     services: conversion.services.map((service) => rowOf(service, plan)),
     findings: conversion.findings.filter(({ service }) =>
       named.length > 0 && !quiet.includes(service)
@@ -191,10 +195,16 @@ function adviceOn(apps: readonly PlannedApp[], plan: ProjectPlan): string[] {
   ];
 }
 
-/** The master's advice. For PostgreSQL, `replicated` takes the place of a standby. */
+/**
+ * The master's advice. For PostgreSQL, `replicated` takes the place of a standby. Two replicas of a
+ * data store would not share their data.
+ */
 function withReplicationAdvice(app: PlannedApp, { conversion }: ProjectPlan): readonly Remark[] {
-  const advice = masterRemarks(app).appAdvice[app.name] ?? [];
-  const [service, other] = conversion.services.filter((each) => each.application === app.name);
+  const services = conversion.services.filter((each) => each.application === app.name);
+  const hasStore = services.some(({ isDataStore }) => isDataStore);
+  const advice = (masterRemarks(app).appAdvice[app.name] ?? [])
+    .filter((each) => !hasStore || typeof each === "string" || each.code !== "REPLICA_MISSING");
+  const [service, other] = services;
   if (!service?.isPostgres || service.volumes.length === 0 || other !== undefined) return advice;
   return [
     `Add x-muster: { ${service.name}: { replicated: true } } for a failover that loses no commit; ` +
@@ -218,9 +228,12 @@ function notesOn(app: PlannedApp): Remark[] {
   return [...masterRemarks(app).notes, ...app.release.packed.notes];
 }
 
+function stopsFirst(app: PlannedApp): boolean {
+  return programsOf(applicationOf(app)).some(({ plan }) => plan.replace !== undefined);
+}
+
 function pauseNotes(app: PlannedApp): string[] {
-  const stopsFirst = programsOf(applicationOf(app)).some(({ plan }) => plan.replace !== undefined);
-  return stopsFirst
+  return stopsFirst(app)
     ? ["A deploy pauses it, since the old release stops before the new one starts"]
     : [];
 }

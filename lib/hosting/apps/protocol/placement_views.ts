@@ -22,7 +22,9 @@ export interface RiskView extends FailureRisk {
 export interface HostLossView {
   /** The failures that would interrupt it. */
   readonly risks: readonly RiskView[];
-  /** The same in a few lines, or one that says that it keeps running. */
+  /** The programs that it needs and no member runs, as `APP/PROGRAM`. These have no risks. */
+  readonly idle?: readonly string[];
+  /** Both in a few lines, or one that says that it keeps running. */
   readonly effects: readonly string[];
   /** A line for each change that would improve that. */
   readonly advice: readonly string[];

@@ -8,8 +8,14 @@ interface Forecast {
   /** The programs in its `uses`, which stop. */
   uses?: string[];
   isUnchanged?: boolean;
+  isStopped?: boolean;
 }
 
+const ADVICE = {
+  stops: { code: "STANDBY_MISSING", needs: [] },
+  pauses: { code: "REPLICA_MISSING" },
+};
+const SURVEY = { databases: ["shop"], bytes: 1_000, pauseMs: 42_000, warnings: [] };
 const STANDBY = { standby: true };
 const UPLOADS = [volume("uploads", "/uploads")];
 const SITE: Example = {
@@ -23,25 +29,27 @@ const SITE: Example = {
   options: { web: STANDBY },
 };
 
-function planOf(example: Example, forecasts: Record<string, Forecast>) {
+function planOf(example: Example, forecasts: Record<string, Forecast>, isDryRun = false) {
   const conversion = convert(example);
   const servers = conversion.applications.flatMap(({ server, ...app }) => {
     const canFailOver = forecasts[app.services[0]!]?.effect === "pauses";
     const service = { ...server?.service, scripts: [] };
-    return server ? { ...app, service, change: "new", canFailOver } : [];
+    return server ? { ...app, service, change: "moves", survey: SURVEY, canFailOver } : [];
   });
   const apps = conversion.applications.filter(({ server }) => !server).map((app) => {
     const { name, services: programs } = app;
-    const { effect, uses = [], isUnchanged } = forecasts[programs[0]!] ?? {};
+    const { effect, uses = [], isUnchanged, isStopped } = forecasts[programs[0]!] ?? {};
     const risks = [{ effect, programs, uses: [] }, { effect: "stops", programs: [], uses }];
-    const advice = effect === "stops" ? [{ code: "STANDBY_MISSING", needs: [] }] : [];
+    const advice = effect ? [ADVICE[effect]] : [];
     const remarks = { notes: [], warnings: [], clusterAdvice: [], appAdvice: { [name]: advice } };
-    const plan = { hostLoss: { risks }, members: [{ programs }], remarks };
+    const idle = isStopped ? [`${name}/${programs[0]}`] : [];
+    const plan = { hostLoss: { risks, idle }, members: [{ programs }], remarks };
     const changes = isUnchanged ? [] : ["settings"];
-    return { ...app, changes, images: new Map(), release: { plan, packed: { notes: [] } } };
+    const release = { plan, packed: { notes: [] } };
+    return { ...app, before: { live: {}, volumes: [] }, changes, images: new Map(), release };
   });
   const plan = { conversion, servers, apps, orphans: [], allowed: [], similarProjects: [] };
-  const report = planReport({} as never, plan as never, { isDryRun: false, prunes: false });
+  const report = planReport({} as never, plan as never, { isDryRun, prunes: false });
   const fates = Object.fromEntries(report.services.map((each) => [each.name, each.ifHostFails]));
   return { fates, text: planLines(report).join("\n") };
 }
@@ -120,4 +128,33 @@ Deno.test("PostgreSQL is advised to be replicated, and then loses no commit", ()
     web: "pauses with db",
   });
   assertEquals(planOf(example, {}).fates, { db: "stops", web: "stops with db" });
+});
+
+Deno.test("a stopped service does not keep running, and neither does one that needs it", () => {
+  const { fates } = planOf(SITE, { web: { isStopped: true } });
+  assertEquals(fates["web"], "is not running");
+  assertEquals(fates["proxy"], "needs web, which is not running");
+});
+
+Deno.test("a data store is not advised to run twice", () => {
+  const services = { cache: { image: "redis:7" }, web: {} };
+  const pauses: Forecast = { effect: "pauses" };
+  const { text } = planOf({ services }, { cache: pauses, web: pauses }, true);
+  assertMatch(text, /^ +web: Add deploy: \{ replicas: 2 \}/m);
+  assertNotMatch(text, /cache.*replicas: 2/);
+});
+
+Deno.test("the pause of a move includes the restart for a new release", () => {
+  const db = {
+    image: "postgres:17",
+    environment: { POSTGRES_PASSWORD: "x" },
+    volumes: [volume("data", "/var/lib/postgresql/data")],
+  };
+  const services = { db, docs: {}, web: { volumes: UPLOADS } };
+  const example = { services, options: { db: { replicated: true }, web: STANDBY } };
+  assertMatch(planOf(example, { web: { isUnchanged: true } }).text, /^.* 42s: .* pg-shop-db\n/);
+  assertMatch(
+    planOf(example, {}).text,
+    /^.* (72s|1m.*): .*, and a new release then restarts web\n/,
+  );
 });

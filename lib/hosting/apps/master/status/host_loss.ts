@@ -41,8 +41,8 @@ export interface HostLoss extends Pick<PlanRemarks, "clusterAdvice" | "appAdvice
 
 const ONE_HOST_ADVICE: Remark = {
   code: "MEMBER_MISSING",
-  text: "Failover takes three hosts. After muster machine add, replicas, standbys and copies " +
-    "follow by themselves",
+  text: "Failover takes three hosts. After muster machine add, the replicas, standbys and " +
+    "copies that you have configured follow by themselves. A volume without those stays on its host",
 };
 
 /** Describes what the failure of any one member would do to `app`. */
@@ -76,10 +76,12 @@ export function hostLossOf(
   const coming = isFirstDeploy ? comingFailover(assess(app).release, cluster) : undefined;
   const lasting = coming === undefined ? risks : withoutOwnPrograms(app, risks, assess);
   // A program that runs nowhere has no risks, which must not read as safety.
-  const effects = [...effectLines(lasting), ...coming ? [coming] : [], ...outageLines(needed)];
+  const idle = idlePrograms(needed);
+  const effects = [...effectLines(lasting), ...coming ? [coming] : []];
+  if (idle.length > 0) effects.push(`No member that is up runs ${idle.join(", ")}`);
   if (effects.length === 0) effects.push(survivalLine(app, needed, cluster));
   return {
-    view: { risks, effects, advice: [...new Set(allAdvice.map(remarkText))] },
+    view: { risks, idle, effects, advice: [...new Set(allAdvice.map(remarkText))] },
     clusterAdvice: allAdvice.filter(isAboutCluster),
     appAdvice: Object.fromEntries(
       byApp.map(({ owner, advice }) => [owner, advice.filter((each) => !isAboutCluster(each))]),
@@ -144,11 +146,10 @@ function effectLines(risks: readonly RiskView[]): string[] {
   });
 }
 
-function outageLines(needed: readonly NeededProgram[]): string[] {
-  const names = needed.filter(({ members }) =>
+function idlePrograms(needed: readonly NeededProgram[]): string[] {
+  return needed.filter(({ members }) =>
     !members.some(({ state }) => state === "ready" || state === "up" || state === "starting")
   ).map(({ app, program }) => `${app}/${program}`);
-  return names.length === 0 ? [] : [`No member that is up runs ${names.join(", ")}`];
 }
 
 /** Risks cover only members with `--deploys`, so this says so if the quorum needs others. */
