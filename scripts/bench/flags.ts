@@ -110,7 +110,7 @@ Usage: deno task bench [--only SECTION[,SECTION]] [--seconds N] [--rounds N] [--
   history  the size of a member's history after a week, and the time to read it
   dev      from saving a file in muster dev to the new answer, against the program's own start
   xatmi    tpcall and tpacall to an XATMI server, against the TypeScript client and a C worker
-  direct   tpcall from 1 and 4 clients on the direct path, against a C echo over Unix sockets
+  direct   direct tpcall of three buffer types, against a C echo; delays behind slow calls
   commits  tpcommit across two XATMI servers on PostgreSQL, against a bare C client (needs libpq)
   bundle   size and import time of the Node.js client, against BullMQ (needs npm)
 

@@ -41,7 +41,7 @@ import { measureWrites } from "./writes.ts";
 import { measureSlowDisk, slowDiskTable } from "./slow_disk.ts";
 import { measureSlowLine, slowLineTable } from "./slow_line.ts";
 import { measureStreams, streamTable } from "./streams.ts";
-import { directTable, measureDirect } from "./xatmi/direct.ts";
+import { directTables, measureDirect } from "./xatmi/direct.ts";
 import { measureXatmi, xatmiTable } from "./xatmi/mod.ts";
 
 /** Takes what came of a section, and how a person reads it. */
@@ -120,7 +120,7 @@ async function measureBesideOthers(flags: BenchFlags, report: Report): Promise<v
   if (sections.has("history")) report("history", await measureHistory(), historyTable);
   if (sections.has("dev")) report("dev", await measureDev(rounds), devTable);
   if (sections.has("xatmi")) report("xatmi", await measureXatmi(seconds, rounds), xatmiTable);
-  if (sections.has("direct")) report("direct", await measureDirect(seconds, rounds), directTable);
+  if (sections.has("direct")) report("direct", await measureDirect(flags), directTables);
   if (sections.has("bundle")) report("bundle", await measureBundle(rounds), bundleTable);
 }
 

@@ -1,5 +1,6 @@
 /* The baseline of the direct path: an echo over Unix sockets that parses nothing.
- * `bare_echo serve NAME` is a server with one thread; `bare_echo call NAME` is like client.c. */
+ * `bare_echo serve NAME` is a server with one thread; `bare_echo call NAME` is like
+ * echo_client.c, but always sends 100 bytes. */
 #define _POSIX_C_SOURCE 200809L
 #include <poll.h>
 #include <stdio.h>
@@ -10,7 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { WARM_UP_MS = 200, SOCKETS = 16 };
+enum { WARM_UP_MS = 200, SOCKETS = 1024, BODY_BYTES = 100 };
 
 static char bytes[4096];
 
@@ -36,10 +37,13 @@ static int serve(int listener) {
 }
 
 /* Returns calls a second. */
-static double measure(int fd, long length, double duration_ms) {
+static double measure(int fd, double duration_ms) {
+    char request[BODY_BYTES] = {0};
     double calls = 0, started = now_ms(), elapsed;
     for (; (elapsed = now_ms() - started) < duration_ms; calls++) {
-        if (write(fd, bytes, (size_t)length) != length || read(fd, bytes, sizeof bytes) != length)
+        memcpy(request, &calls, sizeof calls);
+        if (write(fd, request, BODY_BYTES) != BODY_BYTES) exit(1);
+        if (read(fd, bytes, sizeof bytes) != BODY_BYTES || memcmp(request, bytes, BODY_BYTES))
             exit(1);
     }
     return calls / elapsed * 1e3;
@@ -54,11 +58,10 @@ int main(int count, char **arguments) {
     if (strcmp(arguments[1], "serve") == 0)
         return bind(fd, address, sizeof local) || listen(fd, SOCKETS) || serve(fd);
     if (connect(fd, address, sizeof local) != 0) exit(1);
-    long length;
     double ms;
-    while (scanf(" {\"outstanding\":1,\"bodyBytes\":%ld,\"durationMs\":%lf}", &length, &ms) == 2) {
-        measure(fd, length, WARM_UP_MS);
-        printf("{\"callsPerSecond\":%.1f}\n", measure(fd, length, ms));
+    while (scanf(" {\"load\":\"STRING\",\"durationMs\":%lf}", &ms) == 1) {
+        measure(fd, WARM_UP_MS);
+        printf("{\"callsPerSecond\":%.1f}\n", measure(fd, ms));
         fflush(stdout);
     }
     return close(fd);

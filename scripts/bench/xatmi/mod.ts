@@ -34,13 +34,15 @@ export interface XatmiResult {
 }
 
 /** The length of each request and reply. */
-export const BODY_BYTES = 100;
+const BODY_BYTES = 100;
 /** Not counted: the node and the TypeScript client are slower until their code is compiled. */
 export const WARM_UP_MS = 3_000;
 /** One thread is a server's default. With more, the node does not wait for each reply. */
 const SETUPS = [{ threads: 1, loads: [1, 64] }, { threads: 64, loads: [64] }];
 /** The directory of the programs. */
 export const HERE: string = fileURLToPath(new URL(".", import.meta.url));
+/** The root of this tree. */
+export const ROOT: URL = new URL("../../../", import.meta.url);
 
 /** Measures both in turns. */
 export async function measureXatmi(seconds: number, rounds: number): Promise<XatmiResult[]> {
@@ -55,17 +57,18 @@ export async function measureXatmi(seconds: number, rounds: number): Promise<Xat
   }
 }
 
-/** Builds the libraries and the programs in `cwd`. `sources` is `HERE` of any revision. */
-export async function build(cwd: string, sources: string = HERE): Promise<void> {
+/** Builds this tree's programs in `cwd`, with the libraries of the tree at `root`. */
+export async function build(cwd: string, root: URL = ROOT): Promise<void> {
   const script = `
-    make -s -j2 -C "$0../../clients/c" install PREFIX="$PWD" BUILD="$PWD/build"
+    make -s -j2 -C "$1scripts/clients/c" install PREFIX="$PWD" BUILD="$PWD/build"
     export CFLAGS=-O2 PKG_CONFIG_PATH="$PWD/lib/pkgconfig"
     cc $CFLAGS -o native "$0native_worker.c" $(pkg-config --cflags --libs muster)
     cc $CFLAGS -o bare_echo "$0bare_echo.c"
     bin/buildserver -o server -f "$0server.c"
-    bin/buildclient -o client -f "$0client.c"`;
-  const { success } = await new Deno.Command("sh", { args: ["-ec", script, sources], cwd }).spawn()
-    .status;
+    bin/buildclient -o client -f "$0client.c"
+    bin/buildclient -o echo_client -f "$0echo_client.c"`;
+  const args = ["-ec", script, HERE, fileURLToPath(root)];
+  const { success } = await new Deno.Command("sh", { args, cwd }).spawn().status;
   if (!success) throw new Error("Cannot build the C programs: see Install in docs/c.md");
 }
 
