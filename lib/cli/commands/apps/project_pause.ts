@@ -7,17 +7,21 @@ import { PAUSE_CHECK_MS, PAUSE_WAIT_MS, ROLLOUT_OUTAGE_MS } from "./limits.ts";
 /**
  * Pauses one application after the other, and waits for every member to confirm it. The pauses end
  * with the session's lock, unless they are for a `restore`. `kind` has those fields of `Pause`.
+ *
+ * @returns the id of each application's pause.
  */
 export async function pauseApps(
   session: AppSession,
   apps: readonly string[],
   kind: Pick<Pause, "restore" | "keepsPrograms"> = {},
-): Promise<void> {
+): Promise<Map<string, number | undefined>> {
+  const ids = new Map<string, number | undefined>();
   for (const app of apps) {
     const request = { op: "pause", app, lock: lockOf(session), ...kind } as const;
     const giveUpAt = session.clock.now() + PAUSE_WAIT_MS;
     while (true) {
-      const { running, away } = await session.ask(request, ROLLOUT_OUTAGE_MS);
+      const { id, running, away } = await session.ask(request, ROLLOUT_OUTAGE_MS);
+      ids.set(app, id);
       if (running.length === 0) break;
       if (away.length > 0) throw awayError(app, away);
       if (session.clock.now() >= giveUpAt) {
@@ -27,6 +31,7 @@ export async function pauseApps(
       await sleep(session.clock, PAUSE_CHECK_MS, session.signal);
     }
   }
+  return ids;
 }
 
 /** A member that is cut off keeps running its programs, and one that returns starts them. */

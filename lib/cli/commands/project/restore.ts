@@ -22,7 +22,8 @@ interface Step {
   readonly part: string;
   /** What the plan says about it. */
   readonly line: string;
-  run(): Promise<void>;
+  /** `pauses` has the id of each application's pause. */
+  run(pauses: ReadonlyMap<string, number | undefined>): Promise<void>;
 }
 
 /** Returns the exit code. */
@@ -53,7 +54,7 @@ async function restore(run: ProjectRun, choice: RunChoice): Promise<string> {
   const interrupted = interruptedRestore(run);
   const startsOver = choice.id !== undefined && choice.id !== interrupted?.backup;
   const continued = startsOver ? undefined : interrupted;
-  const done = [...continued?.done ?? []];
+  const done = continued?.done ?? [];
   const wanted = continued && choice.at === undefined ? { id: continued.backup } : choice;
   const plan = await planRestore(run, wanted, done);
   const { id: backup = "", startedAt } = plan.backup;
@@ -79,15 +80,7 @@ async function restore(run: ProjectRun, choice: RunChoice): Promise<string> {
     const what = counted(steps.length, "part");
     await confirm(args, context, `stop ${project}, and replace ${what} of its data with ${title}`);
     run.remaining.push(...steps.map(({ part }) => part));
-    await pauseApps(session, pausedApps(run), { restore: { backup, done } });
-    session.say(`${project} is paused until the restore has finished`);
-  }
-  for (const { part, run: restorePart } of steps) {
-    await restorePart();
-    done.push(part);
-    await pauseApps(session, pausedApps(run).slice(0, 1), { restore: { backup, done } });
-    finishStep(run, part);
-    session.say(`${part}: Restored`);
+    await runPaused(run, steps, { backup, done });
   }
   if (plan.volumes.length > 0) {
     session.say("The replaced files stay as previous copies: see muster volume list");
@@ -96,13 +89,31 @@ async function restore(run: ProjectRun, choice: RunChoice): Promise<string> {
   return `restored from ${title}`;
 }
 
+/** Pauses the project, and records each finished step in the pause. */
+async function runPaused(
+  run: ProjectRun,
+  steps: readonly Step[],
+  { backup, done }: ProjectRestore,
+): Promise<void> {
+  const { session, project } = run;
+  const pauses = await pauseApps(session, pausedApps(run), { restore: { backup, done } });
+  session.say(`${project} is paused until the restore has finished`);
+  for (const { part, run: restorePart } of steps) {
+    await restorePart(pauses);
+    done = [...done, part];
+    await pauseApps(session, pausedApps(run).slice(0, 1), { restore: { backup, done } });
+    finishStep(run, part);
+    session.say(`${part}: Restored`);
+  }
+}
+
 function stepsOf(run: ProjectRun, { backup, volumes, databases }: RestorePlan): Step[] {
   const { session, args, context } = run;
   const volumeSteps = volumes.map(({ app, volume, member }): Step => ({
     part: `${app}/${volume}`,
     line: `The volume ${app}/${volume} returns to the backup ${backup.id}`,
-    async run(): Promise<void> {
-      const request = { app, volume, id: backup.id, node: member };
+    async run(pauses): Promise<void> {
+      const request = { app, volume, id: backup.id, node: member, pause: pauses.get(app) };
       await runTask(args, context, "restore-volume", request, session.signal);
     },
   }));

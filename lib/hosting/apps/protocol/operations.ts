@@ -272,7 +272,7 @@ export const APP_OPERATIONS = {
       keepsPrograms: boolean,
       off: boolean,
     }),
-    reply: reply<{ running: string[]; away: string[] }>("`{running, away}`"),
+    reply: reply<{ id?: number; running: string[]; away: string[] }>("`{id, running, away}`"),
     rights: ["admin"],
     audited: true,
   }),

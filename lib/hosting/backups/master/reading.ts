@@ -94,7 +94,7 @@ async function archivesAfter({ restic }: Session, run: Run): Promise<ArchiveSnap
 /** Replaces a volume with its backup. */
 export async function restoreVolume(
   session: Session,
-  { app, volume: name, node, ...choice }: BackupRequest<"restore-volume">,
+  { app, volume: name, node, pause, ...choice }: BackupRequest<"restore-volume">,
 ): Promise<TaskResults["restore-volume"]> {
   const { restores } = await session.dependencies.apps.onMaster();
   const { record, target } = await restores.plan({ app, name }, node);
@@ -107,7 +107,6 @@ export async function restoreVolume(
   const bytes = taggedNumber(snapshot, "bytes");
   const source = { app, name, snapshot: snapshot.id, bytes, ...kindOf(snapshot) };
   const [volumeId] = tagged(snapshot, "volume");
-  const pause = record.pause?.restore && record.pause.id;
   const warnings = await replaceVolume(session, source, target, { volumeId, pause });
   warnings.push(...selection.warnings);
   if (skipped !== undefined) warnings.push(`There may be a later backup: ${skipped}`);

@@ -88,8 +88,8 @@ export const BACKUP_OPERATIONS = {
   }),
   "restore-volume": operation({
     description: "Starts to replace a volume with the backup that `at` or `id` selects, by " +
-      "default the latest.",
-    request: object({ task, app: name, volume: name }, { at, id, node }),
+      "default the latest. With `pause`, it fails once the pause with that id has ended.",
+    request: object({ task, app: name, volume: name }, { at, id, node, pause: integer(0) }),
     reply: theTask,
     rights: ["admin"],
     audited: true,

@@ -75,12 +75,29 @@ Deno.test(
       await t.step("a dry run gives nothing up", async () => {
         await site.fails(`${RESTORE} --cancel --dry-run --yes`, /--cancel takes no --dry-run/);
       });
+      const [{ pause }] = JSON.parse(
+        await site.ok('call ada muster.apps {"op":"project","project":"shop"}'),
+      ).apps;
       await t.step("a download that ends after --cancel replaces nothing", async () => {
         {
           using _download = download;
           await site.ok(`${RESTORE} --cancel --yes`);
         }
         await idle();
+        assertEquals(Deno.readTextFileSync(file), "latest");
+      });
+      await t.step("nor does one that begins after --cancel", async () => {
+        const task = "late";
+        const request = {
+          op: "restore-volume",
+          task,
+          app: "web",
+          volume: "files",
+          pause: pause.id,
+        };
+        await site.ok(`call ada muster.backups ${JSON.stringify(request)}`);
+        const follow = `call ada muster.backups ${JSON.stringify({ op: "follow", task })}`;
+        await site.until(follow, /web\/files is unchanged: its project's restore has ended/);
         assertEquals(Deno.readTextFileSync(file), "latest");
       });
 

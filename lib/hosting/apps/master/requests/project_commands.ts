@@ -58,7 +58,7 @@ export class ProjectCommands {
   /** Begins or ends a pause, and names the members that may still run the application. */
   async pause(request: AppRequest<"pause">, signal: AbortSignal): Promise<AppReply<"pause">> {
     const { app, lock, restore, keepsPrograms, off } = request;
-    await this.#update(lock, app, async (record) => {
+    const { pause } = await this.#update(lock, app, async (record) => {
       if (off) return { ...record, pause: null };
       // A pause that ends by itself must not replace one that guards half-restored data.
       if (restore === undefined && record.pause?.restore) checkNotPaused(record);
@@ -79,19 +79,24 @@ export class ProjectCommands {
       this.#driver,
     );
     const away = running.filter(({ isPresent }) => !isPresent);
-    return { running: running.map(({ name }) => name), away: away.map(({ name }) => name) };
+    return {
+      ...pause && { id: pause.id },
+      running: running.map(({ name }) => name),
+      away: away.map(({ name }) => name),
+    };
   }
 
   #update(
     lock: ProjectLock,
     app: string,
     change: (record: AppRecord) => AppRecord | Promise<AppRecord>,
-  ): Promise<void> {
+  ): Promise<AppRecord> {
     return this.#driver.inTurn(async (apps) => {
       const record = recordIn(apps, lock.project, app);
       await checkProjectLock(this.#dependencies, lock);
       const next = await change(record);
       if (JSON.stringify(next) !== JSON.stringify(record)) await this.#driver.write(record, next);
+      return next;
     });
   }
 }
