@@ -24,7 +24,8 @@ Deno.test("a move keeps every row, and only an admin's two commands lead back", 
   assertRun(await world.run("releases", "shop-db"), 1, "pg-shop-db has replaced it");
   assertEquals((await world.succeed("status")).includes(" shop-db"), false);
 
-  await world.succeed("undeploy", "--project", "shop");
+  const advice = "run muster volume delete pg-shop-db/data, and then muster undeploy --project";
+  assertRun(await world.run("undeploy", "--project", "shop"), 0, advice);
   assertRun(await world.deployApp("shop-db"), 1, "lacks all data written since");
   await world.deployAll(["pg-shop-db", "shop-web"]);
   await world.writesTo("server");

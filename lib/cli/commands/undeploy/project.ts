@@ -120,11 +120,18 @@ export class ProjectUndeploy {
     const { output } = this.#context;
     // No deploy uses the volumes of an application that a server has replaced.
     const volumes = apps.filter(({ redirect }) => !redirect).flatMap(volumesOf);
+    // A purge cannot ask an undeployed server whose databases it holds, and so refuses it.
+    const deletions = apps
+      .filter(({ name }) => apps.some(({ redirect }) => redirect?.server === name))
+      .flatMap(volumesOf).map((volume) =>
+        `muster volume delete ${volume}${contextSuffix(this.#args)}`
+      );
+    const commands = [...deletions, this.#command(" --purge")].join(", and then ");
     await output.flush();
     const lines = [
       ...volumes.length > 0 ? ["These volumes stay, and the next deploy uses them again:"] : [],
       ...volumes.map((volume) => `  ${volume}`),
-      `Its data, secrets and certificates stay until you run ${this.#command(" --purge")}`,
+      `Its data, secrets and certificates stay until you run ${commands}`,
     ];
     for (const line of lines) output.err(sanitize(line));
   }
