@@ -83,9 +83,16 @@ class Services(unittest.TestCase):
         apply("initialize", {"a.sql": b"INSERT INTO t VALUES (2)"}, password="changed-secret")
         self.assertEqual(sql(url(password="changed-secret"), "TABLE t"), [(1,)])
         self.assertRaisesRegex(OperationalError, "authentication failed", connect, url())
-        self.assertRaisesRegex(Failure, "would overwrite", apply, "receive")
+        self.assertRaisesRegex(Failure, "would overwrite.*muster volume delete", apply, "receive")
         self.assertRaisesRegex(Failure, "set up for postgres", apply, "update", user="other")
         self.assertNotRegex(Path("server.log").read_text(), "sswörd|changed-secret")
+
+    def test_a_deploy_takes_the_superuser_right_from_the_user(self) -> None:
+        apply("initialize")
+        sql(PRIMARY, "ALTER ROLE postgres SUPERUSER")
+        self.addCleanup(sql, PRIMARY, "ALTER ROLE postgres NOSUPERUSER")
+        apply("update")
+        self.assertEqual(sql(url(), "SHOW is_superuser"), [("off",)])
 
     def test_scripts_do_what_psql_would(self) -> None:
         first = (

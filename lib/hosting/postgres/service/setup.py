@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import secrets
 from collections.abc import Sequence
 from contextlib import suppress
@@ -72,7 +73,12 @@ def receive(control: Any, service: Service) -> None:
     """Prepares for a move of data, which brings the databases and needs only the user."""
     recorded = progress.lock(control)
     if recorded is not None and recorded.phase == "done":
-        raise Failure("it already has the service's data, which a move would overwrite")
+        server = os.environ["MUSTER_APP"]
+        raise Failure(
+            "it already has data, which a move would overwrite. If no client has used that, as"
+            f" after an interrupted first deploy, run muster undeploy {server} and"
+            f" muster volume delete {server}/data, and deploy again"
+        )
     if recorded is not None and recorded.phase == "initializing":
         _discard(control)
     progress.write(control, Progress(service.user, service.database, "receiving"))
@@ -132,7 +138,9 @@ def _admit(control: Any, user: str, password: str) -> None:
     role = quote(user)
     verb = "ALTER" if logins.exists(control, user) else "CREATE"
     verifier = encrypt_password(password, user, control, "scram-sha-256")
-    control.execute(f"{verb} ROLE {role} LOGIN CREATEDB BYPASSRLS PASSWORD '{verifier}'")
+    # The scripts of 0.7.0 make `postgres` a superuser if they ever run on these files.
+    rights = "LOGIN NOSUPERUSER CREATEDB BYPASSRLS"
+    control.execute(f"{verb} ROLE {role} {rights} PASSWORD '{verifier}'")
     # Before version 16, CREATEROLE could grant itself pg_execute_server_program.
     if control.connection.server_version >= 160000:
         control.execute(

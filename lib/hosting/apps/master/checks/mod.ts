@@ -31,7 +31,7 @@ export { checkNameTargets } from "./name_targets.ts";
 export { checkNeighbors, declaredByOthers, sharedHosts } from "./neighbors.ts";
 export { checkPorts, usedPorts } from "./port_owners.ts";
 export { bindWarnings, checkPrefixes } from "./prefixes.ts";
-export { checkProject, ownerOf } from "./projects.ts";
+export { checkProject, checkServerOfProject, ownerOf } from "./projects.ts";
 export { checkStaysProtected, protectionNotes, publicPathWarnings } from "./protected_sites.ts";
 export { checkSharedProxyProtocol } from "./proxy_protocol.ts";
 export {

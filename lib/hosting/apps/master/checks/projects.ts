@@ -4,9 +4,9 @@
  */
 import { ClusterError } from "../../../../base/core/mod.ts";
 import type { AppSecrets } from "../../../secrets/mod.ts";
-import type { Application } from "../../config/mod.ts";
+import { type Application, hasDatabaseLayout } from "../../config/mod.ts";
 import type { Advice } from "../../protocol/mod.ts";
-import { type AppRecord, isDeployed } from "../../records.ts";
+import { type AppRecord, hasVolumes, isDeployed } from "../../records.ts";
 
 /** The project that owns an application's name. */
 export interface Owner {
@@ -65,6 +65,19 @@ export function checkProject(
     `${held} to ${titleOf(owner.project)}, and this release to ${titleOf(project)}: ${advice.text}`,
     { details: { app, project: owner.project, advice } },
   );
+}
+
+/**
+ * Refuses a server without a project on the data of a project's server, even in a restored volume,
+ * which has no owner. The scripts of 0.7.0 would make the service's user `postgres` a superuser.
+ */
+export function checkServerOfProject(record: AppRecord, wanted: Application): void {
+  const isPlainServer = hasDatabaseLayout(wanted) && wanted.project === undefined;
+  if (!isPlainServer || wanted.formerProject !== undefined) return;
+  if (!record.project || !hasVolumes(record)) return;
+  const reason = `${record.name} has data of the project ${record.project}: deploy its Compose ` +
+    "file. Its server needs Muster 0.8.0 or later, also for muster postgres update";
+  throw new ClusterError("BAD_REQUEST", reason);
 }
 
 function titleOf(project: string | null): string {

@@ -40,6 +40,7 @@ import {
   checkPrefixes,
   checkProject,
   checkSameEnvironment,
+  checkServerOfProject,
   checkSharedProxyProtocol,
   checkSiblings,
   checkSiteRaces,
@@ -132,6 +133,7 @@ export class ReleaseChecks {
   check(apps: Records, proposal: Proposal): Checked {
     const { kind, before, application, approve = [] } = proposal;
     const isDeploy = kind === "deploy";
+    checkServerOfProject(before, application);
     const owner = ownerOf(before, this.#dependencies.secrets);
     checkProject(owner, application, isDeploy && !this.#isRestricted);
     checkNotReplaced(before);
