@@ -311,6 +311,14 @@ class Faults(Case):
         self.change("postgres", function, "DROP FUNCTION f")
         self.refused("in the database postgres: .*permission denied for language internal")
 
+    def test_a_move_without_a_switch_does_not_fail_the_next_trial(self) -> None:
+        self.change("shop", "CREATE TABLE w (); ALTER TABLE w OWNER TO web", "DROP TABLE w")
+        moving("move")
+        moving("try")
+        moving("move")
+        inherits = "SELECT rolinherit FROM pg_roles WHERE rolname = 'web'"
+        self.assertEqual(sql(PRIMARY, inherits), [(False,)])
+
     def test_the_source_cannot_name_the_superuser(self) -> None:
         self.change("postgres", 'CREATE ROLE "muster.admin"', 'DROP ROLE "muster.admin"')
         self.refused("the name muster.admin")

@@ -94,6 +94,9 @@ def create(control: Any, roles: Roles) -> None:
     for name in roles.others:
         if name not in existing:
             control.execute(f"CREATE ROLE {quote(name)}")
+        else:
+            # An earlier move may have set NOINHERIT, but a load gives its rights through a group.
+            control.execute(f"ALTER ROLE {quote(name)} INHERIT")
 
 
 def add_memberships(control: Any, roles: Roles) -> None:
