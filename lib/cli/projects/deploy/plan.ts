@@ -170,6 +170,7 @@ export async function planProject(
   const draft = convertOrRefuse(project, target, liveImages(project, target));
   checkAllowedNames(deployment, draft);
   checkRoom(draft, view);
+  await checkMayPrune(deployment, orphansOf(project, draft, view));
   // The master would refuse these too when the images are looked up, but with less advice.
   checkHazards(
     deployment,
@@ -262,6 +263,19 @@ function checkRoom({ project, applications }: Conversion, { apps, freeApps }: Pr
     `${project} needs ${counted(added.length, "more application")}, and the cluster has room for ` +
       `${freeApps}: undeploy others and delete their volumes, or leave services out`,
   );
+}
+
+/** Pruning comes last, so this tries a request that needs the same right and changes nothing. */
+async function checkMayPrune(
+  { args, session }: Deployment,
+  [orphan]: readonly ProjectApp[],
+): Promise<void> {
+  if (!args.isOn("prune") || orphan === undefined) return;
+  await session.ask({ op: "leftovers", app: orphan.name }).catch((error) => {
+    if (ClusterError.from(error).code !== "FORBIDDEN") throw error;
+    const reason = `Only an admin can undeploy ${orphan.name}: deploy without --prune`;
+    throw new ClusterError("FORBIDDEN", reason);
+  });
 }
 
 function checkHazards(
