@@ -3,6 +3,7 @@ import { ClusterError } from "../../../base/core/mod.ts";
 import { primaryOf } from "../../../hosting/apps/copies/mod.ts";
 import type { AppView, DiskReport } from "../../../hosting/apps/protocol/mod.ts";
 import type { RunChoice, RunView, TaskResults } from "../../../hosting/backups/protocol/mod.ts";
+import { confirm } from "../../arguments/confirm.ts";
 import { formatBytes } from "../../terminal/mod.ts";
 import { appNamesOf, awayError } from "../apps/mod.ts";
 import { runTask } from "../backups/mod.ts";
@@ -95,6 +96,7 @@ async function startServer(run: ProjectRun, server: AppView): Promise<void> {
     const reason = `${name} is stopped. A dry run needs it, but does not start it`;
     throw new ClusterError("UNAVAILABLE", reason, { retryable: false });
   }
+  await confirm(run.args, run.context, `start ${name}, to check its archive`);
   run.session.say(`Starting ${name}, which replays its own archive`);
   await operateApp(run, server, "start");
 }
