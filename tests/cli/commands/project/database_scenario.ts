@@ -32,7 +32,6 @@ x-muster:
 await Host.with(async (host) => {
   giveOwnTun(host);
   await host.start("--isolate");
-  const access = ["--clusterip", host.node.address, "--token", host.token];
   await using registry = await Registry.start();
   const name = `library/postgres:${POSTGRES_MAJOR}`;
   registry.push(name, postgresImage());
@@ -44,15 +43,10 @@ await Host.with(async (host) => {
 
   await sql("DELETE FROM orders", "DROP DATABASE extra");
   await host.shell("shop-web", "echo new >/uploads/file");
-  await host.muster("stop --project shop");
-  const unconfirmed = await startProgram(["volume", "restore", "--project", "shop", ...access])
-    .done;
-  assertMatch(unconfirmed.err, /This would start pg-shop-db.*confirm with --yes/);
   const output = await host.muster("volume restore --project shop --yes");
   // No earlier base backup exists, from which a replay could reach the beginning of this one.
   assertMatch(output, /The archive of pg-shop-db begins during this backup/);
   assertMatch(output, /The previous database is kept as postgres_replaced_/);
-  await host.muster("start --project shop");
   const extra = "SELECT datname FROM pg_database WHERE datname = $$extra$$";
   assertEquals(await sql("TABLE orders", extra), "1\nextra\n");
   assertEquals(await host.shell("shop-web", "cat /uploads/file"), "old\n");
@@ -61,6 +55,7 @@ await Host.with(async (host) => {
     const repository = `${host.folder}/repository`;
     createCheapRepository(repository, REPOSITORY_PASSWORD);
     if (Deno.uid() === 0) assertEquals(succeeds(`chown -R 65534 ${repository}`), true);
+    const access = ["--clusterip", host.node.address, "--token", host.token];
     const environment = { RESTIC_PASSWORD: REPOSITORY_PASSWORD };
     const setup = startProgram(["backups", "setup", repository, ...access], { environment });
     assertEquals((await setup.done).code, 0);

@@ -1,6 +1,8 @@
 /** What the live releases change in a project's conversion. */
-import { assertEquals } from "@std/assert";
-import { convertOrRefuse } from "../../../../lib/cli/projects/deploy/plan.ts";
+import { assertEquals, assertRejects } from "@std/assert";
+import { ClusterError } from "../../../../lib/base/core/mod.ts";
+import type { Deployment } from "../../../../lib/cli/projects/deploy/deployment.ts";
+import { convertOrRefuse, planProject } from "../../../../lib/cli/projects/deploy/plan.ts";
 import type { ProjectView } from "../../../../lib/hosting/apps/protocol/mod.ts";
 import { convert, type Example, projectOf, volume } from "../convert/examples.ts";
 
@@ -76,4 +78,15 @@ Deno.test("the report says when a running service gets the other users by joinin
     });
     assertEquals(found, notes);
   }
+});
+
+Deno.test("the plan refuses --prune to a token that could not undeploy", async () => {
+  const deployment = {
+    args: { texts: () => [], isOn: (flag: string) => flag === "prune" },
+    session: { ask: () => Promise.reject(new ClusterError("FORBIDDEN", "It needs admin")) },
+    project: projectOf({ services: { web: {} } }),
+  } as unknown as Deployment;
+  const view = { ...EMPTY, apps: [{ name: "pg-shop-db", isDeployed: true, volumes: [] }] };
+  const plan = () => planProject(deployment, view, undefined as never);
+  await assertRejects(plan, ClusterError, "Only an admin can undeploy pg-shop-db");
 });

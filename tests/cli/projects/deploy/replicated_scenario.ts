@@ -32,7 +32,6 @@ x-muster:
 `;
 
 const RENAME = [/\bdb\b(?!\.)/g, "store"] as const;
-const REMOVAL = [/ {4}depends_on.*(?=\nvolumes:)| {2}db: \{.*/gs, ""] as const;
 
 interface Edit {
   readonly options?: string;
@@ -88,8 +87,6 @@ await Host.with(async (host) => {
     const token = /muster-1-\S+/.exec(await host.muster("token create --role ci"))![0];
     await deploy(0, { token, replace: [/100000/g, "200000"] }, /web deployed; db unchanged$/);
     await deploy(4, { token, replace: [/7MB/g, "8MB"] }, /db: only an admin/);
-    const prune = { token, replace: REMOVAL, flags: ["--prune"] };
-    await deploy(4, prune, /admin can undeploy pg-shop-db.*nothing has changed$/s);
   }
 
   async function mistakes(): Promise<void> {
@@ -106,7 +103,8 @@ await Host.with(async (host) => {
     const options = "replicated: true, application: shop-db";
     await deploy(0, { replace: RENAME, options, flags: ["--prune"] }, /store, web deployed$/);
     assertEquals(await sql("shop", "SELECT sum(id) FROM orders"), "3");
-    await deploy(0, { replace: REMOVAL, flags: ["--prune"] }, /pg-shop-db undeployed$/);
+    const removal = [/ {4}depends_on.*(?=\nvolumes:)| {2}db: \{.*/gs, ""] as const;
+    await deploy(0, { replace: removal, flags: ["--prune"] }, /pg-shop-db undeployed$/);
     await deploy(2, { options: "" }, /its data is in pg-shop-db/);
     await deploy(0, {}, /db, web deployed$/);
     await host.muster("undeploy --project shop");
