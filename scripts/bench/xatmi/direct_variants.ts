@@ -12,7 +12,7 @@ import { ROOT } from "./mod.ts";
 
 const HELP = `Usage: deno run -A scripts/bench/xatmi/direct_variants.ts [FLAGS]
 
-  --env NAME=VALUE  also measure with this variable in clients and servers; can be repeated
+  --env A=1[,B=2]   also measure with these variables in clients and servers; can be repeated
   --checkout DIR    also measure the libraries and the node of another checkout; can be repeated
   --clients N[,N]   the numbers of client processes (default: ${CLIENT_COUNTS})
   --busy N          run this many busy loops meanwhile (default: 0)
@@ -48,9 +48,9 @@ export async function compareVariants(
 async function startVariants(stack: AsyncDisposableStack, flags: Flags): Promise<Contender[]> {
   const tree = await buildTree(stack, ROOT);
   const contenders = await startContenders(stack, tree);
-  for (const variable of flags.variables) {
-    const [name = "", ...value] = variable.split("=");
-    contenders.push(await startMuster(stack, tree, variable, { [name]: value.join("=") }));
+  for (const list of flags.variables) {
+    const env = Object.fromEntries(list.split(",").map((each) => each.split("=")));
+    contenders.push(await startMuster(stack, tree, list, env));
   }
   for (const checkout of flags.checkouts) {
     const other = await buildTree(stack, pathToFileURL(`${checkout}/`));
@@ -72,7 +72,9 @@ function readFlags(args: readonly string[]): Flags {
     Deno.exit(0);
   }
   const variables = given["env"] as string[];
-  if (!variables.every((each) => /^\w+=/.test(each))) refuse("--env must be NAME=VALUE");
+  for (const each of variables.flatMap((list) => list.split(","))) {
+    if (!/^\w+=[^=]*$/.test(each)) refuse(`--env ${each}: expected NAME=VALUE`);
+  }
   const seconds = Number(given["seconds"]);
   if (!Number.isFinite(seconds) || seconds <= 0) refuse("--seconds must be a number above 0");
   return {
