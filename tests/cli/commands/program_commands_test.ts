@@ -1,6 +1,7 @@
 import { assertEquals } from "@std/assert";
 import { groupsTable, type MemberGroup } from "../../../lib/cli/commands/groups_command.ts";
 import type { Message } from "../../../lib/base/core/mod.ts";
+import { idOf } from "../../support/street.ts";
 import { answering, membersAnswer, refusal, runWith } from "../played_member.ts";
 import { heads } from "../terminal/heads.ts";
 import { painted, tonesIn } from "../terminal/tones.ts";
@@ -37,6 +38,29 @@ Deno.test("programs sort by name and member, and silent members are reported", a
   );
   assertEquals(names, ["a ada", "a cleo", "x ada", "x cleo"]);
   assertEquals(silent.map(({ member }: { member: { name: string } }) => member.name), ["eve"]);
+});
+
+Deno.test("an operation waits for a member that pauses, unless that takes the others' time", async () => {
+  const table: [typed: string, pauseMs: number, isIncluded: boolean][] = [
+    ["reload x", 9_000, true],
+    ["reload x", 11_000, false],
+    ["stop x --timeout 20s", 4_000, true],
+    ["stop x --timeout 4s", 1_900, true],
+    ["stop x --timeout 4s", 9_000, false],
+  ];
+  for (const [typed, pauseMs, isIncluded] of table) {
+    const answer = operated(undefined, "left");
+    const { code, out } = await runWith(typed.split(" "), (message, moment) => {
+      // The connected member stays responsive: it also answers pings.
+      const said = answer(message, moment) ?? {};
+      const { op } = (message["body"] ?? {}) as { op?: string };
+      if (op !== "ps" || message["node"] !== idOf(1)) return said;
+      const timeoutMs = Number(message["timeoutMs"]);
+      return pauseMs < timeoutMs ? [pauseMs, said] : [timeoutMs, LATE];
+    });
+    const changed = ["ada", "cleo"].map((name) => out.includes(`${name}: x is`));
+    assertEquals([code, changed], [isIncluded ? 0 : 1, [isIncluded, true]], `${typed} ${pauseMs}`);
+  }
 });
 
 Deno.test("each program operation sends its request and prints one line per member", async () => {

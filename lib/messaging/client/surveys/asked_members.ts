@@ -51,17 +51,18 @@ export async function askMembers<Answer>(
 
 /** Queries members, `MEMBERS_ASKED` at a time. Older versions that lack the service are omitted. */
 export async function askEach<Answer>(
-  access: Pick<SurveyAccess, "timeoutMs">,
+  access: Pick<SurveyAccess, "timeoutMs" | "answerMs">,
   members: readonly MemberView[],
   ask: (member: MemberView, timeoutMs: Millis) => Promise<Answer>,
 ): Promise<MemberAnswers<Answer>> {
+  const { answerMs = ASKED_MS } = access;
   const slots = new Semaphore(MEMBERS_ASKED);
   const answers: { member: AskedMember; answer: Answer }[] = [];
   const silent: SilentMember[] = [];
   const askOne = async (next: MemberView) => {
     const member = { id: next.id, name: next.name };
     try {
-      answers.push({ member, answer: await ask(next, Math.min(access.timeoutMs, ASKED_MS)) });
+      answers.push({ member, answer: await ask(next, Math.min(access.timeoutMs, answerMs)) });
     } catch (thrown) {
       const error = ClusterError.from(thrown);
       if (error.code !== "UNKNOWN_SERVICE") silent.push({ member, error });
@@ -78,6 +79,8 @@ export interface SurveyAccess {
   readonly client: Pick<Client, "call">;
   /** The timeout of the next request. */
   readonly timeoutMs: Millis;
+  /** How long each member has to answer, within `timeoutMs`. The default is `ASKED_MS`. */
+  readonly answerMs?: Millis;
   /** Sends a request to the connected member, and returns the response without `type` and `id`. */
   ask(message: Message): Promise<JsonObject>;
 }

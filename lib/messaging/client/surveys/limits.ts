@@ -4,6 +4,10 @@
 export const MEMBERS_ASKED = 64;
 /** Milliseconds that a member has to answer: a busy one takes tens. */
 export const ASKED_MS = 2_000;
+/** Milliseconds for that answer before a change, which must not miss a member that pauses. */
+export const ASKED_BEFORE_CHANGE_MS = 10_000;
+/** Percent of a timeout that this longer wait may take: the change itself needs the rest. */
+export const ASKED_BEFORE_CHANGE_PERCENT = 25;
 /**
  * Members up to which pairwise round-trip times are reported: more are unreadable, and 200 members
  * would produce a megabyte a second.

@@ -7,6 +7,7 @@ import {
   isJsonObject,
   isLive,
   type JsonObject,
+  type Millis,
   Semaphore,
 } from "../../../base/core/mod.ts";
 import { readMembersView, stopRank } from "../../../base/wire/mod.ts";
@@ -21,6 +22,7 @@ import {
   programsOfGroup,
 } from "./cluster_programs.ts";
 import { awaitCopies } from "./copy_states.ts";
+import { ASKED_BEFORE_CHANGE_MS, ASKED_BEFORE_CHANGE_PERCENT, ASKED_MS } from "./limits.ts";
 
 /** What an operator asks of the members' programs. */
 export type ProgramOperation =
@@ -66,7 +68,7 @@ const UNANSWERED: ReadonlySet<string> = new Set(["UNREACHABLE", "TIMEOUT", "UNKN
 
 /**
  * Takes an operation through the members in order of name, and returns a result for each.
- * A member that cannot say what it runs is left out, and holds nobody up.
+ * A member that cannot say what it runs in time is left out, and the others go on.
  *
  * @throws {UnknownProgram} if no member that answers has the program or group.
  */
@@ -77,7 +79,8 @@ export async function operateMembers(
 ): Promise<MemberResult[]> {
   const view = await access.ask({ type: "members" });
   const { members: all } = readMembersView(view);
-  const found = await clusterPrograms({ ...access, ask: () => Promise.resolve(view) }, node);
+  const survey = { ...access, answerMs: answerMsOf(access), ask: () => Promise.resolve(view) };
+  const found = await clusterPrograms(survey, node);
   const targets = targetsOf(operation, found, node);
   const members = node !== undefined ? [findMember(all, node)] : all
     .filter(({ state, superseded, removed }) =>
@@ -148,6 +151,12 @@ export function membersWith(
 /** The results as `--json` and the HTTP API list them. */
 export function outcomesOf(results: readonly MemberResult[]): object[] {
   return results.map(({ member, status, error }) => ({ member, status, error }));
+}
+
+/** How long a member has to say what it runs: never less than for `muster ps`. */
+function answerMsOf({ timeoutMs }: SurveyAccess): Millis {
+  const shareMs = Math.floor(timeoutMs * ASKED_BEFORE_CHANGE_PERCENT / 100);
+  return Math.max(ASKED_MS, Math.min(ASKED_BEFORE_CHANGE_MS, shareMs));
 }
 
 /** The ids of the members to ask, each with one of the programs; `undefined` for all. */
