@@ -13,6 +13,7 @@ import { noteRedundancy, OLD_ONE_COPY_NOTE } from "../../../lib/hosting/apps/fir
 import { newRecord } from "../../../lib/hosting/apps/master/starts.ts";
 import type { AppRecord } from "../../../lib/hosting/apps/records.ts";
 import { volumeViews } from "../../../lib/hosting/apps/volumes/mod.ts";
+import { LINK_KEY } from "../../../lib/hosting/postgres/mod.ts";
 import { readAnswer } from "../../../lib/hosting/workers/programs/copy_probe.ts";
 import { volumeFaults } from "../../../lib/monitoring/problems/volume_rules.ts";
 import { METRICS_SERVICE } from "../../../lib/monitoring/metrics/mod.ts";
@@ -124,7 +125,8 @@ function databaseState(history: readonly CopiedVolume[], hostCount: number, answ
   const reports = [{ app: "db", programs: [{ copy }] }];
   const host = { ...ADA, isPresent: true, boot: "boot", reports, copies: [], tags: {} };
   const hosts = [host, { ...host, id: "2" }].slice(0, hostCount);
-  const application = { volumes: { data: { path: "data", copies: 3 } }, programs: { app: DAEMON } };
+  const volumes = { data: { path: "data", copies: 3 } };
+  const application = { volumes, secrets: [LINK_KEY], programs: { app: DAEMON } };
   let record = {
     ...newRecord("db"),
     live: { release: 1 },
@@ -158,7 +160,11 @@ Deno.test("copies that were removed are missed, until the operator accepts one c
   assertEquals(codes, ["COPY_MISSING"]);
   assertEquals(databaseState(shrunk, 1, ONE_COPY).codes, []);
   assertEquals(databaseState(shrunk, 2, ONE_COPY).codes, ["COPY_MISSING"]);
-  assertMatch(replication!.warnings.join(), /writes wait/);
+  assertMatch(
+    replication!.warnings.join(),
+    /writes wait.*muster postgres set db --accept-one-copy/,
+  );
+  assertNotMatch(databaseState(shrunk, 2, ONE_COPY).replication!.warnings.join(), /accept-one/);
 });
 
 Deno.test("a first host shows a primary's notes, except that it is the only copy", () => {

@@ -1,4 +1,4 @@
-import { type Application, hasImageUsers } from "../config/mod.ts";
+import { type Application, hasDatabaseLayout, hasImageUsers } from "../config/mod.ts";
 import { copyText, copyViews, primaryOf } from "../copies/mod.ts";
 import { hasOneCopyByChoice, hasOneCopyNote } from "../first_host.ts";
 import { USER_POOL_TAG } from "../placement/mod.ts";
@@ -138,9 +138,9 @@ function replicationOf(
     ...failover && { failover },
     ...isAlone && { awaitsHosts: true },
   };
+  const live = releaseOf(record, record.live)?.application;
   if (primaryOf(copies) === undefined) {
     const soleHost = copies.length === 1 && hosts.find(({ id }) => id === copies[0]?.member.id);
-    const live = releaseOf(record, record.live)?.application;
     const program = soleHost && soleHost.isPresent && live && strandedProgram(live, soleHost);
     if (program) {
       const problem = strandedText(`${program} is not`, soleHost.name);
@@ -161,6 +161,11 @@ function replicationOf(
       "each further copy needs another member that may vote and can run it. " +
         "If a host was removed, add one with muster machine add",
     );
+    if (hosts.length === 1 && live && hasDatabaseLayout(live)) {
+      warnings.push(
+        `to stay on one host, run muster postgres set ${record.name} --accept-one-copy`,
+      );
+    }
   }
   return { replication };
 }
