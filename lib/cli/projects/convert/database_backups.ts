@@ -195,7 +195,8 @@ function hasPasswordInImage(
   environment: Server["environment"],
 ): boolean {
   const inherited = [config?.entrypoint, command.length === 0 ? config?.cmd : []].flat();
-  const hasVariable = ["REDISCLI_AUTH", "REDIS_PASSWORD"].some((name) => name in environment);
+  const hasVariable = ["REDISCLI_AUTH", "REDIS_PASSWORD_FILE", "REDIS_PASSWORD"]
+    .some((name) => name in environment);
   return inherited.join(" ").includes("--requirepass") && !hasVariable;
 }
 
