@@ -1,5 +1,6 @@
+import { ClusterError } from "../../base/core/mod.ts";
 import { copyStatus, copyText } from "../../hosting/apps/copies/mod.ts";
-import { type AppReply, APPS_SERVICE } from "../../hosting/apps/protocol/mod.ts";
+import { type AppReply, APPS_SERVICE, type AppView } from "../../hosting/apps/protocol/mod.ts";
 import { clusterPrograms } from "../../messaging/client/surveys/mod.ts";
 import { stopObstacle } from "../../base/wire/mod.ts";
 import type { ClusterAccess } from "../access/with_client.ts";
@@ -9,19 +10,29 @@ import type { ClusterAccess } from "../access/with_client.ts";
  * upgrade waits until there are none before it stops the next member.
  */
 export async function failoverObstacles(access: ClusterAccess): Promise<string[]> {
-  // Look for running copies first. Without any, there is nothing to protect, and the master may not
-  // even have the applications service.
   const { programs } = await clusterPrograms(access);
   const running = programs.filter(({ copy, state }) => copy !== undefined && state !== "stopped");
-  if (running.length === 0) return [];
-  const { client, timeoutMs } = access;
-  const reply = await client.call({ service: APPS_SERVICE, body: { op: "list" }, timeoutMs });
-  const { apps } = reply as unknown as AppReply<"list">;
+  // An application that is held after a restore runs nowhere.
+  const apps = (await deployedApps(access)).filter(({ isHeld }) => !isHeld);
   const volumes = apps.flatMap(({ volumes = [] }) => volumes);
   return volumes.flatMap(({ app, name, replication: { copies = [] } = {} }) => {
-    if (copies.length === 0 || !running.some((each) => each.app === app)) return [];
+    // A stopped database needs no protection, but silence does not show that it is stopped.
+    const isStopped = copies.some(({ role }) => role === "stopped") &&
+      !running.some((each) => each.app === app);
+    if (copies.length === 0 || isStopped) return [];
     const title = `${app}/${name}`;
     return stopObstacle(title, copies.map(copyStatus), (copy) => `${title}: ${copyText(copy)}`) ??
       [];
   });
+}
+
+/** An older master has no applications service, and so no applications. */
+async function deployedApps({ client, timeoutMs }: ClusterAccess): Promise<readonly AppView[]> {
+  try {
+    const reply = await client.call({ service: APPS_SERVICE, body: { op: "list" }, timeoutMs });
+    return (reply as unknown as AppReply<"list">).apps;
+  } catch (error) {
+    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
+    return [];
+  }
 }
