@@ -34,5 +34,5 @@ export async function confirm(
   const { value: answer } = await streams.read()[Symbol.asyncIterator]().next();
   const typed = new TextDecoder().decode(answer).trim();
   if (name === undefined ? /^y(es)?$/i.test(typed) : typed === name) return;
-  throw new ClusterError("CANCELLED", "Cancelled: nothing was changed");
+  throw new ClusterError("CANCELLED", "Cancelled: no data was changed");
 }

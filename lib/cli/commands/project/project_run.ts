@@ -28,6 +28,8 @@ export interface ProjectRun {
   readonly remaining: string[];
   /** The flags with which another run continues this one. The command adds to them. */
   readonly flagsToContinue: string[];
+  /** The servers that a restore has started for its plan. They keep running if it ends there. */
+  readonly started: string[];
 }
 
 /** Runs `work`, which returns the words for the last line. Returns the exit code. */
@@ -40,14 +42,28 @@ export async function runOnProject(
   const unlocked = await findProject(session, project, command);
   const progress: Pick<ProjectRun, "done" | "remaining"> = { done: [], remaining: [] };
   const flagsToContinue: string[] = [];
+  const started: string[] = [];
   let outcome = "nothing has changed";
   const code = await session.attempt(async () => {
     await using _lock = await lockProject(session, project, unlocked);
     const apps = await idleApps(session, project);
     const view = await session.ask({ op: "project", project });
-    const run = { session, args, context, project, view, apps, flagsToContinue, ...progress };
+    const run = {
+      session,
+      args,
+      context,
+      project,
+      view,
+      apps,
+      flagsToContinue,
+      started,
+      ...progress,
+    };
     outcome = await untilAborted(work(run), session.signal);
   });
+  if (code !== EXIT.done && started.length > 0) {
+    outcome = `no data was replaced, but ${started.join(", ")} has been started`;
+  }
   if (code !== EXIT.done && progress.done.length > 0) outcome = "done, but not all of it runs";
   if (code !== EXIT.done && progress.remaining.length > 0) {
     const flags = ["--project", project, ...flagsToContinue].join(" ");

@@ -99,6 +99,7 @@ async function startServer(run: ProjectRun, server: AppView): Promise<void> {
   await confirm(run.args, run.context, `start ${name}, to check its archive`);
   run.session.say(`Starting ${name}, which replays its own archive`);
   await operateApp(run, server, "start");
+  run.started.push(name);
 }
 
 /** A first replay proves that the archive works, and tells which databases there were. */

@@ -63,7 +63,7 @@ Deno.test("a dead holder's stale standby is promoted only with consent", async (
   machines.fileSystem(2).freeBytes = 2 ** 40;
   await machines.pass(20_000);
   assertRun(await remove(world, []), 1, "muster volume adopt shop/db node2", "node1 --yes");
-  assertRun(await remove(world, [], () => Promise.resolve("n")), 1, "nothing was changed");
+  assertRun(await remove(world, [], () => Promise.resolve("n")), 1, "no data was changed");
   assertEquals(world.running, "");
   assertRun(await remove(world, [], () => Promise.resolve("y")), 0, "node1 is removed");
   assertEquals([world.running, world.violations], ["2:v1", []]);

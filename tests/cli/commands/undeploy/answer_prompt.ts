@@ -7,23 +7,25 @@ import { DESK } from "../../simulated_machines.ts";
 export async function runAnswering(
   { machines }: DeployWorld,
   args: string[],
-  answer: string,
+  answers: string | readonly string[],
   meanwhile?: () => Promise<unknown>,
 ): Promise<Run> {
   const asked = Promise.withResolvers<void>();
-  const typed = Promise.withResolvers<string>();
+  const typed = Promise.withResolvers<void>();
+  const lines = [answers].flat();
   const streams: Partial<StandardStreams> = {
     isInteractive: () => true,
     write: () => Promise.resolve(true),
     async *read() {
       asked.resolve();
-      yield new TextEncoder().encode(await typed.promise);
+      await typed.promise;
+      yield new TextEncoder().encode(`${lines.shift()}\n`);
     },
   };
   const machine = { standardStreams: () => streams as StandardStreams };
   const { done } = machines.start(DESK + 1, args, { machine });
   await machines.until(Promise.race([asked.promise, done]));
   await meanwhile?.();
-  typed.resolve(`${answer}\n`);
+  typed.resolve();
   return await machines.until(done);
 }
