@@ -25,7 +25,8 @@ Deno.test("a move keeps every row, and only an admin's two commands lead back", 
   assertEquals((await world.succeed("status")).includes(" shop-db"), false);
 
   const advice = "run muster volume delete pg-shop-db/data, and then muster undeploy --project";
-  assertRun(await world.run("undeploy", "--project", "shop"), 0, advice);
+  const warning = "pg-shop-db may also hold the databases of applications that you have linked";
+  assertRun(await world.run("undeploy", "--project", "shop"), 0, advice, warning);
   assertRun(await world.deployApp("shop-db"), 1, "lacks all data written since");
   await world.deployAll(["pg-shop-db", "shop-web"]);
   await world.writesTo("server");

@@ -121,17 +121,22 @@ export class ProjectUndeploy {
     // No deploy uses the volumes of an application that a server has replaced.
     const volumes = apps.filter(({ redirect }) => !redirect).flatMap(volumesOf);
     // A purge cannot ask an undeployed server whose databases it holds, and so refuses it.
-    const deletions = apps
-      .filter(({ name }) => apps.some(({ redirect }) => redirect?.server === name))
-      .flatMap(volumesOf).map((volume) =>
-        `muster volume delete ${volume}${contextSuffix(this.#args)}`
-      );
+    const servers = apps.filter((app) =>
+      app.volumes.length > 0 && apps.some(({ redirect }) => redirect?.server === app.name)
+    );
+    const deletions = servers.flatMap(volumesOf).map((volume) =>
+      `muster volume delete ${volume}${contextSuffix(this.#args)}`
+    );
     const commands = [...deletions, this.#command(" --purge")].join(", and then ");
     await output.flush();
     const lines = [
       ...volumes.length > 0 ? ["These volumes stay, and the next deploy uses them again:"] : [],
       ...volumes.map((volume) => `  ${volume}`),
       `Its data, secrets and certificates stay until you run ${commands}`,
+      ...servers.map(({ name }) =>
+        `Warning: ${name} may also hold the databases of applications that you have linked to ` +
+        "it, and volume delete deletes those too. A purge checks that only while the server runs"
+      ),
     ];
     for (const line of lines) output.err(sanitize(line));
   }

@@ -174,9 +174,9 @@ function checkLosesNoData(request: Request, old: AppRecord): void {
   }
   if (redirect) {
     const server = appOfProgram(redirect.target);
-    const reason = `${server} still has the data from before it was detached. Save what you need ` +
-      `of that, and delete it with muster volume delete ${server}/data and muster undeploy ` +
-      `${server} --purge`;
+    const reason = `${server} still has the data from before it was detached, and any databases ` +
+      "that you have linked to it. Save what you need of those, and delete all with " +
+      `muster volume delete ${server}/data and muster undeploy ${server} --purge`;
     throw refusal(request, reason);
   }
   if (old.live !== null || !(hasVolumes(old) || isDeployed(old))) return;
