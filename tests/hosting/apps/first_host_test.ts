@@ -180,3 +180,19 @@ Deno.test("a note's code is left out of the report to an older master", () => {
   assertMatch(JSON.stringify(report), /noteCode/);
   assertNotMatch(JSON.stringify(forOlderMaster(report as never)), /noteCode/);
 });
+
+Deno.test("a database that an operator has stopped needs a start, not a restore", () => {
+  const copy = { id: copyId(ALONE, ALONE.copies.placed[0]!) };
+  const reports = [{ app: "db", programs: [{ copy, override: { isStopped: true } }] }];
+  const host = { ...ADA, isPresent: true, boot: "boot", reports, copies: [], tags: {} };
+  const app = { ...DAEMON, tcp: { port: 5432, primary: "http://127.0.0.1:$PORT/" } };
+  const application = { volumes: { data: { path: "data", copies: 3 } }, programs: { app } };
+  const record = {
+    ...newRecord("db"),
+    live: { release: 1 },
+    releases: [{ number: 1, application }],
+    volumes: { data: { ...ALONE, copies: { ...ALONE.copies, hasBegun: true } } },
+  } as unknown as AppRecord;
+  const [volume] = volumeViews(record, [host] as never);
+  assertEquals(volume?.problem, "it is stopped: run muster start db/app");
+});

@@ -1,4 +1,4 @@
-import { type Application, hasDatabaseLayout, hasImageUsers } from "../config/mod.ts";
+import { type Application, hasDatabaseLayout, hasImageUsers, programsOf } from "../config/mod.ts";
 import { copyText, copyViews, primaryOf } from "../copies/mod.ts";
 import { hasOneCopyByChoice, hasOneCopyNote } from "../first_host.ts";
 import { USER_POOL_TAG } from "../placement/mod.ts";
@@ -146,8 +146,15 @@ function replicationOf(
       const problem = strandedText(`${program} is not`, soleHost.name);
       return { replication: { wanted, copies: stopped, warnings: [], phase: "stranded" }, problem };
     }
+    const mayRecover = copies.some(({ role }) => role === "standby" || role === "primary");
+    // A copy that has stopped for any reason other than `muster stop` has a note.
+    const isStopped = copies.some(({ role, note }) => role === "stopped" && note === undefined);
+    if (live && isStopped && !mayRecover) {
+      const server = programsOf(live).find(({ plan }) => plan.tcp?.primary !== undefined);
+      const problem = `it is stopped: run muster start ${record.name}/${server?.plan.name}`;
+      return { replication, problem };
+    }
     if (hasBegun || copies.length === 0) {
-      const mayRecover = copies.some(({ role }) => role === "standby" || role === "primary");
       const wait = mayRecover ? " Wait a minute: that is normal during a failover or restart." : "";
       const problem =
         `it has no primary.${wait} Only if the latest copies are lost for good, ${advice}`;
