@@ -85,6 +85,7 @@ async function planReturns(
   );
   if (pruned !== undefined) throw refusal(`${pruned.name} has been undeployed`);
   const returns: Return[] = [];
+  let returnsSecrets = false;
   for (const deployed of apps.toReversed()) {
     const { name: app, live } = deployed;
     const { from: release, to } = changed.find(({ name }) => name === app)?.change ?? {};
@@ -102,6 +103,14 @@ async function planReturns(
     const values = secrets.length > 0 ? `, with the earlier ${secrets.join(", ")}` : "";
     session.say(`${app} returns from release ${live} to ${release}${values}`);
     returns.push({ app, release });
+    returnsSecrets ||= secrets.length > 0;
+  }
+  // A new password gives a server no new release, so no record shows whether it has got one.
+  for (const { name } of returnsSecrets ? apps.filter(isServer) : []) {
+    session.warn([
+      `${name} keeps its current password. If that deploy has changed it, the earlier secrets ` +
+      "cannot log in: deploy with the earlier password",
+    ]);
   }
   return returns;
 }
