@@ -1,4 +1,5 @@
 import { LatencyHistogram, type Millis, ROLLING_WINDOW_MS, RollingCounts } from "../core/mod.ts";
+import type { DirectPathName } from "../wire/mod.ts";
 import { ERROR_CODES_COUNTED, RECENT_ERROR_CHARACTERS, RECENT_ERRORS } from "./limits.ts";
 
 /** Minimum milliseconds between latency samples: reading the clock costs a tenth of a call. */
@@ -14,6 +15,8 @@ const [CALLS, FAILURES] = [0, 1];
 export class ServiceCounts {
   /** Successful calls. */
   replies = 0;
+  /** Those of them that a worker answered without the node, by path. */
+  readonly direct: Record<DirectPathName, number> = { socket: 0, mailbox: 0 };
   /** Running or queued calls. */
   underWay = 0;
   /** The time from arrival to response. */

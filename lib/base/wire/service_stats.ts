@@ -1,11 +1,16 @@
 import { isJsonObject, type JsonObject, type LatencyCounts, type NodeId } from "../core/mod.ts";
 
+/** How a direct call travels: over a Unix socket, or through shared memory. */
+export type DirectPathName = "socket" | "mailbox";
+
 /** A member's counters for a service that it offers, since it started. */
 export interface ServedStats {
   /** The service's name. */
   readonly service: string;
   /** Calls that succeeded. */
   readonly replies: number;
+  /** Those of them that a worker answered without the node, by path. Missing if there are none. */
+  readonly direct?: Readonly<Record<DirectPathName, number>>;
   /** Calls that failed, by the code of the error. */
   readonly failures: Readonly<Record<string, number>>;
   /** Calls in flight. */
@@ -109,10 +114,12 @@ function readSample(sample: unknown): MetricSample[] {
 }
 
 function readServed(value: JsonObject): ServedStats {
-  const { service, failures, workers, latency } = value;
+  const { service, direct, failures, workers, latency } = value;
   return {
     service: String(service),
     replies: count(value["replies"]),
+    ...isJsonObject(direct) &&
+      { direct: { socket: count(direct["socket"]), mailbox: count(direct["mailbox"]) } },
     failures: Object.fromEntries(
       Object.entries(isJsonObject(failures) ? failures : {}).map(([code, n]) => [code, count(n)]),
     ),

@@ -21,7 +21,8 @@ export const statsCommand: Command = {
   details: "REPLIES and FAILURES count from the member's start; muster services --help explains " +
     "the other columns. RETRIES counts repeated calls, which either never started or are " +
     "idempotent. Each member has a retry budget of 100 per service, refilled by one for every " +
-    "ten successful calls.",
+    "ten successful calls. A last table shows the path of the replies of each service that has " +
+    "had direct calls: through the node, over a Unix socket, or through a shared-memory mailbox.",
   examples: [
     ["muster stats", "all members"],
     ["muster stats --node node2 --json", "one member, as JSON"],

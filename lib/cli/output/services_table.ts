@@ -70,6 +70,14 @@ export function statsTable({ answers }: MemberAnswers<MemberStats>, paint: Paint
       breakers.length === 0 ? "0" : paint("bad", String(breakers.length)),
     ])
   );
+  const paths = answers.flatMap(({ member, answer }) =>
+    answer.served.flatMap(({ service, replies, direct }) => {
+      if (direct === undefined) return [];
+      const counts = [replies - direct.socket - direct.mailbox, direct.socket, direct.mailbox];
+      return [[sanitize(member.name), sanitize(service), ...counts.map(String)]];
+    })
+  );
+  const pathsHeader = heading(["MEMBER", "REPLIES OF", "BY NODE", "BY SOCKET", "BY MAILBOX"]);
   const servedHeader = heading(["MEMBER", "SERVES", "REPLIES", "FAILURES", ...NUMBERS]);
   const calledHeader = heading(["MEMBER", "CALLS", "RETRIES", "RETRIES LEFT", "OPEN BREAKERS"]);
   const { columns } = paint;
@@ -79,6 +87,7 @@ export function statsTable({ answers }: MemberAnswers<MemberStats>, paint: Paint
       ? []
       : [formatTable([servedHeader, ...served], [2, 4, 5, 6, 7, 8, 9, 10], servedFit)],
     ...called.length === 0 ? [] : [formatTable([calledHeader, ...called], [2, 3, 4], { columns })],
+    ...paths.length === 0 ? [] : [formatTable([pathsHeader, ...paths], [2, 3, 4], { columns })],
   ];
   return tables.length === 0 ? "No member offers or calls a service" : tables.join("\n\n");
 }

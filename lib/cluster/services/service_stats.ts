@@ -82,6 +82,7 @@ export class ServiceStats implements Part {
       return {
         service,
         replies: counts.replies,
+        ...counts.direct.socket + counts.direct.mailbox > 0 && { direct: { ...counts.direct } },
         failures: counts.failures,
         running: load.running,
         waiting: load.waiting,

@@ -116,6 +116,16 @@ Deno.test("numbers align right, and text aligns left", () => {
   ]);
 });
 
+Deno.test("a service with direct calls has a row of its paths", () => {
+  const direct = { socket: 20, mailbox: 700 };
+  const answer = stats([{ service: "fast", replies: 785, direct }, { service: "plain" }]);
+  const answers = [{ member: { id: "1", name: "ada" }, answer }];
+  assertEquals(statsTable({ answers, silent: [] }, PLAIN).split("\n\n")[1]?.split("\n"), [
+    "MEMBER  REPLIES OF  BY NODE  BY SOCKET  BY MAILBOX",
+    "ada     fast             65         20         700",
+  ]);
+});
+
 Deno.test("a narrow terminal drops the least useful service columns first", () => {
   assertEquals(heads((paint) => servicesTable(servicesOf(TWO), paint)), [
     "SERVICE MEMBERS WORKERS CALLS/S FAILED/S P50 P99 RUNNING WAITING",

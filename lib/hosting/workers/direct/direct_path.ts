@@ -11,12 +11,29 @@ import type { ServedCall, ServiceRegistry } from "../../../base/rpc/mod.ts";
 import { accessFault, type Connection } from "../../../base/transport/mod.ts";
 import type { RunningProgram, Worker } from "../programs/mod.ts";
 import type { CallingPart } from "../calling_part.ts";
-import { ORDERED_MS, TICKETS, TICKETS_END_MS, TICKETS_PER_CLIENT } from "./limits.ts";
-import { outcomeLost, type Terms, Ticket } from "./ticket.ts";
+import {
+  CROWDED_CLIENT_TICKETS,
+  CROWDED_NODE_TICKETS,
+  CROWDED_WORKER_TICKETS,
+  GRANTS_PER_CLIENT,
+  MAILBOX_SEATS,
+  ORDERED_MS,
+  TICKETS,
+  TICKETS_END_MS,
+} from "./limits.ts";
+import { type Grant, outcomeLost, type Terms, Ticket } from "./ticket.ts";
 import { WorkerTickets } from "./worker_tickets.ts";
 
 /** A client must not be able to point a worker at another program's socket. */
 const SOCKET = /^muster-[\da-f]{32}$/;
+
+/** A client's request for a ticket. */
+interface TicketRequest {
+  readonly service: string;
+  readonly socket: string;
+  readonly resends: boolean;
+  readonly wantsMailbox: boolean;
+}
 
 /** Serves `muster.direct`, and decides who gets and keeps a ticket. */
 export class DirectPath {
@@ -26,6 +43,7 @@ export class DirectPath {
   readonly #programOf: (service: string) => RunningProgram | undefined;
   /** By key. */
   readonly #tickets = new Map<unknown, Ticket>();
+  readonly #grants = new WeakMap<RunningProgram, Grant[]>();
   #drained: AbortController | undefined;
 
   /** `programOf` finds the version of a program that offers a service now. */
@@ -43,7 +61,7 @@ export class DirectPath {
 
   /** Throws `BAD_REQUEST` for an invalid request. A refused ticket is the reply `null`. */
   answer(request: Json, context: ServedCall): Promise<Json> {
-    const { op, service, socket, key, resends } = isJsonObject(request)
+    const { op, service, socket, key, resends, mailbox } = isJsonObject(request)
       ? request
       : {} as Record<string, Json>;
     if (op === "collect") {
@@ -57,7 +75,12 @@ export class DirectPath {
       op === "ticket" && typeof service === "string" && typeof socket === "string" &&
       SOCKET.test(socket)
     ) {
-      return this.#grant(service, socket, resends === true, context);
+      return this.#grant({
+        service,
+        socket,
+        resends: resends === true,
+        wantsMailbox: mailbox === true,
+      }, context);
     }
     const expected = '"ticket" with a "socket", or "collect" with a "key"';
     throw new ClusterError(
@@ -83,52 +106,98 @@ export class DirectPath {
     for (const ticket of this.#tickets.values()) ticket.abandon();
   }
 
-  async #grant(
-    service: string,
-    socket: string,
-    resends: boolean,
-    context: ServedCall,
-  ): Promise<Json> {
+  async #grant(request: TicketRequest, context: ServedCall): Promise<Json> {
+    const { service, socket, resends, wantsMailbox } = request;
     const { connection, principal, client: inbox } = context;
     const program = this.#programOf(service);
     const counts = program && this.#registry.counted().find(([name]) => name === service)?.[1];
     if (!connection || !program || !counts || !this.#admits(connection)) return null;
     const terms = { service, connection, principal, inbox, counts, resends };
-    const [worker] = workersFor(program, terms);
-    if (worker === undefined || this.#roomFor(terms, program) < 1) return null;
+    const grant = this.#chooseWorkers(program, terms, wantsMailbox);
+    if (grant === undefined || this.#roomFor(terms, program) < 1) return null;
+    this.#grantsOf(program).push(grant);
+    const issued = await Promise.all(grant.workers.map(async (worker, seat) => {
+      const ticket = this.#addTicket(terms, grant, seat);
+      await this.#ticketsOf(program, worker).issue(ticket, socket);
+      return { key: ticket.key, proof: ticket.proof };
+    }));
+    if (grant.isBroken) return null;
+    return {
+      ...grant.path === "mailbox" ? { seats: issued } : issued[0],
+      ...grant.workers.every(({ takesFrames }) => takesFrames) && { frames: true },
+      node: this.#node.id,
+    };
+  }
+
+  /** A socket leads to one responsive worker, and a mailbox also to all others that take one. */
+  #chooseWorkers(program: RunningProgram, terms: Terms, wantsMailbox: boolean): Grant | undefined {
+    const candidates = workersFor(program, terms);
+    const first = candidates.find((each) => isResponsive(program, each));
+    if (first === undefined) return undefined;
+    const fresh = { usedAt: this.#node.ports.clock.now(), isBroken: false };
+    if (!wantsMailbox || !first.takesMailboxes) {
+      return { path: "socket", workers: [first], seats: 1, ...fresh };
+    }
+    const isCrowded = ticketsAt(first) >= CROWDED_WORKER_TICKETS ||
+      this.#heldBy(terms.connection).length >= CROWDED_CLIENT_TICKETS ||
+      this.#tickets.size >= CROWDED_NODE_TICKETS;
+    const seats = isCrowded ? 1 : MAILBOX_SEATS;
+    const others = candidates.filter((each) => each !== first && each.takesMailboxes);
+    return { path: "mailbox", workers: [first, ...others].slice(0, seats), seats, ...fresh };
+  }
+
+  #addTicket(terms: Terms, grant: Grant, seat: number): Ticket {
     const { clock } = this.#node.ports;
     const ticket: Ticket = new Ticket(
-      terms,
+      { terms, grant, seat },
       clock,
       this.#calls,
       () => this.#forget(ticket),
     );
-    const { key, proof } = ticket;
-    this.#tickets.set(key, ticket);
-    const tickets = worker.tickets instanceof WorkerTickets
-      ? worker.tickets
-      : new WorkerTickets(clock, program, worker, ({ terms }) =>
-        this.#keeps(terms, program, worker));
-    worker.tickets = tickets;
-    return await tickets.issue(ticket, socket) ? { key, proof, node: this.#node.id } : null;
+    this.#tickets.set(ticket.key, ticket);
+    return ticket;
+  }
+
+  #ticketsOf(program: RunningProgram, worker: Worker): WorkerTickets {
+    if (worker.tickets instanceof WorkerTickets) return worker.tickets;
+    const isValid = (ticket: Ticket): boolean => this.#keeps(ticket, program, worker);
+    return worker.tickets = new WorkerTickets(this.#node.ports.clock, program, worker, isValid);
+  }
+
+  /** The valid grants of a program. */
+  #grantsOf(program: RunningProgram): Grant[] {
+    const grants = this.#grants.get(program)?.filter(({ isBroken }) => !isBroken) ?? [];
+    this.#grants.set(program, grants);
+    return grants;
+  }
+
+  #heldBy(connection: Connection): Ticket[] {
+    return [...this.#tickets.values()].filter(({ terms }) => terms.connection === connection);
   }
 
   #admits(connection: Connection): boolean {
     const { host } = connection.link.remote;
-    const held = [...this.#tickets.values()].filter(({ terms }) => terms.connection === connection);
+    const grants = new Set(this.#heldBy(connection).map(({ grant }) => grant));
     return (isLoopback(host) || host === parseAddress(this.#node.self.address).host) &&
-      connection.peer.role === "client" && held.length < TICKETS_PER_CLIENT &&
+      connection.peer.role === "client" && grants.size < GRANTS_PER_CLIENT &&
       this.#tickets.size < TICKETS;
   }
 
-  /** A ticket also ends if another worker has two fewer, which gives a new worker its share. */
-  #keeps(terms: Terms, program: RunningProgram, worker: Worker): boolean {
-    const [least = worker] = workersFor(program, terms);
+  /**
+   * A ticket also ends if another worker could take a free seat of its mailbox, or has two tickets
+   * fewer. That gives a new worker its share.
+   */
+  #keeps({ terms, grant }: Ticket, program: RunningProgram, worker: Worker): boolean {
+    const others = workersFor(program, terms).filter((each) => !grant.workers.includes(each));
+    const least = others.find((each) => isResponsive(program, each)) ?? worker;
+    const hasFreeSeat = grant.workers.length < grant.seats;
+    if (hasFreeSeat && others.some(({ takesMailboxes }) => takesMailboxes)) return false;
     return serves(program, worker, terms) && this.#roomFor(terms, program) >= 0 &&
+      grant.workers.some((each) => isResponsive(program, each)) &&
       ticketsAt(worker) <= ticketsAt(least) + 1;
   }
 
-  /** How many more tickets the program may have on these terms; negative if it has too many. */
+  /** How many more grants the program may have on these terms; negative if it has too many. */
   #roomFor({ service, connection }: Terms, program: RunningProgram): number {
     const registry = this.#registry;
     // A service with a schema, a cache or middleware is not `isCopying`.
@@ -139,8 +208,7 @@ export class DirectPath {
       accessFault(connection, "anyone", registry.needsOf(service, null)) === undefined;
     if (!isPlain || !isAllowed) return -1;
     const most = this.#calls.localCallsOf(service, program.supervision.slots);
-    const held = program.workers.all.values().reduce((sum, each) => sum + ticketsAt(each), 0);
-    return Math.min(most, program.plan.supervision.queue) - held;
+    return Math.min(most, program.plan.supervision.queue) - this.#grantsOf(program).length;
   }
 }
 
@@ -158,7 +226,11 @@ function serves(
   // With an older library at either end, a crash also fails the calls that wait at the worker.
   const mayWait = (canPause && resends) || plan.supervision.sendsAhead === true;
   return (direct === "always" || (direct === true && mayWait && supervision.isShort(service))) &&
-    supervision.isResponsive(worker, service);
+    supervision.isServing(worker, service);
+}
+
+function isResponsive({ supervision }: RunningProgram, { worker }: Worker): boolean {
+  return supervision.isResponsive(worker);
 }
 
 /** The workers that take another ticket, from the one with the fewest. */

@@ -4,8 +4,16 @@
 export const TICKETS_PER_WORKER = 64;
 /** Tickets of a node, including those whose outcome of up to 1 MiB has not been collected. */
 export const TICKETS = 1_024;
-/** Tickets of one connection, so that a client cannot take them all. */
-export const TICKETS_PER_CLIENT = 32;
+/** Grants of one connection, so that a client cannot take all tickets. */
+export const GRANTS_PER_CLIENT = 32;
+/** Workers that watch one mailbox, as the protocol fixes it. */
+export const MAILBOX_SEATS = 16;
+/** Tickets of a worker from which a new mailbox gets one seat, to leave room for more clients. */
+export const CROWDED_WORKER_TICKETS = 32;
+/** Tickets of a node from which a new mailbox gets one seat, to leave room for more programs. */
+export const CROWDED_NODE_TICKETS = TICKETS / 2;
+/** Tickets of a connection from which its new mailbox gets one seat: each is an open socket. */
+export const CROWDED_CLIENT_TICKETS = 64;
 /** Milliseconds for a worker to confirm a ticket: a call of the client waits meanwhile. */
 export const CONFIRM_MS = 100;
 /** Milliseconds without a call after which a ticket ends, and with it the worker's reports. */

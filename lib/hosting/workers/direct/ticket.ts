@@ -8,7 +8,9 @@ import {
 } from "../../../base/core/mod.ts";
 import { Forward, ServedCall, type ServiceCounts } from "../../../base/rpc/mod.ts";
 import type { Connection } from "../../../base/transport/mod.ts";
+import type { DirectPathName } from "../../../base/wire/mod.ts";
 import type { CallingPart } from "../calling_part.ts";
+import type { Worker } from "../programs/mod.ts";
 import { UNCOLLECTED_MS } from "./limits.ts";
 
 /** Who may call what with a ticket. */
@@ -23,6 +25,19 @@ export interface Terms {
   readonly resends: boolean;
 }
 
+/** The tickets for one call at a time: one for a socket, or one for each worker at a mailbox. */
+export interface Grant {
+  readonly path: DirectPathName;
+  /** The workers that have its tickets, by seat. */
+  readonly workers: readonly Worker[];
+  /** The most workers that it could have had. */
+  readonly seats: number;
+  /** When it was made, or a report last showed calls. */
+  usedAt: Millis;
+  /** Whether one of its tickets is no longer valid, so that the client needs a new grant. */
+  isBroken: boolean;
+}
+
 /** The error for a direct call whose outcome this node does not have. */
 export function outcomeLost(): ClusterError {
   return new ClusterError("WORKER_LOST", "The outcome of a direct call was lost", OUTCOME_UNKNOWN);
@@ -35,11 +50,13 @@ export class Ticket {
   /** Identifies the worker to the client. */
   readonly proof: string = crypto.randomUUID();
   readonly terms: Terms;
+  readonly grant: Grant;
+  /** Its index in the grant. */
+  readonly seat: number;
   /** Resolves to whether the worker has connected, and the client may go ahead. */
   readonly confirmed: PromiseWithResolvers<boolean> = Promise.withResolvers();
-  /** When a report first listed it, or last showed calls. */
-  usedAt: Millis | undefined;
-  isRevoked = false;
+  /** Whether a report has listed it. */
+  isReported = false;
   readonly #clock: Clock;
   readonly #calls: CallingPart;
   readonly #forget: () => void;
@@ -50,8 +67,15 @@ export class Ticket {
   #timer: Timer | undefined;
 
   /** `forget` is called when there is nothing more to collect. */
-  constructor(terms: Terms, clock: Clock, calls: CallingPart, forget: () => void) {
+  constructor(
+    { terms, grant, seat }: Pick<Ticket, "terms" | "grant" | "seat">,
+    clock: Clock,
+    calls: CallingPart,
+    forget: () => void,
+  ) {
     this.terms = terms;
+    this.grant = grant;
+    this.seat = seat;
     this.#clock = clock;
     this.#calls = calls;
     this.#forget = forget;

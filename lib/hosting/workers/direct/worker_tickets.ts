@@ -19,6 +19,8 @@ export class WorkerTickets implements TicketListener {
   readonly #isValid: (ticket: Ticket) => boolean;
   /** A revoked ticket stays until the worker reports its end, since a call may still run. */
   readonly #tickets = new Map<CallNumber, Ticket>();
+  /** Those that are not revoked, and whose call was not adopted. */
+  readonly #valid = new Set<Ticket>();
   #reportedAt: Millis = 0;
 
   constructor(
@@ -34,7 +36,7 @@ export class WorkerTickets implements TicketListener {
   }
 
   get size(): number {
-    return this.#tickets.values().reduce((count, { isRevoked }) => count + Number(!isRevoked), 0);
+    return this.#valid.size;
   }
 
   get isAccepting(): boolean {
@@ -58,9 +60,12 @@ export class WorkerTickets implements TicketListener {
       });
     }
     this.#tickets.set(id, ticket);
+    this.#valid.add(ticket);
     const call = { type: "call", id, service: codec?.nameOf?.(service), client, inbox };
     const readsMeta = codec?.capabilities?.includes("meta");
-    this.#worker.write(JSON.stringify({ type: "ticket", id, socket, key, proof, readsMeta, call }));
+    const seat = ticket.grant.path === "mailbox" ? ticket.seat : undefined;
+    const message = { type: "ticket", id, socket, key, proof, readsMeta, seat, call };
+    this.#worker.write(JSON.stringify(message));
     const timer = this.#clock.setTimer(CONFIRM_MS, () => this.#revoke(id, ticket));
     return await ticket.confirmed.promise.finally(() => timer.cancel());
   }
@@ -76,13 +81,23 @@ export class WorkerTickets implements TicketListener {
   }
 
   ended(): void {
-    for (const ticket of this.#tickets.values()) ticket.end();
-    this.#tickets.clear();
+    for (const [id, ticket] of this.#tickets) this.#end(id, ticket);
+  }
+
+  /** Returns whether the ticket was still valid. */
+  #invalidate(ticket: Ticket): boolean {
+    ticket.grant.isBroken = true;
+    return this.#valid.delete(ticket);
+  }
+
+  #end(id: CallNumber, ticket: Ticket): void {
+    this.#invalidate(ticket);
+    this.#tickets.delete(id);
+    ticket.end();
   }
 
   #revoke(id: CallNumber, ticket: Ticket): void {
-    if (ticket.isRevoked) return;
-    ticket.isRevoked = true;
+    if (!this.#invalidate(ticket)) return;
     ticket.confirmed.resolve(false);
     this.#worker.write(JSON.stringify({ type: "revoke", id }));
   }
@@ -95,7 +110,7 @@ export class WorkerTickets implements TicketListener {
   #adopt({ id, timeoutMs, elapsedUs, cancelled }: JsonObject): void {
     const ticket = this.#tickets.get(id as CallNumber);
     if (ticket === undefined) return;
-    ticket.isRevoked = true;
+    this.#invalidate(ticket);
     ticket.adopt(
       isInteger(timeoutMs, 1, CALL_TIMEOUT_MAX_MS) ? timeoutMs : 1,
       isInteger(elapsedUs) ? elapsedUs / 1_000 : 0,
@@ -112,9 +127,10 @@ export class WorkerTickets implements TicketListener {
       const ticket = this.#tickets.get(id);
       if (ticket === undefined) continue;
       const { service, counts } = ticket.terms;
-      ticket.usedAt ??= now;
+      ticket.isReported = true;
       if (calls > 0) {
-        ticket.usedAt = now;
+        ticket.grant.usedAt = now;
+        counts.direct[ticket.grant.path] += calls;
         counts.replied(now, calls);
         counts.latency.merge(latency);
         counts.latency.sumMs += totalMs;
@@ -122,9 +138,7 @@ export class WorkerTickets implements TicketListener {
         // Little's law. A ticket has at most one call in flight.
         load += Math.min(1, totalMs / Math.max(1, now - this.#reportedAt));
       }
-      if (!hasEnded) continue;
-      this.#tickets.delete(id);
-      ticket.end();
+      if (hasEnded) this.#end(id, ticket);
     }
     this.#reportedAt = now;
     const { worker } = this.#worker;
@@ -141,9 +155,10 @@ export class WorkerTickets implements TicketListener {
 
   #renew(now: Millis): void {
     for (const [id, ticket] of this.#tickets) {
-      if (ticket.isRevoked || ticket.usedAt === undefined) continue;
-      if (now > ticket.usedAt + TICKET_IDLE_MS || !this.#isValid(ticket)) this.#revoke(id, ticket);
-      else ticket.confirmed.resolve(true);
+      if (!this.#valid.has(ticket) || !ticket.isReported) continue;
+      const isUsable = !ticket.grant.isBroken && now <= ticket.grant.usedAt + TICKET_IDLE_MS;
+      if (isUsable && this.#isValid(ticket)) ticket.confirmed.resolve(true);
+      else this.#revoke(id, ticket);
     }
     this.#worker.write('{"type":"renew"}');
   }

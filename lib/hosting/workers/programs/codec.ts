@@ -60,6 +60,10 @@ export interface ReadyWorker {
   readonly about?: WorkerAbout;
   /** Whether it takes tickets; `always`: also for services whose calls are not short. */
   readonly direct?: true | "always";
+  /** Whether its direct calls may be binary frames. */
+  readonly takesFrames?: true;
+  /** Whether its direct calls may come through shared memory. */
+  readonly takesMailboxes?: true;
 }
 
 /** The direct path's view of one worker. */

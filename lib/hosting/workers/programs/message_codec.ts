@@ -345,6 +345,8 @@ export class MessageCodec implements Codec {
         version: textOf(this.#masked(message["version"])),
         description: textOf(this.#masked(message["description"])),
       },
+      ...(message["frames"] === true ? { takesFrames: true } : {}),
+      ...(message["mailbox"] === true ? { takesMailboxes: true } : {}),
       ...(direct === true || direct === "always" ? { direct } : {}),
       ...(services === undefined ? {} : { services: services as string[] }),
       ...(concurrency === undefined ? {} : { concurrency }),

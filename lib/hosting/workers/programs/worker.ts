@@ -84,6 +84,8 @@ export class Worker implements ProcessHandler, Listener {
   /** The last reason that its log gave for a slow start. */
   slowStart: string | undefined;
   canPause = false;
+  takesFrames = false;
+  takesMailboxes = false;
   tickets: TicketListener | undefined;
 
   constructor(worker: WorkerNumber, slot: number, handler: WorkerHandler) {
@@ -204,6 +206,8 @@ export class Worker implements ProcessHandler, Listener {
     const { services, concurrency, isPinged, finishMs, about, prepared } = how;
     this.direct = how.direct;
     this.canPause = how.canPause === true;
+    this.takesFrames = how.takesFrames === true;
+    this.takesMailboxes = how.takesMailboxes === true;
     this.about = about;
     this.concurrency = concurrency;
     this.#handler.serves(services, this.worker);

@@ -126,10 +126,16 @@ export class Program implements Machine<ProgramInput, ProgramEffect> {
     return this.#context.times.isShort(service);
   }
 
-  /** Whether a worker serves a service, and had a slot without a slow call at the last input. */
-  isResponsive(number: WorkerNumber, service: string): boolean {
+  /** Whether a worker is ready, and serves a service. */
+  isServing(number: WorkerNumber, service: string): boolean {
     const worker = this.#pool.workers.get(number);
-    return worker?.state === "ready" && worker.services?.has(service) !== false &&
+    return worker?.state === "ready" && worker.services?.has(service) !== false;
+  }
+
+  /** Whether a worker had a slot without a slow call at the last input. */
+  isResponsive(number: WorkerNumber): boolean {
+    const worker = this.#pool.workers.get(number);
+    return worker !== undefined &&
       worker.calls.countBefore(this.#context.now - LONG_CALL_MS) < worker.concurrency;
   }
 
