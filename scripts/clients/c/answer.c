@@ -32,22 +32,40 @@ static muster_error *send_answer(muster_call *call, cJSON *body) {
     return muster_write(call->worker, answer);
 }
 
+/* See muster_reply_directly. */
+static bool send_directly(muster_call *call, const muster_buffer *reply) {
+    pthread_mutex_lock(&call->worker->client.mutex);
+    call->is_answered = muster_reply_directly(call, reply);
+    if (call->is_answered) call->id = -1; /* The ticket's next call has the same id. */
+    pthread_mutex_unlock(&call->worker->client.mutex);
+    return call->is_answered;
+}
+
 /* Returns false if the answer must go to the node, which masks errors and follows forwards. */
 static bool answer_directly(muster_call *call, const cJSON *body) {
     muster_buffer line = {0};
     bool is_plain = !call->error && !call->forward;
     muster_error *error = is_plain ? muster_encode(&line, body, 2) : NULL;
-    pthread_mutex_lock(&call->worker->client.mutex);
-    bool is_sent = muster_reply_directly(call, is_plain && !error ? &line : NULL);
-    if (is_sent) call->id = -1; /* The ticket's next call has the same id. */
-    pthread_mutex_unlock(&call->worker->client.mutex);
+    muster_append_text(&line, "\n");
+    bool is_sent = send_directly(call, is_plain && !error ? &line : NULL);
     muster_error_free(error);
     free(line.data);
     return is_sent;
 }
 
+bool muster_reply_with_frame(muster_call *call, const muster_frame *reply) {
+    if (!call->frame || call->error || call->forward || call->collected) return false;
+    fflush(stdout);
+    muster_buffer bytes = {0};
+    bool is_sent =
+        muster_encode_frame(&bytes, reply, (muster_timing){0}) && send_directly(call, &bytes);
+    free(bytes.data);
+    return is_sent;
+}
+
 void muster_answer(muster_call *call) {
     cJSON *body = call->branch ? muster_run_in_branch(call, run_handler) : run_handler(call);
+    if (call->is_answered) return;
     fflush(stdout);
     if (!body && !call->error) {
         muster_fail(call, "HANDLER_FAILED", "The handler returned NULL without muster_fail");

@@ -5,6 +5,13 @@
 
 const cJSON *muster_message(const muster_call *call) { return call->message; }
 
+const muster_frame *muster_frame_of(const muster_call *call) { return call->frame; }
+
+void muster_add_body(muster_call *call, cJSON *body, cJSON *meta) {
+    muster_put(call->message, "body", body);
+    muster_put(call->message, "meta", meta);
+}
+
 muster_client *muster_client_of(const muster_call *call) { return &call->worker->client; }
 
 static bool is_cancelled(const void *call) { return ((const muster_call *)call)->is_cancelled; }

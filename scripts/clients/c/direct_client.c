@@ -1,26 +1,16 @@
 /* A client's end of the direct path. A thread takes a route for one call, and uses it unlocked. */
-#ifndef _GNU_SOURCE
-#define _GNU_SOURCE /* accept4 */
-#endif
 #include "direct.h"
 
-#include <errno.h>
-#include <inttypes.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/random.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 enum {
-    ROUTES = 32,     /* the tickets that a node grants one client */
+    ROUTES = 32,     /* the grants that a node gives one client */
     BUSY_CALLS = 64, /* within BUSY_MS, before a client asks: a ticket costs about three calls */
     BUSY_MS = 1000,
-    TICKET_MS = 250, /* the longest wait for a ticket, and at most half of the call's time */
 };
 
-/* The calls of one service with one inbox, and their ticket if they have one. */
+/* The calls of one service with one inbox, and their grant if they have one. */
 struct muster_route {
     char *service, *inbox;
     bool is_taken, is_eager;
@@ -28,19 +18,12 @@ struct muster_route {
     int calls; /* through the node, since `counted_from` */
     int64_t counted_from;
     int64_t ordered_after; /* the client's `unawaited` before the last such call */
-    cJSON *ticket;         /* or NULL */
-    int fd;
+    muster_grant grant;
     muster_buffer line;
 };
 
-static void drop_ticket(muster_route *route) {
-    if (route->ticket) muster_direct_close(route->fd);
-    cJSON_Delete(route->ticket);
-    route->ticket = NULL;
-}
-
 static void clear_route(muster_route *route) {
-    drop_ticket(route);
+    muster_drop_grant(&route->grant);
     free(route->service);
     free(route->inbox);
     free(route->line.data);
@@ -81,48 +64,22 @@ static bool is_busy(muster_route *route, int64_t now) {
     return ++route->calls > BUSY_CALLS || route->is_eager;
 }
 
-/* The worker has connected before the node answers. Anyone else may have too, hence the proof. */
-static bool accept_worker(muster_route *route, int listener) {
-    const char *key = muster_string_at(route->ticket, "key");
-    route->line.end = 0;
-    route->fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
-    const char *proof = muster_string_at(route->ticket, "proof");
-    return route->fd >= 0 && muster_direct_read(route->fd, &route->line) &&
-           route->line.end == strlen(proof) && muster_starts_with_secret(&route->line, proof) &&
-           muster_direct_send(route->fd, key, strlen(key));
-}
-
-static void ask_for_ticket(muster_client *client, muster_route *route, int timeout_ms) {
-    uint64_t random[2];
-    char name[sizeof "muster-" + 2 * sizeof random];
-    if (muster_direct_is("off") || !muster_supports(client, "direct")) return;
-    if (getentropy(random, sizeof random) != 0) return;
-    snprintf(name, sizeof name, "muster-%016" PRIx64 "%016" PRIx64, random[0], random[1]);
-    int listener = muster_direct_open(name, true);
-    if (listener < 0) return;
-    cJSON *request = muster_object_with("op", "ticket");
-    muster_put_string(request, "service", route->service);
-    muster_put_string(request, "socket", name);
-    muster_put(request, "resends", cJSON_CreateTrue());
-    muster_options options = {.timeout_ms = (int)muster_min(TICKET_MS, timeout_ms / 2 + 1),
-                              .inbox = *route->inbox ? route->inbox : NULL};
-    route->ticket = muster_request_by_node(client, "muster.direct", request, &options, NULL);
-    if (route->ticket && !accept_worker(route, listener)) drop_ticket(route);
-    cJSON_Delete(request);
-    close(listener);
-}
-
 static int left_ms(int64_t deadline) {
     int left = muster_ms_until(deadline);
     return left > 0 ? left : 1;
 }
 
+static muster_timing timing_of(int64_t deadline) {
+    return (muster_timing){left_ms(deadline), muster_microseconds(CLOCK_REALTIME)};
+}
+
 /* Returns false for a call that the node's path must carry, or refuse. */
-static bool encode_line(muster_buffer *out, const cJSON *body, const cJSON *meta, int timeout_ms) {
+static bool encode_line(muster_buffer *out, const cJSON *body, const cJSON *meta,
+                        muster_timing timing) {
     out->end = 0;
-    muster_append_integer(out, timeout_ms);
+    muster_append_integer(out, timing.timeout_ms);
     muster_append_text(out, " ");
-    muster_append_integer(out, muster_microseconds(CLOCK_REALTIME));
+    muster_append_integer(out, timing.sent_at_us);
     muster_append_text(out, " {\"body\":");
     muster_error *error = muster_encode(out, body, 2);
     if (meta && !error) {
@@ -136,71 +93,51 @@ static bool encode_line(muster_buffer *out, const cJSON *body, const cJSON *meta
     return fits;
 }
 
-/* Returns the worker's next line, or NULL. Linux resets a connection only if it was closed with
- * unread input, and that can only be the call. */
-static char *read_line(muster_route *route, int64_t deadline, bool *is_unread) {
-    route->line.end = 0;
-    for (;;) {
-        int left = muster_ms_until(deadline);
-        /* A blocking recv would save a system call, but Linux also wakes it when the worker reads
-         * the call. This thread would then preempt the worker, which runs at a lower priority. */
-        poll(&(struct pollfd){route->fd, POLLIN, 0}, 1, left);
-        errno = 0;
-        bool is_open = muster_direct_read(route->fd, &route->line);
-        *is_unread = !is_open && errno == ECONNRESET && route->line.end == 0;
-        char *end = memchr(route->line.data, '\n', route->line.end);
-        if (end) {
-            *end = '\0';
-            return route->line.data;
-        }
-        if (!is_open || left == 0) return NULL;
-    }
-}
-
 static cJSON *collect(muster_client *client, const muster_route *route, int64_t deadline,
                       muster_error **error) {
     cJSON *request = muster_object_with("op", "collect");
     muster_put_string(request, "service", route->service);
-    muster_put_string(request, "key", muster_string_at(route->ticket, "key"));
+    muster_put_string(request, "key", muster_secret_of(&route->grant, route->grant.taker, "key"));
     muster_options options = {.timeout_ms = left_ms(deadline),
-                              .node = muster_string_at(route->ticket, "node")};
+                              .node = muster_string_at(route->grant.terms, "node")};
     cJSON *reply = muster_request_by_node(client, "muster.direct", request, &options, error);
     if (muster_not_started(*error)) muster_doubtful(*error); /* The call itself has started. */
     cJSON_Delete(request);
     return reply;
 }
 
-/* Sends the encoded call. Gives neither a reply nor an error if it has certainly not started. */
-static cJSON *call_worker(muster_client *client, muster_route *route, int64_t deadline,
-                          muster_error **error) {
-    cJSON *reply = NULL;
-    bool is_lossy = false, is_unread = false;
-    if (!muster_direct_send(route->fd, route->line.data, route->line.end)) {
-        drop_ticket(route);
-        return NULL;
-    }
-    char *line = read_line(route, deadline, &is_unread);
-    if (line && strcmp(line, "moved") == 0) {
-        reply = collect(client, route, deadline, error);
-    } else if (is_unread || (line && strcmp(line, "bye") == 0)) {
-        /* The node gets it. */
-    } else if (line) {
-        bool is_last = strlen(line) + 1 < route->line.end;
-        reply = muster_decode(line, &is_lossy);
-        if (!reply || is_lossy) {
-            *error = reply ? muster_lossy_error("BAD_MESSAGE")
-                           : muster_error_new("HANDLER_FAILED", "The worker's reply is not JSON");
-            cJSON_Delete(reply);
-            reply = NULL;
-        }
-        if (reply && !is_last) return reply;
-    } else {
-        *error = muster_doubtful(muster_retryable(
+static muster_result decode_answer(muster_buffer *answer, bool was_frame) {
+    if (was_frame && muster_is_frame(answer))
+        return (muster_result){.frame = muster_decode_frame(answer, NULL)};
+    bool is_lossy = false;
+    /* cJSON would skip a frame's first byte as white space. */
+    cJSON *reply =
+        muster_is_frame(answer) ? NULL : muster_decode(muster_terminated(answer), &is_lossy);
+    if (reply && !is_lossy) return (muster_result){.reply = reply};
+    muster_error *error =
+        reply ? muster_lossy_error("BAD_MESSAGE")
+              : muster_error_new("HANDLER_FAILED", "The worker's reply is not JSON");
+    cJSON_Delete(reply);
+    return (muster_result){.error = error};
+}
+
+/* Sends the route's encoded call. Returns false if that has certainly not started. */
+static bool call_worker(muster_client *client, muster_route *route, int64_t deadline,
+                        muster_result *result) {
+    bool is_frame = muster_is_frame(&route->line);
+    muster_outcome outcome = muster_exchange(&route->grant, &route->line, deadline);
+    if (outcome == DIRECT_ANSWERED) {
+        *result = decode_answer(&route->line, is_frame);
+    } else if (outcome == DIRECT_MOVED) {
+        result->reply = collect(client, route, deadline, &result->error);
+    } else if (outcome == DIRECT_LOST) {
+        result->error = muster_doubtful(muster_retryable(
             muster_now() >= deadline ? muster_error_new("TIMEOUT", "The call timed out")
                                      : muster_error_new("WORKER_LOST", "The worker is gone")));
     }
-    drop_ticket(route);
-    return reply;
+    if (outcome != DIRECT_ANSWERED || result->error || route->grant.is_ending)
+        muster_drop_grant(&route->grant);
+    return outcome != DIRECT_UNSTARTED;
 }
 
 static bool needs_node(const char *service, const muster_options *options) {
@@ -210,38 +147,72 @@ static bool needs_node(const char *service, const muster_options *options) {
            cJSON_GetObjectItemCaseSensitive(options->meta, "handoff");
 }
 
+/* Returns NULL if the call must go through the node. */
+static muster_route *take_route(muster_client *client, const char *service,
+                                const muster_options *options, int64_t now) {
+    if (client->worker || !service || needs_node(service, options)) return NULL;
+    pthread_mutex_lock(&client->mutex);
+    muster_route *route = find_route(client, service, options->inbox ? options->inbox : "", now);
+    if (route) route->is_taken = true;
+    pthread_mutex_unlock(&client->mutex);
+    return route;
+}
+
+static void release_route(muster_client *client, muster_route *route, int64_t used_at) {
+    pthread_mutex_lock(&client->mutex);
+    route->is_taken = false;
+    route->used_at = used_at;
+    pthread_mutex_unlock(&client->mutex);
+}
+
 cJSON *muster_request(muster_client *client, const char *service, const cJSON *body,
                       const muster_options *options, muster_error **out) {
     static const muster_options defaults;
     if (!options) options = &defaults;
     muster_error *error = muster_check_client(client);
     if (error) return muster_report(out, error);
-    if (client->worker || !service || needs_node(service, options))
-        return muster_request_by_node(client, service, body, options, out);
-    int timeout_ms = muster_timeout_of(client, options);
-    int64_t now = muster_now(), deadline = now + timeout_ms, unawaited = client->unawaited;
-    pthread_mutex_lock(&client->mutex);
-    muster_route *route = find_route(client, service, options->inbox ? options->inbox : "", now);
-    if (route) route->is_taken = true;
-    pthread_mutex_unlock(&client->mutex);
+    int64_t now = muster_now(), unawaited = client->unawaited;
+    muster_route *route = take_route(client, service, options, now);
     if (!route) return muster_request_by_node(client, service, body, options, out);
-    cJSON *reply = NULL;
+    int timeout_ms = muster_timeout_of(client, options);
+    int64_t deadline = now + timeout_ms;
+    muster_result result = {0};
+    bool has_started = false;
     /* A call must not overtake the client's asynchronous ones, so one queues behind them first. */
     if (route->ordered_after == unawaited) {
-        if (!route->ticket && is_busy(route, now)) ask_for_ticket(client, route, timeout_ms);
-        if (route->ticket && encode_line(&route->line, body, options->meta, left_ms(deadline)))
-            reply = call_worker(client, route, deadline + 1, &error);
+        if (!route->grant.terms && is_busy(route, now)) {
+            muster_options asking = {.timeout_ms = timeout_ms,
+                                     .inbox = *route->inbox ? route->inbox : NULL};
+            muster_ask_for_grant(client, &route->grant, service, asking, &route->line);
+        }
+        has_started = route->grant.terms &&
+                      encode_line(&route->line, body, options->meta, timing_of(deadline)) &&
+                      call_worker(client, route, deadline + 1, &result);
     }
-    if (!reply && !error) {
+    if (!has_started) {
         muster_options rest = *options;
         rest.timeout_ms = left_ms(deadline);
-        reply = muster_request_by_node(client, service, body, &rest, &error);
-        if (reply) route->ordered_after = unawaited;
+        result.reply = muster_request_by_node(client, service, body, &rest, &result.error);
+        if (result.reply) route->ordered_after = unawaited;
     }
-    pthread_mutex_lock(&client->mutex);
-    route->is_taken = false;
-    route->used_at = now;
-    pthread_mutex_unlock(&client->mutex);
-    muster_report(out, error);
-    return reply;
+    release_route(client, route, now);
+    muster_report(out, result.error);
+    return result.reply;
+}
+
+bool muster_request_frame(muster_client *client, const char *service, const muster_frame *request,
+                          muster_options *options, muster_result *result) {
+    *result = (muster_result){.error = muster_check_client(client)};
+    if (result->error) return true;
+    int64_t now = muster_now();
+    muster_route *route = take_route(client, service, options, now);
+    if (!route) return false;
+    int timeout_ms = muster_timeout_of(client, options);
+    muster_timing timing = {timeout_ms, muster_microseconds(CLOCK_REALTIME)};
+    bool is_sendable = route->grant.takes_frames && route->ordered_after == client->unawaited &&
+                       muster_encode_frame(&route->line, request, timing);
+    bool has_started = is_sendable && call_worker(client, route, now + timeout_ms + 1, result);
+    if (!has_started && options->timeout_ms >= 0) options->timeout_ms = left_ms(now + timeout_ms);
+    release_route(client, route, now);
+    return has_started;
 }

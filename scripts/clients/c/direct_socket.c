@@ -1,4 +1,7 @@
 /* The Unix sockets of the direct path. Abstract names leave no file, and reach into sandboxes. */
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE /* CMSG_SPACE */
+#endif
 #include "direct.h"
 
 #include <errno.h>
@@ -22,7 +25,7 @@ int muster_direct_open(const char *name, bool listens) {
     socklen_t size = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + length);
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0) return -1;
-    if (listens ? bind(fd, address, size) == 0 && listen(fd, 1) == 0
+    if (listens ? bind(fd, address, size) == 0 && listen(fd, MAILBOX_SEATS) == 0
                 : connect(fd, address, size) == 0)
         return fd;
     close(fd);
@@ -45,6 +48,46 @@ bool muster_direct_read(int fd, muster_buffer *buffer) {
     if (count < 0) return errno == EAGAIN || errno == EINTR;
     buffer->end += (size_t)count;
     return count > 0 && muster_length(buffer) <= DIRECT_BYTES;
+}
+
+/* The control data of a message with two descriptors. */
+typedef union descriptor_pair {
+    char bytes[CMSG_SPACE(2 * sizeof(int))];
+    size_t alignment;
+} descriptor_pair;
+
+static struct msghdr message_of(struct iovec *content, descriptor_pair *control) {
+    memset(control, 0, sizeof *control);
+    return (struct msghdr){.msg_iov = content,
+                           .msg_iovlen = 1,
+                           .msg_control = control->bytes,
+                           .msg_controllen = sizeof control->bytes};
+}
+
+bool muster_send_descriptors(int fd, const char *text, const int descriptors[2]) {
+    descriptor_pair control;
+    struct iovec content = {(char *)text, strlen(text)};
+    struct msghdr message = message_of(&content, &control);
+    struct cmsghdr *header = CMSG_FIRSTHDR(&message);
+    header->cmsg_level = SOL_SOCKET;
+    header->cmsg_type = SCM_RIGHTS;
+    header->cmsg_len = CMSG_LEN(2 * sizeof(int));
+    memcpy(CMSG_DATA(header), descriptors, 2 * sizeof(int));
+    return sendmsg(fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT) == (ssize_t)content.iov_len;
+}
+
+bool muster_read_descriptors(int fd, muster_buffer *buffer, int descriptors[2]) {
+    descriptor_pair control;
+    struct iovec content = {muster_reserve(buffer, DIRECT_BYTES), DIRECT_BYTES};
+    struct msghdr message = message_of(&content, &control);
+    ssize_t count = recvmsg(fd, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+    if (count <= 0) return false;
+    buffer->end += (size_t)count;
+    /* The kernel drops the descriptors for which `control` has no room. */
+    const struct cmsghdr *header = CMSG_FIRSTHDR(&message);
+    if (header && header->cmsg_level == SOL_SOCKET && header->cmsg_type == SCM_RIGHTS)
+        memcpy(descriptors, CMSG_DATA(header), header->cmsg_len - CMSG_LEN(0));
+    return true;
 }
 
 bool muster_starts_with_secret(const muster_buffer *buffer, const char *secret) {

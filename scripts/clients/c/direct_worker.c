@@ -1,237 +1,21 @@
-/* A worker's end of the direct path. The threads that run handlers wait on the clients' sockets
- * themselves, so a call changes no thread, and their number bounds both paths together. A call
- * stays unread until it can start, so that after a crash its client knows that it has not. */
-#include "direct.h"
+/* How a worker starts and answers direct calls. The threads that run handlers wait on the clients'
+ * sockets and doorbells themselves, so a call changes no thread, and their number bounds both paths
+ * together. A call stays unread until it can start, so that after a crash its client knows that it
+ * has not. */
+#include "direct_tickets.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
-#include <unistd.h>
 
-enum {
-    TICKETS = 64, /* the protocol fixes this, and the next two */
-    LEASE_MS = 1000,
-    BUCKETS = 124,
-    REVIEW_MS = 50,  /* bounds how late the node learns of a slow call */
-    SLOW_US = 10000, /* a call that has run this long at a review moves to the node */
-};
+enum { STALE_US = 1000 }; /* after this long in a mailbox, a call's client may have died */
 
-typedef struct ticket_usage {
-    int64_t calls, busy_us, total_us;
-    int latency[BUCKETS];
-} ticket_usage;
-
-typedef struct ticket {
-    cJSON *terms; /* the node's message; NULL once the ticket's end has been reported */
-    int64_t id, expires_at;
-    int fd; /* -1 once it has ended */
-    bool is_verified, is_running, is_revoked;
-    int64_t deferred; /* its place among those whose input waits for the end of a pause, or 0 */
-    muster_buffer line;
-    int64_t sent_us, started_us, answered_us, deadline; /* of its latest call */
-    ticket_usage usage;
-} ticket;
-
-struct muster_tickets {
-    int epoll_fd, wake_fd;
-    size_t count, waiting_threads;
-    int64_t review_at, reported_at;
-    int64_t pause_id, last_deferred; /* the id is 0 unless the node has paused direct calls */
-    bool awaits_renewal, has_news;
-    ticket all[TICKETS];
-};
-
-static bool is_open(const ticket *each) { return each->terms && each->fd >= 0; }
-
-static ticket *find_open(muster_tickets *self, int64_t id) {
-    for (size_t i = 0; self && i < TICKETS; i++) {
-        if (self->all[i].id == id && is_open(&self->all[i])) return &self->all[i];
-    }
-    return NULL;
-}
-
-/* Returns whether the client got the last word. */
-static bool end_ticket(muster_tickets *self, ticket *each, const char *word) {
-    bool is_told = muster_direct_send(each->fd, word, strlen(word));
-    epoll_ctl(self->epoll_fd, EPOLL_CTL_DEL, each->fd, NULL);
-    muster_direct_close(each->fd);
-    each->fd = -1;
-    each->is_running = false;
-    self->has_news = true;
-    return is_told;
-}
-
-/* "bye" promises that no unanswered call has started, so it waits for a running one. */
-static void revoke_ticket(muster_tickets *self, ticket *each) {
-    each->is_revoked = true;
-    if (is_open(each) && !each->is_running) end_ticket(self, each, "bye\n");
-}
-
-static void forget_ticket(ticket *each) {
-    cJSON_Delete(each->terms);
-    free(each->line.data);
-    *each = (ticket){0};
-}
-
-static void put_count(cJSON *object, const char *name, int64_t value) {
-    muster_put(object, name, cJSON_CreateNumber((double)value));
-}
-
-/* Needs no backpressure: there is one report or pause at a time, and one `adopt` for a ticket. */
-static void tell_node(muster_worker *worker, cJSON *message) {
-    muster_buffer line = {0};
-    muster_error_free(muster_encode(&line, message, 1));
-    muster_link_queue(worker->client.current, line.data, line.end);
-    muster_transmit(&worker->client, worker->client.current, false);
-    cJSON_Delete(message);
-    free(line.data);
-}
-
-/* During a pause, tells the node how many threads run calls that it does not know. */
-static void confirm_pause(muster_worker *worker) {
-    const muster_tickets *self = worker->tickets;
-    if (!self->pause_id) return;
-    int64_t running = 0;
-    for (size_t i = 0; i < TICKETS; i++) running += self->all[i].is_running;
-    cJSON *paused = muster_object_with("type", "paused");
-    put_count(paused, "id", self->pause_id);
-    put_count(paused, "running", running);
-    tell_node(worker, paused);
-}
-
-static void move_call(muster_worker *worker, ticket *each) {
-    cJSON *adopt = muster_object_with("type", "adopt");
-    put_count(adopt, "id", each->id);
-    put_count(adopt, "timeoutMs", muster_ms_until(each->deadline));
-    put_count(adopt, "elapsedUs", muster_microseconds(CLOCK_MONOTONIC) - each->sent_us);
-    muster_put(adopt, "cancelled", cJSON_CreateBool(!end_ticket(worker->tickets, each, "moved\n")));
-    tell_node(worker, adopt);
-    confirm_pause(worker);
-}
-
-/* Edge-triggered, so that an event wakes only one thread. EPOLL_CTL_MOD repeats the event. */
-static bool watch(const muster_tickets *self, int operation, int fd, int64_t id) {
-    struct epoll_event event = {EPOLLIN | EPOLLET, {.u64 = (uint64_t)id}};
-    return epoll_ctl(self->epoll_fd, operation, fd, &event) == 0;
-}
-
-/* Repeats the deferred events in their order, so that no client starves. */
-static void resume(muster_tickets *self) {
-    self->pause_id = 0;
-    for (;;) {
-        ticket *first = NULL;
-        for (ticket *each = self->all; each < self->all + TICKETS; each++) {
-            if (each->deferred && (!first || each->deferred < first->deferred)) first = each;
-        }
-        if (!first) return;
-        first->deferred = 0;
-        if (!watch(self, EPOLL_CTL_MOD, first->fd, first->id)) revoke_ticket(self, first);
-    }
-}
-
-static muster_tickets *new_tickets(void) {
-    muster_tickets *self = muster_allocated(calloc(1, sizeof *self));
-    self->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-    self->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    if (!watch(self, EPOLL_CTL_ADD, self->wake_fd, 0) && self->epoll_fd >= 0) {
-        close(self->epoll_fd);
-        self->epoll_fd = -1; /* Every ticket then ends at once. */
-    }
-    return self;
-}
-
-static void add_ticket(muster_worker *worker, const cJSON *terms) {
-    if (!worker->tickets) worker->tickets = new_tickets();
-    muster_tickets *self = worker->tickets;
-    if (self->count == TICKETS) return;
-    ticket *each = self->all;
-    while (each->terms) each++;
-    *each = (ticket){.terms = muster_copy(terms),
-                     .id = muster_count_at(terms, "id"),
-                     .expires_at = muster_now() + LEASE_MS,
-                     .answered_us = muster_microseconds(CLOCK_MONOTONIC),
-                     .fd = muster_direct_open(muster_string_at(terms, "socket"), false)};
-    self->count++;
-    self->has_news = true;
-    const char *proof = muster_string_at(terms, "proof");
-    if (!watch(self, EPOLL_CTL_ADD, each->fd, each->id) ||
-        !muster_direct_send(each->fd, proof, strlen(proof)))
-        revoke_ticket(self, each);
-    pthread_cond_broadcast(&worker->call_arrived);
-}
-
-void muster_receive_ticket(muster_worker *worker, const cJSON *message) {
-    muster_tickets *self = worker->tickets;
-    if (muster_field_is(message, "type", "ticket")) {
-        add_ticket(worker, message);
-    } else if (muster_field_is(message, "type", "revoke")) {
-        ticket *each = find_open(self, muster_count_at(message, "id"));
-        if (each) revoke_ticket(self, each);
-    } else if (self && muster_field_is(message, "type", "renew")) {
-        /* From the report, not from now: the renewal may have waited in the pipe. */
-        for (size_t i = 0; i < TICKETS; i++) self->all[i].expires_at = self->reported_at + LEASE_MS;
-        self->awaits_renewal = false;
-    } else if (self && muster_field_is(message, "type", "pause")) {
-        self->pause_id = muster_count_at(message, "id");
-        confirm_pause(worker);
-    } else if (self && muster_field_is(message, "type", "resume")) {
-        resume(self);
-    }
-}
-
-static cJSON *take_usage(ticket *each) {
-    cJSON *entry = muster_new_object(), *latency = muster_array_of(NULL);
-    put_count(entry, "id", each->id);
-    put_count(entry, "calls", each->usage.calls);
-    put_count(entry, "busyUs", each->usage.busy_us);
-    put_count(entry, "totalUs", each->usage.total_us);
-    for (int i = 0; i < BUCKETS; i++) {
-        const int pair[] = {i, each->usage.latency[i]};
-        if (pair[1]) cJSON_AddItemToArray(latency, muster_allocated(cJSON_CreateIntArray(pair, 2)));
-    }
-    muster_put(entry, "latency", latency);
-    muster_put(entry, "ended", cJSON_CreateBool(!is_open(each)));
-    each->usage = (ticket_usage){0};
-    return entry;
-}
-
-static void report(muster_worker *worker, int64_t now) {
-    muster_tickets *self = worker->tickets;
-    cJSON *message = muster_object_with("type", "report"), *entries = muster_array_of(NULL);
-    for (ticket *each = self->all; each < self->all + TICKETS; each++) {
-        if (!each->terms) continue;
-        cJSON_AddItemToArray(entries, take_usage(each));
-        if (is_open(each)) continue;
-        forget_ticket(each);
-        self->count--;
-    }
-    muster_put(message, "tickets", entries);
-    self->reported_at = now;
-    self->awaits_renewal = true;
-    self->has_news = false;
-    tell_node(worker, message);
-}
-
-bool muster_has_tickets(const muster_worker *worker) {
-    return worker->tickets && worker->tickets->count > 0;
-}
-
-int64_t muster_review_tickets(muster_worker *worker) {
-    if (!muster_has_tickets(worker)) return NEVER;
-    muster_tickets *self = worker->tickets;
-    int64_t now_us = muster_microseconds(CLOCK_MONOTONIC), now = now_us / 1000;
-    if (now < self->review_at && !self->has_news) return self->review_at;
-    for (ticket *each = self->all; each < self->all + TICKETS; each++) {
-        if (each->is_running && now_us - each->started_us >= SLOW_US) move_call(worker, each);
-        if (now >= each->expires_at) revoke_ticket(self, each);
-    }
-    if (!self->awaits_renewal) report(worker, now);
-    return self->review_at = now + REVIEW_MS;
-}
+static const muster_arrival no_call;
 
 /* Whether the node would pass it on: only a body and metadata, within the limits of a message. */
-static bool is_acceptable(ticket *each, const cJSON *request) {
+static bool is_acceptable(const ticket *each, const cJSON *request) {
     const cJSON *body = cJSON_IsObject(request) ? request->child : NULL;
     if (!body || strcmp(body->string, "body") != 0) return false;
     const cJSON *meta = body->next;
@@ -243,58 +27,179 @@ static bool is_acceptable(ticket *each, const cJSON *request) {
     return muster_is_sendable(request, 1);
 }
 
-/* Makes a message of "TIMEOUT SENT {…}". Returns NULL if the call must not start here. */
-static cJSON *start_call(ticket *each, char *line, bool *is_lossy) {
-    int64_t timeout_ms = strtoll(line, &line, 10), sent_at = strtoll(line, &line, 10);
-    if (timeout_ms < 1 || timeout_ms > MAX_CALL_MS || sent_at < 0) return NULL;
+/* Reads "TIMEOUT SENT {…}". */
+static muster_arrival decode_line(ticket *each, muster_timing *timing) {
+    muster_arrival call = {0};
+    char *line = muster_terminated(&each->line);
+    timing->timeout_ms = strtoll(line, &line, 10);
+    timing->sent_at_us = strtoll(line, &line, 10);
+    call.message = muster_decode(line, &call.is_lossy);
+    if (is_acceptable(each, call.message)) return call;
+    cJSON_Delete(call.message);
+    return no_call;
+}
+
+static muster_arrival decode_frame(const muster_worker *worker, const ticket *each,
+                                   muster_timing *timing) {
+    const cJSON *call = cJSON_GetObjectItemCaseSensitive(each->terms, "call");
+    const muster_service *service = muster_find_service(worker, muster_string_at(call, "service"));
+    if (!service || service->handler != worker->frame_handler) return no_call;
+    if (muster_frame_bytes(&each->line) != muster_length(&each->line)) return no_call;
+    return (muster_arrival){.message = muster_new_object(),
+                            .frame = muster_decode_frame(&each->line, timing)};
+}
+
+static bool has_hung_up(const ticket *each) {
+    return poll(&(struct pollfd){each->fd, POLLIN, 0}, 1, 0) > 0;
+}
+
+/* Notes a call's times. Returns the milliseconds that it has left, or 0 if it must not start. */
+static int64_t start_clock(ticket *each, muster_timing timing) {
+    if (timing.timeout_ms < 1 || timing.timeout_ms > MAX_CALL_MS || timing.sent_at_us < 0) return 0;
     int64_t now_us = each->started_us = muster_microseconds(CLOCK_MONOTONIC);
-    int64_t waited_us = muster_microseconds(CLOCK_REALTIME) - sent_at;
+    int64_t waited_us = muster_microseconds(CLOCK_REALTIME) - timing.sent_at_us;
     waited_us = waited_us < 0 ? 0 : muster_min(waited_us, now_us - each->answered_us);
-    timeout_ms -= waited_us / 1000;
+    int64_t left_ms = timing.timeout_ms - waited_us / 1000;
     each->sent_us = now_us - waited_us;
-    each->deadline = now_us / 1000 + timeout_ms;
-    if (timeout_ms < 1 || now_us / 1000 >= each->expires_at) return NULL;
-    cJSON *message = muster_decode(line, is_lossy);
-    if (!is_acceptable(each, message)) {
-        cJSON_Delete(message);
-        return NULL;
-    }
+    each->deadline = now_us / 1000 + left_ms;
+    if (left_ms < 1 || now_us / 1000 >= each->expires_at) return 0;
+    return each->mailbox.shared && waited_us >= STALE_US && has_hung_up(each) ? 0 : left_ms;
+}
+
+/* Adds the fields that the node would. */
+static void complete_message(const ticket *each, cJSON *message, int64_t timeout_ms) {
     const cJSON *call = cJSON_GetObjectItemCaseSensitive(each->terms, "call");
     static const char *const names[] = {"service", "inbox", "client", "type"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         const char *value = muster_string_at(call, names[i]);
         if (*value) muster_put_string(message, names[i], value);
     }
-    put_count(message, "id", each->id);
-    put_count(message, "timeoutMs", timeout_ms);
-    each->is_running = true;
-    return message;
+    muster_put(message, "id", cJSON_CreateNumber((double)each->id));
+    muster_put(message, "timeoutMs", cJSON_CreateNumber((double)timeout_ms));
 }
 
-/* Returns false if the ticket must end. `*message` stays NULL until a whole call has arrived. */
-static bool read_call(ticket *each, cJSON **message, bool *is_lossy) {
+/* Starts the call in the ticket's `line`. If that must not start here, it ends the ticket. */
+static muster_arrival start_call(muster_worker *worker, ticket *each) {
+    muster_timing timing = {0};
+    muster_arrival call = muster_is_frame(&each->line) ? decode_frame(worker, each, &timing)
+                                                       : decode_line(each, &timing);
+    muster_consume(&each->line, muster_length(&each->line));
+    int64_t timeout_ms = call.message ? start_clock(each, timing) : 0;
+    if (timeout_ms == 0) {
+        cJSON_Delete(call.message);
+        free(call.frame);
+        muster_revoke_ticket(worker->tickets, each);
+        return no_call;
+    }
+    complete_message(each, call.message, timeout_ms);
+    each->is_running = true;
+    return call;
+}
+
+/* Reads the client's key, with which it sends its mailbox. */
+static void attach_mailbox(muster_tickets *self, ticket *each) {
+    int descriptors[] = {-1, -1};
+    bool is_read = muster_read_descriptors(each->fd, &each->line, descriptors);
+    bool is_attached = muster_mailbox_attach(&each->mailbox, descriptors[0], descriptors[1]);
+    each->seat = (uint32_t)muster_count_at(each->terms, "seat");
+    each->is_verified =
+        is_read && muster_starts_with_secret(&each->line, muster_string_at(each->terms, "key"));
+    if (!each->is_verified) {
+        muster_revoke_ticket(self, each);
+    } else if (!is_attached || !muster_watch_doorbell(self, each)) {
+        muster_end_ticket(self, each, NO_MAILBOX);
+    }
+}
+
+/* Returns false if the ticket must end. */
+static bool read_socket(ticket *each) {
     muster_buffer *line = &each->line;
     if (!muster_direct_read(each->fd, line)) return false;
-    if (!each->is_verified) {
-        const char *key = muster_string_at(each->terms, "key");
-        if (muster_length(line) < strlen(key)) return true;
-        if (!muster_starts_with_secret(line, key)) return false;
-        muster_consume(line, strlen(key));
-        each->is_verified = true;
-    }
-    if (muster_length(line) == 0 || line->data[line->end - 1] != '\n') return true;
-    *message = start_call(each, muster_terminated(line), is_lossy);
-    muster_consume(line, muster_length(line));
-    return *message != NULL;
+    const char *key = muster_string_at(each->terms, "key");
+    if (each->is_verified || muster_length(line) < strlen(key)) return true;
+    if (!muster_starts_with_secret(line, key)) return false;
+    muster_consume(line, strlen(key));
+    each->is_verified = true;
+    return true;
 }
 
-static bool has_waiting_call(const muster_worker *worker) {
+static bool has_whole_call(const ticket *each) {
+    const muster_buffer *line = &each->line;
+    if (!each->is_verified || muster_length(line) == 0) return false;
+    return muster_is_frame(line) ? muster_frame_bytes(line) > 0 : line->data[line->end - 1] == '\n';
+}
+
+/* The node's calls go first. */
+static bool can_start_call(const muster_worker *worker) {
     const muster_call *call = worker->calls;
     while (call && call->is_running) call = call->next;
-    return call != NULL;
+    return !call && !worker->tickets->pause_id;
 }
 
-cJSON *muster_await_direct(muster_worker *worker, bool *is_lossy) {
+static muster_arrival serve_socket(muster_worker *worker, ticket *each, bool has_left) {
+    muster_tickets *self = worker->tickets;
+    if (each->is_running) {
+        if (has_left) muster_move_call(worker, each);
+    } else if (has_left || each->mailbox.shared) {
+        muster_revoke_ticket(self, each);
+    } else if (!each->is_verified && cJSON_HasObjectItem(each->terms, "seat")) {
+        attach_mailbox(self, each);
+    } else if (!can_start_call(worker)) {
+        if (!muster_watch_socket(self, EPOLL_CTL_MOD, each)) muster_revoke_ticket(self, each);
+    } else if (!read_socket(each)) {
+        muster_revoke_ticket(self, each);
+    } else if (has_whole_call(each)) {
+        return start_call(worker, each);
+    }
+    return no_call;
+}
+
+static muster_arrival serve_mailbox(muster_worker *worker, ticket *each) {
+    muster_tickets *self = worker->tickets;
+    uint32_t state = muster_mailbox_state(&each->mailbox);
+    if (each->is_running) return no_call;
+    if (state == MAILBOX_CLOSED) muster_revoke_ticket(self, each);
+    if (state != MAILBOX_POSTED) return no_call;
+    if (!can_start_call(worker)) {
+        muster_mailbox_alert(&each->mailbox); /* The doorbell has woken no other worker. */
+    } else if (muster_mailbox_take(&each->mailbox, each->seat)) {
+        self->last_taken = (size_t)(each - self->all);
+        if (muster_mailbox_read(&each->mailbox, &each->line)) return start_call(worker, each);
+        muster_revoke_ticket(self, each);
+    }
+    return no_call;
+}
+
+/* Mailboxes can be served without system calls, unless that would starve a client on a socket. */
+static bool has_only_mailboxes(const muster_tickets *self) {
+    for (const ticket *each = self->all; each < self->all + self->used; each++) {
+        if (is_open(each) && !each->mailbox.shared) return false;
+    }
+    return true;
+}
+
+/* The next ticket in turn whose mailbox is posted or closed, or NULL. */
+static ticket *next_mailbox(muster_tickets *self) {
+    for (size_t i = 1; i <= self->used; i++) {
+        ticket *each = &self->all[(self->last_taken + i) % self->used];
+        if (!is_open(each) || each->is_running) continue;
+        uint32_t state = muster_mailbox_state(&each->mailbox);
+        if (state == MAILBOX_POSTED || state == MAILBOX_CLOSED) return each;
+    }
+    return NULL;
+}
+
+/* Unlocks meanwhile. */
+static void watch_mailbox(muster_worker *worker, ticket *each) {
+    each->is_watched = true;
+    pthread_mutex_unlock(&worker->client.mutex);
+    bool has_call = muster_mailbox_watch(&each->mailbox);
+    pthread_mutex_lock(&worker->client.mutex);
+    each->is_watched = false;
+    muster_mailbox_spun(&each->mailbox, has_call);
+}
+
+static muster_arrival await_event(muster_worker *worker) {
     muster_tickets *self = worker->tickets;
     struct epoll_event event;
     self->waiting_threads++;
@@ -302,19 +207,24 @@ cJSON *muster_await_direct(muster_worker *worker, bool *is_lossy) {
     int count = epoll_wait(self->epoll_fd, &event, 1, -1);
     pthread_mutex_lock(&worker->client.mutex);
     self->waiting_threads--;
-    ticket *each = count == 1 ? find_open(self, (int64_t)event.data.u64) : NULL;
-    if (!each) return NULL;
-    cJSON *message = NULL;
-    bool has_left = (event.events & EPOLLHUP) != 0;
-    if (each->is_running) {
-        if (has_left) move_call(worker, each);
-    } else if (self->pause_id || has_waiting_call(worker)) {
-        each->deferred = ++self->last_deferred;
-        if (!self->pause_id) resume(self); /* This thread takes the node's call first. */
-    } else if (has_left || !read_call(each, &message, is_lossy)) {
-        revoke_ticket(self, each);
-    }
-    return message;
+    int64_t id = count == 1 ? (int64_t)event.data.u64 : 0;
+    ticket *each = id == 0 ? NULL : muster_find_ticket(self, llabs(id));
+    if (!each) return no_call;
+    return id < 0 ? serve_mailbox(worker, each)
+                  : serve_socket(worker, each, (event.events & EPOLLHUP) != 0);
+}
+
+muster_arrival muster_await_direct(muster_worker *worker) {
+    muster_tickets *self = worker->tickets;
+    int64_t watch_id = self->watch_id;
+    self->watch_id = 0;
+    if (!has_only_mailboxes(self)) return await_event(worker);
+    ticket *each = next_mailbox(self);
+    if (each) return serve_mailbox(worker, each);
+    each = watch_id ? muster_find_ticket(self, watch_id) : NULL;
+    if (!each || each->is_watched) return await_event(worker);
+    watch_mailbox(worker, each);
+    return no_call;
 }
 
 void muster_wake_direct(muster_worker *worker) {
@@ -329,43 +239,29 @@ static int64_t bucket_of(int64_t us) {
     return muster_min(bucket + us, BUCKETS - 1);
 }
 
-bool muster_reply_directly(muster_call *call, muster_buffer *reply) {
+static bool send_reply(muster_tickets *self, ticket *each, const muster_buffer *reply) {
+    if (!each->mailbox.shared) return muster_direct_send(each->fd, reply->data, reply->end);
+    bool will_watch = has_only_mailboxes(self) && muster_mailbox_may_watch(&each->mailbox);
+    self->watch_id = will_watch ? each->id : 0;
+    return muster_mailbox_reply(&each->mailbox, each->seat, reply, will_watch);
+}
+
+bool muster_reply_directly(muster_call *call, const muster_buffer *reply) {
     muster_tickets *self = call->worker->tickets;
-    ticket *each = find_open(self, call->id);
+    ticket *each = muster_find_ticket(self, call->id);
     if (!each) return false;
-    if (!reply || reply->end >= DIRECT_BYTES) {
-        move_call(call->worker, each);
+    if (!reply || reply->end > DIRECT_BYTES) {
+        muster_move_call(call->worker, each);
         return false;
     }
-    muster_append_text(reply, "\n");
     each->is_running = false;
     each->answered_us = muster_microseconds(CLOCK_MONOTONIC);
-    if (!muster_direct_send(each->fd, reply->data, reply->end)) end_ticket(self, each, "");
-    if (each->is_revoked) revoke_ticket(self, each);
+    if (!send_reply(self, each, reply)) muster_end_ticket(self, each, "");
+    if (each->is_revoked) muster_revoke_ticket(self, each);
     each->usage.calls++;
     each->usage.busy_us += each->answered_us - each->started_us;
     each->usage.total_us += each->answered_us - each->sent_us;
     each->usage.latency[bucket_of(each->answered_us - each->sent_us)]++;
-    confirm_pause(call->worker);
+    muster_confirm_pause(call->worker);
     return true;
-}
-
-void muster_move_calls(muster_worker *worker) {
-    for (size_t i = 0; muster_has_tickets(worker) && i < TICKETS; i++) {
-        if (worker->tickets->all[i].is_running) move_call(worker, &worker->tickets->all[i]);
-    }
-}
-
-void muster_revoke_tickets(muster_worker *worker) {
-    for (size_t i = 0; worker->tickets && i < TICKETS; i++)
-        revoke_ticket(worker->tickets, &worker->tickets->all[i]);
-}
-
-void muster_free_tickets(muster_worker *worker) {
-    muster_tickets *self = worker->tickets;
-    if (!self) return;
-    for (size_t i = 0; i < TICKETS; i++) forget_ticket(&self->all[i]);
-    if (self->epoll_fd >= 0) close(self->epoll_fd);
-    if (self->wake_fd >= 0) close(self->wake_fd);
-    free(self);
 }

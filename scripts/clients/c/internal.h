@@ -9,7 +9,7 @@
 #define _POSIX_C_SOURCE 200809L
 #endif
 
-#include "muster.h"
+#include "frames.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -185,7 +185,8 @@ struct muster_tx {
 struct muster_worker {
     muster_client client;
     muster_server server;
-    const char *store; /* see muster_set_store */
+    const char *store;            /* see muster_set_store */
+    muster_handler frame_handler; /* see muster_run_with_frames */
     /* Waits for a reply, and meanwhile serves the node's requests about branches. */
     void (*await_deciding)(muster_pending *pending);
 
@@ -207,6 +208,7 @@ struct muster_call {
     muster_worker *worker;
     int64_t id;
     cJSON *message;
+    muster_frame *frame;    /* or NULL */
     muster_handler handler; /* or NULL */
     void *data;
     muster_branch *branch; /* or NULL */
@@ -217,6 +219,7 @@ struct muster_call {
     char *forward;    /* the service that takes the call over */
     cJSON *forward_meta;
     bool is_lossy, is_running, is_cancelled, is_direct;
+    bool is_answered; /* directly */
 };
 
 /* error.c */

@@ -37,6 +37,8 @@ static void send_ready(muster_worker *worker) {
         cJSON_AddItemToArray(capabilities, muster_allocated(cJSON_CreateString(*name)));
     }
     muster_put(ready, "pause", cJSON_CreateTrue());
+    if (worker->frame_handler) muster_put(ready, "frames", cJSON_CreateTrue());
+    if (muster_allows_mailbox()) muster_put(ready, "mailbox", cJSON_CreateTrue());
     if (muster_direct_is("always")) {
         muster_put_string(ready, "direct", "always");
     } else if (!muster_direct_is("off")) {
@@ -74,6 +76,7 @@ static void remove_call(muster_worker *worker, muster_call *call) {
     muster_error_free(call->error);
     cJSON_Delete(call->message);
     cJSON_Delete(call->forward_meta);
+    free(call->frame);
     free(call->forward);
     free(call);
     pthread_cond_broadcast(&worker->call_finished);
@@ -252,11 +255,11 @@ static void *run_calls(void *argument) {
             break;
         } else if ((worker->task_state == TASK_DUE || worker->is_task_owed) && can_run_task(worker)) {
             run_task(worker);
-        } else if (muster_has_tickets(worker)) {
-            bool is_lossy = false;
-            cJSON *message = muster_await_direct(worker, &is_lossy);
-            if (!message) continue;
-            call = add_call(worker, message, is_lossy);
+        } else if (muster_takes_direct_calls(worker)) {
+            muster_arrival arrival = muster_await_direct(worker);
+            if (!arrival.message) continue;
+            call = add_call(worker, arrival.message, arrival.is_lossy);
+            call->frame = arrival.frame;
             call->is_direct = true;
             run_call_and_task(worker, call);
         } else {
@@ -402,13 +405,14 @@ static bool serve(muster_worker *worker) {
     return !link->is_garbled && !worker->has_failed;
 }
 
-int muster_run(const muster_server *server) {
+int muster_run_with_frames(const muster_server *server, muster_handler handler) {
     if (isatty(STDIN_FILENO)) {
         fputs("This program waits for calls, as lines of JSON: "
               "run it with muster serve NAME -- CMD\n",
               stderr);
     }
-    muster_worker worker = {.server = *server, .await_deciding = await_deciding};
+    muster_worker worker = {
+        .server = *server, .frame_handler = handler, .await_deciding = await_deciding};
     worker.client.worker = &worker;
     worker.client.receive = receive;
     worker.client.timeout_ms = CALL_MS;
@@ -427,6 +431,8 @@ int muster_run(const muster_server *server) {
     muster_client_destroy(&worker.client);
     return has_served ? EXIT_SUCCESS : EXIT_FAILURE;
 }
+
+int muster_run(const muster_server *server) { return muster_run_with_frames(server, NULL); }
 
 int muster_serve(const muster_service *services, size_t count) {
     return muster_run(&(muster_server){.services = services, .count = count});

@@ -6,6 +6,7 @@
 #define _GNU_SOURCE
 #endif
 
+#include "../frames.h"
 #include "include/atmi.h"
 #include "include/fml32.h"
 #include "include/userlog.h"
@@ -130,5 +131,10 @@ int xatmi_from_plain(const xatmi_type *type, const cJSON *value, const cJSON *id
  * `wanted` may be a type to read a plain value as. Fails with `error`. */
 int xatmi_from_json(const cJSON *value, const cJSON *descriptor, const xatmi_type *wanted,
                     int error, xatmi_buffer *buffer);
+/* Describes a buffer as a frame, which may point to `*packed`: free that afterwards. Returns false
+ * for a record, whose layout can differ between programs. */
+bool xatmi_to_frame(const xatmi_buffer *buffer, long urcode, muster_frame *frame, char **packed);
+/* Makes a new buffer from a frame. Fails with `error`. */
+int xatmi_from_frame(const muster_frame *frame, int error, xatmi_buffer *buffer);
 
 #endif

@@ -20,6 +20,23 @@ static int settle(xatmi_context *context, bool is_transactional, int status) {
     return status;
 }
 
+/* Moves a reply to the program, or frees it. */
+static int deliver(xatmi_buffer *received, char **target, long *length, long flags) {
+    int status = xatmi_check_change(received, xatmi_type_of(*target, NULL), flags);
+    if (status == 0) xatmi_deliver(received, target, length);
+    xatmi_free_buffer(received->data);
+    return status;
+}
+
+/* Like xatmi_take_answer. */
+static int take_frame(muster_frame *frame, char **target, long *length, long flags) {
+    xatmi_buffer received;
+    tpurcode = frame->code;
+    int status = xatmi_from_frame(frame, TPEOTYPE, &received);
+    free(frame);
+    return status < 0 ? -1 : deliver(&received, target, length, flags);
+}
+
 int xatmi_take_answer(cJSON *reply, muster_error *error, char **target, long *length, long flags) {
     bool has_failed = error && strcmp(error->code, "TPESVCFAIL") == 0;
     if (error && !has_failed) {
@@ -36,12 +53,9 @@ int xatmi_take_answer(cJSON *reply, muster_error *error, char **target, long *le
     tpurcode = has_code ? urcode : 0;
     int status = 0;
     if (target) {
-        const xatmi_type *type = xatmi_type_of(*target, NULL);
         xatmi_buffer received;
-        status = xatmi_from_json(value, NULL, type, TPEOTYPE, &received);
-        if (status == 0) status = xatmi_check_change(&received, type, flags);
-        if (status == 0) xatmi_deliver(&received, target, length);
-        xatmi_free_buffer(received.data);
+        status = xatmi_from_json(value, NULL, xatmi_type_of(*target, NULL), TPEOTYPE, &received);
+        if (status == 0) status = deliver(&received, target, length, flags);
     }
     if (status == 0 && xatmi_get(seal, "failed")) {
         status = xatmi_fail(TPESVCFAIL, "the service failed with code %ld", tpurcode);
@@ -105,6 +119,17 @@ static cJSON *request_in_turn(muster_client *client, xatmi_messages *messages, c
     }
 }
 
+/* Returns false if the call has not started, and must be made with JSON. */
+static bool request_as_frame(muster_client *client, const char *service, const xatmi_buffer *buffer,
+                             muster_options *options, muster_result *result) {
+    muster_frame frame;
+    char *packed;
+    if (xatmi_is_server() || !xatmi_to_frame(buffer, 0, &frame, &packed)) return false;
+    bool has_started = muster_request_frame(client, service, &frame, options, result);
+    free(packed);
+    return has_started;
+}
+
 int tpcall(const char *service, char *data, long length, char **reply, long *reply_length,
            long flags) {
     XATMI_TAKE_TURN;
@@ -118,27 +143,35 @@ int tpcall(const char *service, char *data, long length, char **reply, long *rep
     if ((flags & TPNOBLOCK) && xatmi_chosen_vendor() != XATMI_NO_VENDOR &&
         has_backlog(context, service))
         return xatmi_fail(TPEBLOCK, "the queue of %s is full", service);
-    cJSON *meta, *body = xatmi_to_request(&buffer, &meta);
     muster_options options = xatmi_options(context, flags);
-    xatmi_describe_call(&context->messages, meta, &options);
-    options.meta = meta;
+    options.inbox = xatmi_inbox_of(&context->messages);
     options.timeout_ms = timeout_ms;
+    int priority = xatmi_take_priority(&context->messages);
     bool is_transactional = xatmi_is_transactional(context, flags);
     bool is_spared = is_transactional && (flags & TPNOABORT);
-    if (is_spared) xatmi_put(meta->child, "noAbort", cJSON_CreateTrue());
     bool suspends = (flags & TPTRANSUSPEND) && context->is_associated;
     if (suspends && xatmi_end_work(context, TMSUSPEND) < 0) xatmi_doom(context);
     xatmi_messages *messages = context->messages.count > 0 ? &context->messages : NULL;
     if (!is_transactional && !messages) xatmi_end_turn(&turn);
-    muster_error *error;
-    cJSON *answer =
-        request_in_turn(context->client, messages, service, body, options, flags, &error);
-    cJSON_Delete(meta);
-    cJSON_Delete(body);
+    muster_client *client = context->client;
+    muster_result result = {0};
+    bool is_plain = !is_transactional && !messages && priority == XATMI_USUAL_PRIORITY;
+    if (!is_plain || !request_as_frame(client, service, &buffer, &options, &result)) {
+        cJSON *meta, *body = xatmi_to_request(&buffer, &meta);
+        xatmi_put_priority(meta, priority);
+        if (is_spared) xatmi_put(meta->child, "noAbort", cJSON_CreateTrue());
+        options.meta = meta;
+        result.reply =
+            request_in_turn(client, messages, service, body, options, flags, &result.error);
+        cJSON_Delete(meta);
+        cJSON_Delete(body);
+    }
     if (suspends && xatmi_start_work(context, TMRESUME) < 0) xatmi_doom(context);
-    bool was_full = is_full(error);
-    if (is_spared && !error) is_transactional = false;
-    int status = xatmi_take_answer(answer, error, reply, reply_length, flags);
+    bool was_full = is_full(result.error);
+    if (is_spared && !result.error) is_transactional = false;
+    int status = result.frame
+                     ? take_frame(result.frame, reply, reply_length, flags)
+                     : xatmi_take_answer(result.reply, result.error, reply, reply_length, flags);
     if (was_full) fail_as_full(flags);
     return settle(context, is_transactional, status);
 }

@@ -85,14 +85,19 @@ int xatmi_take_priority(xatmi_messages *messages) {
     return messages->last_priority = priority;
 }
 
-void xatmi_describe_call(xatmi_messages *messages, cJSON *meta, muster_options *options) {
-    int priority = xatmi_take_priority(messages);
+void xatmi_put_priority(cJSON *meta, int priority) {
     if (priority != XATMI_USUAL_PRIORITY) xatmi_put(meta, "priority", cJSON_CreateNumber(priority));
-    if (!options) return;
-    /* A service passes on the id of its own client, unless it wants the messages itself. */
-    options->inbox = *messages->inbox   ? messages->inbox
-                     : messages->caller ? messages->caller
-                                        : xatmi_inbox_id(messages);
+}
+
+/* A service passes on the id of its own client, unless it wants the messages itself. */
+const char *xatmi_inbox_of(xatmi_messages *messages) {
+    if (*messages->inbox) return messages->inbox;
+    return messages->caller ? messages->caller : xatmi_inbox_id(messages);
+}
+
+void xatmi_describe_call(xatmi_messages *messages, cJSON *meta, muster_options *options) {
+    xatmi_put_priority(meta, xatmi_take_priority(messages));
+    if (options) options->inbox = xatmi_inbox_of(messages);
 }
 
 void xatmi_begin_request(xatmi_messages *messages, const cJSON *message, CLIENTID *client) {

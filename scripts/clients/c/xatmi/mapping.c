@@ -4,7 +4,9 @@
  *
  * A request has its descriptor in the call's `meta`, since the caller does not know who answers.
  * Everywhere else the two are sealed in one value: an object gains the key XATMI_SEAL, and any
- * other value becomes the "body" of the descriptor under that key. */
+ * other value becomes the "body" of the descriptor under that key.
+ *
+ * A direct call between XATMI programs needs no JSON: its frame has the bytes of "data". */
 #include "views.h"
 
 /* Returns NULL if there is no plain value. */
@@ -34,15 +36,27 @@ cJSON *xatmi_to_plain(const xatmi_buffer *buffer) {
     return NULL;
 }
 
-static cJSON *exact_data(const xatmi_buffer *buffer) {
+bool xatmi_to_frame(const xatmi_buffer *buffer, long urcode, muster_frame *frame, char **packed) {
+    *frame = (muster_frame){.code = urcode, .bytes = buffer->data};
+    *packed = NULL;
+    if (!buffer->data) return true;
     xatmi_kind kind = buffer->type->kind;
-    if (kind != XATMI_FIELDED) {
-        return xatmi_to_base64(buffer->data, buffer->length - (kind != XATMI_BYTES));
+    if (kind == XATMI_RECORD) return false;
+    strncpy(frame->type, buffer->type->name, FRAME_TYPE_BYTES);
+    if (kind == XATMI_FIELDED) {
+        frame->bytes = *packed = xatmi_pack_fields((FBFR32 *)buffer->data, &frame->length);
+    } else {
+        frame->length = buffer->length - (kind != XATMI_BYTES);
     }
-    size_t length;
-    char *bytes = xatmi_pack_fields((FBFR32 *)buffer->data, &length);
-    cJSON *data = xatmi_to_base64(bytes, length);
-    free(bytes);
+    return true;
+}
+
+static cJSON *exact_data(const xatmi_buffer *buffer) {
+    muster_frame frame;
+    char *packed;
+    xatmi_to_frame(buffer, 0, &frame, &packed);
+    cJSON *data = xatmi_to_base64(frame.bytes, frame.length);
+    free(packed);
     return data;
 }
 
@@ -132,14 +146,27 @@ static int from_members(const xatmi_type *type, const cJSON *members, int error,
     return 0;
 }
 
+static int from_exact(const xatmi_type *type, const char *bytes, size_t length, int error,
+                      xatmi_buffer *buffer) {
+    return type->kind == XATMI_FIELDED
+               ? from_scratch(type, xatmi_unpack_fields(bytes, length), error, buffer)
+               : from_bytes(type, bytes, length, buffer);
+}
+
+int xatmi_from_frame(const muster_frame *frame, int error, xatmi_buffer *buffer) {
+    *buffer = (xatmi_buffer){0};
+    if (!*frame->type) return 0;
+    const xatmi_type *type = xatmi_type_named(frame->type);
+    if (!type || type->kind == XATMI_INIT) return xatmi_fail(error, "the frame has no valid type");
+    return from_exact(type, frame->bytes, frame->length, error, buffer);
+}
+
 static int from_data(const xatmi_type *type, const cJSON *data, int error, xatmi_buffer *buffer) {
     if (type->kind == XATMI_RECORD) return from_members(type, data, error, buffer);
     size_t length;
     char *bytes = xatmi_from_base64(data, &length);
     if (!bytes) return xatmi_fail(error, "expected a string in base64 for a %s buffer", type->name);
-    int status = type->kind == XATMI_FIELDED
-                     ? from_scratch(type, xatmi_unpack_fields(bytes, length), error, buffer)
-                     : from_bytes(type, bytes, length, buffer);
+    int status = from_exact(type, bytes, length, error, buffer);
     free(bytes);
     return status;
 }

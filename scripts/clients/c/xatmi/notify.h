@@ -62,6 +62,10 @@ const char *xatmi_inbox_id(xatmi_messages *messages);
 int xatmi_topic_of(const CLIENTID *client, char topic[XATMI_TOPIC_BYTES]);
 /* The priority of the request that is about to be sent. It uses up that of tpsprio. */
 int xatmi_take_priority(xatmi_messages *messages);
+/* Adds a priority to a request's metadata, unless it is the usual one. */
+void xatmi_put_priority(cJSON *meta, int priority);
+/* The client id that a request carries. */
+const char *xatmi_inbox_of(xatmi_messages *messages);
 /* Adds the priority and, unless `options` is NULL, the client id to a request. */
 void xatmi_describe_call(xatmi_messages *messages, cJSON *meta, muster_options *options);
 /* Reads both from a call's message, which must live until xatmi_end_request. */

@@ -224,13 +224,14 @@ int xatmi_serve(int argc, char **argv, const xatmi_server *given) {
     server = given;
     setvbuf(stdout, NULL, _IOLBF, 0); /* so that what a service prints survives its crash */
     int finish_ms = xatmi_seconds_in("XATMI_SERVICE_TIMEOUT", LONGEST_S) * 1000;
-    int status = muster_run(&(muster_server){.transactional = true,
-                                             .hooks = xatmi_use_switch(server->xa_switch),
-                                             .start = start,
-                                             .stop = stop,
-                                             .capabilities = capabilities,
-                                             .finish_ms = finish_ms,
-                                             .uses_calling_thread = true});
+    const muster_server worker = {.transactional = true,
+                                  .hooks = xatmi_use_switch(server->xa_switch),
+                                  .start = start,
+                                  .stop = stop,
+                                  .capabilities = capabilities,
+                                  .finish_ms = finish_ms,
+                                  .uses_calling_thread = true};
+    int status = muster_run_with_frames(&worker, handle);
     xatmi_use_worker(NULL);
     xatmi_close_rm(xatmi_this_thread());
     return has_started ? status : EXIT_FAILURE;

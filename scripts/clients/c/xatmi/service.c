@@ -2,8 +2,20 @@
 #include "calls.h"
 #include "include/xatmi_extensions.h"
 
+/* The program may read the call's message, which for a frame has no body yet. */
+static void add_body(muster_call *call) {
+    const muster_frame *frame = muster_frame_of(call);
+    if (!frame || xatmi_get(muster_message(call), "body")) return;
+    xatmi_buffer buffer;
+    if (xatmi_from_frame(frame, TPEITYPE, &buffer) < 0) return;
+    cJSON *meta, *body = xatmi_to_request(&buffer, &meta);
+    muster_add_body(call, body, meta);
+    xatmi_free_buffer(buffer.data);
+}
+
 struct muster_call *xatmi_current_call(void) {
     const xatmi_request *request = xatmi_this_thread()->request;
+    if (request) add_body(request->call);
     return request ? request->call : NULL;
 }
 
@@ -222,6 +234,19 @@ static cJSON *answer(xatmi_request *request, const char *name, long flags) {
     return request->outcome == TPSUCCESS ? body : fail_with_body(request, name, body);
 }
 
+/* Returns whether the caller has got its reply as a frame. */
+static bool answer_with_frame(const xatmi_context *context) {
+    const xatmi_request *request = context->request;
+    bool has_succeeded = request->outcome == TPSUCCESS && !*request->fault && !context->own.tx;
+    if (!has_succeeded || !muster_frame_of(request->call)) return false;
+    muster_frame frame;
+    char *packed;
+    bool is_sent = xatmi_to_frame(&request->reply, request->urcode, &frame, &packed) &&
+                   muster_reply_with_frame(request->call, &frame);
+    free(packed);
+    return is_sent;
+}
+
 /* Begins a transaction if the service is to have one. */
 static int begin_autotran(xatmi_context *context, const char *name) {
     int seconds = xatmi_autotran_of(name);
@@ -259,10 +284,11 @@ cJSON *xatmi_serve_request(xatmi_context *context, const cJSON *body) {
         return muster_fail(call, "TPEITYPE", "Service %s cannot read the call's metadata", name);
     }
     xatmi_buffer buffer;
-    if (xatmi_from_json(body, descriptor, NULL, TPEITYPE, &buffer) < 0) {
-        return muster_fail(call, "TPEITYPE", "Service %s: %s", name, xatmi_cause());
-    }
-    request->is_exact = descriptor && !xatmi_get(descriptor, "plainReply");
+    const muster_frame *frame = muster_frame_of(call);
+    int decoded = frame ? xatmi_from_frame(frame, TPEITYPE, &buffer)
+                        : xatmi_from_json(body, descriptor, NULL, TPEITYPE, &buffer);
+    if (decoded < 0) return muster_fail(call, "TPEITYPE", "Service %s: %s", name, xatmi_cause());
+    request->is_exact = frame || (descriptor && !xatmi_get(descriptor, "plainReply"));
     long flags =
         (muster_branch_id(call) ? TPTRAN : 0) | (xatmi_get(descriptor, "noReply") ? TPNOREPLY : 0);
     request->is_spared = (flags & TPTRAN) && request->is_exact && xatmi_get(descriptor, "noAbort");
@@ -286,7 +312,7 @@ cJSON *xatmi_serve_request(xatmi_context *context, const cJSON *body) {
         }
     }
     xatmi_end_conversation(&request->conversation);
-    cJSON *result = answer(request, name, flags);
+    cJSON *result = answer_with_frame(context) ? NULL : answer(request, name, flags);
     if (context->own.tx) result = end_autotran(context, name, flags, result);
     xatmi_free_buffer(request->reply.data);
     if (request->outcome == TPEXIT) muster_stop(context->client);

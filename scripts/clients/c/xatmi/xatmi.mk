@@ -1,5 +1,5 @@
 # The XATMI library and its tools. The Makefile above includes this file.
-XATMI_HEADERS := $(wildcard xatmi/*.h xatmi/*/*.h) muster.h
+XATMI_HEADERS := $(wildcard xatmi/*.h xatmi/*/*.h) muster.h frames.h
 XATMI_OBJECTS := $(patsubst %.c,$(BUILD)/%.o,$(wildcard xatmi/*.c xatmi/postgresql/*.c))
 XATMI_TOOLS := $(addprefix $(BUILD)/xatmi/,buildserver buildclient mkfldhdr32 viewc32)
 XATMI_CC = $(CC) -std=c11 -pthread -fPIC $(CPPFLAGS) $(CFLAGS)
