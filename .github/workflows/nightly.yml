@@ -86,9 +86,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        mode: ["always", "off"]
+        include:
+          - { mode: "always", mailbox: "" }
+          - { mode: "always", mailbox: "off" }
+          - { mode: "off", mailbox: "" }
     env:
       MUSTER_DIRECT: ${{ matrix.mode }}
+      MUSTER_MAILBOX: ${{ matrix.mailbox }}
     steps:
       - uses: actions/checkout@v5
         with:

@@ -29,6 +29,7 @@ import { buildGo, checkExample, checkGo } from "./go_checks.ts";
 import { checkHeaders } from "./header_checks.ts";
 import { checkLayers } from "./layer_checks.ts";
 import { checkNotifications } from "./notify_checks.ts";
+import { checkPaths } from "./path_checks.ts";
 import { checkPostgresql } from "./postgresql_checks.ts";
 import { FIELD_TABLES } from "../support/xatmi/programs.ts";
 import { checkRecords } from "./record_checks.ts";
@@ -478,6 +479,7 @@ testWith(NEEDS, "XATMI programs run on a cluster", async (cwd, test) => {
     buildclient -o caller -f caller.c
     cc $CFLAGS linked.c -o linked $(pkg-config --cflags --libs xatmi)`,
   );
+  await test.step("the paths of a call", (test) => checkPaths(cwd, test));
   using path = watchForcedPath();
   await test.step("buffers agree with a model, and refuse misuse", async () => {
     for (const seed of ["1", "2"]) {

@@ -8,11 +8,15 @@ import { shell } from "../support/xatmi/shell.ts";
  */
 const LAYERS: readonly (readonly [layer: string, directory: string, files: string])[] = [
   ["values", "", "buffer json error codec clock"],
-  ["transport", "", "config tls link window direct_socket"],
+  ["transport", "", "config tls link window direct_socket direct_frame direct_mailbox"],
   ["client", "", "client connect"],
-  ["calls", "", "call tx_state open_stream stream request direct_client direct_worker"],
+  [
+    "calls",
+    "",
+    "call tx_state open_stream stream request direct_client direct_exchange direct_grant direct_tickets",
+  ],
   ["features", "", "transaction postgres_pool sql_branch participant queue events services"],
-  ["worker", "", "answer worker"],
+  ["worker", "", "direct_worker answer worker"],
   ["errors and logging", "xatmi/", "error log system utility defaults vendor"],
   ["buffers", "xatmi/", "buffer"],
   ["fields", "xatmi/", "field_* json"],

@@ -1,4 +1,5 @@
-/* The worker and the client of tests/hosting/workers/direct. go/direct is the same in Go. */
+/* The worker and the client of tests/hosting/workers/direct. go/direct is the same in Go,
+ * without the "once" calls of the tests of mailboxes. */
 #define _POSIX_C_SOURCE 200809L
 #include <muster.h>
 #include <signal.h>
@@ -14,6 +15,17 @@
 
 static atomic_int running;
 
+/* Appends the body and its path to the file RUNS. A "freeze" stops the process in the handler. */
+static cJSON *run_once(const cJSON *body, bool is_direct) {
+    bool freezes = strncmp(body->valuestring, "once-freeze", strlen("once-freeze")) == 0;
+    FILE *runs = fopen(getenv("RUNS"), "a");
+    if (!runs) abort();
+    fprintf(runs, "%s %s\n", body->valuestring, is_direct ? "direct" : "node");
+    fclose(runs);
+    if (freezes && is_direct) raise(SIGSTOP);
+    return cJSON_CreateString("ran");
+}
+
 /* A number is the concurrency to check, and `true` is slow. The rest needs the direct path. */
 static cJSON *work(muster_call *call, const cJSON *body, void *data) {
     (void)data;
@@ -24,8 +36,10 @@ static cJSON *work(muster_call *call, const cJSON *body, void *data) {
         return is_over ? muster_fail(call, "CROWDED", "Too many") : cJSON_CreateNumber(getpid());
     }
     if (cJSON_IsTrue(body)) nanosleep(&(struct timespec){0, 5000000}, NULL);
-    if (muster_message(call)->child != body) return cJSON_CreateString("node");
+    bool is_direct = muster_message(call)->child == body;
     const char *op = cJSON_IsString(body) ? body->valuestring : "";
+    if (strncmp(op, "once", strlen("once")) == 0) return run_once(body, is_direct);
+    if (!is_direct) return cJSON_CreateString("node");
     if (IS("pid")) return cJSON_CreateNumber(getpid());
     if (IS("message")) return cJSON_Duplicate(muster_message(call), true);
     if (IS("fail")) return muster_fail(call, "NO_LUCK", "No luck");

@@ -1,5 +1,5 @@
 /* Seeded property tests of the library's parsers, for c_client_test.ts. */
-#include "internal.h"
+#include "direct.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -115,6 +115,31 @@ static void check_token(void) {
     free(settings.addresses);
 }
 
+/* A frame arrives whole or not at all, and a damaged one never claims more than its bytes. */
+static void check_frame(void) {
+    char bytes[100];
+    for (size_t i = 0; i < sizeof bytes; i++) bytes[i] = (char)below(256);
+    muster_frame sent = {.code = -(int64_t)below(99), .bytes = bytes, .length = below(100)};
+    memset(sent.type, 'A', below(FRAME_TYPE_BYTES + 1));
+    muster_buffer wire = {0};
+    assert(muster_encode_frame(&wire, &sent, (muster_timing){7, 8}) && muster_is_frame(&wire));
+    size_t whole = wire.end;
+    wire.end = below(whole);
+    assert(muster_frame_bytes(&wire) == 0);
+    wire.end = whole;
+    bool is_damaged = below(2);
+    if (is_damaged) wire.data[below(40)] = (char)below(256);
+    assert(is_damaged ? muster_frame_bytes(&wire) <= whole : muster_frame_bytes(&wire) == whole);
+    muster_timing timing;
+    muster_frame *got = muster_frame_bytes(&wire) ? muster_decode_frame(&wire, &timing) : NULL;
+    assert(!got || (strlen(got->type) <= FRAME_TYPE_BYTES && got->length <= sent.length &&
+                    !memcmp(got->bytes, bytes, got->length)));
+    assert(is_damaged || (got && got->code == sent.code && got->length == sent.length &&
+                          !strcmp(got->type, sent.type) && timing.sent_at_us == 8));
+    free(got);
+    free(wire.data);
+}
+
 int main(void) {
     for (int i = 0; i < 400; i++) check_framing(i & 1, i & 2);
     int accepted = 0;
@@ -122,6 +147,7 @@ int main(void) {
         accepted += check_address();
         check_duration();
         check_token();
+        check_frame();
     }
     assert(accepted > 100);
     puts("held");

@@ -26,12 +26,16 @@ type Cases = Readonly<Record<string, (scene: Scene) => Promise<void>>>;
 
 const PATIENT = { timeoutMs: 60_000 };
 
-async function statsOf(node: Node): Promise<MemberStats["served"][number] | undefined> {
-  const { served } = await node.call("muster.stats") as unknown as MemberStats;
+/** The statistics of the service "work". */
+export async function statsOf(
+  node: { call(service: string): Promise<unknown> },
+): Promise<MemberStats["served"][number] | undefined> {
+  const { served } = await node.call("muster.stats") as MemberStats;
   return served.find(({ service }) => service === "work");
 }
 
-function socketsOf(pid: unknown): number {
+/** How many sockets a process has open. */
+export function socketsOf(pid: unknown): number {
   const args = [`/proc/${pid}/fd`, "-lname", "socket:*", "-printf", "."];
   return new Deno.Command("find", { args }).outputSync().stdout.length;
 }
@@ -43,7 +47,7 @@ function sleepsOf(pid: number): number {
 }
 
 /** Keeps clients calling until `work` has ended. */
-async function underLoad(
+export async function underLoad(
   clients: Peer[],
   concurrency: number,
   work: () => Promise<unknown>,

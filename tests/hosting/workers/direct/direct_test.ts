@@ -9,7 +9,10 @@ import { LocalCluster } from "../../../support/local_cluster.ts";
 import { outputOf } from "../../../support/output_of.ts";
 import { until } from "../../../support/polling.ts";
 import { ProcessCluster } from "../../../support/process_cluster.ts";
-import { checkWakeUps, LIBRARY_CASES, NODE_CASES, type Scene } from "./cases.ts";
+import { connect } from "../../../../lib/mod.ts";
+import { checkWakeUps, LIBRARY_CASES, NODE_CASES, type Scene, statsOf } from "./cases.ts";
+import { checkOtherUser, checkThreads, MAILBOX_CASES } from "./mailbox_cases.ts";
+import { checkSignals } from "./mailbox_signals.ts";
 import { type Built, Peer } from "./peers.ts";
 import { checkProtocol } from "./protocol_checks.ts";
 
@@ -63,9 +66,15 @@ async function checkLostNode(worker: Built, built: Built): Promise<void> {
   assertMatch(`${await client.call("pid", 1, 300)}`, /^[A-Z]/);
 }
 
-async function checkIsolated(worker: Built, built: Built): Promise<void> {
+async function checkIsolated(
+  worker: Built,
+  built: Built,
+  path: "socket" | "mailbox",
+): Promise<void> {
   const [app, data] = [`${worker.path}.app`, `${worker.path}.data`];
-  const work = { command: ["./worker"], env: { MUSTER_DIRECT: "always" }, minHealthyMs: 0 };
+  // LeakSanitizer cannot trace a process in the sandbox.
+  const env = { MUSTER_DIRECT: "always", ASAN_OPTIONS: "detect_leaks=0" };
+  const work = { command: ["./worker"], env, minHealthyMs: 0 };
   Deno.mkdirSync(app);
   Deno.copyFileSync(worker.path, `${app}/worker`);
   Deno.writeTextFileSync(
@@ -82,6 +91,8 @@ async function checkIsolated(worker: Built, built: Built): Promise<void> {
   const access = { MUSTER_CLUSTERIP: node.address, MUSTER_TOKEN: token };
   await using client = new Peer(built, ["client"], access);
   assertEquals(await client.callDirectly("inside"), "inside");
+  await using admin = await connect({ clusterip: [node.address], token });
+  await until(async () => ((await statsOf(admin))?.direct?.[path] ?? 0) > 0);
   await cluster.leave(node);
 }
 
@@ -97,14 +108,21 @@ async function checkCancellation({ lines, serve, connect }: Scene): Promise<void
 
 testWith(["cc", "cJSON", "go"], "clients call workers directly", async (folder, test) => {
   await Promise.all([
-    buildWithSanitizers("direct.c", `${folder}/c`),
+    buildWithSanitizers("direct.c", `${folder}/c`, { libraries: ["mailbox_hooks.c"] }),
+    buildWithSanitizers("direct.c", `${folder}/threads`, { sanitizers: "thread" }),
     outputOf(
       ["go", "build", "-buildvcs=false", "-race", "-o", `${folder}/go`, "./direct"],
       `${LIBRARY}go`,
     ),
   ]);
   const log = `log_path=${folder}/report`;
-  const env = { MUSTER_DIRECT: "always", ASAN_OPTIONS: log, GORACE: `${log} atexit_sleep_ms=0` };
+  const env = {
+    MUSTER_DIRECT: "always",
+    ASAN_OPTIONS: log,
+    UBSAN_OPTIONS: log,
+    TSAN_OPTIONS: log,
+    GORACE: `${log} atexit_sleep_ms=0`,
+  };
   const [c, go] = [{ path: `${folder}/c`, env }, { path: `${folder}/go`, env }];
   for (const [pair, worker, client] of [["Go to C", c, go], ["C to Go", go, c]] as const) {
     await test.step(pair, async (test) => {
@@ -114,18 +132,35 @@ testWith(["cc", "cJSON", "go"], "clients call workers directly", async (folder, 
       }
     });
   }
+  await test.step("C to C, through mailboxes", async (test) => {
+    for (const [name, check] of Object.entries({ ...LIBRARY_CASES, ...MAILBOX_CASES })) {
+      await test.step(name, () => play(c, c, check));
+    }
+    await test.step({
+      name: "a client of another user shares its mailbox",
+      ignore: await outputOf(["id", "-u"], "/") !== "0",
+      fn: () => play(c, c, checkOtherUser),
+    });
+    await checkSignals(c, test);
+    const threads = { path: `${folder}/threads`, env };
+    await test.step("the thread sanitizer finds no race", () =>
+      play(threads, threads, checkThreads));
+  });
   for (const [name, check] of Object.entries(NODE_CASES)) {
     await test.step(name, () => play(c, c, check));
   }
   await test.step("a frozen node's tickets end, and a killed one leaves no worker", () =>
     checkLostNode(go, c));
   await test.step("a client wakes for the reply, not when its call is read", () =>
-    play(c, c, checkWakeUps));
+    play(c, { ...c, env: { ...env, MUSTER_MAILBOX: "off" } }, checkWakeUps));
   await test.step("a cancelled context cancels the handler", () => play(c, go, checkCancellation));
   await test.step({
     name: "an isolated worker takes direct calls",
     ...NEEDS_BUBBLEWRAP,
-    fn: () => checkIsolated(go, c),
+    async fn() {
+      await checkIsolated(go, c, "socket");
+      await checkIsolated(c, c, "mailbox");
+    },
   });
   const reports = [...Deno.readDirSync(folder)].filter(({ name }) => name.startsWith("report"));
   assertEquals(reports.map(({ name }) => Deno.readTextFileSync(`${folder}/${name}`)), []);
