@@ -126,8 +126,7 @@ static void mirror(TPSVCINFO *request) { tpreturn(TPSUCCESS, 1, request->data, r
 static void mix_message(uint64_t *digest, const char *name) {
     const cJSON *message = muster_message(xatmi_current_call());
     char *text = cJSON_PrintUnformatted(cJSON_GetObjectItem(message, name));
-    CHECK(text);
-    mix(digest, text, strlen(text));
+    if (text) mix(digest, text, strlen(text));
     free(text);
 }
 

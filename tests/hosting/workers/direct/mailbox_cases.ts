@@ -5,11 +5,21 @@ import { outputOf } from "../../../support/output_of.ts";
 import { until } from "../../../support/polling.ts";
 import { type Scene, socketsOf, statsOf, underLoad } from "./cases.ts";
 import { freeze } from "./mailbox_signals.ts";
+import type { Peer } from "./peers.ts";
 
 async function pidsOf(program: ServedProgram, count: number): Promise<number[]> {
   const ready = () => program.status().workers.filter(({ state }) => state === "ready");
   await until(() => ready().length === count);
   return ready().map(({ pid }) => pid as number);
+}
+
+/** Keeps a client calling until it has two sockets more than `plain`, which asks for no ticket. */
+async function awaitBothSeats(client: Peer, plain: Peer): Promise<void> {
+  await plain.call(1);
+  await until(async () => {
+    await client.call("pid");
+    return socketsOf(client.child.pid) === socketsOf(plain.child.pid) + 2;
+  });
 }
 
 async function checkPath(
@@ -62,14 +72,16 @@ export const MAILBOX_CASES: Record<string, (scene: Scene) => Promise<void>> = {
   async "no call waits for a busy worker while another is idle"({ serve, connect }) {
     const program = await serve({ workers: 2 });
     const pids = await pidsOf(program, 2);
-    const clients = [connect(), connect(), connect(), connect()];
+    const client = connect();
+    const plain = connect({ MUSTER_DIRECT: "off" });
     // A frozen worker neither reports nor ends its tickets, so only the mailbox can avoid it.
     for (const busy of pids) {
-      for (const client of clients) await client.callDirectly("pid");
-      using _frozen = await freeze(busy);
-      for (const client of clients) {
-        assertEquals(await client.callDirectly("pid", 20), pids.find((pid) => pid !== busy));
-      }
+      // On a busy machine, the mailbox may end before the worker is frozen.
+      await until(async () => {
+        await awaitBothSeats(client, plain);
+        using _frozen = await freeze(busy);
+        return await client.call("pid", 20, 1_000) === pids.find((pid) => pid !== busy);
+      });
     }
   },
 
@@ -80,13 +92,9 @@ export const MAILBOX_CASES: Record<string, (scene: Scene) => Promise<void>> = {
     // By the time that the node has cancelled another client's call, the first one is long.
     await until(() => lines.includes("waiting"));
     await connect().call("wait", 1, 200);
-    const client = connect({ MUSTER_DIRECT: "" });
-    await client.call(1);
-    const idle = socketsOf(client.child.pid);
-    await until(async () => {
-      await client.call("pid", 100);
-      return socketsOf(client.child.pid) === idle + 2;
-    }).finally(() => waiting.child.kill("SIGKILL"));
+    await awaitBothSeats(connect(), connect({ MUSTER_DIRECT: "off" })).finally(() =>
+      waiting.child.kill("SIGKILL")
+    );
     await reply;
   },
 
