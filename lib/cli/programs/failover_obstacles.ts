@@ -1,4 +1,3 @@
-import { ClusterError } from "../../base/core/mod.ts";
 import { copyStatus, copyText } from "../../hosting/apps/copies/mod.ts";
 import { type AppReply, APPS_SERVICE, type AppView } from "../../hosting/apps/protocol/mod.ts";
 import { clusterPrograms } from "../../messaging/client/surveys/mod.ts";
@@ -12,8 +11,13 @@ import type { ClusterAccess } from "../access/with_client.ts";
 export async function failoverObstacles(access: ClusterAccess): Promise<string[]> {
   const { programs } = await clusterPrograms(access);
   const running = programs.filter(({ copy, state }) => copy !== undefined && state !== "stopped");
+  // If no copy runs, the master may be one without the applications service.
+  const deployed = await deployedApps(access).catch((error) => {
+    if (running.length > 0) throw error;
+    return [];
+  });
   // An application that is held after a restore runs nowhere.
-  const apps = (await deployedApps(access)).filter(({ isHeld }) => !isHeld);
+  const apps = deployed.filter(({ isHeld }) => !isHeld);
   const volumes = apps.flatMap(({ volumes = [] }) => volumes);
   return volumes.flatMap(({ app, name, replication: { copies = [] } = {} }) => {
     // A stopped database needs no protection, but silence does not show that it is stopped.
@@ -26,13 +30,7 @@ export async function failoverObstacles(access: ClusterAccess): Promise<string[]
   });
 }
 
-/** An older master has no applications service, and so no applications. */
 async function deployedApps({ client, timeoutMs }: ClusterAccess): Promise<readonly AppView[]> {
-  try {
-    const reply = await client.call({ service: APPS_SERVICE, body: { op: "list" }, timeoutMs });
-    return (reply as unknown as AppReply<"list">).apps;
-  } catch (error) {
-    if (ClusterError.from(error).code !== "UNKNOWN_SERVICE") throw error;
-    return [];
-  }
+  const reply = await client.call({ service: APPS_SERVICE, body: { op: "list" }, timeoutMs });
+  return (reply as unknown as AppReply<"list">).apps;
 }

@@ -24,6 +24,9 @@ Deno.test("a database whose members are all silent cannot fail over", async () =
 
 Deno.test("a stopped database is no obstacle, nor is a master without deploys", async () => {
   assertEquals(await obstaclesOf("stopped", "stopped", "away"), []);
-  const unknown = new ClusterError("UNKNOWN_SERVICE", "No such service");
-  assertEquals(await obstaclesWith(() => Promise.reject(unknown)), []);
+  // A member that relays the request to such a master answers NOT_READY.
+  for (const code of ["UNKNOWN_SERVICE", "NOT_READY"] as const) {
+    const error = new ClusterError(code, "No such service");
+    assertEquals(await obstaclesWith(() => Promise.reject(error)), []);
+  }
 });
