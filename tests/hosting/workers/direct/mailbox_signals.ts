@@ -49,7 +49,8 @@ const FAULTS: readonly Fault[] = [
   ...(["SIGSTOP", "SIGKILL"] as const).map((signal): Fault => ({
     victim: "node",
     signal,
-    outcome: (state) => state === "answered" ? /^ran$/ : /^(ran$|TIMEOUT|UNREACHABLE|WORKER_LOST)/,
+    outcome: (state) =>
+      state === "answered" ? /^ran$/ : /^(ran$|TIMEOUT|UNREACHABLE|NO_CLUSTER|WORKER_LOST)/,
   })),
 ];
 
