@@ -82,6 +82,8 @@ export async function proveOneServer(fleet: Fleet): Promise<void> {
     await run(`echo '  redis: { ephemeral: [/data] }' >> production.yaml`);
     await run(`${DEPLOY} --allow-empty redis`);
     await awaitRounds(laptop, [UPLOADS]);
+    // A scheduled backup may have met a deploy, and then says so until the next one.
+    await laptop.backUp();
     await awaitNoProblem(laptop);
   }
 
