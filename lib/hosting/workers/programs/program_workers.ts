@@ -187,11 +187,12 @@ export class ProgramWorkers implements WorkerHandler {
   }
 
   spawn(number: WorkerNumber, slot: number): void {
-    const { name, supervision, beforeStart } = this.#owner.plan();
+    const plan = this.#owner.plan();
+    const { name, supervision, beforeStart } = plan;
     this.#host.logs.begin(name, slot, supervision.protocol === "none");
     const worker = new Worker(number, slot, this);
     this.#workers.set(number, worker);
-    const port = this.#owner.ports?.prepare(number);
+    const port = this.#owner.ports?.prepare(number, networkOf(plan) !== undefined);
     if (port === undefined && beforeStart === undefined) return this.#launch(worker);
     const { killed } = worker;
     Promise.resolve(port).then(async (port) => ({ port, added: await beforeStart?.(killed) })).then(

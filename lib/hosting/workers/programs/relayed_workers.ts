@@ -54,12 +54,11 @@ export class RelayedWorkers {
   }
 
   /** Reserves a new worker's ports until `ended`. Resolves to the one for `listen`, if any. */
-  async prepare(number: WorkerNumber): Promise<number | undefined> {
+  async prepare(number: WorkerNumber, isForwarded: boolean): Promise<number | undefined> {
     const { plan, main } = this.#program;
     const worker: RelayedWorker = { ports: new Map(), open: new Set() };
     this.#workers.set(number, worker);
-    const isForwarded = networkOf(plan) !== undefined;
-    const mainPort = await main?.prepare(number);
+    const mainPort = await main?.prepare(number, isForwarded);
     if (this.#listen !== undefined) {
       worker.ports.set(this.#listen, mainPort ?? await this.#host.reserve(isForwarded));
       worker.open.add(this.#listen);

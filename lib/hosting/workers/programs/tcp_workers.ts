@@ -21,8 +21,7 @@ export class TcpWorkers {
   }
 
   /** Reserves a port for a new worker until `ended`. */
-  async prepare(worker: WorkerNumber): Promise<number> {
-    const isForwarded = this.#program.checkListening !== undefined;
+  async prepare(worker: WorkerNumber, isForwarded: boolean): Promise<number> {
     const port = await this.#host.reserve(isForwarded);
     this.#ports.set(worker, port);
     return port;

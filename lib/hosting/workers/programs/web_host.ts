@@ -92,7 +92,7 @@ export class WebHost {
   }
 
   /** Reserves a free loopback port until `release`. See `WebPorts.freePort`. */
-  async reserve(isForwarded = false): Promise<number> {
+  async reserve(isForwarded: boolean): Promise<number> {
     const { freePort } = await this.ports();
     let port = await freePort(isForwarded);
     while (this.#reserved.has(port)) port = await freePort(isForwarded);

@@ -115,10 +115,9 @@ export class WebWorkers {
    *
    * @throws {ClusterError} as `WebProxy.open`.
    */
-  async prepare(worker: WorkerNumber): Promise<number> {
+  async prepare(worker: WorkerNumber, isForwarded: boolean): Promise<number> {
     this.#workers.add(worker);
     await this.open();
-    const isForwarded = this.#program.checkListening !== undefined;
     const port = await this.#host.reserve(isForwarded);
     this.#ports.set(worker, port);
     return port;

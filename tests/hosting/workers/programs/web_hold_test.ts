@@ -14,11 +14,11 @@ Deno.test("a port stays open while it is held or has a worker, and no longer", a
     { ...program, input() {}, warn() {} },
     "active",
   );
-  await web.prepare(1);
+  await web.prepare(1, false);
   const release = web.hold(1_000);
   web.ended(1);
   // A revert starts the next worker before the stop of the last one has been handled.
-  await Promise.all([web.prepare(2), web.close()]);
+  await Promise.all([web.prepare(2, false), web.close()]);
   await release();
   const releaseAgain = web.hold(1_000);
   web.ended(2);

@@ -195,3 +195,19 @@ Deno.test("a version is failing from its third 5xx in a row until a request succ
   await machine.done(program.reload());
   assertEquals([await after("5xx"), await after("5xx", "5xx")], [false, true]);
 });
+
+Deno.test("only the ports of workers in images are reserved for pasta", async () => {
+  const { machine, web } = await serving();
+  const isolation = { image: { network: { listen: 80, reachable: () => [] } } };
+  const ports = { numbers: [80, 25], published: [] };
+  const plans = [
+    planOf("site", { ...WEB, http: { port: 81 } }),
+    { ...planOf("cache", { command: ["daemon"], protocol: "none" }), tcp: {} },
+    { ...planOf("named", { ...WEB, http: { port: 82 } }), ports },
+    { ...planOf("mail", { command: ["daemon"], protocol: "none" }), ports },
+  ];
+  for (const plan of plans) {
+    await machine.done(machine.programs.run({ ...plan, isolation } as never));
+  }
+  assertEquals(web.forwarded, [2, 3, 4, 5, 6, 7]);
+});
