@@ -9,6 +9,9 @@ import { essentialHosts } from "./apps.ts";
 import { needsAttention } from "./findings.ts";
 import { isAbnormal, type Row, type State } from "./listing.ts";
 
+/** Advice that may tell of a missing secret, an incomplete restore or lost writes. */
+const IMPORTANT_ADVICE = ["APP_NOTE", "BACKUP_NOTE", "OLD_FILES_KEPT", "ROUND_KEPT"];
+
 /** One sentence with the most important finding. `rows` are those of all tables. */
 export function verdictLines(
   reports: Reports,
@@ -66,12 +69,11 @@ function caveatText(
   const fragile = (reports.apps.value?.apps ?? [])
     .filter((app) => essentialHosts(app, reports).length > 0)
     .map(({ name }) => name);
-  // Notes have no severity. One may say that a secret is missing, or that a restore is incomplete.
-  const hasNotes = problems.some(({ code }) => code === "APP_NOTE" || code === "BACKUP_NOTE");
+  const hasAdvice = problems.some(({ code }) => IMPORTANT_ADVICE.includes(code));
   const caveats = [
     ...unusual.length > 0 ? [namesText(unusual)] : [],
     ...fragile.length > 0 ? [`losing one host can stop ${namesText(fragile)}`] : [],
-    ...hasNotes ? ["there is advice to read"] : [],
+    ...hasAdvice ? ["there is advice to read"] : [],
   ];
   return caveats.length > 0 ? `No problems, but ${caveats.join(", and ")}` : undefined;
 }

@@ -103,6 +103,17 @@ Deno.test("everything is all right only if all was checked, and nothing is unusu
   const forbidden = { error: "forbidden" };
   const stopped = app("shop", { placement: [{ wanted: 0, missing: 0 }] });
   const noted = app("shop", { problems: [{ kind: "note", message: "Set KEY" }] });
+  const keeping = (id: string) => {
+    const previousCopies = [{ id, member: { name: "ada" }, directory: "/old" }];
+    const standby = {
+      member: { name: "eve" },
+      state: "ready",
+      failover: { at: NOW, from: "ada", to: "bob", lostSince: NOW },
+    };
+    return app("shop", {
+      volumes: [{ app: "shop", name: "db", copies: [], standby, previousCopies }],
+    });
+  };
   const cases: (Scenario & { shows: RegExp })[] = [
     { updated: HOSTS, shows: /^Everything is all right\n.*: muster machine reboot$/s },
     {
@@ -122,6 +133,14 @@ Deno.test("everything is all right only if all was checked, and nothing is unusu
     { reports: { masterSince: NOW }, shows: /^No problems so far.*shop +unchecked/s },
     { reports: { status: { notes: ["No space"] } }, shows: /^There is 1 warning.*No space/s },
     { apps: [noted], shows: /^No problems, but there is advice.*shop: Set KEY$/s },
+    {
+      apps: [keeping("20010910T000000Z")],
+      shows: /^No problems, but there is advice.*may have writes/s,
+    },
+    {
+      apps: [keeping("20010101T000000Z-crash")],
+      shows: /^No problems, but there is advice.*a\scrash/s,
+    },
     { apps: [stopped], shows: /^No problems, but shop is stopped/ },
   ];
   for (const { shows, ...scenario } of cases) assertMatch(overview(scenario).join("\n"), shows);
