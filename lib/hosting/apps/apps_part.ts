@@ -9,6 +9,7 @@ import {
   type Metric,
   needToDeploy,
   type NodeId,
+  retry,
 } from "../../base/core/mod.ts";
 import { boolean, integer, nullable, object, shape, string } from "../../base/core/shapes/mod.ts";
 import { type LogRetention, LOGS_SERVICE, parseLogRequest } from "../logs/mod.ts";
@@ -24,7 +25,7 @@ import { copiedVolume, copyOf, lossObstacle } from "./copies/mod.ts";
 import { STORE_SERVICE } from "./patroni_store/mod.ts";
 import type { Commands, CommandSource } from "./exec/mod.ts";
 import type { AppDependencies } from "./dependencies.ts";
-import { DEPLOY_CALL_MS, REMOVAL_CHECK_MS } from "./limits.ts";
+import { DEPLOY_CALL_MS, REMOVAL_CHECK_MS, STREAM_READ_PAUSE_MS } from "./limits.ts";
 import type { Driver, MasterDependencies, OutageCause, VolumeRestores } from "./master/mod.ts";
 import {
   APPS_SERVICE,
@@ -183,7 +184,7 @@ export class Apps implements Part {
       token: "direct",
       serve: async (body, call) => {
         const { relayImageRequest } = await import("./images/mod.ts");
-        const ask = (request: Json) => this.#relay(request, call);
+        const ask = (request: Json) => this.#readForStream(request, call);
         return await relayImageRequest(this.#below.rpc.client, ask, body, call);
       },
     },
@@ -438,6 +439,17 @@ export class Apps implements Part {
     return withFilesOf(reply as unknown as ProjectView, mayDeploy) as unknown as Json;
   }
 
+  /** Asks the master again after a failover. A client repeats its requests, but not its streams. */
+  #readForStream(body: Json, call: ServedCall): Promise<Json> {
+    const { clock } = this.#node.ports;
+    return retry(clock, () => this.#relay(body, call), {
+      pauseMs: STREAM_READ_PAUSE_MS,
+      giveUpAt: clock.now() + DEPLOY_CALL_MS,
+      signals: [call.signal],
+      shouldRetry: (error) => ["NO_QUORUM", "UNREACHABLE"].includes(ClusterError.from(error).code),
+    });
+  }
+
   async #operate(relayed: Relayed, { from, signal }: ServedCall): Promise<Json> {
     const driver = await this.#driver.begin();
     const { OperatorRequest } = await import("./master/mod.ts");
@@ -458,7 +470,7 @@ export class Apps implements Part {
   async #relayCommand(body: Json, call: ServedCall): Promise<Json> {
     const { relayCommand } = await import("./exec/mod.ts");
     const show = async (app: string) =>
-      await this.#relay({ op: "show", app }, call) as unknown as AppView;
+      await this.#readForStream({ op: "show", app }, call) as unknown as AppView;
     const asksMaster = this.#commands === undefined;
     return await relayCommand(this.#node, this.#below, asksMaster ? show : undefined, body, call);
   }
