@@ -56,7 +56,7 @@ export async function runTask<Op extends keyof TaskResults>(
       line.tell(bytes, totalBytes, bytes > 0 ? formatBytes(bytes) : "");
       if (ports.clock.now() < endAt) continue;
       const reason = isReplay
-        ? `Timed out (${step}), and nothing was changed`
+        ? `Timed out (${step}), so this step changed nothing`
         : `The work goes on (${step}): see ${check}`;
       throw new ClusterError("TIMEOUT", reason);
     }
@@ -65,7 +65,7 @@ export async function runTask<Op extends keyof TaskResults>(
       throw ClusterError.from({ ...view.error, retryable: false });
     }
     const advice = isReplay
-      ? "nothing was changed: repeat the command"
+      ? "this step changed nothing: repeat the command"
       : `the outcome is unknown: check ${check} before you repeat it`;
     throw new ClusterError("FAILED", `The master changed meanwhile, so ${advice}`);
   } finally {
