@@ -27,7 +27,7 @@ export const tunnelCommand: Command = {
   usage: ["tunnel APP/PROGRAM [PORT] [--to PORT] [--node NODE]"],
   flags: [
     { name: "to", value: "PORT", summary: "which of an image's ports to reach (listen)" },
-    { name: "node", value: "NODE", summary: "go through this member, which needs no quorum" },
+    { name: "node", value: "NODE", summary: "go through this member; admin needs no quorum" },
     CLUSTER_FLAG,
     { ...JSON_FLAG, summary: "print the address, and errors, as JSON" },
   ],

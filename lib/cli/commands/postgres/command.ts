@@ -82,7 +82,7 @@ const shellCommand: Command = {
   summary: "run psql on the primary",
   usage: ["postgres shell DB [APP] [--node NODE]", "postgres shell DB [APP] -- [ARGUMENTS]"],
   flags: [
-    { name: "node", value: "NODE", summary: "run it on this member, which needs no quorum" },
+    { name: "node", value: "NODE", summary: "run it on this member; admin needs no quorum" },
     CLUSTER_FLAG,
   ],
   details: "Connects as the superuser, or, if you give APP, to that application's database and " +

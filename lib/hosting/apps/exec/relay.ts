@@ -35,7 +35,7 @@ export async function relayCommand(
   if (pipe === undefined) throw new ClusterError("BAD_REQUEST", `${EXEC_SERVICE} is a stream`);
   const isRestricted = lacksAdmin(rights);
   if (isRestricted && show !== undefined) checkMembers(await show(app));
-  // A named member needs no master, so that commands can be run without a quorum.
+  // With `admin`, a named member needs no master, so that commands can be run without a quorum.
   const { id, name } = member !== undefined
     ? membership.directory.findOnly(member)
     : show === undefined
