@@ -24,6 +24,7 @@ export const SLOW_TESTS: readonly string[] = [
   "cli/projects/deploy/deploy_project_test.ts",
   "cli/commands/project/database_test.ts",
   "cli/commands/project/project_test.ts",
+  "cli/commands/project/restore_test.ts",
   "cli/projects/deploy/replicated_test.ts",
   "cluster/admin/leaving_calls_test.ts",
   "monitoring/alerts/cluster_test.ts",
