@@ -252,6 +252,13 @@ export function inject<Target, Name extends keyof Target>(
   alter: (original: Target[Name]) => Target[Name],
 ): Disposable {
   const original = target[name];
+  const isInherited = !Object.hasOwn(target as object, name);
   target[name] = alter(original);
-  return { [Symbol.dispose]: () => void (target[name] = original) };
+  return {
+    [Symbol.dispose](): void {
+      // A copy of an inherited method would hide a later test's replacement in the base class.
+      if (isInherited) delete target[name];
+      else target[name] = original;
+    },
+  };
 }
