@@ -47,7 +47,7 @@ export const PLACEMENT_POLL_MS = 500;
 export const DEPLOY_TICK_MS = 1_000;
 /** Milliseconds for one request to the master, or to the queues: it covers an election. */
 export const DEPLOY_CALL_MS = 10_000;
-/** Milliseconds before `exec` or a pull asks the master again. Failover from a crash is faster. */
+/** Milliseconds before `exec` or a pull asks the master again: short, so failover costs little. */
 export const STREAM_READ_PAUSE_MS = 100;
 /** Milliseconds that a step retries a transient error, such as a source that restarts. */
 export const TRANSIENT_MS = 15_000;
