@@ -112,12 +112,13 @@ Deno.test("a layer cannot import a higher one, whatever MAY_IMPORT allows", () =
 Deno.test("tests import scripts, and scripts import tests/support, but not the other way", () => {
   const imports = [
     { from: "tests/a_test.ts", of: "../scripts/dev/a.ts", faults: 0 },
-    { from: "tests/a_test.ts", of: "../scripts/prove/support/a.ts", faults: 1 },
+    { from: "tests/a_test.ts", of: "./prove/support/a.ts", faults: 1 },
+    { from: "tests/prove/a.ts", of: "../hosting/web/a.ts", faults: 1 },
     { from: "scripts/a.ts", of: "../tests/support/a.ts", faults: 0 },
     { from: "scripts/a.ts", of: "../tests/cli/a.ts", faults: 1 },
     { from: "tests/support/a.ts", of: "../../lib/mod.ts", faults: 0 },
     { from: "tests/support/a.ts", of: "../cli/a.ts", faults: 1 },
-    { from: "tests/support/a.ts", of: "../../scripts/prove/a.ts", faults: 1 },
+    { from: "tests/support/a.ts", of: "../prove/a.ts", faults: 1 },
     { from: "tests/support/a.ts", of: "../../scripts/package/npm.ts", faults: 0 },
   ];
   for (const { from, of, faults } of imports) {

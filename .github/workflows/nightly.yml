@@ -49,7 +49,7 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 22
-      - run: $DENO run --allow-all scripts/prove/chaos.ts --minutes 30 --seed $(($(date +%s) / 86400))
+      - run: $DENO run --allow-all tests/prove/chaos.ts --minutes 30 --seed $(($(date +%s) / 86400))
   races:
     runs-on: ubuntu-latest
     timeout-minutes: 90
@@ -77,7 +77,7 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: git config --system safe.directory '*'
-      - run: scripts/prove/runner/install.sh
+      - run: tests/prove/runner/install.sh
       - run: sysctl -e kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
   direct:

@@ -30,7 +30,7 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: git config --system safe.directory '*'
-      - run: scripts/prove/runner/install.sh
+      - run: tests/prove/runner/install.sh
       - name: Allow the sandboxes' user namespaces
         run: sysctl -e kernel.apparmor_restrict_unprivileged_userns=0
       - name: Prove

@@ -7,7 +7,7 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { ETCD_VERSION, EtcdServer } from "../../tests/support/etcd_server.ts";
-import { DeployedShop } from "../prove/support/deployed_shop.ts";
+import { DeployedShop } from "../../tests/prove/support/deployed_shop.ts";
 import { EtcdClient } from "./etcd_client.ts";
 import { HOST_LOADS, type HostLoad, LOAD_MS, loadHost, probe, SETTLE_MS } from "./host_load.ts";
 import { medianSample, quantile } from "./statistics.ts";

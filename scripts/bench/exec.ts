@@ -4,7 +4,7 @@
  *
  * @module
  */
-import { DeployedShop } from "../prove/support/deployed_shop.ts";
+import { DeployedShop } from "../../tests/prove/support/deployed_shop.ts";
 import { median } from "./statistics.ts";
 import { layOut, whole } from "./table.ts";
 

@@ -6,14 +6,14 @@
  */
 import { Namespace } from "../../tests/support/namespace.ts";
 import { outputOf } from "../../tests/support/output_of.ts";
-import { PEER_PORTS, PORTS, WORKER_PORTS } from "../prove/proxy/ports.ts";
-import { Site } from "../prove/proxy/site.ts";
+import { PEER_PORTS, PORTS, WORKER_PORTS } from "../../tests/prove/proxy/ports.ts";
+import { Site } from "../../tests/prove/proxy/site.ts";
 import {
   distantUploadRate,
   startCaddy,
   type Waits,
   waitsBesideDownloads,
-} from "../prove/proxy/slow_line.ts";
+} from "../../tests/prove/proxy/slow_line.ts";
 import { inTurns, programPath } from "./peers.ts";
 import { layOut, whole } from "./table.ts";
 

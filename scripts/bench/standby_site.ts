@@ -10,9 +10,9 @@ import { assert } from "@std/assert";
 import { APPS_SERVICE, type VolumeList } from "../../lib/hosting/apps/protocol/mod.ts";
 import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { installedMain } from "../package/installed.ts";
-import { HostNodes, typeOn, WAIT_MS } from "../prove/support/host_nodes.ts";
-import { IsolatedHost } from "../prove/support/isolated_host.ts";
-import { MEMBER_HOSTS, type NetworkLab } from "../prove/support/network_lab.ts";
+import { HostNodes, typeOn, WAIT_MS } from "../../tests/prove/support/host_nodes.ts";
+import { IsolatedHost } from "../../tests/prove/support/isolated_host.ts";
+import { MEMBER_HOSTS, type NetworkLab } from "../../tests/prove/support/network_lab.ts";
 
 const PORT = 7000;
 const FILE_BYTES = 50_000;

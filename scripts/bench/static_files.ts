@@ -11,7 +11,7 @@ import { outputOf } from "../../tests/support/output_of.ts";
 import { ProcessCluster } from "../../tests/support/process_cluster.ts";
 import { ask } from "../../tests/support/web/http_peers.ts";
 import { installedCommand, installedMain } from "../package/installed.ts";
-import { until } from "../prove/support/host_nodes.ts";
+import { until } from "../../tests/prove/support/host_nodes.ts";
 import type { BenchFlags } from "./flags.ts";
 import { inTurns, programPath } from "./peers.ts";
 import { type ProxyFigures, proxyPid, sample, WRK_SCRIPT } from "./proxy.ts";

@@ -12,9 +12,9 @@ cd "$(dirname "$0")" || exit
 toolchain=$(cd ../.. && pwd)/.toolchain
 PATH=$PATH:$toolchain/ruff/bin
 tests=../../tests/clients/library
-workers=../prove/support/queue_workers
-sites=../prove/support/web_sites
-ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../prove/real_apps ../prove/streams/stream_source.py ../../tests/xatmi ../../tests/messaging/contracts ../../tests/testing ../templates ../../lib/hosting/postgres ../../tests/hosting/postgres ../prove/machines ../prove/postgres ../prove/standby)
+workers=../../tests/prove/support/queue_workers
+sites=../../tests/prove/support/web_sites
+ruff_arguments=(--quiet --no-cache --config python/pyproject.toml python "$tests" "$workers" "$sites" ../examples/shop ../../tests/prove/real_apps ../../tests/prove/streams/stream_source.py ../../tests/xatmi ../../tests/messaging/contracts ../../tests/testing ../templates ../../lib/hosting/postgres ../../tests/hosting/postgres ../../tests/prove/machines ../../tests/prove/postgres ../../tests/prove/standby)
 failed=0
 
 run() {
@@ -112,7 +112,7 @@ check_c() {
 check_shell() {
   # Files that are sourced have no shebang (SC2148).
   run shellcheck --severity=warning --exclude=SC2148 ./*.sh examples/*.sh ../bin/* ../deploy/*.sh \
-    ../deploy/systemd/*.sh ../examples/*/start.sh ../prove/{,runner/}*.sh \
+    ../deploy/systemd/*.sh ../examples/*/start.sh ../../tests/prove/{,runner/}*.sh \
     ../../tests/clients/programs/*.sh
   # These run as one script.
   local steps=../../lib/cli/commands/machine/steps

@@ -4,7 +4,7 @@ import { testWith } from "../clients/conformance.ts";
 import { canUnshare } from "../support/namespace.ts";
 import { outputOf } from "../support/output_of.ts";
 
-const PROOF = new URL("../../scripts/prove/certificates.ts", import.meta.url).pathname;
+const PROOF = new URL("../prove/certificates.ts", import.meta.url).pathname;
 const TITLE = "a voter and an approved machine share one certificate from Pebble";
 
 if (!canUnshare()) Deno.test.ignore(`${TITLE} (needs root and iproute2)`, () => {});

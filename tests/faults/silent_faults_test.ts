@@ -5,7 +5,7 @@ import { SQL_NEEDS } from "../support/clients/transaction_programs.ts";
 import { canUnshare } from "../support/namespace.ts";
 import { outputOf } from "../support/output_of.ts";
 
-const PROVE = new URL("../../scripts/prove/", import.meta.url).pathname;
+const PROVE = new URL("../prove/", import.meta.url).pathname;
 const HAS_NAMESPACES = canUnshare();
 
 for (

@@ -4,7 +4,7 @@ import { testWith } from "../clients/conformance.ts";
 import { canUnshare } from "../support/namespace.ts";
 import { outputOf } from "../support/output_of.ts";
 
-const SCRIPT = new URL("../../scripts/prove/web.ts", import.meta.url).pathname;
+const SCRIPT = new URL("../prove/web.ts", import.meta.url).pathname;
 const TITLE = "Express, gunicorn, uvicorn and Go behind HAProxy lose no request to reloads, " +
   "scaling or a rolling restart";
 

@@ -1,11 +1,11 @@
 // Tests the runner behind `deno task prove`, which runs the proofs: the long end-to-end checks in
-// `scripts/prove`. Small Bash scripts stand in for them here.
+// `tests/prove`. Small Bash scripts stand in for them here.
 import { assertEquals, assertMatch } from "@std/assert";
 import { execSync } from "node:child_process";
-import { checkoutId } from "../../scripts/prove/runner/checkout.ts";
-import { PROOFS } from "../../scripts/prove/runner/proofs.ts";
-import { runProof } from "../../scripts/prove/runner/run.ts";
-import { schedule } from "../../scripts/prove/runner/schedule.ts";
+import { checkoutId } from "../prove/runner/checkout.ts";
+import { PROOFS } from "../prove/runner/proofs.ts";
+import { runProof } from "../prove/runner/run.ts";
+import { schedule } from "../prove/runner/schedule.ts";
 import { inFolder, namesIn } from "../support/in_folder.ts";
 
 /** Returns a function that runs a Bash script as a proof, and resolves to `OUTCOME: DETAIL`. */
@@ -101,13 +101,13 @@ Deno.test("an exclusive proof runs alone, and the others in parallel up to the l
 });
 
 Deno.test("an unknown proof name is refused, also after --", async () => {
-  const main = import.meta.resolve("../../scripts/prove/runner/main.ts");
+  const main = import.meta.resolve("../prove/runner/main.ts");
   const args = ["run", "-A", main, "--", "no-such-proof"];
   assertEquals((await new Deno.Command(Deno.execPath(), { args }).output()).code, 2);
 });
 
-Deno.test("every file at the top of scripts/prove is a proof or a measurement", () => {
-  const directory = new URL("../../scripts/prove/", import.meta.url).pathname;
+Deno.test("every file at the top of tests/prove is a proof or a measurement", () => {
+  const directory = new URL("../prove/", import.meta.url).pathname;
   const measurements = ["idle.ts", "restart.ts", "state_scale.ts", "watched.ts"];
   const scripts = namesIn(directory).filter((name) => name.includes("."));
   const listed = new Set(Object.values(PROOFS).map(({ script }) => script));

@@ -1,10 +1,12 @@
 /**
- * The direction of imports outside the program: `tests` → `scripts` → `tests/support` → `lib`.
+ * The direction of imports outside the program: `tests` → `scripts` and `tests/prove` →
+ * `tests/support` → `lib`. The benchmarks and the proofs share their labs.
  *
  * @module
  */
 
 const SUPPORT = "tests/support/";
+const PROOFS = "tests/prove/";
 
 /** What `tests/support` may import of the scripts: they build the product under test. */
 const BUILDERS: readonly string[] = ["scripts/package/installed.ts", "scripts/package/npm.ts"];
@@ -22,6 +24,10 @@ export function testImportFaults(path: string, specifier: string): string[] {
 function mayImport(path: string, target: string): boolean {
   if (target.startsWith(SUPPORT) || !/^(tests|scripts)\//.test(target)) return true;
   if (path.startsWith(SUPPORT)) return BUILDERS.includes(target);
-  if (path.startsWith("tests/")) return !target.startsWith("scripts/prove/support/");
-  return target.startsWith("scripts/");
+  if (isScript(path)) return isScript(target);
+  return !target.startsWith(`${PROOFS}support/`);
+}
+
+function isScript(path: string): boolean {
+  return path.startsWith("scripts/") || path.startsWith(PROOFS);
 }

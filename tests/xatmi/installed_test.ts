@@ -10,7 +10,7 @@ import {
   type Node,
   type ProgramOptions,
 } from "../../lib/mod.ts";
-import { proveXatmiBank } from "../../scripts/prove/xatmi_bank.ts";
+import { proveXatmiBank } from "../prove/xatmi_bank.ts";
 import { libraryObjects } from "../support/clients/c_build.ts";
 import { testWith } from "../clients/conformance.ts";
 import { tokenFor } from "../clients/secured_node.ts";

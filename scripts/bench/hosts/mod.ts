@@ -5,9 +5,9 @@
  * @module
  */
 import { outputOf } from "../../../tests/support/output_of.ts";
-import { HostNodes } from "../../prove/support/host_nodes.ts";
-import { IsolatedHost } from "../../prove/support/isolated_host.ts";
-import { MEMBER_HOSTS, NetworkLab } from "../../prove/support/network_lab.ts";
+import { HostNodes } from "../../../tests/prove/support/host_nodes.ts";
+import { IsolatedHost } from "../../../tests/prove/support/isolated_host.ts";
+import { MEMBER_HOSTS, NetworkLab } from "../../../tests/prove/support/network_lab.ts";
 import type { BenchFlags } from "../flags.ts";
 import { programPath } from "../peers.ts";
 import { layOut, whole } from "../table.ts";

@@ -5,9 +5,14 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "@std/assert";
-import { type HostNodes, typeOn, until, untilHealthy } from "../../prove/support/host_nodes.ts";
-import type { IsolatedHost } from "../../prove/support/isolated_host.ts";
-import type { NetworkLab } from "../../prove/support/network_lab.ts";
+import {
+  type HostNodes,
+  typeOn,
+  until,
+  untilHealthy,
+} from "../../../tests/prove/support/host_nodes.ts";
+import type { IsolatedHost } from "../../../tests/prove/support/isolated_host.ts";
+import type { NetworkLab } from "../../../tests/prove/support/network_lab.ts";
 import { median } from "../statistics.ts";
 
 const PORT = 7000;

@@ -5,8 +5,8 @@
  * @module
  */
 import { assert } from "@std/assert";
-import { typeOn } from "../../prove/support/host_nodes.ts";
-import type { IsolatedHost } from "../../prove/support/isolated_host.ts";
+import { typeOn } from "../../../tests/prove/support/host_nodes.ts";
+import type { IsolatedHost } from "../../../tests/prove/support/isolated_host.ts";
 import { inTurns } from "../peers.ts";
 
 const CONNECTIONS = 64;

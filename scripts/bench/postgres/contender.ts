@@ -1,5 +1,5 @@
-import type { IsolatedHost } from "../../prove/support/isolated_host.ts";
-import type { Roles } from "../../prove/postgres/database_lab.ts";
+import type { IsolatedHost } from "../../../tests/prove/support/isolated_host.ts";
+import type { Roles } from "../../../tests/prove/postgres/database_lab.ts";
 
 /**
  * One side of the PostgreSQL failover benchmark: `muster postgres`, or the baseline (`peer`),

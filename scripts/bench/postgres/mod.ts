@@ -9,10 +9,10 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { assert } from "@std/assert";
 import { outputOf } from "../../../tests/support/output_of.ts";
-import { typeOn } from "../../prove/support/host_nodes.ts";
-import { NetworkLab } from "../../prove/support/network_lab.ts";
-import { DatabaseLab, type Roles } from "../../prove/postgres/database_lab.ts";
-import { RowWriters } from "../../prove/postgres/row_writers.ts";
+import { typeOn } from "../../../tests/prove/support/host_nodes.ts";
+import { NetworkLab } from "../../../tests/prove/support/network_lab.ts";
+import { DatabaseLab, type Roles } from "../../../tests/prove/postgres/database_lab.ts";
+import { RowWriters } from "../../../tests/prove/postgres/row_writers.ts";
 import type { BenchFlags } from "../flags.ts";
 import { inTurns, programPath } from "../peers.ts";
 import { medianSample } from "../statistics.ts";

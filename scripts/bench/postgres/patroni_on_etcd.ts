@@ -1,8 +1,8 @@
 /** The conventional setup for highly available PostgreSQL, as the benchmark's baseline. */
-import { HostNodes, typeOn, until } from "../../prove/support/host_nodes.ts";
-import { HOME, IsolatedHost } from "../../prove/support/isolated_host.ts";
-import type { NetworkLab } from "../../prove/support/network_lab.ts";
-import type { Roles } from "../../prove/postgres/database_lab.ts";
+import { HostNodes, typeOn, until } from "../../../tests/prove/support/host_nodes.ts";
+import { HOME, IsolatedHost } from "../../../tests/prove/support/isolated_host.ts";
+import type { NetworkLab } from "../../../tests/prove/support/network_lab.ts";
+import type { Roles } from "../../../tests/prove/postgres/database_lab.ts";
 import type { Contender } from "./contender.ts";
 
 const ADDRESSES = ["10.77.1.1", "10.77.1.2", "10.77.1.3"] as const;

@@ -19,7 +19,7 @@ interface TimedLine {
   end: Millis;
 }
 
-/** A line of a history of registers: see `scripts/prove/chaos.ts`. */
+/** A line of a history of registers: see `tests/prove/chaos.ts`. */
 export interface RegisterLine extends TimedLine {
   op: "get" | "put" | "cas" | "delete";
   key: string;

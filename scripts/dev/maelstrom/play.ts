@@ -13,7 +13,7 @@ import { checkHistory } from "../../../tests/support/linearizability/checker.ts"
 import { appendToLists, useRegisters } from "./clients.ts";
 import { FalseMaelstrom } from "./false_maelstrom.ts";
 import { listFaults, type TransactionLine } from "./list_append.ts";
-import { flagNumber } from "../../prove/support/table.ts";
+import { flagNumber } from "../../../tests/prove/support/table.ts";
 import { writeHistories } from "./jepsen_history.ts";
 
 /** Seconds that the network stays as it is: from, to. An election fits into them. */

@@ -11,7 +11,7 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// A line of the history: scripts/prove/chaos.ts says what its fields mean.
+// A line of the history: tests/prove/chaos.ts says what its fields mean.
 type line struct {
 	Op, Key         string
 	Value, Expected json.RawMessage

@@ -1,5 +1,5 @@
 import { assertEquals } from "@std/assert";
-import { proveStreams } from "../../../scripts/prove/streams.ts";
+import { proveStreams } from "../../prove/streams.ts";
 import { testWith } from "../../clients/conformance.ts";
 
 testWith(

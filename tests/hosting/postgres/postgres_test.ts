@@ -1,5 +1,5 @@
 /**
- * Runs a few scenarios of `scripts/prove/postgres.ts`, which injects faults into a real PostgreSQL
+ * Runs a few scenarios of `tests/prove/postgres.ts`, which injects faults into a real PostgreSQL
  * cluster under Patroni. The tests are skipped on a machine that cannot run one.
  */
 import { assertStringIncludes } from "@std/assert";
@@ -19,7 +19,7 @@ const ignore = NEEDS_BUBBLEWRAP.ignore ||
 const options = { ignore, timeout: 20 * 60_000 };
 
 async function prove(scenarios: string): Promise<void> {
-  const proof = ["run", "-A", "scripts/prove/postgres.ts", "--only", scenarios];
+  const proof = ["run", "-A", "tests/prove/postgres.ts", "--only", scenarios];
   const output = await outputOf([Deno.execPath(), ...proof], ROOT);
   // The output has each scenario's duration, which shows where a slow run spent its time.
   console.log(output);

@@ -5,7 +5,7 @@ import { ClusterError, parseAddress, retry, type Store } from "../../../lib/base
 import { openDataFolder } from "../../../lib/base/io/disk/mod.ts";
 import { systemPorts } from "../../../lib/base/io/mod.ts";
 import { type Node, startNode } from "../../../lib/node/mod.ts";
-import { proveBacklog } from "../../../scripts/prove/backlog.ts";
+import { proveBacklog } from "../../prove/backlog.ts";
 import { DurableCluster, type Launcher } from "../../support/durable_cluster.ts";
 import { run } from "../../support/cli_harness.ts";
 import { SimulatedCluster } from "../../cli/simulated_cluster.ts";

@@ -1,4 +1,4 @@
-import { proveBank } from "../../../scripts/prove/bank.ts";
+import { proveBank } from "../../prove/bank.ts";
 import { testWith } from "../../clients/conformance.ts";
 import { SQL_NEEDS } from "../../support/clients/transaction_programs.ts";
 
