@@ -8,12 +8,11 @@
  *
  * @module
  */
-import { SLOW_TESTS } from "./slow_tests.ts";
 import { bundleProgram } from "../package/bundle.ts";
 import { installedMain } from "../package/installed.ts";
 import { type BatchResult, runBatch } from "./test_batch.ts";
 import { failuresIn, totalOf } from "./test_output.ts";
-import { findTests, isAmong, planSlowTests, shardOf, splitRoundRobin } from "./test_plan.ts";
+import { findTests, isSlowTest, planSlowTests, shardOf, splitRoundRobin } from "./test_plan.ts";
 
 const isSlow = Deno.args.includes("--slow");
 // Only the output of Deno's default reporter can be shortened.
@@ -35,7 +34,7 @@ const INTERRUPTED_EXIT_MS = 15_000;
 const SHORT_RUN_FLAGS = ["--v8-flags=--no-turbofan,--min-semi-space-size=32"];
 
 if (!Number.isInteger(JOBS) || JOBS < 1) throw new RangeError("DENO_JOBS takes a positive integer");
-const suite = findTests("tests").filter((file) => isAmong(file, SLOW_TESTS) === isSlow);
+const suite = findTests("tests").filter((file) => isSlowTest(file) === isSlow);
 const files = shardOf(suite, shard);
 console.log(`Running ${files.length} test files${isVerbose ? "" : "; --verbose lists each test"}`);
 

@@ -4,6 +4,10 @@
  * @module
  */
 
+/** The directories of `tests` that have only slow tests. They mirror nothing in `lib`. */
+const SLOW_DIRECTORIES =
+  /^tests\/(bench|chaos|faults|hostile|maelstrom|manual|mutate|package|process|scripts|sim)\//;
+
 /** Slow files in a batch: enough to make loading cheap, and few enough to end at similar times. */
 const BATCH_FILES = 8;
 
@@ -13,22 +17,22 @@ const NEEDS_OWN_ISOLATE =
 
 /** Slow tests that mostly wait for real timeouts. They run one at a time, beside the others. */
 export const WAITING_TESTS: readonly string[] = [
-  "messaging/etcd/engine/trouble_test.ts",
+  "messaging/etcd/engine/trouble_slow_test.ts",
   "hostile/foreign_speech_test.ts",
-  "base/io/etcd/endpoints_test.ts",
-  "base/io/etcd/http_client_test.ts",
+  "base/io/etcd/endpoints_slow_test.ts",
+  "base/io/etcd/http_client_slow_test.ts",
   "mutate/folder_judge_test.ts",
   "process/failover_test.ts",
   "process/floor_test.ts",
   "process/older_folder_test.ts",
   "process/silent_member_test.ts",
-  "messaging/queues/postgres/failover_test.ts",
-  "messaging/queues/postgres/lost_link_test.ts",
-  "cluster/security/secured_cluster_test.ts",
-  "messaging/transactions/recovery_test.ts",
-  "messaging/transactions/sessions_test.ts",
-  "base/transport/client_silence_test.ts",
-  "hosting/workers/unreadable_replies_test.ts",
+  "messaging/queues/postgres/failover_slow_test.ts",
+  "messaging/queues/postgres/lost_link_slow_test.ts",
+  "cluster/security/secured_cluster_slow_test.ts",
+  "messaging/transactions/recovery_slow_test.ts",
+  "messaging/transactions/sessions_slow_test.ts",
+  "base/transport/client_silence_slow_test.ts",
+  "hosting/workers/unreadable_replies_slow_test.ts",
 ].map((path) => `tests/${path}`);
 
 /**
@@ -36,9 +40,9 @@ export const WAITING_TESTS: readonly string[] = [
  * end.
  */
 export const LONG_TESTS: readonly string[] = [
-  "xatmi/installed_test.ts",
-  "hosting/apps/deploy_processes_test.ts",
-  "hosting/workers/direct/direct_test.ts",
+  "xatmi/installed_slow_test.ts",
+  "hosting/apps/master/deploy_processes_slow_test.ts",
+  "hosting/workers/direct/direct_slow_test.ts",
   "manual/examples_test.ts",
 ].map((path) => `tests/${path}`);
 
@@ -48,22 +52,22 @@ export const LONG_TESTS: readonly string[] = [
  */
 export const LOAD_SENSITIVE_TESTS: readonly string[] = [
   "faults/silent_faults_test.ts",
-  "hosting/postgres/postgres_test.ts",
+  "hosting/postgres/postgres_slow_test.ts",
 ].map((path) => `tests/${path}`);
 
 /** Slow tests on virtual time. No delay can fail them, so they run at a low priority. */
 export const SIMULATED_TESTS: readonly string[] = [
   "sim/",
-  "hosting/apps/group_rollout_test.ts",
-  "hosting/apps/placement_faults_test.ts",
-  "hosting/apps/placement_test.ts",
-  "hosting/apps/rollout_faults_test.ts",
-  "cluster/consensus/raft/simulation_test.ts",
+  "hosting/apps/rollout/group_rollout_slow_test.ts",
+  "hosting/apps/placement/placement_faults_slow_test.ts",
+  "hosting/apps/placement/placement_slow_test.ts",
+  "hosting/apps/rollout/rollout_faults_slow_test.ts",
+  "cluster/consensus/raft/simulation_slow_test.ts",
   "cluster/membership/swim/",
   "messaging/queues/table/",
-  "messaging/queues/workflows_test.ts",
-  "hosting/workers/supervision/simulation_test.ts",
-  "hosting/workers/switching/simulation_test.ts",
+  "messaging/queues/workflows_slow_test.ts",
+  "hosting/workers/supervision/simulation_slow_test.ts",
+  "hosting/workers/switching/simulation_slow_test.ts",
 ].map((path) => `tests/${path}`);
 
 /** The test files in a directory and below it, sorted. */
@@ -73,6 +77,14 @@ export function findTests(directory: string): string[] {
     if (isDirectory) return findTests(path);
     return /(^|[._])test\.[cm]?[jt]sx?$/.test(name) ? [path] : [];
   }).sort();
+}
+
+/**
+ * Whether `deno task test` leaves a file to `deno task test:slow`. Name a file `*_slow_test.ts` if
+ * it takes over two or three seconds, unless it is the main test of a feature.
+ */
+export function isSlowTest(file: string): boolean {
+  return file.endsWith("_slow_test.ts") || SLOW_DIRECTORIES.test(file);
 }
 
 /** Whether a file is one of those files, or in one of those directories. */

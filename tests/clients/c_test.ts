@@ -10,7 +10,7 @@ import type { Ability } from "../support/clients/language.ts";
 import { NEEDS, WORKER_CASES } from "./worker_cases.ts";
 import { WorkerHost } from "./worker_host.ts";
 
-/** This worker uses `muster_serve`; `c_client_test.ts` has one that advertises. */
+/** This worker uses `muster_serve`; `c_client_slow_test.ts` has one that advertises. */
 const LACKS: (Ability | undefined)[] = ["NUL", "half pairs", "advertising"];
 const SEEDED = { seed: 1, numRuns: 200 };
 

@@ -1,4 +1,4 @@
-// What an operator does on an application's page. page_test.ts runs these in order, as an admin.
+// What an operator does on an application's page. page_slow_test.ts runs these in order, as an admin.
 import { assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
 import { join } from "../../lib/mod.ts";

@@ -1,4 +1,4 @@
-// The pages for variables, backups and alerts. page_test.ts runs these in order, as an admin.
+// The pages for variables, backups and alerts. page_slow_test.ts runs these in order, as an admin.
 import { assert, assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
 import { heldView } from "../../lib/hosting/apps/master/status/mod.ts";

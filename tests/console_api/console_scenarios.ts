@@ -1,4 +1,4 @@
-// What an operator does in the console. page_test.ts runs these in its browser.
+// What an operator does in the console. page_slow_test.ts runs these in its browser.
 import { assert, assertEquals } from "@std/assert";
 import type { Page } from "playwright-core";
 import { connect, type Node } from "../../lib/mod.ts";

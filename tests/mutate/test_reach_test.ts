@@ -9,7 +9,7 @@ const FILES: Readonly<Record<string, string>> = {
   "tests/wire/all_test.ts": 'import { codec } from "../../lib/wire/mod.ts";',
   "tests/wire/codec_test.ts":
     'import { codec } from "../../lib/wire/mod.ts";\nimport "../support/feed.ts";',
-  "tests/wire/direct_test.ts":
+  "tests/wire/direct_slow_test.ts":
     'import type { A } from "../support/feed.ts";\nimport { codec } from "../../lib/wire/codec.ts";',
   "tests/wire/frame_test.ts": 'import { frame } from "../../lib/wire/frame.ts";',
   "tests/wire/lazy_test.ts": 'const { frame } = await import("../../lib/wire/mod.ts");',
@@ -28,7 +28,7 @@ Deno.test("a test sees the files that it imports, by however many steps", () => 
   const table: [test: string, path: string, sees: boolean][] = [
     ["tests/wire/frame_test.ts", "lib/wire/frame.ts", true],
     ["tests/wire/frame_test.ts", "lib/wire/codec.ts", false],
-    ["tests/wire/direct_test.ts", "lib/wire/frame.ts", true],
+    ["tests/wire/direct_slow_test.ts", "lib/wire/frame.ts", true],
     ["tests/wire/lazy_test.ts", "lib/wire/codec.ts", true],
     ["tests/io/tcp_test.ts", "lib/wire/frame.ts", true],
     ["tests/io/tcp_test.ts", "lib/wire/lone.ts", false],

@@ -1,4 +1,4 @@
-// A stand-in for Patroni, which `stored_copies_test.ts` runs on each copy of a volume. It
+// A stand-in for Patroni, which `stored_copies_slow_test.ts` runs on each copy of a volume. It
 // replicates nothing. A copy is the primary while the key `leader` in Muster's etcd-compatible
 // store holds the copy's id.
 const env = Deno.env.toObject();

@@ -2,6 +2,7 @@ import { assert, assertEquals, assertThrows } from "@std/assert";
 import {
   findTests,
   isAmong,
+  isSlowTest,
   LOAD_SENSITIVE_TESTS,
   LONG_TESTS,
   planSlowTests,
@@ -10,7 +11,6 @@ import {
   splitByIsolate,
   WAITING_TESTS,
 } from "../../scripts/dev/test_plan.ts";
-import { SLOW_TESTS } from "../../scripts/dev/slow_tests.ts";
 
 const FILES = findTests("tests");
 
@@ -26,13 +26,12 @@ Deno.test("every test file runs once, alone or in one group", () => {
 });
 
 Deno.test("each listed path names a slow test, and each slow test is in one batch", () => {
-  const slow = FILES.filter((file) => isAmong(file, SLOW_TESTS));
+  const slow = FILES.filter(isSlowTest);
   const listed = [
     ...LOAD_SENSITIVE_TESTS,
     ...WAITING_TESTS,
     ...LONG_TESTS,
     ...SIMULATED_TESTS,
-    ...SLOW_TESTS,
   ];
   assertEquals(listed.filter((path) => !slow.some((file) => isAmong(file, [path]))), []);
   assertEquals(Object.values(planSlowTests(slow)).flat(2).sort(), slow);

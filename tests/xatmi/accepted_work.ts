@@ -1,4 +1,4 @@
-/** The steps of `installed_test.ts` in which accepted work must run, whatever its caller does. */
+/** The steps of `installed_slow_test.ts` in which accepted work must run, whatever its caller does. */
 import { assert, assertEquals, assertStringIncludes } from "@std/assert";
 import type { Json, ProgramOptions } from "../../lib/mod.ts";
 import { tokenFor } from "../clients/secured_node.ts";

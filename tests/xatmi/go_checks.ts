@@ -1,4 +1,4 @@
-/** The steps of `installed_test.ts` for the Go package and the example, which reuse its builds. */
+/** The steps of `installed_slow_test.ts` for the Go package and the example, which reuse its builds. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";

@@ -1,5 +1,5 @@
 /**
- * The steps of `installed_test.ts` that test the XA switch (driver) for PostgreSQL, through which C
+ * The steps of `installed_slow_test.ts` that test the XA switch (driver) for PostgreSQL, through which C
  * servers built with `buildserver -r PostgreSQL` take part in two-phase commits. A branch is one
  * database session's share of a transaction. `clerks.ts` explains the scripts, such as `begin
  * book:# commit`.

@@ -1,4 +1,4 @@
-/** The steps of `installed_test.ts` for the ways in which work joins a transaction. */
+/** The steps of `installed_slow_test.ts` for the ways in which work joins a transaction. */
 import { assert, assertEquals, assertMatch } from "@std/assert";
 import { connect, type ServedProgram } from "../../lib/mod.ts";
 import { DatabaseServer } from "../support/database_server.ts";

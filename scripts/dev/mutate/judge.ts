@@ -9,7 +9,7 @@ import type { Outcome, TreeCopy } from "./tree_copy.ts";
 /** How long a file of tests may take without any slip, in milliseconds: past that it hangs. */
 const GREEN_TIMEOUT_MS = 900_000;
 /** Tests that start processes of their own run one file at a time. */
-const WITH_PROCESSES = ["tests/process/", "tests/compile_test.ts"];
+const WITH_PROCESSES = ["tests/process/", "tests/compile_slow_test.ts"];
 
 /**
  * Asks the whole suite about the slips that `FolderJudge` has found unseen: of all tests those that

@@ -10,7 +10,7 @@ import "../../../lib/cli/commands/undeploy/mod.ts";
 import { PurgeRequests } from "../../../lib/hosting/apps/master/requests/purge.ts";
 import { Assessment } from "../../../lib/hosting/apps/master/status/mod.ts";
 import { assertRun, DeployWorld, inject } from "../../hosting/apps/deploy_world.ts";
-import { fileOn, VolumeWorld } from "../../hosting/apps/volume_world.ts";
+import { fileOn, VolumeWorld } from "../../hosting/apps/volumes/volume_world.ts";
 import { runAnswering } from "../commands/undeploy/answer_prompt.ts";
 import { DESK } from "../simulated_machines.ts";
 

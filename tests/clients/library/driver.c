@@ -1,4 +1,4 @@
-/* Runs the library's functions for c_client_test.ts, each request on a thread of its own. With
+/* Runs the library's functions for c_client_slow_test.ts, each request on a thread of its own. With
  * --worker it serves the same requests as the service "do", through the worker's client. Objects of
  * the library are passed as their addresses. */
 #define _POSIX_C_SOURCE 200809L

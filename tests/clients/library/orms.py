@@ -1,4 +1,4 @@
-"""SQLAlchemy and Django handlers for tests/messaging/transactions/orms_test.ts.
+"""SQLAlchemy and Django handlers for tests/messaging/transactions/orms_slow_test.ts.
 
 Those that take a `resource` keep the first two and the last of the rows `id` to `id + 4`.
 """

@@ -1,4 +1,4 @@
-/* Seeded property tests of the library's parsers, for c_client_test.ts. */
+/* Seeded property tests of the library's parsers, for c_client_slow_test.ts. */
 #include "direct.h"
 
 #include <assert.h>

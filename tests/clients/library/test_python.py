@@ -1,4 +1,4 @@
-"""What is particular to Python. python_library_test.ts supplies a cluster in MUSTER_CLUSTERIP."""
+"""What is particular to Python. python_library_slow_test.ts supplies a cluster in MUSTER_CLUSTERIP."""
 
 import asyncio
 import io

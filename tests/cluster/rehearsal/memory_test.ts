@@ -16,7 +16,7 @@ import {
   PROGRAM_BYTES,
 } from "../../../lib/cluster/rehearsal/limits.ts";
 
-// Whether the figures are right is measured in `reach_test.ts`; here is what they are for.
+// Whether the figures are right is measured in `reach_slow_test.ts`; here is what they are for.
 
 const profile = { ...PROFILES.lan, probeIntervalMs: 500, helpers: 1 };
 const SIZE: RehearsalSize = { nodes: 100, durationMs: 5_000, profile, loss: 0, faults: [] };

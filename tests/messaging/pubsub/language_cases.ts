@@ -1,4 +1,4 @@
-/** Events in each language, checked on the workers of tests/base/streams/languages_test.ts. */
+/** Events in each language, checked on the workers of tests/base/streams/languages_slow_test.ts. */
 import { assertEquals } from "@std/assert";
 import type { Node } from "../../../lib/mod.ts";
 import { failureOf, type LocalCluster } from "../../support/local_cluster.ts";

@@ -1,6 +1,6 @@
 /**
  * Test steps for the libpq connection pool in the C client's `muster_postgres.h`. They are run by
- * `languages_test.ts`, against the C program of `programs.ts`, which executes the SQL it is sent.
+ * `languages_slow_test.ts`, against the C program of `programs.ts`, which executes the SQL it is sent.
  */
 import { assert, assertEquals, assertMatch, assertNotEquals } from "@std/assert";
 import type { Node } from "../../../lib/mod.ts";

@@ -1,4 +1,4 @@
-// Drizzle and Kysely handlers for orms_test.ts. The computed imports keep the ORMs' types out of
+// Drizzle and Kysely handlers for orms_slow_test.ts. The computed imports keep the ORMs' types out of
 // `deno check`.
 import { savepointConnection, savepointPool } from "../../../lib/mod.ts";
 

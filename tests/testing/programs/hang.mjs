@@ -1,4 +1,4 @@
-// Run by tests/testing/cluster_test.ts, with the module to import as its argument.
+// Run by tests/testing/cluster_slow_test.ts, with the module to import as its argument.
 import process from "node:process";
 
 const { startCluster } = await import(process.argv[2]);

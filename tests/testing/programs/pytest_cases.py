@@ -1,4 +1,4 @@
-"""Run by tests/testing/cluster_test.ts."""
+"""Run by tests/testing/cluster_slow_test.ts."""
 
 import os
 import threading

@@ -1,4 +1,4 @@
-/* Checks the calls against server.c and the handlers of installed_test.ts. Usage: client CASE */
+/* Checks the calls against server.c and the handlers of installed_slow_test.ts. Usage: client CASE */
 #define _POSIX_C_SOURCE 200809L
 #include "check.h"
 

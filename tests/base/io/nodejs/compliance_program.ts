@@ -1,4 +1,4 @@
-/** The network compliance suite as a program for Node.js; `net_socket_test.ts` bundles it. */
+/** The network compliance suite as a program for Node.js; `net_socket_slow_test.ts` bundles it. */
 import { once } from "node:events";
 import net from "node:net";
 import { test } from "node:test";

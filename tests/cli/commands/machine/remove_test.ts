@@ -15,7 +15,7 @@ import type {
 import { forgetTheGone } from "../../../cluster/bootstrap/forget_the_gone.ts";
 import { assertRun, DeployWorld, inject } from "../../../hosting/apps/deploy_world.ts";
 import { MAX_LOSS_MS, StandbyWorld } from "../../../hosting/apps/standby/standby_world.ts";
-import { VolumeWorld } from "../../../hosting/apps/volume_world.ts";
+import { VolumeWorld } from "../../../hosting/apps/volumes/volume_world.ts";
 import type { Run } from "../../../support/cli_harness.ts";
 import { DESK } from "../../simulated_machines.ts";
 

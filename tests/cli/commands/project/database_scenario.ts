@@ -1,4 +1,4 @@
-/** Restores a project with a replicated PostgreSQL, on a real node. `database_test.ts` runs it. */
+/** Restores a project with a replicated PostgreSQL, on a real node. `database_slow_test.ts` runs it. */
 import { assertEquals, assertMatch } from "@std/assert";
 import { Host } from "../../../hosting/apps/host.ts";
 import { succeeds } from "../../../hosting/apps/images/needs.ts";

@@ -8,7 +8,7 @@ import { PurgeRequests } from "../../../../lib/hosting/apps/master/requests/purg
 import { assertRun, type DeployWorld, inject } from "../../../hosting/apps/deploy_world.ts";
 import { RoundStore } from "../../../hosting/apps/standby/simulated_rounds.ts";
 import { StandbyWorld } from "../../../hosting/apps/standby/standby_world.ts";
-import { fileOn, VolumeWorld } from "../../../hosting/apps/volume_world.ts";
+import { fileOn, VolumeWorld } from "../../../hosting/apps/volumes/volume_world.ts";
 import { DESK } from "../../simulated_machines.ts";
 import { runAnswering } from "./answer_prompt.ts";
 

@@ -1,4 +1,4 @@
-// A fake database for `deployed_test.ts`, of which Muster runs one process for each copy of a
+// A fake database for `deployed_slow_test.ts`, of which Muster runs one process for each copy of a
 // volume. It replicates nothing. The test controls it through files in the directory $CONTROL:
 //
 //   primary   the numbers of the copies that claim to be the primary

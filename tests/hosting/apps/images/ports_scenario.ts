@@ -1,5 +1,5 @@
 /**
- * The body of `ports_test.ts`, which runs it in a network namespace and an empty directory. One
+ * The body of `ports_slow_test.ts`, which runs it in a network namespace and an empty directory. One
  * nginx is the front. Another is the program behind it, and cuts its connections on SIGTERM.
  */
 import { setTimeout } from "node:timers/promises";

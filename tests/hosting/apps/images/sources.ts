@@ -1,6 +1,6 @@
 /**
  * Deploys images from a local registry, a Dockerfile and an archive to a real node. It changes
- * `/etc/containers` and mounts over skopeo, so `sources_test.ts` runs it in private namespaces.
+ * `/etc/containers` and mounts over skopeo, so `sources_slow_test.ts` runs it in private namespaces.
  */
 import { assert, assertEquals, assertMatch, assertNotMatch } from "@std/assert";
 import { randomBytes } from "node:crypto";
@@ -20,7 +20,7 @@ import { LOGIN, Registry } from "../../../support/registry.ts";
 import { Host } from "../host.ts";
 import { FaultyProxy } from "./faulty_proxy.ts";
 
-assert(Deno.env.has("IN_OWN_NAMESPACES"), "Run sources_test.ts");
+assert(Deno.env.has("IN_OWN_NAMESPACES"), "Run sources_slow_test.ts");
 
 const ADDRESS = "10.77.0.1";
 const BASE = busyboxLayer();

@@ -9,7 +9,7 @@ import type { JsonObject } from "../../../../lib/base/core/mod.ts";
 import { AppTable } from "../../../../lib/hosting/apps/app_table.ts";
 import { HolderLease } from "../../../../lib/hosting/apps/standby/member/holder_lease.ts";
 import { assertRun, inject } from "../deploy_world.ts";
-import { Faults } from "../placement_world.ts";
+import { Faults } from "../placement/placement_world.ts";
 import { MAX_LOSS_MS, STANDBY_FILE, StandbyWorld } from "./standby_world.ts";
 
 /** `MUSTER_SEED=N` tries other orders and timings. */

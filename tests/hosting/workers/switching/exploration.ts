@@ -18,7 +18,7 @@ export interface Counterexample extends Violation {
 export async function checkSeeds(first: number, last: number, most = Infinity): Promise<void> {
   for (let seed = first; seed <= last; seed++) {
     const replay =
-      `Seed ${seed}. Replay: deno test -P tests/hosting/workers/switching/simulation_test.ts ` +
+      `Seed ${seed}. Replay: deno test -P tests/hosting/workers/switching/simulation_slow_test.ts ` +
       `-- --seeds ${seed}${most < Infinity ? ` --most ${most}` : ""}`;
     try {
       await check(explore(seed, most));

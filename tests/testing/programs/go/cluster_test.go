@@ -1,4 +1,4 @@
-// Run by tests/testing/cluster_test.ts, in the directory above.
+// Run by tests/testing/cluster_slow_test.ts, in the directory above.
 package cases
 
 import (

@@ -1,0 +1,137 @@
+import { assertEquals, assertMatch, assertStringIncludes } from "@std/assert";
+import type { MemberProgram } from "../../../../lib/messaging/client/surveys/mod.ts";
+import { DESK } from "../../../cli/simulated_machines.ts";
+import { assertRun, DAEMON, DeployWorld } from "../deploy_world.ts";
+import { StandbyWorld } from "../standby/standby_world.ts";
+import { VolumeWorld } from "../volumes/volume_world.ts";
+
+const STOPPED = "shop/mailer stays stopped on node1, node2, node3, until muster start shop/mailer";
+const SCALED = "shop/resizer stays scaled to 3 on node1, node2, node3; its configuration says 1";
+
+Deno.test("stop and scale outlast deploys and secret changes, which say so", async () => {
+  using world = await DeployWorld.of([1, 2, 3].map(() => ["--deploys"]));
+  const setSecret = (value: string) =>
+    world.machines.until(world.start(["secret", "set", "shop", "KEY"], DESK, value).done);
+  const program = { ...DAEMON, secrets: ["KEY"] };
+  const deploy = (version: string, workers = 1, ...flags: string[]) => {
+    const programs = { mailer: program, resizer: { ...program, workers } };
+    return world.deploy({ version }, { programs }, ...flags);
+  };
+  /** The number of processes of the mailer and the resizer on each member. */
+  const processes = async () => {
+    await world.machines.pass(2_000);
+    const programs: MemberProgram[] = JSON.parse(await world.succeed("ps", "--json")).programs;
+    return programs.map(({ workers }) => workers.length).join("");
+  };
+  await setSecret("one");
+  assertEquals((await deploy("v1")).out.includes("stays"), false);
+  await world.succeed("stop", "mailer");
+  await world.succeed("scale", "resizer", "3");
+
+  const changes = [
+    () => deploy("v2"),
+    () => deploy("v2"),
+    () => setSecret("two"),
+    () => world.run("rollback", "shop"),
+  ];
+  for (const change of changes) {
+    const { code, out, err } = await change();
+    assertEquals([code, out.split("\n").slice(-3, -1)], [0, [STOPPED, SCALED]], out + err);
+    assertEquals(await processes(), "000333");
+  }
+  const table = await world.succeed("ps");
+  assertMatch(table, /^shop\/mailer +node2 +stopped/m);
+  assertStringIncludes(table, SCALED.replace("stays", "is"));
+
+  await world.succeed("start", "mailer", "--node", "node1");
+  assertEquals(JSON.parse((await deploy("v3", 2, "--json")).out).overrides, [
+    { program: "shop/mailer", state: "stopped", members: ["node2", "node3"] },
+  ]);
+  assertEquals(await processes(), "100222");
+});
+
+Deno.test("only an operator's stop shows as stopped, not that of a deploy or a leave", async () => {
+  using world = new DeployWorld();
+  const { machines, machines: { scriptsOf } } = world;
+  /** While it is an array, the measurements for `ps` wait in it for a program to be stopped. */
+  let measuring: (() => void)[] | undefined;
+  machines.commandsOf = () => ({
+    usage: (_, told) => measuring?.push(() => told(new Map())) ?? told(new Map()),
+  });
+  machines.scriptsOf = (process) => ({
+    ...scriptsOf(process),
+    app: (script) => ({
+      ...scriptsOf(process)["app"]!(script),
+      terminated() {
+        for (const finish of measuring ?? []) finish();
+        measuring = undefined;
+        script.after(3_000, () => script.exit(0));
+      },
+    }),
+  });
+  await world.found(1, ["--deploys"]);
+  assertEquals((await world.deploy({ version: "v1" })).code, 0);
+  const changes = [
+    () => world.start(["deploy", "/shop", "--force"], DESK + 1).done,
+    () => world.nodes.get(1)?.signal("SIGTERM"),
+  ];
+  for (const change of changes) {
+    measuring = [];
+    const ps = world.start(["ps", "--json", "--timeout", "1m"]).done;
+    const changed = change();
+    const { out, err } = await machines.until(ps);
+    assertMatch(out, /"state":"waiting"/, out + err);
+    await machines.until(Promise.resolve(changed));
+  }
+});
+
+Deno.test("a stop outlasts a move, and the replacement of its volume's files", async () => {
+  using world = await VolumeWorld.start();
+  const file = { volumes: { files: { path: "var/storage" } }, programs: { app: DAEMON } };
+  assertRun(await world.deploy({ version: "v1" }, file, "--volume-on", "node1"), 0);
+  await world.succeed("stop", "shop/app");
+  const { count } = world;
+  // A restore replaces the files as the last command does.
+  for (const words of [["move", "node2"], ["move", "node1"], ["adopt", "node1", "--previous"]]) {
+    const run = await world.run("volume", ...words.toSpliced(1, 0, "shop/files"));
+    assertRun(run, 0, `shop/app stays stopped on ${words[1]}, until muster start shop/app`);
+    await world.counts("");
+    assertEquals(world.count, count);
+  }
+  await world.succeed("volume", "move", "shop/files", "node2");
+  await world.succeed("start", "shop/app");
+  await world.succeed("volume", "move", "shop/files", "node1");
+  await world.counts("1:v1");
+
+  await world.succeed("stop", "shop/app");
+  await world.machines.pass(10_000);
+  await world.reboot(1, ["--deploys"]);
+  await world.counts("1:v1");
+});
+
+Deno.test("a stop outlasts a handover to the standby, and a failover", async () => {
+  using world = await StandbyWorld.deployed();
+  await world.succeed("transfer", "node3");
+  await world.succeed("stop", "shop/app");
+  await world.succeed("drain", "node1");
+  await world.succeed("drain", "node1", "--undo");
+  await world.machines.pass(30_000);
+  assertEquals([world.holder, world.running], [2, ""]);
+  world.process(2).kill();
+  await world.machines.pass(60_000);
+  assertEquals([world.holder === 2, world.running], [false, ""]);
+  await world.succeed("start", "shop/app");
+  await world.runs(`${world.holder}:v1`);
+});
+
+Deno.test("a program that is stopped everywhere does not start after a drain", async () => {
+  using world = await DeployWorld.of([1, 2, 3].map(() => ["--deploys"]));
+  assertRun(await world.deploy({ version: "v1" }, { programs: { app: DAEMON } }), 0);
+  await world.succeed("stop", "shop/app");
+  await world.succeed("drain", "node2");
+  await world.succeed("drain", "node2", "--undo");
+  await world.machines.pass(10_000);
+  assertEquals(world.running, "");
+  await world.succeed("start", "shop/app");
+  await world.runs("1:v1 2:v1 3:v1");
+});
