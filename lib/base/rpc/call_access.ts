@@ -5,26 +5,16 @@
  * on the member that serves it, so a handler checks neither.
  */
 import { ClusterError, isCronName, type Json, type Need, NO_NEEDS } from "../core/mod.ts";
+import type { Callers } from "../core/shapes/mod.ts";
 import type { ServedCall } from "./served_call.ts";
 
 /** What a system service declares about its callers. */
-export interface CallAccess {
-  /** Who may call it. Clients get `UNKNOWN_SERVICE` unless it is `anyone`. */
-  readonly from: "member" | "voter" | "anyone";
+export interface CallAccess extends Callers {
   /**
    * The rights that a call requires in a secured cluster. Required if clients may call it. Among
    * members, only voters may make a call that needs the right to operate.
    */
   readonly needs?: (body: Json) => readonly Need[];
-  /**
-   * Requires a token for all that needs more than `see`. By default, members and their programs
-   * without `allow` need none.
-   *
-   * - `direct`: this member has checked the token, so the handler gets its `rights`.
-   * - `direct-or-relayed`: a voter may also have checked it, and passed the call on.
-   * - `direct-or-self`: this member's own calls need none.
-   */
-  readonly token?: "direct" | "direct-or-relayed" | "direct-or-self";
 }
 
 /** The rights that a call requires. Only operators may touch the jobs of cron programs. */

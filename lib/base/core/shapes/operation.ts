@@ -24,17 +24,24 @@ export interface ReplyOf<Value> {
   readonly type?: [Value];
 }
 
-/**
- * A row of a service's table of operations. A request argument `requestId` makes it safe to repeat
- * an operation that is not idempotent.
- */
-export interface ServiceOperation<Request = unknown, Reply = unknown> {
-  /** What it does, in one line. */
-  readonly description: string;
+/** A row of a service's table of operations. */
+export interface Operation<Request = unknown, Reply = unknown> {
   /** Its arguments. */
   readonly request: Shape<Request>;
   /** What it returns. */
   readonly reply: ReplyOf<Reply>;
+  /** What a caller needs in a secured cluster: all of these. Required if clients may call it. */
+  readonly rights?: readonly RightsRule<NoInfer<Request>>[];
+}
+
+/**
+ * An operation that the manual or the HTTP API lists. A request argument `requestId` makes it safe
+ * to repeat an operation that is not idempotent.
+ */
+export interface ServiceOperation<Request = unknown, Reply = unknown>
+  extends Operation<Request, Reply> {
+  /** What it does, in one line. */
+  readonly description: string;
   /** What a caller needs in a secured cluster: all of these. */
   readonly rights: readonly [RightsRule<NoInfer<Request>>, ...RightsRule<NoInfer<Request>>[]];
   /** Its route, if the HTTP API has it. */
@@ -49,7 +56,7 @@ export interface ServiceOperation<Request = unknown, Reply = unknown> {
 export type Flat<Value> = { [Name in keyof Value]: Value[Name] } & NonNullable<unknown>;
 
 /** For each operation of a table, the pair of its arguments and its reply. */
-export type Signatures<Table extends Record<string, ServiceOperation>> = {
+export type Signatures<Table extends Record<string, Operation>> = {
   [Op in keyof Table]: [
     Flat<TypeOf<Table[Op]["request"]>>,
     NonNullable<Table[Op]["reply"]["type"]>[0],
@@ -63,18 +70,18 @@ export function operation<Request, Reply>(
   return row;
 }
 
-/** Declares a reply. */
-export function reply<Value>(description: string): ReplyOf<Value> {
+/** Declares a reply. The manual prints the description of a {@linkcode ServiceOperation}'s. */
+export function reply<Value>(description: string = ""): ReplyOf<Value> {
   return { description };
 }
 
 /** The argument shapes of a table, by operation. */
-export function requestsOf(table: Record<string, ServiceOperation>): Record<string, Shape> {
+export function requestsOf(table: Record<string, Operation>): Record<string, Shape> {
   return Object.fromEntries(Object.entries(table).map(([op, { request }]) => [op, request]));
 }
 
 /** The rights that a request needs in a secured cluster. */
-export function needsOfOperation({ rights }: ServiceOperation, request: unknown): Need[] {
+export function needsOfOperation({ rights = [] }: Operation, request: unknown): Need[] {
   const needOf = (action: Action): Need =>
     action === "enqueue" || action === "consume"
       ? { action, name: (request as { queue?: string }).queue ?? "" }

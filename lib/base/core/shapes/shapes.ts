@@ -1,5 +1,5 @@
 import { badRequest } from "../errors.ts";
-import { isInteger, isJsonObject, type JsonObject } from "../json/json.ts";
+import { isInteger, isJsonObject, isNonEmptyString, type JsonObject } from "../json/json.ts";
 import { nearestOf } from "../text/text.ts";
 
 /** Throws `BAD_REQUEST`, naming the field, unless the value is a valid `Value`. */
@@ -36,6 +36,23 @@ export function expect<Value = string>(
 
 /** Any string. */
 export const string: Shape<string> = expect("a string", (value) => typeof value === "string");
+
+/** A string of 1 to `maxLength` UTF-16 units. */
+export function nonEmptyString(maxLength: number): Shape<string> {
+  const isValid = (value: unknown) => isNonEmptyString(value, maxLength);
+  const schema = { type: "string", minLength: 1, maxLength };
+  return expect(`a string of 1 to ${maxLength} characters`, isValid, schema);
+}
+
+/** Any finite number. */
+export const number: Shape<number> = /* @__PURE__ */ expect("a number", Number.isFinite, {
+  type: "number",
+});
+
+/** Any value: one that is ignored, that another shape checks later, or that a voter vouches for. */
+export function unchecked<Value>(): Shape<Value> {
+  return shape({}, () => {});
+}
 
 /** A string that matches a regular expression without flags. */
 export function matching(description: string, pattern: RegExp): Shape<string> {
@@ -104,6 +121,30 @@ export function object<Required, Optional = Record<never, never>>(
     for (const name of names) {
       if (value[name] === undefined) throw badRequest(`"${name}" is missing in "${field}"`);
     }
+  });
+}
+
+/** An object whose unknown fields are ignored. */
+export function openObject<Required, Optional = Record<never, never>>(
+  required: Fields<Required>,
+  optional?: Fields<Optional>,
+): Shape<NoInfer<Required & Partial<Optional>>> {
+  const checks: [string, Shape][] = Object.entries({ ...required, ...optional });
+  const { additionalProperties: _closed, ...schema } = object(required, optional).schema ?? {};
+  return shape(schema, (value, field) => {
+    if (!isJsonObject(value)) throw badRequest(`Expected an object in "${field}"`);
+    for (const [name, check] of checks) {
+      if (value[name] !== undefined) check(value[name], name);
+      else if (name in required) throw badRequest(`"${name}" is missing in "${field}"`);
+    }
+  });
+}
+
+/** An object with any field names, whose values have one shape. */
+export function record<Value>(check: Shape<Value>): Shape<Record<string, Value>> {
+  return shape({ type: "object", additionalProperties: check.schema ?? {} }, (value, field) => {
+    if (!isJsonObject(value)) throw badRequest(`Expected an object in "${field}"`);
+    for (const name in value) check(value[name], field);
   });
 }
 
