@@ -38,7 +38,7 @@ export async function startSecuredNode(
   { more = [], tables = [], startEngine }: FurtherParts = {},
 ): Promise<Node> {
   const { prepareSecurity, Security, SECURITY_TABLE } = await import("../cluster/security/mod.ts");
-  const { RESERVE_GATE, Secrets, SECRETS_TABLE } = await import("../hosting/secrets/mod.ts");
+  const { Secrets, SECRETS_TABLE } = await import("../hosting/secrets/mod.ts");
   const { CERTIFICATE_TABLE, Certificates } = await import("../hosting/certificates/mod.ts");
   const { Backups, BACKUPS_TABLE } = await import("../hosting/backups/mod.ts");
   const { Alerts, ALERTS_TABLE } = await import("../monitoring/alerts/mod.ts");
@@ -99,7 +99,6 @@ export async function startSecuredNode(
     tables: [
       SECURITY_TABLE,
       SECRETS_TABLE,
-      RESERVE_GATE,
       CERTIFICATE_TABLE,
       BACKUPS_TABLE,
       APP_STORE_TABLE,

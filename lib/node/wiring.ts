@@ -8,30 +8,14 @@ import {
   relayedRequests,
   type RequestTarget,
 } from "../cluster/admin/mod.ts";
-import {
-  APP_FIELDS_0_6_GATE,
-  APP_FIELDS_0_7_GATE,
-  APP_FIELDS_0_8_GATE,
-  APP_FIELDS_GATE,
-  APP_TABLE,
-  Apps,
-} from "../hosting/apps/mod.ts";
+import { APP_TABLE, Apps } from "../hosting/apps/mod.ts";
 import { Bootstrap, OtherClusters, Reception } from "../cluster/bootstrap/mod.ts";
 import { type Leadership, VoterNames } from "../cluster/consensus/mod.ts";
 import { MembershipService } from "../cluster/membership/mod.ts";
 import { HistoryPart } from "../monitoring/history/mod.ts";
 import { MetricsService } from "../monitoring/metrics/mod.ts";
 import type { AccessPolicy, HostNode, Part } from "../base/part/mod.ts";
-import {
-  COMPENSATION_GATE,
-  DEQUEUE_GATE,
-  type ExternalEngine,
-  ONE_PHASE_GATE,
-  QUEUE_TABLE,
-  Queues,
-  REPLIES_GATE,
-  WORKFLOWS_GATE,
-} from "../messaging/queues/mod.ts";
+import { type ExternalEngine, QUEUE_TABLE, Queues } from "../messaging/queues/mod.ts";
 import { type CallTracer, Rpc } from "../base/rpc/mod.ts";
 import {
   Policies,
@@ -49,8 +33,6 @@ import {
   type Engine,
   EPOCH_TABLE,
   Hold,
-  INTERRUPTED_ROTATION_GATE,
-  ROLE_ACTIONS_GATE,
   type SharedState,
   type TableKind,
 } from "../cluster/state/mod.ts";
@@ -77,29 +59,21 @@ import {
   Transactions,
   type TransactionSettings,
 } from "../messaging/transactions/mod.ts";
+import { RETIRED_GATES } from "../base/migrations/mod.ts";
+import { featureGate } from "../cluster/state/store/mod.ts";
 import { PubSub } from "../messaging/pubsub/mod.ts";
 import { FeaturesPart } from "../messaging/middleware/mod.ts";
 
 /** The replicated tables that every node has, in addition to the four built into the state. */
 export const OWN_TABLES: readonly TableKind[] = [
   POLICY_TABLE,
-  INTERRUPTED_ROTATION_GATE,
-  ROLE_ACTIONS_GATE,
   EPOCH_TABLE,
   QUEUE_TABLE,
   ROUTE_TABLE,
   TRANSACTION_TABLE,
   APP_TABLE,
-  WORKFLOWS_GATE,
-  COMPENSATION_GATE,
-  ONE_PHASE_GATE,
-  APP_FIELDS_GATE,
   HOLD_TABLE,
-  DEQUEUE_GATE,
-  APP_FIELDS_0_6_GATE,
-  APP_FIELDS_0_7_GATE,
-  APP_FIELDS_0_8_GATE,
-  REPLIES_GATE,
+  ...RETIRED_GATES.map(featureGate),
 ];
 
 /** The parts that every node has. */

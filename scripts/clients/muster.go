@@ -35,7 +35,7 @@ import (
 )
 
 // Version is the version of this library.
-const Version = "0.8.0"
+const Version = "0.9.0"
 
 // A node closes the connection on a message over either limit.
 const (

@@ -6435,7 +6435,7 @@ class TopicContract(Generic[Body]):
         return ".".join(parts)
 
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 __all__ = [
     "KV",
     "MESSAGE_BYTES",

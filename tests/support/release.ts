@@ -4,7 +4,7 @@ import { succeeds } from "./is_installed.ts";
 const TOP = new URL("../../", import.meta.url).pathname;
 const UNPACKED = `${TOP}.toolchain/releases`;
 
-/** The commits that were released: their programs and their data must keep working. */
+/** The commits that were released: their data must keep opening. */
 export const RELEASES = [
   "9ed6436e",
   "be12f763",
@@ -14,12 +14,13 @@ export const RELEASES = [
   "e6320a33",
   "cdff3962",
   "82234e66",
+  "4e32e387",
 ] as const;
 
 /** A released commit. */
 export type Release = typeof RELEASES[number];
 
-/** The release that this version upgrades from, rolls back to, and shares a cluster with. */
+/** The release that this version shares a cluster with during a rolling upgrade. */
 export const LAST_RELEASE = RELEASES.at(-1) as Release;
 
 /** Whether git's history has the releases. A shallow clone or a source archive does not. */

@@ -72,13 +72,18 @@ export const FILE_GROUPS: ReadonlySet<string> = new Set([
   ),
 ]);
 
+/** The capabilities that any other may import. */
+const EVERYWHERE: readonly string[] = ["core", "migrations", "previous_release"];
+
 /**
- * What each capability may import besides `core` and `std`, separated by spaces. A row names only
- * rows above it. A subdirectory with its own row counts as a capability.
+ * What each capability may import besides `EVERYWHERE` and `std`, separated by spaces. A row
+ * names only rows above it. A subdirectory with its own row counts as a capability.
  */
 export const MAY_IMPORT: Readonly<Record<string, string>> = {
   // base
   core: "",
+  migrations: "",
+  previous_release: "",
   etcd_protocol: "",
   simulation: "",
   streams: "",
@@ -209,7 +214,7 @@ export function importFaults(path: string, specifier: string): string[] {
   if (heightOf(target) > heightOf(path)) {
     return [`${imported} is above the layer ${LAYERS[heightOf(path)]}`];
   }
-  const isAllowed = [capability, "core", ...allowedImports(capability)].includes(imported) ||
+  const isAllowed = [capability, ...EVERYWHERE, ...allowedImports(capability)].includes(imported) ||
     (imported === "io" && COMPOSITION_ROOTS.has(path));
   return [
     ...isAllowed ? [] : [`${capability} may not import ${imported}`],

@@ -11,7 +11,7 @@
 extern "C" {
 #endif
 
-#define MUSTER_VERSION "0.8.0"
+#define MUSTER_VERSION "0.9.0"
 
 #ifdef __GNUC__
 #define MUSTER_PRINTF(at) __attribute__((format(printf, at, at + 1)))

@@ -5,4 +5,4 @@
 package muster
 
 // Version is the version of this library.
-const Version = "0.8.0"
+const Version = "0.9.0"

@@ -44,7 +44,7 @@ from ._transaction import AsyncTransaction, Committed, Transaction
 from ._watch import Change, Watch
 from ._worker import Services, Worker, serve
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 __all__ = [
     "KV",
     "MESSAGE_BYTES",

@@ -1,0 +1,8 @@
+/**
+ * What only a rolling upgrade from 0.8.0 needs. The next release empties this directory, and the
+ * type checker then shows each place that used it. Stored data is not its subject: see
+ * `migrations`.
+ *
+ * @module
+ */
+export { ANNOUNCED_CAPABILITIES } from "./capabilities.ts";
