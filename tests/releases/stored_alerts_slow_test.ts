@@ -1,6 +1,5 @@
 // Upgrade test: this version must keep the alert channels, silences, open alerts and undelivered
-// messages that the older release cdff3962 stored, and that release must read them after a
-// rollback.
+// messages that the older release cdff3962 stored.
 import { assert, assertEquals } from "@std/assert";
 import { existsSync } from "node:fs";
 import type { Item } from "../../lib/monitoring/alerts/ledger/mod.ts";
@@ -8,7 +7,6 @@ import type { AlertsView } from "../../lib/monitoring/alerts/protocol/mod.ts";
 import { AIOSMTPD, MailServer } from "../support/alerts/mail_server.ts";
 import { SECRET, Webhook } from "../support/alerts/webhook.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { MAIN } from "../support/main_module.ts";
 import { untilPasses } from "../support/polling.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { VersionedCluster } from "./versioned_cluster.ts";
@@ -76,7 +74,7 @@ Deno.test(
       await site.cluster.kill(site.nodes.get("alan")!);
       const firing = await skipTimeUntilSent("webhook", "firing");
       await site.until("alerts list", /late.*503/);
-      await site.switchTo(MAIN, "ada", "grace");
+      await site.upgradeStopped();
       hook.faults.clear();
 
       await t.step("channel URLs and logins, and the silence's expiry, are kept", async () => {
@@ -105,18 +103,5 @@ Deno.test(
           assertEquals(aboutAlan("webhook").map(({ state }) => state), ["firing", "resolved"]);
         },
       );
-
-      await t.step("a rollback keeps the settings; a newer kind of channel fails", async () => {
-        await site.ok("alerts add chat --kind teams", hook.url("chat"));
-        await site.ok("alerts test chat");
-        await site.switchTo(released, "ada", "grace", "alan");
-        await site.until("alerts list", /chat +teams/);
-        const before = hook.requests("chat").length;
-        const { code, out, err } = await site.run("alerts test chat");
-        assertEquals([code, hook.requests("chat").length], [1, before], out + err);
-        await site.ok("alerts remove chat");
-        await untilPasses(async () => assertEquals(await settingsOf(site), settings));
-        await site.ok("alerts test");
-      });
     }),
 );

@@ -8,7 +8,6 @@ import { NEEDS_BUBBLEWRAP } from "../support/bubblewrap.ts";
 import { createCheapRepository } from "../support/cheap_repository.ts";
 import { freeRange } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { MAIN } from "../support/main_module.ts";
 import { untilPasses } from "../support/polling.ts";
 import { runProgram } from "../support/process_cluster.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
@@ -32,7 +31,7 @@ Deno.test("a WAL archive that release 82234e66 stored is restored to a time", {
     const sql = async (database: string, statement: string): Promise<string> => {
       const access = ["--clusterip", site.first.address, "--token", site.admin];
       const shell = ["postgres", "shell", "db", database, ...access, "--", "-XAtc", statement];
-      const { code, out, err } = await runProgram(MAIN, ...shell);
+      const { code, out, err } = await runProgram(site.main, ...shell);
       assertEquals(code, 0, err);
       return out.trim();
     };
@@ -66,7 +65,7 @@ Deno.test("a WAL archive that release 82234e66 stored is restored to a time", {
     // The archive is stored once a minute, and after each backup.
     await site.ok("backups run");
     await awaitArchive(afterTwo);
-    await site.switchTo(MAIN, "ada");
+    await site.upgradeStopped();
     await site.ok("health --wait --copies --timeout 60s");
 
     await t.step("before the database's scripts are updated", async () => {

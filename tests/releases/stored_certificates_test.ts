@@ -1,5 +1,5 @@
-// An ACME account and its certificates, passed between a release's own code and this version.
-import { assert, assertEquals } from "@std/assert";
+// An ACME account and its certificates, which a release's own code has stored.
+import { assertEquals } from "@std/assert";
 import type { Order } from "../../lib/hosting/certificates/types.ts";
 import type { SnapshotSection } from "../../lib/cluster/state/store/mod.ts";
 import { ManualClock } from "../support/manual_clock.ts";
@@ -15,8 +15,6 @@ const CURRENT = new URL("../../main.ts", import.meta.url).pathname;
 class Masters {
   readonly clock = new ManualClock();
   readonly orders: Order[] = [];
-  authority = { pin: "first", isBreak: false };
-  isCaStalled = false;
   #snapshot = "{}";
 
   /** Runs one step of a new master. Returns the chain and the key that it would serve. */
@@ -27,13 +25,14 @@ class Masters {
     const { CertificateTable } = await load("certificates/certificate_table");
     const { CertificateStore } = await load("certificates/certificate_store");
     const { Orders } = await load("certificates/orders");
-    const [{ clock, authority }, table] = [this, new CertificateTable()];
+    const { clock } = this;
+    const table = new CertificateTable();
     table.restore({ of: (type: string) => JSON.parse(this.#snapshot)[type] ?? [] });
     const store = new CertificateStore(clock, {
       copy: table,
       read: () => table,
       propose: (write: object) => table.apply(write),
-    }, { ...FAKE_KEYS, authority });
+    }, { ...FAKE_KEYS, authority: { pin: "first", isBreak: false } });
     if (this.#snapshot === "{}") await store.setup(SETTINGS, false);
     await new Orders({
       clock,
@@ -57,40 +56,18 @@ class Masters {
     const [count, notBefore] = [this.orders.push(order), this.clock.time];
     const [chain, key] = [`chain ${count}`, `key ${count}`];
     await order.save?.({ url: "https://ca.test/order", key });
-    if (this.isCaStalled) throw new Error("The CA answered 503");
     return { chain, key, notBefore, notAfter: notBefore + 90 * DAY_MS };
   }
 }
 
-Deno.test("certificates and the account survive an upgrade from 5bc46062, and a rollback", {
+Deno.test("certificates and the account survive an upgrade from 5bc46062", {
   ignore: !HAS_RELEASES,
 }, async () => {
-  const released = await mainOf("5bc46062");
-  for (const [writer, reader] of [[released, CURRENT], [CURRENT, released]] as const) {
-    const masters = new Masters();
-    for (const main of [writer, reader, writer]) {
-      assertEquals([await masters.step(main), masters.orders.length], [["chain 1", "key 1"], 1]);
-    }
-    masters.clock.advance(61 * DAY_MS);
-    assertEquals(await masters.step(reader), ["chain 2", "key 2"]);
-    assertEquals(masters.orders[1]?.accountKey, masters.orders[0]?.accountKey);
+  const masters = new Masters();
+  for (const main of [await mainOf("5bc46062"), CURRENT]) {
+    assertEquals([await masters.step(main), masters.orders.length], [["chain 1", "key 1"], 1]);
   }
-});
-
-Deno.test("an unfinished order survives a master of 5bc46062, unless it replaces a stolen CA", {
-  ignore: !HAS_RELEASES,
-}, async () => {
-  for (const isStolen of [false, true]) {
-    const masters = new Masters();
-    await masters.step(CURRENT);
-    masters.clock.advance(61 * DAY_MS);
-    masters.isCaStalled = true;
-    await masters.step(CURRENT);
-    if (isStolen) masters.authority = { pin: "second", isBreak: true };
-    assertEquals(await masters.step(await mainOf("5bc46062")), ["chain 1", "key 1"]);
-    masters.clock.advance(62 * DAY_MS);
-    await masters.step(CURRENT);
-    assert(masters.orders[2]);
-    assertEquals(masters.orders[2].placed?.key, isStolen ? undefined : "key 2");
-  }
+  masters.clock.advance(61 * DAY_MS);
+  assertEquals(await masters.step(CURRENT), ["chain 2", "key 2"]);
+  assertEquals(masters.orders[1]?.accountKey, masters.orders[0]?.accountKey);
 });

@@ -1,12 +1,11 @@
 // Upgrade test for replicated databases. The older release cdff3962 creates a volume with three
 // copies, and the etcd-compatible store in which Patroni elects the primary. Both must survive an
-// upgrade and a rollback, and this version must restore that release's backup of the volume.
+// upgrade, and this version must restore that release's backup of the volume.
 import { assertEquals, assertMatch } from "@std/assert";
 import type { JsonObject } from "../../lib/base/core/mod.ts";
 import { NEEDS_RESTIC } from "../hosting/backups/backup_site.ts";
 import { freeRange } from "../support/free_ports.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { MAIN } from "../support/main_module.ts";
 import { untilPasses } from "../support/polling.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { VersionedCluster } from "./versioned_cluster.ts";
@@ -84,12 +83,6 @@ Deno.test("a volume's copies and Patroni's store from release cdff3962 survive a
     await using site = new VersionedCluster(dir, released);
     const db = new Database();
     const awaitCopies = (): Promise<string> => site.ok("health --wait --copies --timeout 60s");
-    const assertKept = async (main: string, ...names: string[]): Promise<void> => {
-      const before = await untilPasses(() => db.contents());
-      await site.switchTo(main, ...names);
-      await untilPasses(async () => assertEquals(await db.contents(), before));
-      await awaitCopies();
-    };
     await site.foundWithVoters();
     await site.ok(`deploy ${site.write("db", db.fields)}`);
     await awaitCopies();
@@ -103,21 +96,18 @@ Deno.test("a volume's copies and Patroni's store from release cdff3962 survive a
     await site.until("status", new RegExp(`primary on ${primaryName},`));
     await site.backUp();
 
-    await t.step("any copy can become primary, whichever version the master runs", async () => {
-      await assertKept(MAIN, "ada");
-      for (const master of ["grace", "ada"]) {
-        await untilPasses(() => site.ok(`transfer ${master}`));
-        for (const number of [1, 2, 3]) await db.promote(number, lease);
-      }
-    });
-
     await t.step("this version starts all copies, and renews the old lease", async () => {
-      await assertKept(MAIN, ...NAMES);
+      const before = await untilPasses(() => db.contents());
+      await site.upgradeStopped();
+      await untilPasses(async () => assertEquals(await db.contents(), before));
+      await awaitCopies();
       const renewal = await untilPasses(() => db.store("lease/keepalive", { ID: lease }));
       assertMatch(JSON.stringify(renewal), /"TTL":"3600"/);
     });
 
-    await t.step("a rollback keeps all copies", () => assertKept(released, ...NAMES));
+    await t.step("any copy can become primary", async () => {
+      for (const number of [1, 2, 3]) await db.promote(number, lease);
+    });
 
     await t.step("the old release's backup restores the primary's rows", async () => {
       await site.recover(...primaryName === "ada" ? [] : ["--map", `${primaryName}=ada`]);

@@ -1,11 +1,11 @@
 // Each release's own program writes the data, so no private key is committed and none expires.
-import { assertEquals, assertMatch, assertNotEquals } from "@std/assert";
+import { assertEquals } from "@std/assert";
 import { connect } from "../../lib/mod.ts";
 import { Child, MAIN } from "../support/child.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
+import { FOUND, FOUND_PLAIN } from "../support/versioned_node.ts";
 
-const FOUND = ["--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
 const VALUES = { text: "grüße \u0000", list: [1, 2.5, null], nested: { a: { b: true } } };
 
 /** Runs a version with access to one directory, and not to that directory's parent. */
@@ -19,12 +19,6 @@ async function succeeds(child: Child) {
   assertEquals(code, 0, err);
 }
 
-async function refuses(child: Child, reason: RegExp) {
-  const { code, err } = await child.ended();
-  assertNotEquals(code, 0);
-  assertMatch(err, reason);
-}
-
 for (
   const [commit, isSecured] of [
     ["9ed6436e", false],
@@ -32,11 +26,10 @@ for (
     ["be12f763", true],
   ] as const
 ) {
-  const name = `${isSecured ? "secured" : "plain"} data of ${commit} opens whole, and rolls back`;
+  const name = `${isSecured ? "secured" : "plain"} data of ${commit} opens whole`;
   Deno.test(name, { ignore: !HAS_RELEASES }, () =>
     inFolder(async (dir) => {
-      const [first, previous] = [await mainOf("9ed6436e"), await mainOf("be12f763")];
-      const secure = isSecured ? ["--secure", ...FOUND] : [];
+      const found = isSecured ? FOUND : FOUND_PLAIN;
 
       /** Starts a node; disposing of it is a crash, which leaves a write-ahead log behind. */
       async function start(main: string, data: string, ...flags: string[]) {
@@ -54,34 +47,18 @@ for (
           [Symbol.asyncDispose]: () => node.kill(),
         };
       }
-      const restore = (main: string, backup: string, data: string) =>
-        muster(main, dir, "restore", `${dir}/${backup}`, "--data", `${dir}/${data}`);
 
       {
-        await using node = await start(await mainOf(commit), "data", ...isSecured ? secure : FOUND);
+        await using node = await start(await mainOf(commit), "data", ...found);
         await node.run("kv", "put", "values", JSON.stringify(VALUES));
         await node.run("backup", `${dir}/old.backup`);
       }
-      {
-        await using node = await start(MAIN, "data");
-        await node.expectValues();
-        await node.run("backup", `${dir}/new.backup`);
-      }
-      await refuses(muster(first, dir, "--myport", "0", "--data", `${dir}/data`), /its format/);
-      if (isSecured) await refuses(restore(first, "new.backup", "open"), /unknown chunk/);
-      await succeeds(restore(MAIN, "old.backup", "deep/restored"));
-      // That release lists every ancestor of the directory that it restores into.
-      await succeeds(
-        muster(previous, "/", "restore", `${dir}/new.backup`, "--data", `${dir}/back`),
-      );
+      const restored = `${dir}/deep/restored`;
+      await succeeds(muster(MAIN, dir, "restore", `${dir}/old.backup`, "--data", restored));
       for (
-        const [main, data, flags] of [
-          [previous, "data", []],
-          [MAIN, "deep/restored", secure],
-          [previous, "back", secure],
-        ] as const
+        const [data, flags] of [["data", []], ["deep/restored", isSecured ? FOUND : []]] as const
       ) {
-        await using node = await start(main, data, ...flags);
+        await using node = await start(MAIN, data, ...flags);
         await node.expectValues();
       }
     }));

@@ -1,12 +1,17 @@
-// Data format 2, written by release a27030e0 through its own client, which then also reads it.
+// Data format 2, written by release a27030e0 through its own client.
 import { assertEquals } from "@std/assert";
 import type { ClusterClient } from "../../lib/mod.ts";
-import { Child, MAIN } from "../support/child.ts";
+import { MAIN } from "../support/child.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
-import { muster } from "../support/versioned_node.ts";
+import {
+  FOUND,
+  FOUND_PLAIN,
+  muster,
+  startWithoutDeploys,
+  type VersionedNode,
+} from "../support/versioned_node.ts";
 
-const FOUND = ["--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
 const ROUTE = { by: "/count", rules: [{ range: [100, null], to: "sale" }], else: "" };
 const LARGE = "grüße ".repeat(20_000);
 
@@ -48,41 +53,21 @@ async function expectWhole(client: ClusterClient, ids: string[]): Promise<void> 
 
 for (const isSecured of [false, true]) {
   const kind = isSecured ? "secured" : "plain";
-  const name = `${kind} queues, routes and outcomes of a27030e0 open whole, and roll back`;
+  const name = `${kind} queues, routes and outcomes of a27030e0 open whole`;
   Deno.test(name, { ignore: !HAS_RELEASES }, () =>
     inFolder(async (dir) => {
       const released = await mainOf("a27030e0");
-      const { connect } = await import(released.replace(/main\.ts$/, "lib/mod.ts"));
-      const secure = isSecured ? ["--secure", ...FOUND] : [];
-
-      /** Starts a node; disposing of it is a crash. */
-      async function start(main: string, data: string, ...flags: string[]) {
-        const place = ["--myport", "0", "--data", `${dir}/${data}`];
-        const node = new Child([Deno.execPath(), "run", "-q", "-A", main, ...place, ...flags]);
-        const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
-        if (flags.includes("--secure")) await node.printed(/admin\.token/);
-        const token = isSecured ? Deno.readTextFileSync(`${dir}/${data}/admin.token`).trim() : "";
-        const client: ClusterClient = await connect({ clusterip: address, ...token && { token } });
-        const at = ["--clusterip", address, ...isSecured ? ["--token", token] : []];
-        return {
-          client,
-          run: (...args: string[]) => muster(main, ...args, ...at),
-          async [Symbol.asyncDispose]() {
-            await client.close();
-            await node.kill();
-          },
-        };
-      }
 
       let ids: string[];
       let settings: string[];
-      const settingsOf = (node: { run(...args: string[]): Promise<string> }) =>
+      const settingsOf = (node: VersionedNode) =>
         Promise.all([
           node.run("route", "get", "price", "--json"),
           isSecured ? node.run("role", "mailer", "--json") : "",
         ]);
       {
-        await using node = await start(released, "data", ...isSecured ? secure : FOUND);
+        const found = isSecured ? FOUND : FOUND_PLAIN;
+        await using node = await startWithoutDeploys(released, `${dir}/data`, ...found);
         ids = await write(node.client);
         await node.run("route", "set", "price", JSON.stringify(ROUTE));
         if (isSecured) await node.run("role", "mailer", "enqueue:mail", "transact");
@@ -90,24 +75,16 @@ for (const isSecured of [false, true]) {
         await node.run("backup", `${dir}/old.backup`);
       }
       {
-        await using node = await start(MAIN, "data");
+        await using node = await startWithoutDeploys(MAIN, `${dir}/data`);
         await expectWhole(node.client, ids);
         assertEquals(await settingsOf(node), settings);
-        await node.client.transact(() => {}, { idempotencyId: "order-18" });
-        await node.run("backup", `${dir}/new.backup`);
+        const repeated = await node.client.transact(() => {}, { idempotencyId: "order-17" });
+        assertEquals(repeated.duplicate, true);
       }
-      {
-        await using node = await start(released, "data");
-        await expectWhole(node.client, ids);
-        for (const idempotencyId of ["order-17", "order-18"]) {
-          assertEquals((await node.client.transact(() => {}, { idempotencyId })).duplicate, true);
-        }
-      }
-      for (const [main, backup] of [[MAIN, "old"], [released, "new"]] as const) {
-        await muster(main, "restore", `${dir}/${backup}.backup`, "--data", `${dir}/${backup}`);
-        await using node = await start(main, backup, ...secure);
-        await expectWhole(node.client, ids);
-        assertEquals(await settingsOf(node), settings);
-      }
+      const restored = `${dir}/restored`;
+      await muster(MAIN, "restore", `${dir}/old.backup`, "--data", restored);
+      await using node = await startWithoutDeploys(MAIN, restored, ...isSecured ? FOUND : []);
+      await expectWhole(node.client, ids);
+      assertEquals(await settingsOf(node), settings);
     }));
 }

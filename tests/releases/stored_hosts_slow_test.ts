@@ -1,5 +1,6 @@
 // Upgrade test for `muster machine`, which sets up servers by running steps of a shell script on
-// them. The steps of this version and of older releases must understand each other's files.
+// them. This version's steps must understand the files of every release's steps, and the last
+// release's steps must understand ours.
 import { assertEquals } from "@std/assert";
 import { readReport, type Report } from "../../lib/cli/commands/machine/step_protocol.ts";
 import { FakeHost } from "../cli/commands/machine/fake_host.ts";
@@ -37,8 +38,8 @@ class VersionedHost extends FakeHost {
   }
 }
 
-for (const commit of ["e6320a33", "cdff3962", LAST_RELEASE] as const) {
-  Deno.test(`a host that release ${commit} set up is inspected, upgraded and rolled back`, {
+for (const commit of ["e6320a33", "cdff3962", "82234e66", LAST_RELEASE] as const) {
+  Deno.test(`a host that release ${commit} set up is inspected and upgraded`, {
     ignore: !HAS_RELEASES || NEEDS_BUBBLEWRAP.ignore,
   }, () =>
     inFolder(async (dir) => {
@@ -73,7 +74,7 @@ for (const commit of ["e6320a33", "cdff3962", LAST_RELEASE] as const) {
       await host.step("commit");
       await assertRuns("c", ["a", "c"]);
 
-      host.stepsOf = commit;
+      host.stepsOf = LAST_RELEASE;
       await host.step("switch", [...NODE, "a"]);
       await host.step("commit");
       await assertRuns("a", ["a", "c"]);

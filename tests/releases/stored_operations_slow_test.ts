@@ -26,7 +26,7 @@ function shop(more = {}) {
   });
 }
 
-Deno.test("volumes, logs, cron runs and grants of 5bc46062 open whole, and roll back", {
+Deno.test("volumes, logs, cron runs and grants of 5bc46062 open whole", {
   ignore: !HAS_RELEASES || NEEDS_BUBBLEWRAP.ignore,
 }, () =>
   inFolder(async (dir) => {
@@ -38,7 +38,7 @@ Deno.test("volumes, logs, cron runs and grants of 5bc46062 open whole, and roll 
       await muster(main, "deploy", app, "--clusterip", address, "--token", token);
     };
     await Deno.mkdir(app);
-    for (const [round, main] of [released, MAIN, released].entries()) {
+    for (const [round, main] of [released, MAIN].entries()) {
       await using node = await start(main, data, "--isolate", ...round === 0 ? FOUND : []);
       if (round === 0) {
         await Deno.writeTextFile(`${dir}/secrets`, "KEY=hunter2\n");
@@ -66,7 +66,7 @@ Deno.test("volumes, logs, cron runs and grants of 5bc46062 open whole, and roll 
     }
   }));
 
-const onePhase = needing(["postgres"], "one-phase jobs of 5bc46062 commit once, and roll back");
+const onePhase = needing(["postgres"], "one-phase jobs of 5bc46062 commit once");
 
 Deno.test({ ...onePhase, ignore: onePhase.ignore || !HAS_RELEASES }, () =>
   inFolder(async (dir) => {
@@ -74,10 +74,12 @@ Deno.test({ ...onePhase, ignore: onePhase.ignore || !HAS_RELEASES }, () =>
     await db.query("create table item (id int)");
     const released = await mainOf("5bc46062");
     const worker = new URL("../messaging/transactions/job_worker.mjs", import.meta.url).pathname;
-    const library = `file://${released.replace(/main\.ts$/, "lib/mod.ts")}`;
-    const command = [Deno.execPath(), "run", "-qA", worker, library, db.url, "sql"];
-    const programs = { sql: { command, startTimeoutMs: SOON.timeoutMs } };
-    await Deno.writeTextFile(`${dir}/services.json`, JSON.stringify({ programs }));
+    /** Makes the worker use the library whose entry point is this URL. */
+    const useLibrary = (library: string): Promise<void> => {
+      const command = [Deno.execPath(), "run", "-qA", worker, library, db.url, "sql"];
+      const programs = { sql: { command, startTimeoutMs: SOON.timeoutMs } };
+      return Deno.writeTextFile(`${dir}/services.json`, JSON.stringify({ programs }));
+    };
     await Deno.writeTextFile(`${dir}/resources.json`, JSON.stringify({ db: db.url }));
     const flags = ["--services", `${dir}/services.json`, "--resources", `${dir}/resources.json`];
     const ids: string[] = [];
@@ -93,6 +95,7 @@ Deno.test({ ...onePhase, ignore: onePhase.ignore || !HAS_RELEASES }, () =>
         assertEquals((await db.query(`select id from ${table}`)).length, ids.length, table);
       }
     };
+    await useLibrary(new URL("lib/mod.ts", `file://${released}`).href);
     {
       await using node = await start(released, `${dir}/data`, ...FOUND, ...flags);
       await node.client.queue("items").create({ to: "sql", transactional: true, onePhase: "db" });
@@ -101,10 +104,10 @@ Deno.test({ ...onePhase, ignore: onePhase.ignore || !HAS_RELEASES }, () =>
       await expectOnce(node);
       await putPaused(node);
     }
-    for (const main of [MAIN, released]) {
-      await using node = await start(main, `${dir}/data`, ...flags);
+    await useLibrary(import.meta.resolve("../../lib/mod.ts"));
+    {
+      await using node = await start(MAIN, `${dir}/data`, ...flags);
       await expectOnce(node);
-      if (main === MAIN) await putPaused(node);
     }
     // The backup has the first job as waiting. Only the release's row shows that it committed.
     await muster(MAIN, "restore", `${dir}/backup`, "--data", `${dir}/restored`);

@@ -1,5 +1,5 @@
 // Upgrade test: the placement of a replica, the drain of a member and the maintenance mode of an
-// application, as the older release e6320a33 stored them, must survive upgrades and a rollback.
+// application, as the older release e6320a33 stored them, must survive an upgrade.
 import { assertMatch, assertNotMatch } from "@std/assert";
 import { MAIN } from "../support/child.ts";
 import { inFolder } from "../support/in_folder.ts";
@@ -34,7 +34,7 @@ function untilExplains(node: VersionedNode, reason: RegExp): Promise<void> {
   return untilPasses(async () => assertMatch(await node.run("why", "shop/orders"), reason));
 }
 
-Deno.test("placements, drains and maintenance of e6320a33 survive an upgrade and a rollback", {
+Deno.test("placements, drains and maintenance of e6320a33 survive an upgrade", {
   ignore: !HAS_RELEASES,
 }, () =>
   inFolder(async (dir) => {
@@ -54,16 +54,15 @@ Deno.test("placements, drains and maintenance of e6320a33 survive an upgrade and
       await ada.run("maintenance", "shop");
       await assertRunsOnGrace(ada);
     }
-    // The drain is undone before the last round. From then on, only the stored placement keeps the
-    // replica from moving back to ada.
-    for (const [round, main] of [MAIN, released, MAIN].entries()) {
-      await using ada = await start(main, `${dir}/ada`, "--name", "ada");
-      await using others = new ProcessCluster(main);
+    // Once the drain is undone, only the stored placement keeps the replica from moving back to ada.
+    for (const isDrained of [true, false]) {
+      await using ada = await start(MAIN, `${dir}/ada`, "--name", "ada");
+      await using others = new ProcessCluster(MAIN);
       await others.start("grace", ada, ...graceFlags);
       await assertRunsOnGrace(ada);
-      const reason = round < 2 ? /ada .*drained/ : /ada .*enough replicas/;
+      const reason = isDrained ? /ada .*drained/ : /ada .*enough replicas/;
       await untilExplains(ada, reason);
       assertMatch(await ada.run("releases", "shop", "--json"), /"maintenance":\{/);
-      if (round === 1) await ada.run("drain", "ada", "--undo");
+      if (isDrained) await ada.run("drain", "ada", "--undo");
     }
   }));

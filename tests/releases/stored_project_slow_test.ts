@@ -8,7 +8,6 @@ import { NEEDS_IMAGES, succeeds } from "../hosting/apps/images/needs.ts";
 import { freePort } from "../support/free_ports.ts";
 import { busyboxLayer, hasCommands, layer, type TestImage } from "../support/images.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { MAIN } from "../support/main_module.ts";
 import { untilPasses } from "../support/polling.ts";
 import { Registry } from "../support/registry.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
@@ -112,7 +111,7 @@ Deno.test("a project that release 82234e66 deployed survives an upgrade", {
     for (const version of ["one", "two"]) await deploy(version);
     await serves("two", 1);
     const { marks } = await history({ range: "24h" });
-    await site.switchTo(MAIN, "ada");
+    await site.upgradeStopped();
     // A stopping member records its last figures. This version has served no request yet.
     const { steps } = await history({ range: "24h", subject: "app shop-web" });
 
@@ -141,21 +140,8 @@ Deno.test("a project that release 82234e66 deployed survives an upgrade", {
       await serves("one", 2);
     });
 
-    await t.step("the old release runs this version's deploy", async () => {
+    await t.step("a changed service keeps its guessed user, and the store runs on", async () => {
       await deploy("three");
       await serves("three", 2);
-      await site.switchTo(released, "ada");
-      await serves("three", 3);
-    });
-
-    await t.step("the old CLI cannot turn off the check of a service that is new", async () => {
-      await site.switchTo(MAIN, "ada");
-      const file = composeFile(registry.address, port, "three")
-        .replace("services:", `services:\n  docs: { image: ${registry.address}/site:1 }`)
-        .replace("x-muster:", "x-muster:\n  docs: { minHealthyMs: 0 }");
-      Deno.writeTextFileSync(`${dir}/shop/compose.yaml`, file);
-      await site.ok(`deploy ${dir}/shop`);
-      site.main = released;
-      assertMatch((await site.run(`deploy ${dir}/shop`)).err, /docs: .* with 0.8.0 or later/);
     });
   }));

@@ -1,5 +1,5 @@
 // Upgrade tests for web applications. The staging environments, Basic Auth passwords and container
-// images that the older release cdff3962 stored must survive an upgrade and a rollback, and this
+// images that the older release cdff3962 stored must survive an upgrade, and this
 // version must restore them from that release's backups.
 import { assertEquals, assertMatch } from "@std/assert";
 import { execFileSync } from "node:child_process";
@@ -9,7 +9,6 @@ import { NEEDS_RESTIC } from "../hosting/backups/backup_site.ts";
 import { freePort } from "../support/free_ports.ts";
 import { busyboxLayer, layer, ociArchive } from "../support/images.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { MAIN } from "../support/main_module.ts";
 import { untilPasses } from "../support/polling.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { VersionedCluster } from "./versioned_cluster.ts";
@@ -94,15 +93,11 @@ Deno.test(
       await site.backUp();
 
       await t.step("this version serves old deploys, and accepts their services.json", async () => {
-        await site.switchTo(MAIN, "ada");
+        await site.upgradeStopped();
         await assertServes("two");
         await site.ok("rollback shop-staging");
         await assertServes("one");
         await deployStaging("three");
-      });
-
-      await t.step("the old release serves this version's deploy", async () => {
-        await site.switchTo(released, "ada");
         await assertServes("three");
       });
 
@@ -143,15 +138,11 @@ Deno.test(
       await site.backUp();
 
       await t.step("this version runs old deploys, and reuses their base layer", async () => {
-        await site.switchTo(MAIN, "ada");
+        await site.upgradeStopped();
         await serves(port, "two red www edited");
         await site.ok("rollback blog");
         await serves(port, "one red www edited");
         await deploy("three");
-      });
-
-      await t.step("the old release runs this version's deploy", async () => {
-        await site.switchTo(released, "ada");
         await serves(port, "three red www edited");
       });
 

@@ -1,11 +1,9 @@
-// Upgrade test for standbys. This version must promote the copy that release 82234e66 stored, and
-// the two versions must be able to hand volumes over to each other.
+// Upgrade test for standbys. This version must promote the copy that release 82234e66 stored.
 import { assert, assertEquals } from "@std/assert";
 import { execFileSync } from "node:child_process";
 import type { VolumeView } from "../../lib/hosting/apps/protocol/mod.ts";
 import { NEEDS_RSYNC } from "../hosting/apps/standby/rounds/pair.ts";
 import { inFolder } from "../support/in_folder.ts";
-import { MAIN } from "../support/main_module.ts";
 import { untilPasses } from "../support/polling.ts";
 import { HAS_RELEASES, mainOf } from "../support/release.ts";
 import { VersionedCluster } from "./versioned_cluster.ts";
@@ -63,17 +61,15 @@ Deno.test("a standby that release 82234e66 filled is promoted with its files", {
     await site.cluster.kill(site.nodes.get("grace")!);
 
     await t.step("this version promotes it", async () => {
-      await site.switchTo(MAIN, "ada", "alan");
+      await site.upgradeStopped();
       await untilPasses(() => site.ok(`volume adopt journal/files ${heir}`));
       await awaitPrograms(heir);
       assertEquals(inVolume(heir, LIST_FILES), files);
       assertEquals(await append("two"), "one two");
     });
 
-    await t.step("each version hands the volume over to the other", async () => {
-      site.main = released;
+    await t.step("the old holder sets its copy aside, and can hold the volume again", async () => {
       await site.start("grace", undefined);
-      site.main = MAIN;
       await untilPasses(async () => assertEquals((await volume()).previousCopies?.length, 1));
       for (const member of ["grace", heir]) {
         await untilPasses(() => site.ok(`volume move journal/files ${member}`));

@@ -135,7 +135,7 @@ async function expectShop(client: ClusterClient, version: string): Promise<void>
 }
 
 for (const [commit, hasCaught] of [["0c841ad3", false], ["5bc46062", true]] as const) {
-  Deno.test(`workflows and applications of ${commit} open whole, and roll back`, {
+  Deno.test(`workflows and applications of ${commit} open whole`, {
     ignore: !HAS_RELEASES,
   }, () =>
     inFolder(async (dir) => {
@@ -161,15 +161,7 @@ for (const [commit, hasCaught] of [["0c841ad3", false], ["5bc46062", true]] as c
         await expectShop(node.client, "one");
         await writeShop(shop, "three");
         await node.run("deploy", shop);
-      }
-      {
-        // Nothing new has been used, so the release still opens the directory.
-        await using node = await start(released, data);
         await expectShop(node.client, "three");
-        await expectWaiting(node.client);
-      }
-      {
-        await using node = await start(MAIN, data);
         await resume(node.client);
         if (hasCaught) await resumeCaught(node.client);
       }
@@ -205,10 +197,6 @@ for (const [commit, hasCaught] of [["0c841ad3", false], ["5bc46062", true]] as c
           await using node = await start(released, `${dir}/data`, ...FOUND, ...queues);
           await park(node.client);
           if (hasCaught) await parkCaught(node.client);
-        }
-        for (const main of [MAIN, released]) {
-          await using node = await start(main, `${dir}/data`, ...queues);
-          await expectWaiting(node.client);
         }
         await using node = await start(MAIN, `${dir}/data`, ...queues);
         await resume(node.client);

@@ -70,6 +70,11 @@ export class VersionedCluster extends SecuredCluster {
     await Promise.all(names.map((name) => this.start(name, undefined)));
   }
 
+  /** Stops all members that run, and starts them with this version. */
+  upgradeStopped(): Promise<void> {
+    return this.switchTo(MAIN, ...this.cluster.nodes.map(({ name }) => name));
+  }
+
   /** Writes the files of an application, and returns its directory. */
   write(app: string, fields: object, files: Record<string, string | Uint8Array> = {}): string {
     const directory = `${this.folder}/${app}`;

@@ -1,11 +1,15 @@
 import { assertEquals } from "@std/assert";
+import { existsSync } from "node:fs";
 import { type ClusterClient, connect } from "../../lib/mod.ts";
 import { Child, MAIN } from "./child.ts";
 import * as currentHarness from "./cli_harness.ts";
 import { harnessOf } from "./release.ts";
 
+/** The flags that found a cluster without security. */
+export const FOUND_PLAIN = ["--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
+
 /** The flags that found a secured cluster. */
-export const FOUND = ["--secure", "--makeMasterOnError", "--clusterip", "127.0.0.1:1"];
+export const FOUND = ["--secure", ...FOUND_PLAIN];
 
 /** The password that commands have for backup repositories. */
 export const PASSWORD = "given by the user";
@@ -49,25 +53,35 @@ export async function muster(main: string, ...args: string[]): Promise<string> {
   return output;
 }
 
-/** Starts a secured node, and connects the client of the same version. */
-export async function start(
+/** Starts a node that accepts deploys, and connects the client of the same version. */
+export function start(main: string, data: string, ...flags: string[]): Promise<VersionedNode> {
+  return startWithoutDeploys(main, data, "--deploys", ...flags);
+}
+
+/** The same for any node, including those of the releases that have no `--deploys`. */
+export async function startWithoutDeploys(
   main: string,
   data: string,
   ...flags: string[]
 ): Promise<VersionedNode> {
-  const place = ["--myport", "0", "--data", data, "--deploys"];
+  const place = ["--myport", "0", "--data", data];
   const node = new Child([Deno.execPath(), "run", "-q", "-A", main, ...place, ...flags]);
   const [, address = ""] = await node.printed(/^ready \S+ (\S+)/m);
   if (flags.includes("--secure")) await node.printed(/admin\.token/);
-  const token = Deno.readTextFileSync(`${data}/admin.token`).trim();
+  const tokenFile = `${data}/admin.token`;
+  const token = existsSync(tokenFile) ? Deno.readTextFileSync(tokenFile).trim() : "";
+  const access = ["--clusterip", address, ...token === "" ? [] : ["--token", token]];
   const library = main === MAIN
     ? { connect }
     : await import(main.replace(/main\.ts$/, "lib/mod.ts"));
-  const client: ClusterClient = await library.connect({ clusterip: address, token });
+  const client: ClusterClient = await library.connect({
+    clusterip: address,
+    ...token && { token },
+  });
   return {
     address,
     client,
-    run: (...args: string[]) => muster(main, ...args, "--clusterip", address, "--token", token),
+    run: (...args: string[]) => muster(main, ...args, ...access),
     /** A crash. */
     async [Symbol.asyncDispose]() {
       await client.close();
