@@ -17,10 +17,11 @@
  * console.log(first.members.map((member) => member.role)); // ["master", "member"]
  * ```
  *
- * `Node`, `ClusterClient`, `KvClient`, `Lease`, `Lock` and `CallContext` are interfaces. Within a
- * major version, `join`, `connect`, those interfaces and their options, the events and the
- * `ClusterError` codes are stable, and additions are optional. The commands of the shared state,
- * and anything not exported here, are not stable.
+ * `Node`, `ClusterClient`, `KvClient`, `Lease`, `Lock` and `CallContext` are interfaces. A program
+ * that follows one release's manual keeps working with the next, unless the changelog gives an
+ * upgrade step. Nothing is kept only for older programs. This library works with nodes of its own
+ * release, of the one before and of the one after. What is not exported here may change at any
+ * time, as may the commands that `KvClient.apply` takes.
  *
  * @module
  */
@@ -47,14 +48,12 @@ import {
   type FirstTokens,
   type FurtherPart,
   isSecuredNode,
-  type Node as NodeInterface,
+  type Node,
   type NodeOptions,
-  RunningNode,
   startNode,
   startSecuredNode,
 } from "./node/mod.ts";
 import type { EventListener } from "./base/wire/mod.ts";
-import type { CommandBody, KeyValue, RequestId } from "./cluster/state/access/mod.ts";
 import type { Engine } from "./cluster/state/mod.ts";
 import type { StateChoice } from "./messaging/etcd/mod.ts";
 import { tokenText } from "./cluster/security/rules/mod.ts";
@@ -68,6 +67,7 @@ export type {
   HttpOptions,
   LeaveOptions,
   MemberState,
+  Node,
   NodeOptions,
   ProfileName,
   ProgramOptions,
@@ -77,27 +77,6 @@ export type {
   WorkerProtocol,
 } from "./node/mod.ts";
 export type { StateChoice } from "./messaging/etcd/mod.ts";
-
-/** A member of a cluster, as `join` returns it. */
-export interface Node extends NodeInterface {}
-
-/**
- * The class of nodes, for `instanceof` and `Node.start`.
- *
- * @deprecated Start a node with `join`, and import `Node` as a type.
- */
-export const Node: (abstract new (...args: never) => Node) & {
-  start(ports: Ports, options: NodeOptions, listener?: EventListener): Promise<Node>;
-} = RunningNode;
-
-/** @deprecated Use {@linkcode KeyValue}. */
-export type Entry = KeyValue;
-
-/** @deprecated Use {@linkcode CommandBody}. */
-export type Request = CommandBody;
-
-/** @deprecated Use {@linkcode RequestId}. */
-export type SessionStamp = Partial<RequestId>;
 
 /** Options for `join`, named after the command-line flags. */
 export interface JoinOptions extends Omit<NodeOptions, "join" | "advertise"> {

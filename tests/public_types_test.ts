@@ -24,12 +24,10 @@ const INTERNAL = [
 const HELD = [
   ...["CallContext", "ClusterClient", "KvClient", "Lease", "Lock", "Node", "ServedProgram"],
 ];
-/** Where such a name is what a program itself asks for, or was released. */
+/** Where such a name is what a program itself asks for. */
 const MEANT: ReadonlySet<string> = new Set([
   "Node.serve",
   "ServedProgram.stop",
-  "CallContext.abandon",
-  "Lease.lose",
   "Queue.resume",
   "Schedule.resume",
 ]);

@@ -185,52 +185,6 @@ export type {
   Sendable,
 } from "../base/core/mod.ts";
 
-// Commands of the shared state and their outcomes, for `KvClient.apply` and `transaction`. Not
-// stable: a later version may add kinds and fields.
-export type {
-  Advance,
-  Command,
-  CommandBody,
-  CommandResult,
-  CommandResults,
-  Compact,
-  Compare,
-  CompareAndSet,
-  CompareAndSetResult,
-  CompareTarget,
-  Delete,
-  DeleteEvent,
-  DeleteResult,
-  DoneResult,
-  Expire,
-  Expired,
-  Get,
-  GetResult,
-  KeepAlive,
-  KeepAliveResult,
-  LeaseGrant,
-  LeaseResult,
-  LeaseRevoke,
-  List,
-  ListResult,
-  LockAcquire,
-  LockRelease,
-  LockResult,
-  Operation,
-  OperationResult,
-  Outcome,
-  OutcomeOf,
-  Put,
-  PutEvent,
-  PutResult,
-  RequestId,
-  SessionClose,
-  SessionOpen,
-  SessionResult,
-  Transaction,
-  TransactionResult,
-} from "../cluster/state/access/mod.ts";
-
 /**
  * Connects to a cluster as a client, without becoming a member.
  *

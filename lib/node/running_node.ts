@@ -137,8 +137,6 @@ function givenUp({ reason }: AbortSignal): ClusterError {
 
 /** The implementation of {@linkcode Node}. */
 export class RunningNode implements Node {
-  /** `Node.start` of the public API, from when `Node` was a class. */
-  static readonly start: typeof startNode = startNode;
   readonly id: NodeId;
   readonly stopped: Promise<Stopped>;
   /** The lifecycle. */

@@ -1,14 +1,7 @@
-import {
-  assert,
-  assertEquals,
-  assertRejects,
-  assertStringIncludes,
-  assertThrows,
-} from "@std/assert";
+import { assert, assertEquals, assertRejects, assertStringIncludes } from "@std/assert";
 import fc from "fast-check";
 import { withoutSecrets } from "../../lib/base/core/mod.ts";
 import { connect, join } from "../../lib/mod.ts";
-import { Client } from "../../scripts/clients/muster.mjs";
 import { deadAddress } from "../support/local_cluster.ts";
 import { inFolder } from "../support/in_folder.ts";
 import { run } from "../support/cli_harness.ts";
@@ -30,7 +23,6 @@ Deno.test("a URL or token in the wrong place is not echoed", async () => {
   };
   for (const given of [...URLS, TOKEN]) {
     await check([given]);
-    assert(!String(assertThrows(() => new Client(dead, given))).includes(SECRET));
     await check(["members", given, "--json", "--clusterip", dead]);
     await check(["members", "--clusterip", dead], { MUSTER_TIMEOUT: given });
     for (const flag of ["state", "profile", "log", "trace", "services", "resources"]) {

@@ -6,8 +6,10 @@ import { isInstalled } from "../support/is_installed.ts";
 import { LocalCluster } from "../support/local_cluster.ts";
 
 const EXAMPLES = new URL("../../scripts/clients/examples/", import.meta.url).pathname;
+/** In the checkout, Deno resolves `@muster/muster` without an installed package. */
+const DENO = [Deno.execPath(), "run", "--no-prompt"];
 
-/** Runs an example on a node as its first line says. */
+/** Runs an example on a node. */
 function serve(node: Node, name: string, ...command: string[]): Promise<unknown> {
   return node.serve(name, { command, cwd: EXAMPLES, concurrency: 4 });
 }
@@ -17,11 +19,11 @@ Deno.test({
   ignore: !isInstalled("jq"),
   async fn() {
     await using cluster = new LocalCluster();
-    const greeters = { "Python": "python3 -B", "JavaScript": "node", "the shell": "sh" };
+    const greeters = { "Python": ["python3", "-B"], "JavaScript": DENO, "the shell": ["sh"] };
     const files = ["greeter.py", "greeter.mjs", "greeter.sh"];
     for (const [language, interpreter] of Object.entries(greeters)) {
       await using node = await cluster.found();
-      await serve(node, "greet", ...interpreter.split(" "), files.shift() ?? "");
+      await serve(node, "greet", ...interpreter, files.shift() ?? "");
       assertEquals(await node.call("greet", "Ada"), `Hello Ada, says ${language}`);
     }
   },
@@ -31,7 +33,7 @@ Deno.test("the album has its thumbnails made by another service, in one call eac
   await using cluster = new LocalCluster();
   const node = await cluster.found();
   await serve(node, "thumbnail", "python3", "-B", "thumbnailer.py");
-  await serve(node, "album", "node", "album.mjs");
+  await serve(node, "album", ...DENO, "album.mjs");
   const colour = [200, 100, 51];
   const images = [plainPng(100, 50, colour), "none"];
   const [small, broken] = await node.call("album", { images, size: 10 }, {

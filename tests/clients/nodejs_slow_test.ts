@@ -10,10 +10,7 @@ const withPackage = (program: string) => async (folder: string) => {
   const source = await Deno.readTextFile(new URL(program, import.meta.url));
   await Deno.writeTextFile(
     `${folder}/main.mjs`,
-    source.replace(/"\S+muster\.mjs"/, '"@muster/muster"').replaceAll(
-      'from "./',
-      `from "${new URL("library/", import.meta.url)}`,
-    ),
+    source.replaceAll('from "./', `from "${new URL("library/", import.meta.url)}`),
   );
 };
 

@@ -4,7 +4,6 @@ export class WatchedMember implements AsyncDisposable {
   readonly #told = Promise.withResolvers<void>();
   readonly #closed: Promise<void>;
   #link: Deno.TcpConn | undefined;
-  #isLeft = false;
 
   constructor(events: number) {
     this.#closed = this.#serve(events);
@@ -18,11 +17,6 @@ export class WatchedMember implements AsyncDisposable {
   /** Resolves when all events are sent. */
   get hasToldAll(): Promise<void> {
     return this.#told.promise;
-  }
-
-  /** Whether the client has ended the link. */
-  get isLeft(): boolean {
-    return this.#isLeft;
   }
 
   /** Ends the link. */
@@ -48,7 +42,6 @@ export class WatchedMember implements AsyncDisposable {
     }
     this.#told.resolve();
     while (await link.read(room).catch(() => null) !== null);
-    this.#isLeft = true;
   }
 }
 

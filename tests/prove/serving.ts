@@ -23,7 +23,7 @@ const broken: string[] = [];
 
 await using cluster = await ServingCluster.start(...NAMES);
 const addresses = [...cluster.addresses.values()];
-const load = new CallLoad(addresses, ServingCluster.SERVICES, flagNumber("rate", 1_000));
+const load = await CallLoad.connect(addresses, ServingCluster.SERVICES, flagNumber("rate", 1_000));
 
 /** What is done under load, and whether it may cost calls: those that were under way then. */
 const PARTS: Record<
@@ -113,6 +113,6 @@ for (const [name, [what, mayCost, act]] of Object.entries(PARTS)) {
   const allowed = mayCost ? report.calls * FAILED_SHARE_MAX : 0;
   if (failed > allowed) broken.push(`${what}: ${failed} calls failed`);
 }
-load.close();
+await load.close();
 for (const what of broken) console.log(`BROKEN: ${what}`);
 Deno.exitCode = broken.length > 0 ? 1 : 0;

@@ -176,12 +176,6 @@ export interface CallContext {
    * @returns an opaque value, which the handler must return as it is.
    */
   forward(service: string, body?: unknown): Json;
-  /**
-   * Aborts `signal` with that reason, as if the caller had stopped waiting.
-   *
-   * @deprecated Throw from the handler to end a call.
-   */
-  abandon(reason: ClusterError): void;
 }
 
 /** The system service that publishes events. */

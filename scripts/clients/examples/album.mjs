@@ -4,7 +4,7 @@
  *
  *     muster serve album --concurrency 16 -- node album.mjs
  */
-import { serve } from "../muster.mjs";
+import { serve } from "@muster/muster";
 
 /** An image that cannot be read has its reason in its place; all have the time of this call. */
 function album({ images, size = 64 }, call) {

@@ -1,4 +1,4 @@
 /** A service: muster serve greet -- node greeter.mjs */
-import { serve } from "../muster.mjs";
+import { serve } from "@muster/muster";
 
 serve({ greet: (name) => `Hello ${name}, says JavaScript` });

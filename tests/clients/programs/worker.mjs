@@ -1,6 +1,6 @@
 /** The services of the conformance table, in JavaScript. */
 import process from "node:process";
-import { ClusterError, serve } from "../../../scripts/clients/muster.mjs";
+import { ClusterError, serve } from "@muster/muster";
 
 const notes = [];
 

@@ -1,4 +1,4 @@
-import { Client } from "../../../scripts/clients/muster.mjs";
+import { type ClusterClient, connect } from "../../../lib/connect/mod.ts";
 
 /** Milliseconds between two handfuls of calls. */
 const TICK_MS = 5;
@@ -17,7 +17,7 @@ export interface LoadReport {
 
 /** So many calls a second, whatever becomes of them, spread over services and members. */
 export class CallLoad {
-  readonly #clients: Client[];
+  readonly #clients: readonly ClusterClient[];
   readonly #services: readonly string[];
   readonly #perTick: number;
   readonly #pending = new Set<Promise<void>>();
@@ -25,13 +25,24 @@ export class CallLoad {
   #lastNumber = 0;
   #timer: ReturnType<typeof setInterval> | undefined;
 
-  /** @param addresses of the members: a client begins with each. */
-  constructor(addresses: readonly string[], services: readonly string[], rate: number) {
+  private constructor(
+    clients: readonly ClusterClient[],
+    services: readonly string[],
+    rate: number,
+  ) {
+    this.#clients = clients;
     this.#services = services;
     this.#perTick = rate * TICK_MS / 1_000;
-    this.#clients = addresses.map((_, first) =>
-      new Client(...addresses.slice(first), ...addresses.slice(0, first))
-    );
+  }
+
+  /** @param addresses of the members: a client begins with each. */
+  static async connect(
+    addresses: readonly string[],
+    services: readonly string[],
+    rate: number,
+  ): Promise<CallLoad> {
+    const clients = await Promise.all(addresses.map((address) => connect(address)));
+    return new CallLoad(clients, services, rate);
   }
 
   /** Calls while something is done, and waits for the last answer. */
@@ -53,14 +64,14 @@ export class CallLoad {
     return this.#report;
   }
 
-  /** Ends the links. */
-  close(): void {
-    for (const client of this.#clients) client.close();
+  /** Closes the connections. */
+  async close(): Promise<void> {
+    for (const client of this.#clients) await client.close();
   }
 
   #call(): void {
     const number = ++this.#lastNumber;
-    const client = this.#clients[number % this.#clients.length] as Client;
+    const client = this.#clients[number % this.#clients.length] as ClusterClient;
     const service = this.#services[number % this.#services.length] as string;
     const report = this.#report;
     const startedAt = performance.now();

@@ -1,7 +1,7 @@
 /** A worker that records each call in its own file, which remains after it is killed. */
 import { openSync, writeSync } from "node:fs";
 import process from "node:process";
-import { serve } from "../../../scripts/clients/muster.mjs";
+import { serve } from "@muster/muster";
 
 const ledger = openSync(`${process.env.LEDGERS}/${process.pid}`, "a");
 

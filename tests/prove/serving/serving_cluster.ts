@@ -1,8 +1,12 @@
 import { setTimeout as delay } from "node:timers/promises";
-import type { ProgramView } from "../../../lib/mod.ts";
+import {
+  type ClusterClient,
+  connect,
+  type MemberView,
+  type ProgramView,
+} from "../../../lib/connect/mod.ts";
 import { freePorts } from "../../support/free_ports.ts";
 import { ProcessCluster, type ProcessNode } from "../../support/process_cluster.ts";
-import { Client } from "../../../scripts/clients/muster.mjs";
 
 const SCRIPTS = new URL("../../../scripts/", import.meta.url).pathname;
 const LOOK_MS = 50;
@@ -16,13 +20,12 @@ export class ServingCluster implements AsyncDisposable {
   readonly #processes = new ProcessCluster();
   readonly #nodes = new Map<string, ProcessNode>();
   readonly #folder: string;
-  readonly #client: Client;
+  #client: ClusterClient | undefined;
 
   private constructor(folder: string, names: readonly string[]) {
     this.#folder = folder;
     const ports = freePorts(names.length);
     this.addresses = new Map(names.map((name, at) => [name, `127.0.0.1:${ports[at]}`]));
-    this.#client = new Client(...this.addresses.values());
   }
 
   /** Starts members of those names, with two workers for each service. */
@@ -59,7 +62,11 @@ export class ServingCluster implements AsyncDisposable {
     };
     const programs = {
       python: { command: ["python3", "-B", `${import.meta.dirname}/ledger.py`], env, workers: 2 },
-      javascript: { command: ["node", `${import.meta.dirname}/ledger.mjs`], env, workers: 2 },
+      javascript: {
+        command: [Deno.execPath(), "run", "-A", `${import.meta.dirname}/ledger.mjs`],
+        env,
+        workers: 2,
+      },
       jq: { command: ["jq", "-c", "--unbuffered", "."], env, protocol: "plain", workers: 2 },
     };
     await Deno.writeTextFile(`${this.#folder}/services.json`, JSON.stringify({ programs }));
@@ -83,8 +90,11 @@ export class ServingCluster implements AsyncDisposable {
 
   /** Kills a worker of that service at a member. */
   async killWorker(name: string, service: string): Promise<void> {
-    const { programs } = await this.#client.call("muster.serving", { op: "ps" }, { node: name });
-    const program = (programs as ProgramView[]).find(({ program }) => program === service);
+    const client = await this.#connected();
+    const { programs } = await client.call<{ programs: ProgramView[] }>("muster.serving", {
+      op: "ps",
+    }, { node: name });
+    const program = programs.find(({ program }) => program === service);
     const worker = program?.workers.find(({ state }) => state === "ready");
     if (typeof worker?.pid === "number") Deno.kill(worker.pid, "SIGKILL");
   }
@@ -104,7 +114,7 @@ export class ServingCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#client.close();
+    await this.#client?.close();
     await this.#processes[Symbol.asyncDispose]();
     await Deno.remove(this.#folder, { recursive: true });
   }
@@ -116,29 +126,31 @@ export class ServingCluster implements AsyncDisposable {
     return node;
   }
 
+  async #connected(): Promise<ClusterClient> {
+    return this.#client ??= await connect({ clusterip: [...this.addresses.values()] });
+  }
+
+  /** None while no member answers. */
+  async #members(): Promise<readonly MemberView[]> {
+    const client = await this.#connected();
+    return await client.members().then(({ members }) => members, () => []);
+  }
+
   /** Whether those that vote are those that run; two members have one voter. */
   async #allVote(): Promise<boolean> {
-    const members: Member[] = await this.#client.members().catch(() => []);
+    const members = await this.#members();
     const voters = members.filter(({ role }) => role === "master" || role === "voter");
     const isAlive = voters.every(({ state }) => state === "alive");
     return isAlive && voters.length === (this.#nodes.size === 2 ? 1 : this.#nodes.size);
   }
 
   /** Waits for a living member of that kind. */
-  async #member(isIt: (member: Member) => boolean): Promise<Member> {
+  async #member(isIt: (member: MemberView) => boolean): Promise<MemberView> {
     while (true) {
-      const members: Member[] = await this.#client.members().catch(() => []);
+      const members = await this.#members();
       const found = members.find((member) => member.state === "alive" && isIt(member));
       if (found !== undefined) return found;
       await delay(LOOK_MS);
     }
   }
-}
-
-/** What a member's view says here. */
-interface Member {
-  readonly name: string;
-  readonly state: string;
-  readonly role: string;
-  readonly services: readonly string[];
 }

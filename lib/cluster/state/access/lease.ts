@@ -38,12 +38,6 @@ export interface Lease extends AsyncDisposable {
    * @returns whether the cluster confirmed it in time. If not, the lease expires after its TTL.
    */
   revoke(): Promise<boolean>;
-  /**
-   * Stops renewing the lease and reports it as lost, without telling the cluster.
-   *
-   * @deprecated Use `revoke`, which frees its keys and locks at once.
-   */
-  lose(error: ClusterError): void;
 }
 
 /**
